@@ -31,7 +31,7 @@ export class Channel {
   readonly timeoutMs: number;
   /** Whether that limit holds on any link. If not, `distanceMs` and the time in which long messages move are added. */
   readonly isStrict: boolean;
-  /** The first release of a lease since the last one that has ended. */
+  /** A release of a lease that has no answer yet. Later releases wait no longer than it does. */
   oldestRelease: { readonly askedMs: number } | null = null;
   readonly #main: Lane;
   readonly #urgent: Lane;

@@ -47,7 +47,9 @@ async function take(wish: Wish, own: Own): Promise<Hold> {
   const hold = await grantHold(channel, ttlSeconds, name);
   try {
     const signal = wish.signal ? AbortSignal.any([hold.signal, wish.signal]) : hold.signal;
-    return Object.assign(hold, { fencingToken: await own({ ...wish, hold, signal }) });
+    const fencingToken = await own({ ...wish, hold, signal });
+    hold.signal.throwIfAborted();
+    return Object.assign(hold, { fencingToken });
   } catch (error) {
     await hold.release();
     // Closing also ends the lease, which is not the cause.

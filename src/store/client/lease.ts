@@ -56,6 +56,8 @@ export class Lease {
 
   /** Aborted when the lease is lost or released. Its reason says which. */
   get signal(): AbortSignal {
+    // After a pause, the program may look before the timer has fired.
+    if (performance.now() >= this.#lostAtMs) this.#end(notRenewed);
     return this.#controller.signal;
   }
 

@@ -76,7 +76,6 @@ export class NameTaken extends Error {}
  */
 export async function tryOwnership(options: OwnershipOptions): Promise<number> {
   const revision = await enter(options, spanBelow(toByteString(`${options.name}/`)));
-  options.signal.throwIfAborted();
   if (revision === 0) throw new NameTaken();
   return revision;
 }

@@ -137,7 +137,17 @@ test('a wrong argument is a TypeError that names the right form, and nothing is 
       /a read was not awaited/,
     ],
     [() => client.transaction((tx) => void tx.get('n').catch(() => {})), /a read was not awaited/],
-    [() => client.transaction((tx) => void tx.range('n').next().catch(() => {})), /a read was not awaited/],
+    [
+      () =>
+        client.transaction(
+          (tx) =>
+            void tx
+              .range('n')
+              .next()
+              .catch(() => {}),
+        ),
+      /a read was not awaited/,
+    ],
     [inTransaction((tx) => Array.from(tx.range('k'))), /with for await/],
     [inTransaction((tx) => tx.put('n', promise)), /"n".*is an await missing/],
     [inTransaction((tx) => tx.get('k', { revision: 1 })), /one too many/],
@@ -189,6 +199,7 @@ test('a lease counts in each form that plainly means it', async () => {
   }
   assert.equal(await client.count({ prefix: 'leased/' }), 17);
   await lease.release();
+  while ((await client.count({ prefix: 'leased/' })) === 17);
   assert.equal(await client.count({ prefix: 'leased/' }), 5);
 });
 

@@ -106,7 +106,7 @@ async function use(endpoints: readonly string[]): Promise<void> {
     assert.equal((await store.commit(stillLeads)).succeeded, true);
     await store.transaction((tx) => tx.put('by the leader', 'x', leadership));
   }
-  assert.equal(await store.get('by the leader'), undefined);
+  while ((await store.count('by the leader')) > 0);
   assert.equal(await store.leader('chair'), undefined);
 
   const refused = await store.put('large', 'x'.repeat(1_600_000)).catch((error: unknown) => error);
@@ -155,6 +155,7 @@ async function commits(store: StoreClient<string>): Promise<void> {
   }
   await assert.rejects(holds({ key: seat }), /^TypeError: if: the condition on commit\/seat/);
   await lease.release();
+  while ((await store.count({ prefix: 'commit/' })) > 1);
   const { results } = await store.commit({ do: [{ delete: { prefix: 'commit/' } }] });
   assert.deepEqual(results, [1]);
 }

@@ -71,7 +71,9 @@ async function testShouldRun(a: Client, b: Client): Promise<void> {
   }
   assert.equal(await b.shouldRun('mail', second(1)), false, 'a replica that was paused');
   assert.equal(await b.shouldRun(`mail:${second(3).toISOString()}`, 1), false);
-  assert.equal(await b.shouldRun('other', second(1)), true);
+  await a.put('stored:last-tick', '1970-01-01T00:00:02.000Z by-an-earlier-version');
+  assert.equal(await b.shouldRun('stored', second(2)), false);
+  assert.equal(await b.shouldRun('stored', second(3)), true);
 
   assert.equal(await a.shouldRun('mail', new Date('2999-01-01')), true, 'a wrong clock');
   await assert.rejects(b.shouldRun('mail', second(4)), /2999.*delete the key mail:last-tick$/);
@@ -157,4 +159,13 @@ test('without an answer, a release and a campaign end long before the time limit
   const counting = store.increment('unsent');
   store.close();
   await assert.rejects(counting, (error) => error instanceof StoreError && !error.mayHaveHappened);
+});
+
+test('after a pause, a lock is lost before any timer fires', async (t) => {
+  const lock = await open(t, `127.0.0.1:${port}`).lock('paused', long);
+  const laterMs = performance.now() + 1000 * long.ttlSeconds;
+  const now = t.mock.method(performance, 'now', () => laterMs);
+  const { reason } = lock.signal;
+  now.mock.restore();
+  assert.match(String(reason), /not renewed in time/);
 });

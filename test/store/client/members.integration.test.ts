@@ -9,6 +9,8 @@ import { freePorts } from '../../../src/lab/testbed/free-ports.ts';
 import { connect, type StoreClient } from '../../../src/store/client/index.ts';
 import { startCluster, startStore } from '../../../src/store/embedded/index.ts';
 import { hangMs } from '../../process.ts';
+import { Members } from '../server/members.ts';
+import { Relay } from './relays.ts';
 import { needsEtcd, startEtcd } from './stores.ts';
 
 const patient = { timeoutMs: hangMs };
@@ -36,6 +38,15 @@ test('health names the leader, and a leader that is cut off has no majority', as
   client.close();
   const closed = await client.health();
   assert.deepEqual([closed.hasMajority, closed.members, closed.error?.code], [false, [], 1]);
+});
+
+test('health asks another server if one is silent', async () => {
+  const [port = 0] = (await Members.start(1)).ports;
+  const relays = [await Relay.start(port), await Relay.start(port)];
+  using client = connect({ endpoints: relays.map(({ endpoint }) => endpoint) });
+  await client.health(patient);
+  relays.find(({ isUsed }) => isUsed)?.fallSilent();
+  while (!(await client.health()).hasMajority);
 });
 
 test('a replica is added and removed as the docs say', async (t) => {

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../../src/lab/testbed/free-ports.ts';
 import { Child, hangMs, run } from '../process.ts';
+import { isDeep } from '../tiers.ts';
 import { codeOf, compileAll } from './page-code.ts';
 
 const [store, cluster, replica = ''] = codeOf('in-your-program');
@@ -38,7 +39,7 @@ test('the two tests of the page pass', { timeout: hangMs }, async () => {
   assert.equal(status, 0);
 });
 
-test('replicas lead again after a pause, and stop without a majority', {
+test('replicas outlive pauses, and stop without a majority', {
   timeout: hangMs,
 }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-page-'));
@@ -67,9 +68,8 @@ test('replicas lead again after a pause, and stop without a majority', {
     return next[0] === except ? nextLeader(except) : next[0];
   }
 
-  // The third pause at the latest needs a leader that was paused before.
   let leader = await nextLeader();
-  for (let round = 0; round < 3; round++) {
+  for (let round = 0; round < (isDeep ? 6 : 2); round++) {
     const paused = leader;
     paused.process.kill('SIGSTOP');
     leader = await nextLeader(paused);

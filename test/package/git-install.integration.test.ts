@@ -49,5 +49,8 @@ deepTest('a pack builds no tests, builds once, and has all files of a whole buil
   assert.equal(builtMs(), firstMs);
   assert.equal(existsSync(join(repository, 'dist/test')), false);
   const built = pack().files.filter(({ path }) => path.startsWith('dist/'));
-  assert.deepEqual(built.filter(({ path }) => !existsSync(join(repository, path))), []);
+  assert.deepEqual(
+    built.filter(({ path }) => !existsSync(join(repository, path))),
+    [],
+  );
 });

@@ -80,9 +80,9 @@ export class SpaceCompaction {
 
   async #compact(share: number): Promise<void> {
     const { member, compact, log } = this.#options;
-    const { isSizeExact, databaseBytes, revision: newest } = member.machine.keyspace;
+    const { isSizeExact, deferred, databaseBytes, revision: newest } = member.machine.keyspace;
     // Otherwise an earlier compaction, perhaps of another member, may still free enough.
-    if (isSizeExact) {
+    if (isSizeExact || deferred.isPostponed) {
       member.thresholds.onMode?.('little space causes a compaction');
       this.#steppedAtBytes = databaseBytes;
       const revision = newest - Math.floor((1 - share) * this.#historyRevisions);

@@ -220,8 +220,9 @@ integrationTest('tiny values that wait for a second compaction do not hold the q
   assert.ok(!deferred.isPostponed);
 });
 
-integrationTest('a put passes if only a second compaction can drop the tombstones', async () => {
-  const { cluster, load } = await found(1, 1);
+/** A member whose disk was full of long keys without values. They are deleted, and their tombstones would not fit. */
+async function withTinyValuesDeleted(flags: readonly string[]) {
+  const { cluster, load } = await found(1, 1, flags);
   let count = 0;
   const put = () => {
     const key = `key/${createHash('sha512').update(`${count++}`).digest('hex')}`;
@@ -233,15 +234,28 @@ integrationTest('a put passes if only a second compaction can drop the tombstone
       .then(Boolean, () => false);
   while (await isTaken()) {
     while (await isTaken());
-    await load.compact();
+    if (flags.length === 0) await load.compact();
     await cluster.pass(2000);
   }
   await load.call('KV/DeleteRange', deleteRangeRequest.encode({ key: 'key/', rangeEnd: 'key0' }));
+  return { cluster, load, isTaken };
+}
+
+integrationTest('a put passes if only a second compaction can drop the tombstones', async () => {
+  const { cluster, load, isTaken } = await withTinyValuesDeleted([]);
   await load.compact();
   await cluster.pass(10_000);
   await load.untilTaken();
   await load.compact();
   await load.untilTaken();
+  for (let round = 0; round < 10; round++) assert.ok(await isTaken());
+});
+
+integrationTest('a member that compacts for space makes both compactions itself', async () => {
+  const { cluster, load, isTaken } = await withTinyValuesDeleted(['--auto-compaction-mode=space']);
+  await cluster.pass(10_000);
+  await load.untilTaken();
+  await cluster.pass(10_000);
   for (let round = 0; round < 10; round++) assert.ok(await isTaken());
 });
 

@@ -8,7 +8,8 @@ import { told } from '../log/told.ts';
 
 test('the quota and alarms are reported while they last', async () => {
   const world = told();
-  const machine = { keyspace: { databaseBytes: 0 }, roster: new Roster() };
+  const keyspace = { databaseBytes: 0, deferred: { isPostponed: false } };
+  const machine = { keyspace, roster: new Roster() };
   const member = { hasCaughtUp: true, machine } as unknown as Member;
   const quota = new Quota(member, 100, world.clock);
   watchSpace({ ...world, member, quota });

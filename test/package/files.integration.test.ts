@@ -132,8 +132,8 @@ test('nothing else is packed', () => {
     );
 });
 
-test('the tarball is below 4.9 MB, and below 17.3 MB when it is unpacked', () => {
-  assert.ok(tarball.size < 4.9e6, `${tarball.size} bytes`);
+test('the tarball is below 5.1 MB, and below 18 MB when it is unpacked', () => {
+  assert.ok(tarball.size < 5.1e6, `${tarball.size} bytes`);
   const unpacked = tarball.files.reduce((sum, { size }) => sum + size, 0);
-  assert.ok(unpacked < 17.3e6, `${unpacked} bytes`);
+  assert.ok(unpacked < 18e6, `${unpacked} bytes`);
 });

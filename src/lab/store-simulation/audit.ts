@@ -96,8 +96,10 @@ export class Audit {
   async #demand(isOver: () => boolean, what: () => string): Promise<void> {
     const { world, ledger, plan } = this.#scene;
     // A member may need the whole log, and the audit makes many calls one after the other.
+    // A full disk has many tables that are not merged, so a long read in tiny steps can take minutes.
+    const baseMs = plan.capacities === null ? 40_000 : 400_000;
     const patienceMs =
-      40_000 + 4 * aftermathMs(plan.network) + 2 * transferMs(plan.network, ledger.loggedBytes);
+      baseMs + 4 * aftermathMs(plan.network) + 2 * transferMs(plan.network, ledger.loggedBytes);
     if (await world.until(isOver, patienceMs)) return;
     for (const { name, life } of this.#cluster.machines) {
       const { role, leader, lastIndex, commitIndex, appliedIndex } =

@@ -62,6 +62,8 @@ export async function healthOf(channel: Channel, given: ArrayLike<unknown>): Pro
   try {
     const members = await listMembers(channel, true, inTime());
     const leaderId = await leaderIdOf(channel, inTime()).catch(() => null);
+    // etcd 3.4 lists its members without asking the others.
+    if (leaderId === '0') throw new StoreError(codes.unavailable, 'etcdserver: no leader', false);
     const leader = members.find(({ id }) => id === leaderId) ?? null;
     return { hasMajority: true, leader, members, error: null };
   } catch (error) {

@@ -11,3 +11,18 @@ export function onAbort(signal: AbortSignal, action: () => void): () => void {
   signal.addEventListener('abort', action, { once: true });
   return () => signal.removeEventListener('abort', action);
 }
+
+/** Like `AbortSignal.any`, which on Node.js 20 leaves memory behind in a signal that lives on. */
+export async function withAnySignal<Result>(
+  signals: readonly AbortSignal[],
+  use: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const any = new AbortController();
+  const forgets = signals.map((signal) => onAbort(signal, () => any.abort(signal.reason)));
+  for (const signal of signals) if (signal.aborted) any.abort(signal.reason);
+  try {
+    return await use(any.signal);
+  } finally {
+    for (const forget of forgets) forget();
+  }
+}

@@ -1,6 +1,6 @@
 /** Takes a lock or a leadership with a lease of its own, and leaves nothing behind if it fails. */
 
-import { onAbort } from '../../common/on-abort.ts';
+import { onAbort, withAnySignal } from '../../common/on-abort.ts';
 import { after } from '../../rpc/timers.ts';
 import { grantHold, type Hold, releaseMs } from './lease.ts';
 import type { OwnershipOptions } from './ownership.ts';
@@ -46,8 +46,8 @@ async function take(wish: Wish, own: Own): Promise<Hold> {
   const { channel, name, ttlSeconds } = wish;
   const hold = await grantHold(channel, ttlSeconds, name);
   try {
-    const signal = wish.signal ? AbortSignal.any([hold.signal, wish.signal]) : hold.signal;
-    const fencingToken = await own({ ...wish, hold, signal });
+    const signals = wish.signal ? [hold.signal, wish.signal] : [hold.signal];
+    const fencingToken = await withAnySignal(signals, (signal) => own({ ...wish, hold, signal }));
     hold.signal.throwIfAborted();
     return Object.assign(hold, { fencingToken });
   } catch (error) {

@@ -1,7 +1,7 @@
 /** The loop of an election: campaign, work, and campaign again. */
 
 import { once } from 'node:events';
-import { onAbort } from '../../common/on-abort.ts';
+import { withAnySignal } from '../../common/on-abort.ts';
 import { codes } from '../../rpc/grpc/status.ts';
 import { StoreError } from './errors.ts';
 import type { Hold } from './lease.ts';
@@ -38,7 +38,7 @@ export const printerFor =
     );
 
 export function whileLeading(leading: Leading): Promise<void> {
-  return withAny(leading.stops, async (stopped) => {
+  return withAnySignal(leading.stops, async (stopped) => {
     while (!stopped.aborted) {
       const failure = await leadOnce(leading, stopped);
       if (failure === null) continue;
@@ -61,7 +61,7 @@ async function leadOnce(
     if (error instanceof StoreError && !lastingCodes.includes(error.code)) return { error };
     throw error;
   }
-  return withAny([stopped, leadership.signal], async (signal) => {
+  return withAnySignal([stopped, leadership.signal], async (signal) => {
     try {
       if (!signal.aborted) await work(signal, leadership);
       // The work may have started something that runs until the signal is aborted.
@@ -80,18 +80,3 @@ const followsFrom = (signal: AbortSignal, error: unknown): boolean =>
   error === signal.reason ||
   error instanceof StoreError ||
   (error as Partial<Error> | undefined)?.name === 'AbortError';
-
-/** Like `AbortSignal.any`, which on Node.js 20 leaves memory behind in a signal that lives on. */
-async function withAny<Result>(
-  signals: readonly AbortSignal[],
-  use: (signal: AbortSignal) => Promise<Result>,
-): Promise<Result> {
-  const any = new AbortController();
-  const forgets = signals.map((signal) => onAbort(signal, () => any.abort(signal.reason)));
-  for (const signal of signals) if (signal.aborted) any.abort(signal.reason);
-  try {
-    return await use(any.signal);
-  } finally {
-    for (const forget of forgets) forget();
-  }
-}

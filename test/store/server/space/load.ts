@@ -9,7 +9,7 @@ export type Call = (path: string, request: Uint8Array) => Promise<Uint8Array>;
 
 export const noSpace: RegExp = /database space exceeded/;
 
-const mostPauses = 1000;
+const mostPauses = 6000;
 
 const keyOf = (number: number): string => `key/${1e8 + number}`;
 

@@ -44,7 +44,7 @@ newest: build $(ETCD_TOOLS) .tools/node-$(NEWEST_NODE)/.installed ## the quick t
 	$(ON_NEWEST) dist/test/run.js test
 	$(ON_NEWEST) dist/test/run.js integration $(NETWORK_TESTS)
 
-deep: build api $(ETCD_TOOLS) $(DEEP_TOOLS) ## all tests, with more inputs, all small worlds, Kubernetes and Wine, in an hour; ONLY=lsm
+deep: build api $(ETCD_TOOLS) $(DEEP_TOOLS) ## all tests, with more inputs, all small worlds, Kubernetes and Wine, in an hour or more; ONLY=lsm
 	@sh test/tools.sh check deep
 	node dist/test/run.js deep $(ONLY)
 

@@ -125,8 +125,8 @@ function byLoad(
 }
 
 /**
- * A state that outgrows `--keys-in-memory-bytes` moves to the disk, and a start applies only the log
- * after the last snapshot. So memory and the time of a start grow little with the keys.
+ * Keys are on the disk, and a start applies only the log after the last snapshot.
+ * So memory and the time of a start grow little with the keys.
  */
 function byKeys(print: Print): Promise<string> {
   return withCluster(1, async (cluster) => {

@@ -54,7 +54,7 @@ const product: { readonly [folder: string]: Rule } = {
   rpc: { values: ['common', 'node:'] },
   'store/api': { values: ['rpc'] },
   'store/tuning': { values: [] },
-  'store/mvcc': { values: ['store/tuning'] },
+  'store/mvcc': { values: ['common', 'store/tuning'] },
   'store/bolt': { values: [] },
   'store/x509': { values: ['common', 'node:'] },
   lsm: { values: ['storage', 'common'], types: ['machine'] },

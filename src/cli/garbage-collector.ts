@@ -17,29 +17,26 @@ export function tuneGarbageCollector(): void {
   setFlagsFromString('--no-parallel-scavenge');
 }
 
-/** From this budget on, the garbage that V8 allows is only a small part of it. In bytes. */
-const roomyBytes = 768 * 1024 * 1024;
+const mebibyte = 2 ** 20;
+
+/** From this budget on, the garbage that V8 allows is only a small part of it. */
+const roomyBytes = 768 * mebibyte;
 
 /** Sets the garbage collector up for a store with this memory budget, in bytes. */
 export function fitGarbageCollector(budgetBytes: number): void {
-  if (budgetBytes >= roomyBytes) letSmallHeapGrow();
-  else keepGarbageSmall(budgetBytes);
+  letHeapGrowBy(Math.min(budgetBytes / 5, 128 * mebibyte));
+  if (budgetBytes < roomyBytes) keepGarbageSmall(budgetBytes);
 }
 
-/** A heap below this size may grow to four times its size between two full collections. */
-const smallHeapBytes = 64 * 1024 * 1024;
-
 /**
- * V8 collects a small heap each time it has grown by a few megabytes, and then drops some compiled
- * code. A store's heap grows with every write, so this lets it pass the small sizes in large steps.
+ * V8 begins a full collection when the heap and new buffers have grown by a share of the heap. A store has a small heap
+ * and many short-lived buffers, so that would happen several times a second. Each time, V8 also drops compiled code.
  */
-function letSmallHeapGrow(): void {
-  setFlagsFromString('--heap-growing-percent=300');
-  const look = (): void => {
-    if (getHeapStatistics().used_heap_size < smallHeapBytes) ifStillRunning(1000, look);
-    else setFlagsFromString('--heap-growing-percent=0');
-  };
-  look();
+function letHeapGrowBy(bytes: number): void {
+  const percent = Math.round((100 * bytes) / getHeapStatistics().used_heap_size);
+  // With 0, V8 decides. It allows a large heap at least this much.
+  setFlagsFromString(`--heap-growing-percent=${percent < 50 ? 0 : Math.min(percent, 400)}`);
+  ifStillRunning(1000, () => letHeapGrowBy(bytes));
 }
 
 /** How often to look at the memory, in milliseconds. */
@@ -62,6 +59,7 @@ function keepGarbageSmall(budgetBytes: number): void {
   };
   let leastBytes = usedBytes();
   let mayGrow = true;
+  const shortBytes = Math.max(budgetBytes / 3, budgetBytes - 256 * mebibyte);
   const look = (): void => {
     ifStillRunning(lookMs, look);
     const young = mayGrow && getHeapSpaceStatistics().find((it) => it.space_name === 'new_space');
@@ -72,7 +70,7 @@ function keepGarbageSmall(budgetBytes: number): void {
     const bytes = usedBytes();
     leastBytes = Math.min(leastBytes, bytes);
     // A collection stops everything, so it is forced only if it may free much, and memory is getting short.
-    if (bytes - leastBytes < budgetBytes / 10 || bytes < budgetBytes / 3) return;
+    if (bytes - leastBytes < budgetBytes / 10 || bytes < shortBytes) return;
     collect();
     leastBytes = usedBytes();
   };

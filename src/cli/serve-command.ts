@@ -76,8 +76,8 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --memory-bytes SIZE            the memory that it may use, such as 512MiB (the limit of its
                                  container or of Node.js's heap). Other limits follow from it.
                                  In each SIZE, K, M, G and T are powers of 1024: 2G is 2GiB
-  --keys-in-memory-bytes SIZE    a state above this size moves to disk (1/16 of the memory, up to 256MiB)
-  --memtable-bytes SIZE          with the state on disk, flush changes at this size (1/64, up to 16MiB)
+  --keys-in-memory-bytes SIZE    the cache of keys and values (1/16 of the memory, up to 128MiB)
+  --memtable-bytes SIZE          write changes to a table at this size (1/64, up to 16MiB)
   --auto-compaction-mode MODE    periodic, revision, or space: only when the store is nearly full (periodic)
   --auto-compaction-retention R  the history to keep: a time, such as 1h, or revisions (0: all)
   --watch-progress-notify-interval D  how often idle watches with progress_notify get the revision (10m)

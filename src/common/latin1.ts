@@ -2,10 +2,14 @@
 const codesOf = Array.from({ length: 25 }, (_, length) => Array.from({ length }, () => 0));
 
 /** The same as `bytes.toString('latin1', from, to)`. For a short text, that call takes longer than a loop. */
-export function latin1(bytes: Buffer, from: number, to: number): string {
+export function latin1(bytes: Uint8Array, from: number, to: number): string {
   const length = to - from;
-  if (length >= codesOf.length) return bytes.toString('latin1', from, to);
+  if (length >= codesOf.length) return asBuffer(bytes).toString('latin1', from, to);
   const codes = codesOf[length] as number[];
   for (let at = 0; at < length; at++) codes[at] = bytes[from + at] as number;
   return String.fromCharCode.apply(null, codes);
 }
+
+/** The same memory as a Buffer. */
+export const asBuffer = (bytes: Uint8Array): Buffer =>
+  bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);

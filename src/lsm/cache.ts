@@ -109,6 +109,21 @@ export class BlockCache {
     this.#makeRoom();
   }
 
+  /** Frees the blocks of a table that is closed. */
+  drop(home: (CachedBlock | undefined)[]): void {
+    if (!home.some((cached) => cached !== undefined)) return;
+    for (let left = this.#count; left > 0; left--) {
+      const first = this.#takeFirst() as CachedBlock;
+      if (first.home === home && first.pins === 0) this.#remove(first);
+      else this.#append(first);
+    }
+  }
+
+  #remove({ block, home, at }: CachedBlock): void {
+    this.#bytes -= block.bytes.length + overheadBytes;
+    home[at] = undefined;
+  }
+
   #append(cached: CachedBlock): void {
     if (this.#last === null) this.#first = cached;
     else this.#last.next = cached;
@@ -136,10 +151,7 @@ export class BlockCache {
       if (first.isUsed) {
         first.isUsed = false;
         this.#append(first);
-      } else {
-        this.#bytes -= first.block.bytes.length + overheadBytes;
-        first.home[first.at] = undefined;
-      }
+      } else this.#remove(first);
     }
   }
 }

@@ -74,6 +74,11 @@ export class Compactor {
     return this.#lacksSpace || (!this.isThinning && !this.#thinning.isDone);
   }
 
+  /** Whether level 0 has twice its usual size. */
+  get hasBacklog(): boolean {
+    return this.#newestTables >= 2 * this.#options.shape.newestTables;
+  }
+
   /** Whether level 0 grows faster than it is merged. */
   get isLagging(): boolean {
     if (this.#lacksSpace) return false;

@@ -145,7 +145,7 @@ export class Engine {
 
   /** The length of all tables that have the present contents. */
   get diskBytes(): number {
-    return bytesOf(this.#levels.current.tables.flat());
+    return this.#levels.current.bytes;
   }
 
   /** The number of these tables. Each has an open file. */
@@ -265,9 +265,16 @@ export class Engine {
 
   /** Each part of a flush makes room for more writes. So they wait often and briefly, and not for a whole flush. */
   get #isFlushBehind(): boolean {
-    const { memtables, owedBytes } = this.#flusher;
-    const owedAtMost = (maxFull + 1) * this.#memtableBytes;
-    return memtables.length > maxFull && owedBytes + this.#memtable.size > owedAtMost;
+    if (this.#flusher.memtables.length <= maxFull) return false;
+    return this.#flusher.owedBytes + this.#memtable.size > (maxFull + 1) * this.#memtableBytes;
+  }
+
+  /** Whether flushes or compactions begin to fall behind. They should not rest then. */
+  get hasBacklog(): boolean {
+    const isFlushing = this.#flusher.memtables.length > 0;
+    return (
+      this.#compactor.hasBacklog || (isFlushing && 4 * this.#memtable.size > this.#memtableBytes)
+    );
   }
 
   /** Whether compactions should hurry. Writes are slowed down to their pace. */

@@ -38,6 +38,8 @@ export class Flusher {
   readonly #options: FlusherOptions;
   /** The newest first. */
   #waiting: readonly Flush[] = [];
+  /** The memtables that are not in tables yet, the newest first. */
+  memtables: readonly Memtable[] = [];
   #running: Promise<void> | null = null;
   /** How much of the oldest memtable counts as flushed. */
   #paidBytes = 0;
@@ -46,9 +48,9 @@ export class Flusher {
     this.#options = options;
   }
 
-  /** The memtables that are not in tables yet, the newest first. */
-  get memtables(): readonly Memtable[] {
-    return this.#waiting.flatMap(({ memtable }) => memtable ?? []);
+  #setWaiting(waiting: readonly Flush[]): void {
+    this.#waiting = waiting;
+    this.memtables = waiting.flatMap(({ memtable }) => memtable ?? []);
   }
 
   /**
@@ -61,18 +63,18 @@ export class Flusher {
 
   add(memtable: Memtable, position: Position, onDurable: () => void = () => {}): void {
     const source = (): Cursor => memtable.cursor(everything, always, false);
-    this.#waiting = [{ memtable, source, position, onDurable }, ...this.#waiting];
+    this.#setWaiting([{ memtable, source, position, onDurable }, ...this.#waiting]);
   }
 
   /** After a failure, these are forgotten. */
   addSorted(source: Cursor, position: Position, onDurable: () => void): void {
     const flush = { memtable: null, source: () => source, position, onDurable };
-    this.#waiting = [flush, ...this.#waiting];
+    this.#setWaiting([flush, ...this.#waiting]);
   }
 
   /** Forgets everything. No flush may be under way. */
   clear(): void {
-    this.#waiting = [];
+    this.#setWaiting([]);
   }
 
   /**
@@ -97,11 +99,11 @@ export class Flusher {
           this.#paidBytes = 0;
         });
         oldest.onDurable();
-        this.#waiting = this.#waiting.slice(0, -1);
+        this.#setWaiting(this.#waiting.slice(0, -1));
         this.#options.onFlushed();
       }
     } catch (error) {
-      this.#waiting = this.#waiting.filter(({ memtable }) => memtable !== null);
+      this.#setWaiting(this.#waiting.filter(({ memtable }) => memtable !== null));
       throw error;
     } finally {
       this.#running = null;

@@ -24,6 +24,8 @@ export type Tables = readonly Table[];
 
 export class Levels {
   readonly tables: readonly Tables[];
+  /** The length of all its tables. */
+  readonly bytes: number;
   /** For each level, the last keys of its tables, close together for a quick search. */
   readonly #indexes: readonly (BlockIndex | null)[];
   #users = 1;
@@ -32,6 +34,7 @@ export class Levels {
   /** @param onUnused called for each table that no levels have any more */
   constructor(tables: readonly Tables[], onUnused: (table: Table) => void) {
     this.tables = tables;
+    this.bytes = bytesOf(tables.flat());
     this.#indexes = tables.map((level, at) => (at === 0 ? null : indexOf(level)));
     this.#onUnused = onUnused;
     for (const table of tables.flat()) table.users++;

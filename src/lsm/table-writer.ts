@@ -6,7 +6,7 @@
  */
 
 import { crc32c } from '../storage/crc32c.ts';
-import type { Disk, DiskFile } from '../storage/disk.ts';
+import { type Disk, type DiskFile, syncedBytes } from '../storage/disk.ts';
 import { BlockBuilder } from './block.ts';
 import { addKey, createFilter, hashKey } from './bloom.ts';
 import { commonLength, withRoom } from './bytes.ts';
@@ -38,6 +38,7 @@ export class TableWriter {
   #chunk: Uint8Array = new Uint8Array(chunkBytes);
   #chunkUsed = 0;
   #written = 0;
+  #synced = 0;
   #hashes = new Int32Array(4096);
   #entries = 0;
   #deletions = 0;
@@ -115,6 +116,9 @@ export class TableWriter {
     await this.#file.write(this.#chunk.subarray(0, this.#chunkUsed), this.#written);
     this.#written += this.#chunkUsed;
     this.#chunkUsed = 0;
+    if (this.#written - this.#synced < syncedBytes) return;
+    this.#synced = this.#written;
+    await this.#file.sync();
   }
 
   /**

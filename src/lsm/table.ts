@@ -249,6 +249,7 @@ export class Table {
   }
 
   close(): Promise<void> {
+    this.#cache.drop(this.#cached);
     return this.#file.close();
   }
 }

@@ -13,12 +13,14 @@ export class KeptBytes {
     return this.#length;
   }
 
-  /** Copies the part. */
-  add(part: Uint8Array): void {
+  /** Copies the part. @param wholeLength how long the whole becomes, if that is known and paid for */
+  add(part: Uint8Array, wholeLength = 0): void {
     const length = this.#length + part.length;
     if (length > this.#memory.length) {
       // A few bytes in the pool of Node.js would keep all its other bytes alive.
-      const larger = Buffer.allocUnsafeSlow(Math.max(length, 2 * this.#memory.length));
+      const larger = Buffer.allocUnsafeSlow(
+        wholeLength >= length ? wholeLength : Math.max(length, 2 * this.#memory.length),
+      );
       this.#memory.copy(larger, 0, 0, this.#length);
       this.#memory = larger;
     }

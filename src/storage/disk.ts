@@ -97,3 +97,9 @@ export interface DiskFile {
   /** Closes the file. Writes that were not made durable may be lost. */
   close(): Promise<void>;
 }
+
+/**
+ * A long file is synced after each part of this many bytes. While the disk takes a part, the syncs of the log wait.
+ * (`bytes_per_sync` in RocksDB)
+ */
+export const syncedBytes: number = 1024 * 1024;

@@ -1,6 +1,6 @@
 /** The names of segments, and their preparation: segments are filled with zeros before use. */
 
-import { type Disk, type DiskFile, isDiskFull } from './disk.ts';
+import { type Disk, type DiskFile, isDiskFull, syncedBytes } from './disk.ts';
 
 const suffix = '.wal';
 
@@ -29,6 +29,8 @@ const zeros = Buffer.alloc(256 * 1024);
 export async function fillWithZeros(file: DiskFile, from: number, to: number): Promise<void> {
   for (let at = from; at < to; at += zeros.length) {
     await file.write(zeros.subarray(0, Math.min(zeros.length, to - at)), at);
+    const end = at + zeros.length;
+    if (end < to && (end - from) % syncedBytes === 0) await file.sync();
   }
   await file.sync();
 }

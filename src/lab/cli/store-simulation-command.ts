@@ -28,7 +28,7 @@ The same seed gives the same run. A single run prints all that happens.
       --max-failures N   stop after N failing seeds; default 10
       --no-shrink        do not reduce the first failing seed to few steps, thresholds and links
       --steps LIST       for one run: take only these steps, such as 3,17,40
-      --thresholds LIST  for one run: draw only these thresholds, such as keysBytes,countedKeys
+      --thresholds LIST  for one run: draw only these thresholds, such as cacheBytes,countedKeys
       --links LIST       for one run: draw only these links, such as n1-n2,n2-n3
       --json             print only the results, as one line of JSON
 

@@ -322,10 +322,11 @@ export class Audit {
         ];
         const { keyspace } = root.connection.offer.member.machine;
         if (replies.some(({ error }) => error) || keyspace.compactRevision < revision) return false;
-        const { old, changes, values, leased } = keyspace.versions as EngineVersions;
-        const views = [old, changes, values, leased].map((map) => map.view());
-        const counts = await Promise.all(views.map((view) => view.count(everything)));
-        for (const view of views) view.release?.();
+        const versions = keyspace.versions as EngineVersions;
+        const { old, changes, values, leased } = versions;
+        const views = [old, changes, values, leased].map((map) => versions.viewOf<unknown>(map));
+        const counts = await Promise.all(views.map(({ view }) => view.count(everything)));
+        for (const { release } of views) release();
         if (`${counts}` === '0,1,0,0') return true;
         const detail = `${machine.name} has ${counts.join(', ')} entries in old, changes, values and leased`;
         world.break('a compaction leaves nothing behind', detail);

@@ -52,8 +52,9 @@ export class Corruption {
       const { health, life, volume } = machine;
       const isStopped = life === null || dice.chance(0.3);
       if (isStopped) this.#cluster.interrupt(machine, dice);
-      // A member that has lost several of them, or one before it has joined, needs a person.
-      const done = harm(volume, dice, !health.isWhole);
+      // A member that has lost several JSON files, or one before it has joined, needs a person. An only member without
+      // cluster.json looks like one of 0.2.0, and gets a new identity.
+      const done = harm(volume, dice, !health.isWhole || this.#cluster.machines.length === 1);
       if (done === null) continue;
       if (machine === this.#cluster.leader && !isStopped) world.reach('a leader is damaged');
       if (!health.isWhole && !health.isHarmed) world.reach('a member is damaged while it joins');

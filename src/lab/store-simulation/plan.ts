@@ -98,15 +98,6 @@ export interface Selection {
   readonly links?: readonly string[];
 }
 
-/** In some runs, keys move between memory and the disk all the time. By chance alone, they would seldom return. */
-const tidal: {
-  readonly thresholds: DrawnThresholds;
-  readonly factors: { readonly [kind: string]: number };
-} = {
-  thresholds: { keysBytes: 20_000, returnDivisor: 1, memtableBytes: 4000, awaitingDeletions: 0 },
-  factors: { fill: 1, clear: 4, lurk: 2, kill: 1 },
-};
-
 /** Whether its seed has drawn a network, even if a selection has left out all links. */
 export const hasNetwork = ({ largeValueBytes }: Plan): boolean => largeValueBytes > 0;
 
@@ -152,8 +143,6 @@ export function drawPlan(seed: number): Plan {
   const maxRequestBytes = !isSlow && dice.chance(0.2) ? 3000 : 1_500_000;
   const comparesHashes = dice.chance(0.4);
   const hasUsers = dice.chance(0.2);
-  // Their deletions copy all keys at once.
-  const isTidal = dice.chance(0.15) && !hasSmallDisks;
   const largeValueBytes = isSlow ? dice.one([100_000, 300_000, 900_000]) : 0;
   // With such a short log, a follower that misses large values needs a snapshot.
   const shortLog = isSlow && dice.chance(0.5) ? { logBytes: largeValueBytes } : {};
@@ -161,7 +150,6 @@ export function drawPlan(seed: number): Plan {
   const thresholds = drawThresholds(dice, founders + 1, { hasNetwork: isSlow, hasSmallDisks }).map(
     (own) => ({
       ...own,
-      ...(isTidal && tidal.thresholds),
       ...shortLog,
       ...(hasSmallDisks && ofSmallDisks),
       ...(victims !== 'none' && drawQuickScrub(dice)),
@@ -190,7 +178,7 @@ export function drawPlan(seed: number): Plan {
     comparesHashes,
     victims,
     hasUsers,
-    keyCount: isTidal ? 100 : dice.one([6, 30, 100, 300, 1000]),
+    keyCount: dice.one([6, 30, 100, 300, 1000]),
     longChance: dice.one([0, 0.005, 0.03]),
     latencyMs: dice.one([0.2, 1, 5]),
     network,
@@ -199,7 +187,6 @@ export function drawPlan(seed: number): Plan {
     spreadMs: dice.one([10, 10, 10, 3000]),
     steps: drawSteps(dice, {
       hasUsers,
-      isTidal,
       needsMember: comparesHashes && founders === 1,
       floods: hasSmallDisks ? 3 : 0,
       corruptions: { none: 0, any: 5, inTurn: 2 * founders, same: 8, majority: 3 }[victims],
@@ -219,7 +206,7 @@ const drawQuickScrub = (dice: Dice): DrawnThresholds => ({
   scrubBytesPerSecond: dice.between(2_000_000, 10_000_000),
 });
 
-interface StepsOptions extends Record<'hasUsers' | 'isTidal' | 'needsMember', boolean> {
+interface StepsOptions extends Record<'hasUsers' | 'needsMember', boolean> {
   /** How many steps are of the kinds `corrupt` and `flood`. */
   readonly corruptions: number;
   readonly floods: number;
@@ -228,19 +215,17 @@ interface StepsOptions extends Record<'hasUsers' | 'isTidal' | 'needsMember', bo
 /** Each run leaves some kinds out and has much more of others, as in swarm testing (Groce et al., 2012). */
 function drawSteps(
   dice: Dice,
-  { hasUsers, isTidal, needsMember, corruptions, floods }: StepsOptions,
+  { hasUsers, needsMember, corruptions, floods }: StepsOptions,
 ): readonly Step[] {
-  const factorOf = (kind: string): number =>
-    isTidal ? (tidal.factors[kind] ?? 0.5) : dice.one([0, 1, 1, 1, 1, 4]);
   const isAllowed = (kind: string): boolean => hasUsers || !['changeUsers', 'logIn'].includes(kind);
   const urn = Object.entries(weights)
     .filter(([kind]) => isAllowed(kind))
     .flatMap(([kind, weight]) =>
-      dice.some(Math.round(10 * weight * factorOf(kind)), () => kind as StepKind),
+      dice.some(Math.round(10 * weight * dice.one([0, 1, 1, 1, 1, 4])), () => kind as StepKind),
     );
-  const longestGapMs = isTidal ? 500 : dice.one([20, 100, 200]);
+  const longestGapMs = dice.one([20, 100, 200]);
   const fixed = new Map<number, StepKind>();
-  if (isTidal || dice.chance(0.5)) fixed.set(0, 'grantLong');
+  if (dice.chance(0.5)) fixed.set(0, 'grantLong');
   if (hasUsers) fixed.set(10, 'setUpUsers');
   if (needsMember) fixed.set(30, 'addMember');
   const length = dice.one([60, 100, 200]);

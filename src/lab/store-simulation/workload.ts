@@ -19,12 +19,10 @@ import type { Reached } from './world.ts';
 const userNames = ['root', 'ann', 'bob'];
 const roleNames = ['root', 'ann', 'bob', 'shared'];
 
-/** The modes with which background work begins. Keys may return to memory after a purge. */
+/** The modes with which background work begins. */
 const changes: readonly Reached[] = [
   'tables are purged',
-  'tables are purged',
-  'tables are purged',
-  'keys move to the disk',
+  'a command waits between steps',
   'a part of the counts is divided',
   'a deletion is deferred',
   'a deletion is carried out after its compaction',

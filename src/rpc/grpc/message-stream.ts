@@ -111,7 +111,7 @@ export class MessageStream {
 
   #push(chunk: Buffer): void {
     if (this.#kept.length === 0 && !this.#isInflating) return this.#kept.add(this.#take(chunk));
-    this.#kept.add(chunk);
+    this.#kept.add(chunk, this.#needs);
     if (!this.#isInflating && this.#kept.length >= Math.max(prefixBytes, this.#needs))
       this.#takeKept();
   }

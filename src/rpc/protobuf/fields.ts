@@ -14,6 +14,7 @@ const field = (number: number, kind: Field['kind'], more: Partial<Field> = {}): 
 });
 
 export const bytes = (number: number): Field => field(number, 'bytes');
+export const view = (number: number): Field => field(number, 'view');
 export const text = (number: number): Field => field(number, 'text');
 export const bool = (number: number): Field => field(number, 'bool');
 export const int = (number: number): Field => field(number, 'int');

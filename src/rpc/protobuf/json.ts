@@ -25,6 +25,7 @@ export function toJson<T extends object>(type: MessageType<T>, message: T): Json
 function valueToJson({ kind, names, type }: Field, value: unknown): Json {
   switch (kind) {
     case 'bytes':
+    case 'view':
       return Buffer.from(value as string, 'latin1').toString('base64');
     case 'text':
     case 'bool':
@@ -85,7 +86,8 @@ function valueFromJson(
 ): unknown {
   const wrong = (what: string): ProtobufFault => new ProtobufFault(`${name} is ${what}`);
   switch (kind) {
-    case 'bytes': {
+    case 'bytes':
+    case 'view': {
       // Both alphabets of base64 are used, with and without padding. Some programs break lines.
       const digits = typeof value === 'string' ? value.replace(/[\r\n]/g, '') : '?';
       const isBase64 = /^[\w+/-]*={0,2}$/.test(digits);

@@ -10,12 +10,14 @@ import { Writer } from './writer.ts';
 export interface Field {
   readonly number: number;
   /**
-   * `bytes` are byte strings: texts with a character for each byte. `int` is an int64 as a number,
+   * `bytes` are byte strings: texts with a character for each byte. A `view` of them is a part of the decoded array,
+   * which saves the copy. `int` is an int64 as a number,
    * `long` and `unsigned` are int64 and uint64 as bigints. `exact` is an int64 as a number if that is exact, and
    * otherwise as a bigint.
    */
   readonly kind:
     | 'bytes'
+    | 'view'
     | 'text'
     | 'bool'
     | 'uint32'
@@ -55,14 +57,14 @@ interface NamedField extends Field {
 }
 
 const wireTypeOf = (kind: Field['kind']): number =>
-  kind === 'bytes' || kind === 'text' || kind === 'message' ? wireTypes.bytes : wireTypes.varint;
+  ['bytes', 'view', 'text', 'message'].includes(kind) ? wireTypes.bytes : wireTypes.varint;
 
 const nothing: readonly never[] = Object.freeze([]);
 
 function defaultOf({ kind, isRepeated, isOptional }: Field): Value {
   if (isRepeated) return nothing;
   if (isOptional) return undefined;
-  if (kind === 'bytes' || kind === 'text') return '';
+  if (kind === 'bytes' || kind === 'view' || kind === 'text') return '';
   if (kind === 'long' || kind === 'unsigned') return 0n;
   return kind === 'bool' ? false : 0;
 }
@@ -88,6 +90,12 @@ export class MessageType<T extends object> {
       this.#byNumber[field.number] = field;
       this.#empty[field.name] = field.empty;
     }
+  }
+
+  /** The same message, with some fields read in another way. */
+  with<Other extends object>(fields: { readonly [name in keyof T]?: Field }): MessageType<Other> {
+    const table = Object.fromEntries(this.fields.map((field) => [field.name, field]));
+    return new MessageType<Other>({ ...table, ...fields } as never);
   }
 
   /** A message with these fields, and defaults for all others. */
@@ -155,6 +163,8 @@ function readValue(reader: Reader, field: Field, end: number, depth: number): Va
   switch (field.kind) {
     case 'bytes':
       return reader.text(end, 'latin1');
+    case 'view':
+      return reader.view(end);
     case 'text':
       return reader.text(end, 'utf8');
     case 'int':
@@ -185,7 +195,8 @@ function writeField(writer: Writer, { kind, tag, type }: NamedField, value: Valu
   writer.varint(tag);
   switch (kind) {
     case 'bytes':
-      return writer.byteString(value as string);
+    case 'view':
+      return writer.byteString(value as string | Uint8Array);
     case 'text':
       return writer.text(value as string);
     case 'int':

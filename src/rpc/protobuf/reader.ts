@@ -1,6 +1,6 @@
 /** Reads the parts of a protobuf message from bytes. */
 
-import { latin1 } from '../../common/latin1.ts';
+import { asBuffer, latin1 } from '../../common/latin1.ts';
 import { bigLeb128At, readLeb128 } from '../../common/leb128.ts';
 
 /** The bytes are not a protobuf message. */
@@ -22,10 +22,7 @@ export class Reader {
   at: number;
 
   constructor(bytes: Uint8Array) {
-    this.bytes =
-      bytes instanceof Buffer
-        ? bytes
-        : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.bytes = asBuffer(bytes);
     this.at = 0;
   }
 
@@ -63,6 +60,13 @@ export class Reader {
     this.at = start + length;
     if (encoding === 'latin1') return latin1(this.bytes, start, this.at);
     return this.bytes.toString(encoding, start, this.at);
+  }
+
+  /** Bytes after their length. They are not copied. */
+  view(end: number): Uint8Array {
+    const length = this.length(end);
+    this.at += length;
+    return this.bytes.subarray(this.at - length, this.at);
   }
 
   /** An int64 as a number. Beyond 2 ** 53 it is the nearest number. */

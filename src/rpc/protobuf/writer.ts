@@ -52,8 +52,9 @@ export class Writer {
   }
 
   /** The characters of a byte string, one byte each, after their number. */
-  byteString(value: string): void {
+  byteString(value: string | Uint8Array): void {
     this.varint(value.length);
+    if (typeof value !== 'string') return this.encoded(value);
     this.#reserve(value.length);
     this.#buffer.write(value, this.#at, 'latin1');
     this.#at += value.length;

@@ -3,9 +3,10 @@
  * file says which versions belong into a backup, and where those of a backup belong in a keyspace. The caller sorts.
  */
 
-import { type HistoryState, valueAt } from './history.ts';
-import { Scan } from './map-scan.ts';
+import type { HistoryState } from './history.ts';
+import { valueAt } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
+import { Scan } from './scan.ts';
 import type { Steps } from './steps.ts';
 import type { ChangeRecord, Version } from './versions.ts';
 

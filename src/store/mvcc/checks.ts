@@ -30,7 +30,7 @@ export function checkRange(request: Pick<RangeRequest, 'key' | 'sortOrder' | 'so
 /** @throws RefusedRequest */
 export function checkPut(request: PutRequest): void {
   checkKey(request);
-  if (request.ignoreValue && request.value !== '') throw new RefusedRequest('valueProvided');
+  if (request.ignoreValue && request.value.length > 0) throw new RefusedRequest('valueProvided');
   if (request.ignoreLease && request.lease !== 0n) throw new RefusedRequest('leaseProvided');
 }
 

@@ -1,7 +1,7 @@
 /** Garbage collection: deletes compacted versions, a few at a time. It does not affect reads. */
 
-import { type HistoryState, valueAt } from './history.ts';
-import { type Entries, type KeyRange, mayHaveMore } from './ordered-map.ts';
+import type { HistoryState } from './history.ts';
+import { type Entries, type KeyRange, mayHaveMore, valueAt } from './ordered-map.ts';
 import { databaseBytesOf } from './sizes.ts';
 import type { Steps } from './steps.ts';
 import { isPair } from './values.ts';
@@ -18,7 +18,7 @@ import {
 type Stored = Pick<HistoryState, 'old' | 'changes' | 'thresholds'>;
 
 export class Collector {
-  readonly #versions: () => Versions;
+  readonly #versions: Versions;
   readonly #onDropped: (version: Version) => void;
   /** All changes before this key are deleted. Starting here avoids a slow scan over their tombstones on disk. */
   #collectedUntil = '';
@@ -31,7 +31,7 @@ export class Collector {
   /** The database size of that revision's hidden versions. They stay for watches, but no compaction could free them. */
   lastHiddenBytes = 0;
 
-  constructor(versions: () => Versions, onDropped: (version: Version) => void) {
+  constructor(versions: Versions, onDropped: (version: Version) => void) {
     this.#versions = versions;
     this.#onDropped = onDropped;
   }
@@ -64,8 +64,10 @@ export class Collector {
       deletedAt.set(key, revisionOf(at));
       yield* this.#drop(state, key, revisionOf(at), true);
     }
-    this.#versions().changes.write(useless.map(([at]) => [at, undefined]));
-    for (const [, { hidden }] of useless) if (hidden !== undefined) this.#onDropped(hidden);
+    for (const [at, { hidden }] of useless) {
+      this.#versions.changes.delete(at);
+      if (hidden !== undefined) this.#onDropped(hidden);
+    }
     const end = useless.at(-1)?.[0];
     if (end !== undefined) {
       this.#collectedUntil = `${end}\0`;
@@ -93,13 +95,13 @@ export class Collector {
     const at = oldKey(key, revision);
     const version = revision === 0 ? undefined : yield* valueAt(old, at);
     if (version === undefined || (isDeletion && version.version !== 0)) return;
-    this.#versions().old.write([[at, undefined]]);
+    this.#versions.old.delete(at);
     this.forget(version);
   }
 
   /** Drops a version that no map has any more. */
   forget(version: Version): void {
     this.#onDropped(version);
-    if (!isPair(version)) this.#versions().values.write([[valueKey(version), undefined]]);
+    if (!isPair(version)) this.#versions.values.delete(valueKey(version));
   }
 }

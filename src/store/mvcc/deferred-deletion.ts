@@ -5,8 +5,8 @@
  * Before a compaction, they must be copied to `old`. Afterwards they can just be dropped. So a very large deletion waits
  * for one, and needs no space.
  *
- * Until it has ended, views show the maps as they will be: see deferred-views.ts. A command reads its single
- * keys from the maps themselves, so these leave out of turn, before it is applied.
+ * Until it has ended, views show the maps as they will be: see deferred-views.ts. A key that is put
+ * again leaves out of turn.
  */
 
 import type { Thresholds } from '../tuning/thresholds.ts';
@@ -86,19 +86,19 @@ export class DeferredDeletion {
   /** Removes the first deleted keys of a range from `live`, and returns them. Several calls may be under way. */
   *take(versions: Versions, wanted: KeyRange, limit: number): Steps<readonly Version[]> {
     const range = intersection(wanted, this.#rest);
-    const view = versions.live.view();
+    const view = versions.view();
     const missed = new Set<string>();
     this.#missed.add(missed);
     let found: Entries<Version>;
     try {
-      found = (yield view.read(
+      found = (yield view.live.read(
         range,
         limit,
         false,
         this.#thresholds.stepBytes,
       )) as Entries<Version>;
     } finally {
-      view.release?.();
+      view.release();
       this.#missed.delete(missed);
     }
     if (versions.hasEnded) return [];
@@ -106,7 +106,7 @@ export class DeferredDeletion {
       .map(([, version]) => version)
       .filter(({ key, modRevision }) => modRevision < this.place.revision && !missed.has(key));
     // This fails after a fault of the disk. The keys must then stay for the other steps.
-    versions.live.write(taken.map(({ key }) => [key, undefined]));
+    for (const { key } of taken) versions.live.delete(key);
     for (const others of this.#missed) for (const { key } of taken) others.add(key);
     const rest = restOf(range, found, limit);
     if (range.from <= this.#rest.from) this.#pass(rest?.from ?? range.to);
@@ -126,8 +126,8 @@ export class DeferredDeletion {
     const tombstones = versions.map(({ key }) => deleted(key, this.place.revision));
     const lossOf = ({ key, value }: Version): number => key.length + changeBytes - lengthOf(value);
     this.lossBytes += versions.reduce((sum, version) => sum + lossOf(version), 0);
-    old.write(tombstones.map(oldEntry));
-    changes.write(versions.map((version) => changeEntry(this.place, version)));
+    for (const tombstone of tombstones) old.set(...oldEntry(tombstone));
+    for (const version of versions) changes.set(...changeEntry(this.place, version));
     return tombstones;
   }
 }

@@ -3,16 +3,16 @@
 import type { Thresholds } from '../tuning/thresholds.ts';
 import { DeferredDeletion } from './deferred-deletion.ts';
 import type { Place, Remaining } from './deferred-views.ts';
-import { everything, isIn, type KeyRange } from './ordered-map.ts';
+import { everything, isIn, type KeyRange, oneKey } from './ordered-map.ts';
 import type { Steps } from './steps.ts';
 import type { Version, Versions } from './versions.ts';
 
-/** While writes slow down, a command carries this many keys out for each one that it may rewrite. */
+/** While writes slow down, a put carries this many keys out. */
 const keysPerRewrite = 10;
 
 /** The keyspace, as its deletions use it. */
 export interface Owner {
-  versions(): Versions;
+  readonly versions: Versions;
   revision(): number;
   compactRevision(): number;
   noteTombstone(tombstone: Version): void;
@@ -58,7 +58,7 @@ export class DeferredDeletions {
     return this.#all.map(({ remaining }) => remaining);
   }
 
-  /** Whether commands must wait until the deletions have passed some of the rewritten keys. */
+  /** Whether puts into their ranges must wait until the deletions have passed some of the rewritten keys. */
   get isOverrun(): boolean {
     return this.#rewrittenBytes > 4 * this.#thresholds.rewrittenBytes;
   }
@@ -150,28 +150,23 @@ export class DeferredDeletions {
   *carryOut(limit: number = this.#thresholds.stepKeys, isCollected = false): Steps<boolean> {
     const oldest = this.#next ?? this.#all[0];
     if (oldest !== undefined) yield* this.#carryOut(oldest, everything, limit, isCollected);
-    return !this.isEmpty && !this.#owner.versions().hasEnded;
+    return !this.isEmpty && !this.#owner.versions.hasEnded;
   }
 
-  /** Prepares for commands that name these keys: removes the deleted ones from `live`. */
-  *makeWay(singleKeys: readonly KeyRange[]): Steps<void> {
+  /** Prepares for a put: if its key is deleted, it leaves `live`. */
+  *makeWay(key: string): Steps<void> {
     const { rewrittenBytes, stepKeys, onMode } = this.#thresholds;
-    const isSlow = this.#rewrittenBytes > rewrittenBytes;
-    let owedKeys = isSlow ? keysPerRewrite * singleKeys.filter((key) => this.meets(key)).length : 0;
-    while ((owedKeys > 0 || this.isOverrun) && !this.isEmpty && !this.#owner.versions().hasEnded) {
-      // The copies might not fit. Puts end soon on such a disk, so their names take little more memory.
-      if (this.disk.isTight) break;
+    const range = oneKey(key);
+    if (!this.meets(range)) return;
+    let isOwing = this.#rewrittenBytes > rewrittenBytes;
+    // On a tight disk, the copies might not fit. Puts end soon there, so their names take little more memory.
+    for (; (isOwing || this.isOverrun) && !this.isEmpty && !this.disk.isTight; isOwing = false) {
       onMode?.(this.isOverrun ? 'rewritten keys stop writes' : 'rewritten keys slow writes down');
       const fullest = this.#all.reduce((a, b) => (b.rewrittenBytes > a.rewrittenBytes ? b : a));
-      const limit = this.isOverrun ? stepKeys : Math.min(owedKeys, stepKeys);
-      yield* this.#carryOut(fullest, everything, limit, false);
-      owedKeys -= limit;
+      yield* this.#carryOut(fullest, everything, this.isOverrun ? stepKeys : keysPerRewrite, false);
     }
-    for (const deletion of this.#all) {
-      for (const key of singleKeys) {
-        if (deletion.meets(key)) yield* this.#carryOut(deletion, key, stepKeys, false);
-      }
-    }
+    const deletion = this.#all.find((each) => each.meets(range));
+    if (deletion !== undefined) yield* this.#carryOut(deletion, range, stepKeys, false);
   }
 
   *#carryOut(
@@ -181,7 +176,7 @@ export class DeferredDeletions {
     isCollected: boolean,
   ): Steps<void> {
     const owner = this.#owner;
-    const versions = owner.versions();
+    const versions = owner.versions;
     const taken = yield* deletion.take(versions, range, limit);
     if (isCollected) this.#thresholds.onMode?.('a deletion is carried out after its compaction');
     // What is compacted already need not be written first. But the compacted revision itself can still be watched.

@@ -1,6 +1,7 @@
 /** Views that show the maps as they will be when deferred deletions are carried out. */
 
 import { deleted, type HistoryState } from './history.ts';
+import type { MemoryView } from './memory-map.ts';
 import {
   type Entries,
   intersection,
@@ -8,7 +9,6 @@ import {
   isIn,
   type KeyRange,
   mayHaveMore,
-  type OrderedMap,
   oneKey,
   type View,
 } from './ordered-map.ts';
@@ -32,7 +32,7 @@ export interface Place {
 export interface Remaining extends Place {
   readonly rest: KeyRange;
   readonly awaitsCompaction: boolean;
-  readonly rewritten: Pick<OrderedMap<true>, 'read' | 'count'>;
+  readonly rewritten: MemoryView<true>;
 }
 
 type Entry<Value> = Entries<Value>[number];
@@ -60,15 +60,24 @@ export function viewsAfter(
 ): Views {
   const { rewrittenKeys } = stored.thresholds;
   let { live } = stored;
-  const [old, changes] = [[stored.old], [stored.changes]];
+  const old: Ranges<Version>[] = [stored.old];
+  const changes: Ranges<ChangeRecord>[] = [stored.changes];
   for (const remaining of deletions) {
     const gone = within(remaining.rest, deletedIn(remaining, stored.live, rewrittenKeys));
     live = liveAfter(remaining, live, rewrittenKeys);
     old.push(oldOf(remaining.revision, gone));
     changes.push(changesOf(remaining, gone));
   }
-  return { live, old: union(old), changes: union(changes) };
+  return { live, old: withGet(union(old)), changes: withGet(union(changes)) };
 }
+
+/** A view without lookups. */
+type Ranges<Value> = Omit<View<Value>, 'get'>;
+
+const withGet = <Value>(ranges: Ranges<Value>): View<Value> => ({
+  ...ranges,
+  get: (key) => whenAll([ranges.read(oneKey(key), 1)], ([found]) => found?.[0]?.[1]),
+});
 
 /** The keys on both sides of the deletion, and those within it that were put again. */
 function liveAfter(
@@ -80,7 +89,7 @@ function liveAfter(
     { from: '', to: rest.from },
     ...(rest.to === null ? [] : [{ from: rest.to, to: null }]),
   ];
-  const between: View<Version> = {
+  const between: Ranges<Version> = {
     read(range, limit, isReverse, maxBytes) {
       const most = maxBytes === undefined ? limit : Math.min(limit, rewrittenKeys);
       const keys = rewritten.read(range, most, isReverse);
@@ -91,7 +100,9 @@ function liveAfter(
     },
     count: rewritten.count,
   };
-  return union([...sides.map((side) => within(side, live)), between]);
+  const ranges = union([...sides.map((side) => within(side, live)), between]);
+  const isGone = (key: string): boolean => isIn(rest, key) && rewritten.get(key) === undefined;
+  return { ...ranges, get: (key) => (isGone(key) ? undefined : live.get(key)) };
 }
 
 /** The versions in `live` that are older than the deletion. Only for ranges within it. */
@@ -99,7 +110,7 @@ function deletedIn(
   { revision, rewritten }: Remaining,
   live: View<Version>,
   rewrittenKeys: number,
-): View<Version> {
+): Ranges<Version> {
   return {
     read(range, limit, isReverse = false, maxBytes) {
       const wanted = limit + Math.min(rewrittenKeys, rewritten.count(range));
@@ -119,7 +130,7 @@ function deletedIn(
   };
 }
 
-const within = <Value>(part: KeyRange, view: View<Value>): View<Value> => ({
+const within = <Value>(part: KeyRange, view: Ranges<Value>): Ranges<Value> => ({
   read(range, ...limits) {
     const both = intersection(range, part);
     return isEmpty(both) ? [] : view.read(both, ...limits);
@@ -131,7 +142,7 @@ const within = <Value>(part: KeyRange, view: View<Value>): View<Value> => ({
 });
 
 /** The versions and tombstones of the remaining keys, for `old`. It counts only ranges of whole keys. */
-function oldOf(revision: number, gone: View<Version>): View<Version> {
+function oldOf(revision: number, gone: Ranges<Version>): Ranges<Version> {
   const keysOf = ({ from, to }: KeyRange): KeyRange => {
     const [first] = from === '' ? [''] : delimitedKeyIn(from, 0);
     const [last] = to === null ? [null] : delimitedKeyIn(to, 0);
@@ -147,7 +158,7 @@ function oldOf(revision: number, gone: View<Version>): View<Version> {
 }
 
 /** The changes of the remaining keys. */
-function changesOf(place: Place, gone: View<Version>): View<ChangeRecord> {
+function changesOf(place: Place, gone: Ranges<Version>): Ranges<ChangeRecord> {
   const first = changeKey(place.revision, place.position);
   const next = changeKey(place.revision, place.position + 1);
   const keysOf = ({ from, to }: KeyRange): KeyRange => ({
@@ -164,11 +175,11 @@ function changesOf(place: Place, gone: View<Version>): View<ChangeRecord> {
  * @param keysOf the keys that have entries in a range
  */
 function derived<Value>(
-  live: View<Version>,
+  live: Ranges<Version>,
   keysOf: (range: KeyRange) => KeyRange,
   entriesPerKey: number,
   entriesOf: (version: Version) => Entries<Value>,
-): View<Value> {
+): Ranges<Value> {
   return {
     read: (range, limit, isReverse = false, maxBytes) =>
       // The key at either end may have no entry in the range.
@@ -185,7 +196,7 @@ function derived<Value>(
 }
 
 /** The entries of views that have no key in common. */
-function union<Value>(views: readonly View<Value>[]): View<Value> {
+function union<Value>(views: readonly Ranges<Value>[]): Ranges<Value> {
   return {
     read(range, limit, isReverse = false, maxBytes) {
       const order = (a: string, b: string): number => (a < b === isReverse ? 1 : -1);

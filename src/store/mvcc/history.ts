@@ -1,9 +1,10 @@
 /** Reads the events of the keyspace, revision by revision, for watches. */
 
-import { type Entries, mayHaveMore, oneKey, type View } from './ordered-map.ts';
+import { type Entries, mayHaveMore, type View, valueAt } from './ordered-map.ts';
+import type { KnownChange } from './recent-changes.ts';
 import type { KeyValue } from './requests.ts';
 import type { Steps } from './steps.ts';
-import { pairOf } from './values.ts';
+import { paired, pairOf } from './values.ts';
 import {
   bytesOf,
   type ChangeRecord,
@@ -49,7 +50,7 @@ export interface Interest {
   readonly maxBytes: number;
 }
 
-export const allEvents: Interest = { wants: () => 'previous', maxBytes: Number.POSITIVE_INFINITY };
+const allEvents: Interest = { wants: () => 'previous', maxBytes: Number.POSITIVE_INFINITY };
 
 /** The wanted events of the first revision exceed `Interest.maxBytes`. */
 export class RevisionTooLarge extends Error {
@@ -149,10 +150,10 @@ function byRevision(changes: Entries<ChangeRecord>): ReadonlyMap<number, ChangeR
 }
 
 /** Null if they are too large. A transaction may change a key twice. Both events then have the pair from before it. */
-function* eventsOf(
+export function* eventsOf(
   state: HistoryState,
   revision: number,
-  changes: readonly ChangeRecord[],
+  changes: readonly KnownChange[],
   interest: Interest,
 ): Steps<KeyEvent[] | null> {
   const first = new Map<string, number>();
@@ -166,7 +167,7 @@ function* eventsOf(
   const events: KeyEvent[] = [];
   let [bytes, pausedBytes] = [0, 0];
   for (const change of changes) {
-    const { key, isDeletion } = change;
+    const { key, isDeletion, after, value } = change;
     const wanted = interest.wants(key, isDeletion);
     if (wanted === 'nothing') continue;
     const replaced = first.get(key) ?? change.replaced;
@@ -176,10 +177,11 @@ function* eventsOf(
       change.replaced > 0 &&
       replaced > 0 &&
       revision > state.compactRevision;
-    const prevKv = isPrevKept ? yield* versionAt(state, key, replaced) : undefined;
+    const prevKv = isPrevKept ? yield* versionAt(state, key, replaced, change.before) : undefined;
     const kv = isDeletion
       ? deleted(key, revision)
-      : (hidden.get(key) ?? (yield* versionAt(state, key, revision)));
+      : (hidden.get(key) ??
+        (after ? paired(after, value) : yield* versionAt(state, key, revision)));
     if (kv === undefined) continue;
     const event = { isDeletion, kv, prevKv };
     events.push(event);
@@ -192,22 +194,17 @@ function* eventsOf(
   return events;
 }
 
-/** The pair that a revision has made. */
+/** The pair that a revision has made. @param known a version of that key, which may save the lookup */
 export function* versionAt(
   { live, old, values }: VersionsView,
   key: string,
   revision: number,
+  known?: Version,
 ): Steps<KeyValue | undefined> {
-  const newest = yield* valueAt(live, key);
+  const likely = known ?? (yield* valueAt(live, key));
   const version =
-    newest?.modRevision === revision ? newest : yield* valueAt(old, oldKey(key, revision));
+    likely?.modRevision === revision ? likely : yield* valueAt(old, oldKey(key, revision));
   return version && (yield* pairOf(values, version));
-}
-
-export function* valueAt(view: View<Version>, key: string): Steps<Version | undefined> {
-  if (view.get !== undefined) return view.get(key);
-  const [found] = (yield view.read(oneKey(key), 1)) as Entries<Version>;
-  return found?.[1];
 }
 
 /** A deleted key: only its name and the revision are known. */

@@ -11,37 +11,43 @@ import { DeferredDeletions } from './deferred-deletions.ts';
 import { oldEntry, viewsAfter } from './deferred-views.ts';
 import { deleted, type HistoryState } from './history.ts';
 import { type Lease, Leases } from './leases.ts';
-import { isOneNewest, singleKeysOf } from './needs.ts';
 import {
   type Entries,
-  everything,
   type Held,
   isOneKey,
   type KeyRange,
   oneKey,
+  valueAt,
 } from './ordered-map.ts';
-import { type Checked, checkLease, checkPath, checkPut, choosePath, type Path } from './paths.ts';
-import { type RangeState, readRange } from './ranges.ts';
 import {
+  type Checked,
+  checkExists,
+  checkLease,
+  checkPath,
+  choosePath,
+  type Path,
+} from './paths.ts';
+import { type RangeState, readRange } from './ranges.ts';
+import { RecentChanges } from './recent-changes.ts';
+import {
+  type Bytes,
   type DeleteRequest,
   type DeleteResult,
   type KeyValue,
   type OperationResult,
   type PutRequest,
   type PutResult,
-  type RangeRequest,
-  type RangeResult,
   RefusedRequest,
   rangeOf,
   type TxnRequest,
   type TxnResult,
 } from './requests.ts';
-import { pairsIn, scan } from './scan.ts';
+import { pairsIn, Scan } from './scan.ts';
 import { leaseDatabaseBytes, Sizes } from './sizes.ts';
 import { sortSteps } from './sorting.ts';
-import { atOnce, type Steps, stepByStep } from './steps.ts';
+import type { Steps } from './steps.ts';
 import { UseCount } from './use-count.ts';
-import { isPair, pairIn, withValue } from './values.ts';
+import { isPair, pairOf, textOf } from './values.ts';
 import {
   bytesOf,
   changeKey,
@@ -53,94 +59,74 @@ import {
   versionsInMemory,
 } from './versions.ts';
 
-function releaseAll(views: readonly Partial<Held>[]): void {
-  for (const view of views) view.release?.();
-}
+/** The keyspace at one moment, for `readRange` and `readHistory`. */
+export type KeyspaceView = HistoryState & RangeState & Held;
 
 export class Keyspace {
-  #versions: Versions;
+  readonly versions: Versions;
   readonly thresholds: Thresholds;
   readonly leases: Leases = new Leases();
   /** Whether it may keep values apart, and defer deletions. 0.2.0 cannot read the snapshots then. */
   usesNewForms = false;
-  /** The deletions that are left to the background. Only a keyspace on disk has any. */
+  /** The deletions that are left to the background. */
   readonly deferred: DeferredDeletions;
   /** The size of the versions that were collected or moved, and whose space on disk is not back yet. */
   collectedBytes = 0;
   readonly sizes: Sizes = new Sizes();
+  readonly recent: RecentChanges;
   #revision = 1;
   #compactRevision = 0;
-  readonly #collector = new Collector(
-    () => this.#versions,
-    (version) => {
-      this.sizes.remove(version);
-      this.collectedBytes += bytesOf(version);
-    },
-  );
+  readonly #collector: Collector;
+  /** How many keys the present entry of the log has deleted by ranges, without deferring them. The machine resets it. */
+  deletedKeys = 0;
   /** The number of changes so far in the revision that is being written. */
   #changes = 0;
   /** The keys that the present transaction puts, and whether it has deleted them before. */
   #puts = new Map<string, boolean>();
-  /** The state before the request that is being applied in steps. */
-  #before: (HistoryState & RangeState & { readonly uses: UseCount }) | null = null;
-  /** The views that this request has taken. */
-  readonly #stepViews: Held[] = [];
+  /** The state before the request that is being applied. */
+  #before: { readonly view: KeyspaceView; readonly uses: UseCount } | null = null;
 
   constructor(versions: Versions = versionsInMemory(), thresholds: Thresholds = defaultThresholds) {
-    this.#versions = versions;
+    this.versions = versions;
     this.thresholds = thresholds;
+    this.recent = new RecentChanges(thresholds.liveBytes);
+    this.leases.onMoved = (key, before, after) => versions.noteLease?.(key, before, after);
+    this.#collector = new Collector(versions, (version) => {
+      this.sizes.remove(version);
+      this.collectedBytes += bytesOf(version);
+    });
     this.deferred = new DeferredDeletions(
       {
-        versions: () => this.#versions,
+        versions,
         revision: () => this.#revision,
         compactRevision: () => this.#compactRevision,
         noteTombstone: (tombstone) => this.sizes.add(tombstone),
-        keep: (versions) => {
-          this.#versions.old.write(versions.map(oldEntry));
-          // Small values are on the disk twice now, until a merge drops those of `live`.
-          for (const version of versions)
+        keep: (taken) => {
+          for (const version of taken) {
+            versions.old.set(...oldEntry(version));
+            // A small value is on the disk twice now, until a merge drops that of `live`.
             if (isPair(version)) this.collectedBytes += bytesOf(version);
+          }
         },
         forget: (version) => this.#collector.forget(version),
       },
       thresholds,
     );
-    this.moveTo(versions);
   }
 
-  /** Switches to other versions, which have the same contents. */
-  moveTo(versions: Versions): void {
-    this.#versions = versions;
-    this.leases.onMoved = (...moved) => versions.noteLease?.(...moved);
-  }
-
-  /** Whether reads may have to wait. Then only views can be read between commands. */
-  get isOnDisk(): boolean {
-    return this.#versions.load !== undefined;
-  }
-
-  /** Whether a request is being applied in steps. Then only views can be read. */
+  /** Whether a request has begun, and waits between two steps. */
   get isChanging(): boolean {
     return this.#before !== null;
   }
 
   /** The newest revision. An empty keyspace is at 1. */
   get revision(): number {
-    return this.#before?.revision ?? this.#revision;
+    return this.#before?.view.revision ?? this.#revision;
   }
 
   /** States before this revision cannot be read any more. */
   get compactRevision(): number {
     return this.#compactRevision;
-  }
-
-  get keyCount(): number {
-    return this.count(everything);
-  }
-
-  /** The number of keys in a range, in the newest revision. */
-  count(range: KeyRange): number {
-    return this.#versions.live.count(range);
   }
 
   /** About how much memory all versions take. */
@@ -159,132 +145,98 @@ export class Keyspace {
     return this.#collector.collectedRevision === this.#compactRevision && this.sizes.isMeasured;
   }
 
-  get versions(): Versions {
-    return this.#versions;
-  }
-
   /** Sets the revisions, when the keyspace is restored from a snapshot or a backup. */
   restore(revision: number, compactRevision: number): void {
     this.#revision = revision;
     this.#compactRevision = compactRevision;
   }
 
-  /** The current state, which later requests do not change. For `readRange`. */
-  view(): RangeState & Held {
-    return this.#before === null && this.deferred.isEmpty ? this.#storedView() : this.historyView();
+  /** The current state, which later requests do not change. It has nothing of a request that has not ended. */
+  view(): KeyspaceView {
+    const before = this.#before;
+    if (before === null) return this.#presentView();
+    return { ...before.view, release: before.uses.add() };
   }
 
-  #storedView(): RangeState & Held {
-    const { live, old, values } = this.#versions;
-    const state = {
-      revision: this.#revision,
-      compactRevision: this.#compactRevision,
-      live: live.view(),
-      old: old.view(),
-      values: values.view(),
-      thresholds: this.thresholds,
-      release: () => releaseAll([state.live, state.old, state.values]),
-    };
-    return state;
+  /** The maps as they will be when deferred deletions are carried out, with the writes of the present request. */
+  #presentView(): KeyspaceView {
+    const { live, old, changes, values, release } = this.versions.view();
+    const { thresholds, compactRevision, deferred } = this;
+    const revision = this.#presentRevision;
+    const stored = { live, old, changes, values, thresholds, revision, compactRevision, release };
+    return deferred.isEmpty ? stored : { ...stored, ...viewsAfter(deferred.remaining, stored) };
   }
 
-  /** The history for `readHistory`. It must be read at once; use `historyView` to read it later. */
-  get history(): HistoryState {
-    const { live, old, changes, values } = this.#versions;
-    const { thresholds, compactRevision } = this;
-    return this.#before ?? { live, old, changes, values, thresholds, compactRevision };
+  get #presentRevision(): number {
+    return this.#revision + (this.#changes > 0 ? 1 : 0);
   }
 
-  historyView(): HistoryState & RangeState & Held {
-    if (this.#before !== null) return { ...this.#before, release: this.#before.uses.add() };
-    return this.#presentView();
-  }
-
-  /** The maps as they will be when deferred deletions are carried out. */
-  #presentView(): HistoryState & RangeState & Held {
-    const [state, changes] = [this.#storedView(), this.#versions.changes.view()];
-    const stored = { ...state, changes, release: () => releaseAll([state, changes]) };
-    return this.deferred.isEmpty
-      ? stored
-      : { ...stored, ...viewsAfter(this.deferred.remaining, stored) };
-  }
-
-  /** @throws RefusedRequest */
-  range(request: RangeRequest): RangeResult {
-    if (isOneNewest(request)) {
-      const kv = this.#versions.live.get(request.key);
-      const revision = this.#now().revision;
-      return {
-        kvs: kv === undefined ? [] : [this.#pairOf(kv)],
-        more: false,
-        count: kv === undefined ? 0 : 1,
-        revision,
-      };
+  /** Runs the steps of a request. Until they have ended, all reads see the state from before them. */
+  *#isolated<Result>(steps: (before: KeyspaceView) => Steps<Result>): Steps<Result> {
+    const view = this.#presentView();
+    const uses = new UseCount(view.release);
+    const release = uses.add();
+    this.#before = { view, uses };
+    try {
+      return yield* steps(view);
+    } finally {
+      this.#before = null;
+      release();
     }
-    return atOnce(readRange(this.#now(), request));
+  }
+
+  /** Runs the steps of an operation, which sees the earlier writes of its request. */
+  *#onPresent<Result>(steps: (present: KeyspaceView) => Steps<Result>): Steps<Result> {
+    const view = this.#presentView();
+    try {
+      return yield* steps(view);
+    } finally {
+      view.release();
+    }
   }
 
   /** The state against which a request is checked. */
-  get #checked(): Checked {
-    const { live } = this.#versions;
-    const [revision, compactRevision] = [this.#revision, this.#compactRevision];
+  #checked({ live, revision, compactRevision }: KeyspaceView): Checked {
     return { live, leases: this.leases, revision, compactRevision };
   }
 
-  #now(): RangeState {
-    const { live, old, values } = this.#versions;
-    const revision = this.#revision + (this.#changes > 0 ? 1 : 0);
-    const { thresholds, compactRevision } = this;
-    return { revision, compactRevision, live, old, values, thresholds };
-  }
-
-  #pairOf(version: Version): KeyValue {
-    return pairIn(this.#versions.values, version);
-  }
-
-  /** @throws RefusedRequest */
-  put(request: PutRequest): PutResult {
+  /**
+   * Like all requests, it is carried out in steps: see steps.ts. Until they have ended, the keyspace must get no other
+   * request.
+   *
+   * @throws RefusedRequest, and then nothing has changed
+   */
+  *put(request: PutRequest): Steps<PutResult> {
     // In a transaction, etcd looks for the key first.
-    checkLease(this.#checked, request);
-    checkPut(this.#checked, request);
-    const result = this.#put(request);
+    checkLease(this.leases, request);
+    if (request.ignoreValue || request.ignoreLease)
+      yield* this.#onPresent(({ live }) => checkExists(live, request));
+    // It reads all that it needs before its first write, so nobody can see a part of it.
+    const result = yield* this.#put(request);
     this.#endRevision();
     return result;
   }
 
-  /** Run it with `inSteps` or `atOnce`, like the other methods whose names end in `InSteps`. */
-  *deleteInSteps(request: DeleteRequest): Steps<DeleteResult> {
-    const result = yield* this.#delete(request, []);
-    this.#endRevision();
-    return result;
+  delete(request: DeleteRequest): Steps<DeleteResult> {
+    return this.#isolated((before) => this.#asRevision(this.#delete(request, before)));
   }
 
   /** @throws RefusedRequest, and then nothing has changed */
-  *transactInSteps(request: TxnRequest): Steps<TxnResult> {
-    const path = yield* choosePath(this.#newest(), request);
-    this.#puts = checkPath(this.#checked, request, path);
-    const singleKeys = this.#mayDefer ? singleKeysOf([{ requestTxn: request }]) : [];
-    const result = yield* this.#applyPath(request, path, singleKeys);
-    const { revision } = this.#now();
-    this.#endRevision();
-    return { ...result, revision };
+  transact(request: TxnRequest): Steps<TxnResult> {
+    return this.#isolated((before) => this.#asRevision(this.#transact(request, before)));
   }
 
-  /**
-   * Applies a request in steps, while other work runs in between. Until it has ended, all reads see the state from
-   * before it, and the keyspace must get no other request.
-   *
-   * @param pause is called between two steps, and may wait
-   */
-  inSteps<Result>(steps: Steps<Result>, pause: () => Promise<void> | null): Promise<Result> {
-    const state = this.historyView();
-    this.#before = { ...state, uses: new UseCount(state.release) };
-    const release = this.#before.uses.add();
-    return stepByStep(steps, pause).finally(() => {
-      this.#before = null;
-      release();
-      releaseAll(this.#stepViews.splice(0));
-    });
+  *#asRevision<Result>(steps: Steps<Result>): Steps<Result> {
+    const result = yield* steps;
+    this.#endRevision();
+    return result;
+  }
+
+  *#transact(request: TxnRequest, before: KeyspaceView): Steps<TxnResult> {
+    const path = yield* choosePath(before, request);
+    this.#puts = yield* checkPath(this.#checked(before), request, path);
+    const { succeeded, responses } = yield* this.#applyPath(request, path);
+    return { succeeded, responses, revision: this.#presentRevision };
   }
 
   /** @throws RefusedRequest */
@@ -300,7 +252,7 @@ export class Keyspace {
    *
    * @returns whether there are more
    */
-  *collectInSteps(limit: number = this.thresholds.stepKeys): Steps<boolean> {
+  *collect(limit: number = this.thresholds.stepKeys): Steps<boolean> {
     if (!this.sizes.isMeasured) yield* this.#measure();
     const { deferred, compactRevision } = this;
     const oldest = deferred.oldestRevision;
@@ -312,30 +264,26 @@ export class Keyspace {
     // Before its compaction, a key takes five writes.
     if (oldest > compactRevision) yield* deferred.carryOut(Math.ceil(limit / 5));
     else if (!hasGarbage) yield* deferred.carryOut(limit, deferred.oldestRevision === oldest);
-    return !this.#versions.hasEnded;
+    return !this.versions.hasEnded;
   }
 
   *#measure(): Steps<void> {
-    const { live, old, changes } = this.#versions;
-    const views = { live: live.view(), old: old.view(), changes: changes.view() };
+    const views = this.versions.view();
     try {
       yield* this.sizes.measure(views, this.thresholds);
     } finally {
-      releaseAll(Object.values(views));
+      views.release();
     }
   }
 
   /** It reads the maps as they are, also during a long command, so that it sees what it has deleted. */
   *#collect(until: number, limit: number): Steps<boolean> {
-    const { old, changes } = this.#versions;
+    const { old, changes, release } = this.versions.view();
     const { thresholds } = this;
-    if (!this.isOnDisk)
-      return yield* this.#collector.collect({ old, changes, thresholds }, until, limit);
-    const views = { old: old.view(), changes: changes.view(), thresholds };
     try {
-      return yield* this.#collector.collect(views, until, limit);
+      return yield* this.#collector.collect({ old, changes, thresholds }, until, limit);
     } finally {
-      releaseAll([views.old, views.changes]);
+      release();
     }
   }
 
@@ -345,10 +293,10 @@ export class Keyspace {
    * @returns the new revision
    * @throws RefusedRequest when there is no such lease
    */
-  *revokeInSteps(id: bigint): Steps<number> {
+  *revoke(id: bigint): Steps<number> {
     const lease = this.leases.get(id);
     if (lease === undefined) throw new RefusedRequest('leaseNotFound');
-    return yield* this.#end([lease]);
+    return yield* this.#isolated((before) => this.#end([lease], before));
   }
 
   /**
@@ -357,14 +305,14 @@ export class Keyspace {
    *
    * @returns the new revision
    */
-  *expireInSteps(term: number, ids: readonly bigint[]): Steps<number> {
+  *expire(term: number, ids: readonly bigint[]): Steps<number> {
     if (term < this.leases.term) return this.#revision;
     this.leases.term = term;
-    return yield* this.#end(ids.flatMap((id) => this.leases.get(id) ?? []));
+    const leases = ids.flatMap((id) => this.leases.get(id) ?? []);
+    return yield* this.#isolated((before) => this.#end(leases, before));
   }
 
-  *#end(leases: readonly Lease[]): Steps<number> {
-    const newest = this.#newest();
+  *#end(leases: readonly Lease[], newest: VersionsView): Steps<number> {
     const { stepPairs, stepKeys } = this.thresholds;
     for (const { keys } of leases) {
       let deletedKeys = 0;
@@ -386,72 +334,60 @@ export class Keyspace {
     if (this.#puts.size > 0) this.#puts.clear();
   }
 
-  #put({ key: given, value, lease, prevKv, ignoreValue, ignoreLease }: PutRequest): PutResult {
-    const before = this.#versions.live.get(given);
-    // All versions of a key share one string.
-    const key = before?.key ?? given;
+  *#put({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutRequest): Steps<PutResult> {
+    const { live, old, values } = this.versions;
+    if (!this.deferred.isEmpty) yield* this.deferred.makeWay(key);
+    const before = yield* valueAt(live, key);
     const revision = this.#revision + 1;
-    const replaced = before && (prevKv || ignoreValue) ? this.#pairOf(before) : undefined;
-    const after: KeyValue = {
+    const isRead = prevKv || ignoreValue || before?.modRevision === revision;
+    const replaced = before && isRead ? yield* pairOf(values, before) : undefined;
+    const bytes = ignoreValue && replaced !== undefined ? replaced.value : value;
+    const isApart = bytes.length >= this.thresholds.apartBytes && this.usesNewForms;
+    const after: Version = {
       key,
-      value: ignoreValue && replaced !== undefined ? replaced.value : value,
+      value: isApart ? bytes.length : textOf(bytes),
       createRevision: before?.createRevision ?? revision,
       modRevision: revision,
       version: (before?.version ?? 0) + 1,
       lease: ignoreLease && before !== undefined ? before.lease : lease,
     };
-    this.#record(key, before, false);
+    this.#record(key, before, replaced, after, bytes);
+    if (isApart) {
+      this.thresholds.onMode?.('a value is kept apart');
+      values.set(valueKey(after), bytes);
+    }
     // If the same transaction has deleted the key, remove the tombstone: this version will need its key in `old`.
     if (before === undefined && this.#puts.get(key)) {
       this.sizes.remove(deleted(key, revision));
-      this.#versions.old.write([[oldKey(key, revision), undefined]]);
+      old.delete(oldKey(key, revision));
     }
     if (before === undefined) this.deferred.noteCreated(key);
     this.sizes.add(after);
     this.leases.move(key, before?.lease ?? 0n, after.lease);
-    this.#versions.live.set(key, this.#stored(after));
+    live.set(key, after, before === undefined);
     return { prevKv: prevKv ? replaced : undefined, revision };
   }
 
-  /** The version of a new pair. A large value goes to `values`. */
-  #stored(kv: KeyValue): Version {
-    if (kv.value.length < this.thresholds.apartBytes || !this.usesNewForms) return kv;
-    this.thresholds.onMode?.('a value is kept apart');
-    this.#versions.values.set(valueKey(kv), kv.value);
-    return withValue(kv, kv.value.length);
-  }
-
-  /** Reads a range, including the earlier writes of the same transaction. */
-  *#read(request: RangeRequest): Steps<RangeResult> {
-    if (this.#before === null || isOneNewest(request)) return this.range(request);
-    return yield* readRange({ ...this.#now(), ...this.#newest() }, request);
-  }
-
-  /**
-   * The newest versions, for a request to read. Between steps, the maps only have the loaded keys, so it uses a view.
-   */
-  #newest(): VersionsView {
-    if (this.#before === null) return this.#now();
-    const { live, old, values, release } = this.#presentView();
-    this.#stepViews.push({ release });
-    return { live, old, values, thresholds: this.thresholds };
-  }
-
-  get #mayDefer(): boolean {
-    return this.usesNewForms && this.isOnDisk && this.isChanging;
-  }
-
-  /** @param singleKeys those of the whole request. It reads them from the maps, so their deletion cannot be deferred */
-  *#delete(request: DeleteRequest, singleKeys: readonly KeyRange[]): Steps<DeleteResult> {
+  *#delete(request: DeleteRequest, newest: VersionsView): Steps<DeleteResult> {
     const range = rangeOf(request);
-    const newest = this.#newest();
     const prevKvs = request.prevKv ? yield* pairsIn(newest, range) : [];
-    let deletedKeys = 0;
-    for (const part of this.#mayDefer ? this.deferred.split(range, singleKeys) : [range]) {
-      const mayDefer = this.#mayDefer && !isOneKey(part);
-      deletedKeys += yield* mayDefer ? this.#defer(part, newest) : this.#deleteNow(part, newest);
+    const isMany = this.usesNewForms && !isOneKey(range) && (yield* this.#hasMany(range, newest));
+    // The keys that the same transaction puts need a change of their own.
+    const parts = isMany ? this.deferred.split(range, [...this.#puts.keys()].map(oneKey)) : [range];
+    let count = 0;
+    for (const part of parts) {
+      const mayDefer = isMany && !isOneKey(part);
+      count += yield* mayDefer ? this.#defer(part, newest) : this.#deleteNow(part, newest);
     }
-    return { deleted: deletedKeys, prevKvs, revision: this.#now().revision };
+    return { deleted: count, prevKvs, revision: this.#presentRevision };
+  }
+
+  /** Whether the deletion of a range would keep later commands waiting for too long. */
+  *#hasMany(range: KeyRange, { live }: VersionsView): Steps<boolean> {
+    const keys = this.deletedKeys + ((yield live.count(range)) as number);
+    if (keys > this.thresholds.shortKeys) return true;
+    this.deletedKeys = keys;
+    return false;
   }
 
   /** Defers a deletion if there is a place for it. Returns the number of keys. */
@@ -466,6 +402,7 @@ export class Keyspace {
     }
     yield* this.leases.detach(range, this.thresholds.stepEntries);
     const place = { revision: this.#revision + 1, position: this.#changes++ };
+    this.recent.loseUntil(place.revision);
     this.deferred.add(place, range, this.deferred.shouldAwait(count));
     return count;
   }
@@ -473,59 +410,65 @@ export class Keyspace {
   /** Returns the number of keys. */
   *#deleteNow(range: KeyRange, newest: VersionsView): Steps<number> {
     let count = 0;
-    yield* scan(newest, range, (versions) => {
-      for (const before of versions) this.#deleteOne(before.key, before);
-      this.#versions.live.write(versions.map(({ key }) => [key, undefined]));
-      count += versions.length;
-    });
+    for (const scan = new Scan(newest.live, this.thresholds, range); !scan.isAtEnd; ) {
+      for (const [, before] of yield* scan.next()) {
+        const isHidden = before.modRevision > this.#revision;
+        this.#deleteOne(before, isHidden ? yield* pairOf(newest.values, before) : undefined);
+        count++;
+      }
+    }
     return count;
   }
 
-  #deleteOne(key: string, before: Version): void {
+  #deleteOne(before: Version, pair: KeyValue | undefined): void {
+    const { key } = before;
     const revision = this.#revision + 1;
-    this.#record(key, before, true);
+    this.#record(key, before, pair);
     this.leases.move(key, before.lease, 0n);
     this.deferred.noteDeleted(key);
     const mark = deleted(key, revision);
     this.sizes.add(mark);
     if (this.#puts.has(key)) this.#puts.set(key, true);
-    this.#versions.old.set(oldKey(key, revision), mark);
+    this.versions.old.set(oldKey(key, revision), mark);
+    this.versions.live.delete(key);
   }
 
-  /** Keeps the version that a change replaces. */
-  #record(key: string, before: Version | undefined, isDeletion: boolean): void {
-    const { old, changes, values } = this.#versions;
+  /**
+   * Records a change, and keeps the version that it replaces.
+   *
+   * @param pair that version with its value. It is needed only if the same revision has put it
+   * @param after the new version, and `value` its value. A deletion has neither
+   */
+  #record(key: string, before?: Version, pair?: KeyValue, after?: Version, value?: Bytes): void {
+    const { old, changes, values } = this.versions;
     const revision = this.#revision + 1;
     const replaced = before?.modRevision ?? 0;
     // No read can see a version that is replaced within its own revision.
-    const isHidden = before !== undefined && replaced === revision;
-    if (before !== undefined && !isHidden) old.set(oldKey(key, replaced), before);
-    if (isHidden) this.thresholds.onMode?.('a transaction hides its own put');
-    const change = { key, replaced, isDeletion };
-    const record = isHidden ? { ...change, hidden: this.#pairOf(before) } : change;
-    if (isHidden && !isPair(before)) values.write([[valueKey(before), undefined]]);
-    changes.set(changeKey(revision, this.#changes++), record);
+    const hidden = replaced === revision ? pair : undefined;
+    if (hidden !== undefined) this.thresholds.onMode?.('a transaction hides its own put');
+    if (before !== undefined && hidden === undefined) old.set(oldKey(key, replaced), before);
+    else if (before !== undefined && !isPair(before)) values.delete(valueKey(before));
+    const change = { key, replaced, isDeletion: after === undefined, hidden, before, after, value };
+    changes.set(changeKey(revision, this.#changes++), change);
+    this.recent.add(revision, change);
   }
 
-  *#applyPath(
-    request: TxnRequest,
-    { succeeded, within }: Path,
-    singleKeys: readonly KeyRange[],
-  ): Steps<TxnResult> {
+  *#applyPath(request: TxnRequest, { succeeded, within }: Path): Steps<TxnResult> {
     const responses: OperationResult[] = [];
     for (const [at, operation] of (succeeded ? request.success : request.failure).entries()) {
       const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
       const path = within[at];
-      if (requestRange) responses.push({ kind: 'range', result: yield* this.#read(requestRange) });
-      else if (requestPut) responses.push({ kind: 'put', result: this.#put(requestPut) });
+      if (requestRange) {
+        const result = yield* this.#onPresent((present) => readRange(present, requestRange));
+        responses.push({ kind: 'range', result });
+      } else if (requestPut) responses.push({ kind: 'put', result: yield* this.#put(requestPut) });
       else if (requestDeleteRange) {
-        const result = yield* this.#delete(requestDeleteRange, singleKeys);
+        const result = yield* this.#onPresent((present) =>
+          this.#delete(requestDeleteRange, present),
+        );
         responses.push({ kind: 'delete', result });
       } else if (requestTxn && path) {
-        responses.push({
-          kind: 'txn',
-          result: yield* this.#applyPath(requestTxn, path, singleKeys),
-        });
+        responses.push({ kind: 'txn', result: yield* this.#applyPath(requestTxn, path) });
       } else throw new Error('an operation of no kind was not refused');
     }
     // Only the outermost transaction reports its revision, as in etcd.

@@ -3,58 +3,44 @@
  * the nodes that it changes, once.
  */
 
-import {
-  type Change,
-  type Entries,
-  everything,
-  type KeyRange,
-  type OrderedMap,
-} from './ordered-map.ts';
-import { firstFrom, insertAt, type Tree } from './tree.ts';
+import type { Entries, KeyRange, OrderedMap, View } from './ordered-map.ts';
 
 const maxItems = 64;
 
 /** A smaller node is merged with its neighbour, if both fit into one. */
 const minItems = 16;
 
-interface Node<Value> extends Tree<Value> {
+/** A leaf has values, and an inner node has children. */
+interface Node<Value> {
   /** A map with another owner must copy this node before it changes it, because a view may have it. */
   readonly owner: object;
+  /** For an inner node, a lower bound of the keys below each child. */
+  readonly keys: string[];
+  readonly values: Value[] | null;
   readonly children: Node<Value>[] | null;
+  /** The number of entries below this node. */
   size: number;
 }
 
 type Leaf<Value> = Node<Value> & { readonly values: Value[] };
 
-/** A synchronous view. */
-type MemoryView<Value> = Pick<OrderedMap<Value>, 'get' | 'read' | 'count'>;
+/** A view that never waits. */
+export interface MemoryView<Value> extends View<Value> {
+  get(key: string): Value | undefined;
+  read(range: KeyRange, limit: number, isReverse?: boolean): Entries<Value>;
+  count(range: KeyRange): number;
+}
 
 export class MemoryMap<Value> implements OrderedMap<Value> {
   #owner: object = {};
-  #root: Node<Value>;
-  /** The leaf in which `get` found the last key, which is often written next. */
-  #foundLeaf: Leaf<Value> | null = null;
-  #foundAt = 0;
-  /** No key or bound is greater. Keys with revisions are appended, and need no search. */
-  #greatest = '';
-
-  /** @param shared the first contents, from `share` */
-  constructor(shared?: Tree<Value>) {
-    this.#root = (shared as Node<Value> | undefined) ?? emptyLeaf(this.#owner);
-    this.#greatest = read(this.#root, everything, 1, true)[0]?.[0] ?? '';
-  }
+  #root: Node<Value> = emptyLeaf(this.#owner);
 
   get size(): number {
     return this.#root.size;
   }
 
   get(key: string): Value | undefined {
-    const leaf = leafFor(this.#root, key);
-    const at = firstFrom(leaf.keys, key);
-    if (at === leaf.keys.length || leaf.keys[at] !== key) return undefined;
-    this.#foundLeaf = leaf;
-    this.#foundAt = at;
-    return leaf.values[at];
+    return get(this.#root, key);
   }
 
   read(range: KeyRange, limit: number, isReverse = false): Entries<Value> {
@@ -65,14 +51,9 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     return count(this.#root, range);
   }
 
-  /** The present tree, which later writes do not change. */
-  share(): Tree<Value> {
-    this.#owner = {};
-    return this.#root;
-  }
-
   view(): MemoryView<Value> {
-    const root = this.share() as Node<Value>;
+    this.#owner = {};
+    const root = this.#root;
     return {
       get: (key) => get(root, key),
       read: (range, limit, isReverse = false) => read(root, range, limit, isReverse),
@@ -80,25 +61,9 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     };
   }
 
-  write(changes: readonly Change<Value>[]): void {
-    for (const [key, value] of changes) {
-      if (value === undefined) this.delete(key);
-      else this.set(key, value);
-    }
-  }
-
   set(key: string, value: Value): void {
-    const leaf = this.#foundLeaf;
-    this.#foundLeaf = null;
-    // If no view shares a leaf, no view shares the nodes above it.
-    if (leaf !== null && leaf.owner === this.#owner && leaf.keys[this.#foundAt] === key) {
-      leaf.values[this.#foundAt] = value;
-      return;
-    }
     this.#root = this.#owned(this.#root);
-    const isLast = key > this.#greatest;
-    if (isLast) this.#greatest = key;
-    const added = this.#insert(this.#root, key, value, isLast);
+    const added = this.#insert(this.#root, key, value);
     if (added === null) return;
     const children = [this.#root, added];
     const keys = [this.#root.keys[0] as string, added.keys[0] as string];
@@ -107,10 +72,10 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
   }
 
   /** Returns the second half of the node, if it had to be split. */
-  #insert(node: Node<Value>, key: string, value: Value, isLast: boolean): Node<Value> | null {
+  #insert(node: Node<Value>, key: string, value: Value): Node<Value> | null {
     const { keys, values, children } = node;
     if (children === null) {
-      const at = isLast ? keys.length : firstFrom(keys, key);
+      const at = firstFrom(keys, key);
       if (at < keys.length && keys[at] === key) {
         (values as Value[])[at] = value;
         return null;
@@ -119,11 +84,11 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
       insertAt(values as Value[], at, value);
       node.size++;
     } else {
-      const at = isLast ? keys.length - 1 : childAt(keys, key);
+      const at = childAt(keys, key);
       const child = this.#owned(children[at] as Node<Value>);
       children[at] = child;
       const sizeBefore = child.size;
-      const added = this.#insert(child, key, value, isLast);
+      const added = this.#insert(child, key, value);
       if (at === 0 && key < (keys[0] as string)) keys[0] = key;
       node.size += child.size - sizeBefore + (added?.size ?? 0);
       if (added !== null) {
@@ -149,8 +114,6 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
 
   delete(key: string): void {
     if (this.get(key) === undefined) return;
-    // The leaf may leave the tree.
-    this.#foundLeaf = null;
     this.#root = this.#owned(this.#root);
     this.#remove(this.#root, key);
     const { children } = this.#root;
@@ -291,4 +254,22 @@ function countBefore(root: Node<unknown>, key: string): number {
     node = next;
   }
   return before + firstFrom(node.keys, key);
+}
+
+/** The position of the first key that is not before `key`. */
+function firstFrom(keys: readonly string[], key: string): number {
+  let low = 0;
+  let high = keys.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((keys[middle] as string) < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** The same as `splice`, which takes three times as long in such short arrays. */
+function insertAt<Item>(items: Item[], at: number, item: Item): void {
+  for (let from = items.push(item) - 1; from > at; from--) items[from] = items[from - 1] as Item;
+  items[at] = item;
 }

@@ -3,6 +3,8 @@
  * character for each byte, which sort as their bytes do.
  */
 
+import type { Steps } from './steps.ts';
+
 /** The keys from `from` on and before `to`. Null: to the end. */
 export interface KeyRange {
   readonly from: string;
@@ -41,13 +43,9 @@ export type Entries<Value> = readonly (readonly [key: string, value: Value])[] &
   readonly isCut?: boolean;
 };
 
-/** A key, and its new value. Undefined removes it. */
-export type Change<Value> = readonly [key: string, value: Value | undefined];
-
-/** The contents of a map at one moment, which later writes do not change. */
+/** The contents of a map at one moment, which later writes do not change. A promise means a wait for the disk. */
 export interface View<Value> {
-  /** A faster way to read one key, for a map that can answer synchronously. */
-  get?(key: string): Value | undefined;
+  get(key: string): Value | undefined | Promise<Value | undefined>;
   /**
    * The first entries of a range, or in reverse the last ones, the last first.
    *
@@ -60,8 +58,6 @@ export interface View<Value> {
     maxBytes?: number,
   ): Entries<Value> | Promise<Entries<Value>>;
   count(range: KeyRange): number | Promise<number>;
-  /** See `Held`. Defined only for a map on disk. */
-  release?(): void;
 }
 
 /** A view keeps replaced files on the disk until it is released, or at the latest collected as garbage. */
@@ -81,19 +77,18 @@ export async function releasing<State extends Held, Result>(
   }
 }
 
-/** Keys and ranges that will be read. */
-export interface Needs {
-  readonly keys: ReadonlySet<string>;
-  readonly ranges: readonly KeyRange[];
+/** A sorted map as it is now. Ranges are read from views. */
+export interface OrderedMap<Value> extends Pick<View<Value>, 'get'> {
+  /** @param isNew whether the map lacks this key. Only a map that counts its keys must be told */
+  set(key: string, value: Value, isNew?: boolean): void;
+  delete(key: string): void;
 }
 
-/** A sorted map. */
-export interface OrderedMap<Value> {
-  get(key: string): Value | undefined;
-  read(range: KeyRange, limit: number, isReverse?: boolean): Entries<Value>;
-  count(range: KeyRange): number;
-  set(key: string, value: Value): void;
-  /** Makes these changes together. */
-  write(changes: readonly Change<Value>[]): void;
-  view(): View<Value>;
+/** Reads one key. It is a step only if it has to wait. */
+export function* valueAt<Value>(
+  map: Pick<View<Value>, 'get'>,
+  key: string,
+): Steps<Value | undefined> {
+  const found = map.get(key);
+  return found instanceof Promise ? ((yield found) as Value | undefined) : found;
 }

@@ -3,9 +3,9 @@
  * transactions.
  */
 
-import { deleted, valueAt } from './history.ts';
+import { deleted } from './history.ts';
 import type { Leases } from './leases.ts';
-import { type Entries, type KeyRange, type OrderedMap, restOf } from './ordered-map.ts';
+import { type Entries, type KeyRange, restOf, type View, valueAt } from './ordered-map.ts';
 import { type RangeState, readRange } from './ranges.ts';
 import type { OperationResult, TxnResult } from './requests.ts';
 import {
@@ -30,7 +30,7 @@ export interface Path {
 
 /** The state on which a request is checked. */
 export interface Checked {
-  readonly live: Pick<OrderedMap<Version>, 'get'>;
+  readonly live: Pick<View<Version>, 'get'>;
   readonly leases: Leases;
   readonly revision: number;
   readonly compactRevision: number;
@@ -89,12 +89,12 @@ const holdsForNone = (comparison: Compare): boolean =>
  *
  * @throws RefusedRequest when an operation on the path cannot be applied
  */
-export function checkPath(
+export function* checkPath(
   state: Checked,
   request: TxnRequest,
   { succeeded, within }: Path,
   puts: Map<string, false> = new Map(),
-): Map<string, boolean> {
+): Steps<Map<string, boolean>> {
   for (const [at, operation] of (succeeded ? request.success : request.failure).entries()) {
     const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
     const path = within[at];
@@ -107,25 +107,24 @@ export function checkPath(
       if (revision > 0 && revision < state.compactRevision) throw new RefusedRequest('compacted');
     }
     if (requestPut !== undefined) {
-      checkPut(state, requestPut);
+      if (requestPut.ignoreValue || requestPut.ignoreLease)
+        yield* checkExists(state.live, requestPut);
+      checkLease(state.leases, requestPut);
       puts.set(requestPut.key, false);
     }
-    if (requestTxn !== undefined && path !== undefined) checkPath(state, requestTxn, path, puts);
+    if (requestTxn !== undefined && path !== undefined)
+      yield* checkPath(state, requestTxn, path, puts);
   }
   return puts;
 }
 
 /** @throws RefusedRequest */
-export function checkPut(state: Checked, request: PutRequest): void {
-  const { key, ignoreValue, ignoreLease } = request;
-  if ((ignoreValue || ignoreLease) && state.live.get(key) === undefined) {
-    throw new RefusedRequest('keyNotFound');
-  }
-  checkLease(state, request);
+export function* checkExists(live: Checked['live'], { key }: PutRequest): Steps<void> {
+  if ((yield* valueAt(live, key)) === undefined) throw new RefusedRequest('keyNotFound');
 }
 
 /** @throws RefusedRequest */
-export function checkLease({ leases }: Checked, { lease }: PutRequest): void {
+export function checkLease(leases: Leases, { lease }: PutRequest): void {
   if (lease !== 0n && leases.get(lease) === undefined) throw new RefusedRequest('leaseNotFound');
 }
 

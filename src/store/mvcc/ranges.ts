@@ -6,7 +6,7 @@
  */
 
 import type { Thresholds } from '../tuning/thresholds.ts';
-import { type Entries, type KeyRange, mayHaveMore } from './ordered-map.ts';
+import { type Entries, type KeyRange, mayHaveMore, valueAt } from './ordered-map.ts';
 import {
   type KeyValue,
   type RangeRequest,
@@ -18,7 +18,7 @@ import {
 } from './requests.ts';
 import { sortSteps } from './sorting.ts';
 import { atOnce, type Steps } from './steps.ts';
-import { isPair, takePairs, withValue } from './values.ts';
+import { isPair, pairOf, takePairs, withValue } from './values.ts';
 import {
   bytesOf,
   delimited,
@@ -36,11 +36,29 @@ export interface RangeState extends VersionsView {
 }
 
 /** Whether a request needs the values of its range. */
-export const readsValues = ({ countOnly, keysOnly, sortTarget }: RangeRequest): boolean =>
+const readsValues = ({ countOnly, keysOnly, sortTarget }: RangeRequest): boolean =>
   !countOnly && (!keysOnly || sortTarget === sortTargets.value);
 
+/** Whether a request reads only the newest version of a single key, without other options. */
+export const isOneNewest = (request: RangeRequest): boolean =>
+  request.rangeEnd === '' &&
+  request.revision <= 0 &&
+  !hasFilter(request) &&
+  !request.countOnly &&
+  !request.keysOnly;
+
 /** @throws RefusedRequest */
-export function* readRange(state: RangeState, request: RangeRequest): Steps<RangeResult> {
+export const readRange = (state: RangeState, request: RangeRequest): Steps<RangeResult> =>
+  isOneNewest(request) ? readKey(state, request.key) : readPairs(state, request);
+
+function* readKey({ live, values, revision, hold }: RangeState, key: string): Steps<RangeResult> {
+  const version = yield* valueAt(live, key);
+  if (version === undefined) return { kvs: [], more: false, count: 0, revision };
+  hold?.(bytesOf(version));
+  return { kvs: [yield* pairOf(values, version)], more: false, count: 1, revision };
+}
+
+function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult> {
   const at = revisionAt(state, request.revision);
   const { revision, thresholds } = state;
   const range = rangeOf(request);
@@ -268,7 +286,7 @@ function* takeOld(
   return count;
 }
 
-export function hasFilter(request: RangeRequest): boolean {
+function hasFilter(request: RangeRequest): boolean {
   return (
     request.minModRevision !== 0 ||
     request.maxModRevision !== 0 ||

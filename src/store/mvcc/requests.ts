@@ -50,9 +50,12 @@ export interface RangeResult {
   readonly revision: number;
 }
 
+/** A byte string, or bytes that have not been copied to one. These must not change. */
+export type Bytes = string | Uint8Array;
+
 export interface PutRequest {
   readonly key: string;
-  readonly value: string;
+  readonly value: Bytes;
   readonly lease: bigint;
   readonly prevKv: boolean;
   readonly ignoreValue: boolean;

@@ -1,37 +1,63 @@
-/** Reads the newest versions of a range for a deletion, some in each step. */
+/** Reads a range of a map, a few entries at a time. */
 
-import { valueAt } from './history.ts';
-import { type Entries, isOneKey, type KeyRange, restOf } from './ordered-map.ts';
+import type { Thresholds } from '../tuning/thresholds.ts';
+import {
+  type Entries,
+  everything,
+  isOneKey,
+  type KeyRange,
+  restOf,
+  type View,
+  valueAt,
+} from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
 import type { Steps } from './steps.ts';
 import { takePairs } from './values.ts';
 import type { Version, VersionsView } from './versions.ts';
 
-export function* scan(
-  { live, thresholds: { stepKeys, stepBytes } }: VersionsView,
-  range: KeyRange,
-  take: (versions: readonly Version[]) => void,
-): Steps<void> {
-  // A map on disk has loaded a single key only for a lookup.
-  if (isOneKey(range)) {
-    const version = yield* valueAt(live, range.from);
-    return take(version === undefined ? [] : [version]);
+export class Scan<Value> {
+  readonly #view: View<Value>;
+  readonly #thresholds: Thresholds;
+  #rest: KeyRange | null;
+
+  constructor(view: View<Value>, thresholds: Thresholds, range: KeyRange = everything) {
+    this.#view = view;
+    this.#thresholds = thresholds;
+    this.#rest = range;
   }
-  for (let rest: KeyRange | null = range; rest !== null; ) {
-    const found = (yield live.read(rest, stepKeys, false, stepBytes)) as Entries<Version>;
-    take(found.map(([, version]) => version));
-    rest = restOf(rest, found, stepKeys);
+
+  get isAtEnd(): boolean {
+    return this.#rest === null;
+  }
+
+  *next(): Steps<Entries<Value>> {
+    if (this.#rest === null) return [];
+    if (isOneKey(this.#rest)) return yield* this.#lookUp(this.#rest.from);
+    const { stepKeys, stepBytes } = this.#thresholds;
+    const entries = (yield this.#view.read(
+      this.#rest,
+      stepKeys,
+      false,
+      stepBytes,
+    )) as Entries<Value>;
+    this.#rest = restOf(this.#rest, entries, stepKeys);
+    return entries;
+  }
+
+  /** That is faster than a range. */
+  *#lookUp(key: string): Steps<Entries<Value>> {
+    const value = yield* valueAt(this.#view, key);
+    this.#rest = null;
+    return value === undefined ? [] : [[key, value]];
   }
 }
 
-/** The versions of a range, with their values. */
+/** The newest versions of a range, with their values. */
 export function* pairsIn(state: VersionsView, range: KeyRange): Steps<KeyValue[]> {
-  const steps: (readonly Version[])[] = [];
-  yield* scan(state, range, (versions) => void steps.push(versions));
   const pairs: KeyValue[] = [];
-  for (const versions of steps) {
+  for (const scan = new Scan<Version>(state.live, state.thresholds, range); !scan.isAtEnd; ) {
+    const versions = (yield* scan.next()).map(([, version]) => version);
     yield* takePairs(state, versions, (some) => void pairs.push(...some));
-    yield;
   }
   return pairs;
 }

@@ -9,7 +9,7 @@
 
 import type { Thresholds } from '../tuning/thresholds.ts';
 import type { HistoryState } from './history.ts';
-import { Scan } from './map-scan.ts';
+import { Scan } from './scan.ts';
 import type { Steps } from './steps.ts';
 import { bytesOf, lengthOf, type Version } from './versions.ts';
 

@@ -24,45 +24,58 @@ export function ifAtOnce<Result>(steps: Steps<Result>): Result | null {
   return step.value;
 }
 
-/** Returns the result itself if the steps never yield, and otherwise a promise. A rejection is thrown at its `yield`. */
-export function syncOrAsync<Result>(steps: Steps<Result>): Result | Promise<Result> {
-  const first = steps.next();
-  return first.done ? first.value : awaitEach(steps, first);
+/** Is called between two steps. It returns a promise if they must wait, and may throw to end them. */
+export type Pause = () => Promise<void> | null;
+
+/** Runs steps, and returns a promise only if one of them has to wait. A failure is thrown at its `yield`. */
+export function runSteps<Result>(steps: Steps<Result>, pause: Pause): Result | Promise<Result> {
+  const step = untilWait(steps, steps.next(), pause);
+  return step.done ? step.value : afterWait(steps, step, pause);
 }
 
-async function awaitEach<Result>(
+/** Like `runSteps`, but always with a promise. */
+export const stepByStep = async <Result>(steps: Steps<Result>, pause: Pause): Promise<Result> =>
+  runSteps(steps, pause);
+
+/** The result, or a promise of the value with which the steps go on. */
+type Progress<Result> = IteratorResult<Promise<unknown>, Result>;
+
+function untilWait<Result>(
   steps: Steps<Result>,
   first: IteratorResult<unknown, Result>,
-): Promise<Result> {
+  pause: Pause,
+): Progress<Result> {
   let step = first;
   while (!step.done) {
-    let value: unknown;
+    const { value } = step;
+    if (value instanceof Promise) return { value: value.then((known) => paused(known, pause)) };
+    let next: unknown;
     try {
-      value = await step.value;
+      next = paused(value, pause);
     } catch (error) {
       step = steps.throw(error);
       continue;
     }
-    step = steps.next(value);
+    if (next instanceof Promise) return { value: next };
+    step = steps.next(next);
   }
-  return step.value;
+  return step;
 }
 
-/** Runs steps one by one. `pause` is called between them, and may wait. After a failure, their `finally` blocks run. */
-export async function stepByStep<Result>(
+const paused = (value: unknown, pause: Pause): unknown => pause()?.then(() => value) ?? value;
+
+async function afterWait<Result>(
   steps: Steps<Result>,
-  pause: () => Promise<void> | null,
+  first: Progress<Result>,
+  pause: Pause,
 ): Promise<Result> {
-  let step = steps.next();
-  try {
-    while (!step.done) {
-      const value = await step.value;
-      const waiting = pause();
-      if (waiting !== null) await waiting;
-      step = steps.next(value);
-    }
-  } finally {
-    if (!step.done) steps.return(undefined as never);
+  let step = first;
+  while (!step.done) {
+    const next = await step.value.then(
+      (value) => steps.next(value),
+      (error: unknown) => steps.throw(error),
+    );
+    step = untilWait(steps, next, pause);
   }
   return step.value;
 }

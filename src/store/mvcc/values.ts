@@ -6,8 +6,9 @@
  * no values. The price is one more lookup for each value that is read.
  */
 
-import { type Entries, oneKey, type View } from './ordered-map.ts';
-import type { KeyValue } from './requests.ts';
+import { latin1 } from '../../common/latin1.ts';
+import type { View } from './ordered-map.ts';
+import type { Bytes, KeyValue } from './requests.ts';
 import type { Steps } from './steps.ts';
 import { bytesOf, type Version, type VersionsView, valueKey } from './versions.ts';
 
@@ -22,28 +23,26 @@ export function withValue<Value extends Version['value']>(
   return { key, value, createRevision, modRevision, version, lease };
 }
 
-/** A version with its value. It is a promise only if the view must wait for a disk. */
-export function findPair(values: View<string>, version: Version): KeyValue | Promise<KeyValue> {
+type Values = Pick<View<Bytes>, 'get'>;
+
+/** A version with its value. It is a promise only if it must wait for the disk. */
+export function findPair(values: Values, version: Version): KeyValue | Promise<KeyValue> {
   if (isPair(version)) return version;
-  const key = valueKey(version);
-  if (values.get !== undefined) return paired(version, values.get(key));
-  const found = values.read(oneKey(key), 1);
-  const first = (entries: Entries<string>): KeyValue => paired(version, entries[0]?.[1]);
-  return found instanceof Promise ? found.then(first) : first(found);
+  const found = values.get(valueKey(version));
+  return found instanceof Promise
+    ? found.then((value) => paired(version, value))
+    : paired(version, found);
 }
 
-/** The same for a map that never waits. */
-export const pairIn = (
-  values: { get(key: string): string | undefined },
-  version: Version,
-): KeyValue => (isPair(version) ? version : paired(version, values.get(valueKey(version))));
-
-function paired(version: Version, value: string | undefined): KeyValue {
+export function paired(version: Version, value: Bytes | undefined): KeyValue {
   if (value === undefined) throw new Error(`a value of revision ${version.modRevision} is missing`);
-  return withValue(version, value);
+  return withValue(version, textOf(value));
 }
 
-export function* pairOf(values: View<string>, version: Version): Steps<KeyValue> {
+export const textOf = (bytes: Bytes): string =>
+  typeof bytes === 'string' ? bytes : latin1(bytes, 0, bytes.length);
+
+export function* pairOf(values: Values, version: Version): Steps<KeyValue> {
   const found = findPair(values, version);
   return found instanceof Promise ? ((yield found) as KeyValue) : found;
 }

@@ -10,8 +10,8 @@
 
 import type { Thresholds } from '../tuning/thresholds.ts';
 import { MemoryMap } from './memory-map.ts';
-import type { KeyRange, Needs, OrderedMap, View } from './ordered-map.ts';
-import type { KeyValue } from './requests.ts';
+import type { Held, KeyRange, OrderedMap, View } from './ordered-map.ts';
+import type { Bytes, KeyValue } from './requests.ts';
 
 /** A pair as the maps keep it. If its value is in `values`, it has the length in place of the value. */
 export interface Version extends Omit<KeyValue, 'value'> {
@@ -24,59 +24,46 @@ export interface ChangeRecord {
   readonly replaced: number;
   readonly isDeletion: boolean;
   /** The pair that the same transaction had put before. No read could see it, but watches do. */
-  readonly hidden?: KeyValue;
+  readonly hidden?: KeyValue | undefined;
 }
 
 export interface Versions {
   readonly live: OrderedMap<Version>;
   readonly old: OrderedMap<Version>;
   readonly changes: OrderedMap<ChangeRecord>;
-  readonly values: OrderedMap<string>;
+  readonly values: OrderedMap<Bytes>;
   /** Whether a snapshot has replaced them. Then they ignore writes. */
   readonly hasEnded?: boolean;
-  /**
-   * The keys that had a lease when the versions were opened. Defined only if the versions are stored outside the
-   * keyspace's snapshots.
-   */
+  /** The keys that had a lease when the versions were opened. */
   leasedKeys?(): Iterable<readonly [key: string, lease: bigint]>;
   /** Called when a key's lease changes. 0 means no lease. */
   noteLease?(key: string, before: bigint, after: bigint): void;
-  /**
-   * Defined only if the maps are partly on disk. The maps are synchronous, so they can read only loaded entries. Their
-   * views can read everything, by a promise if necessary.
-   *
-   * @returns a promise only if something must be read from the disk. It rejects if that exceeds `maxBytes`
-   */
-  load?(needs: VersionNeeds, maxBytes?: number): LoadedVersions | Promise<LoadedVersions>;
+  /** The maps as they are now. */
+  view(): Views & Held;
 }
 
-export function versionsInMemory(): Versions {
-  return {
-    live: new MemoryMap(),
-    old: new MemoryMap(),
-    changes: new MemoryMap(),
-    values: new MemoryMap(),
-  };
-}
-
-/** The keys and ranges of `live` that commands read. */
-export interface VersionNeeds {
-  readonly live: Needs;
-  /** Those of them whose values are read too. */
-  readonly valued: Needs;
-}
-
-/** Can be read without waiting, later writes included. */
-export interface LoadedVersions {
-  /** Makes the maps read from these loaded versions. */
-  enter(): void;
-  release(): void;
-}
-
-export interface VersionsView {
+export interface Views {
   readonly live: View<Version>;
   readonly old: View<Version>;
-  readonly values: View<string>;
+  readonly changes: View<ChangeRecord>;
+  readonly values: View<Bytes>;
+}
+
+/** Versions that need no disk, for tests. A member has `EngineVersions`. */
+export function versionsInMemory(): Versions {
+  const [live, old] = [new MemoryMap<Version>(), new MemoryMap<Version>()];
+  const [changes, values] = [new MemoryMap<ChangeRecord>(), new MemoryMap<Bytes>()];
+  const view = (): Views & Held => ({
+    live: live.view(),
+    old: old.view(),
+    changes: changes.view(),
+    values: values.view(),
+    release() {},
+  });
+  return { live, old, changes, values, view };
+}
+
+export interface VersionsView extends Omit<Views, 'changes'> {
   /** For the sizes of steps. */
   readonly thresholds: Thresholds;
 }

@@ -5,15 +5,9 @@
 
 export const modes = [
   // The state.
-  'keys move to the disk',
-  'the move to the disk slows commands down',
-  'keys move back to memory',
-  'a state opens on the disk',
-  'a state opens in memory',
   'commands wait for the engine',
   'tables are purged',
   'replaced tables cause a snapshot',
-  'a snapshot has all keys in itself',
   'a snapshot has a deferred deletion',
   'the size is measured',
   'a call waits for the size',
@@ -34,9 +28,7 @@ export const modes = [
   'a transaction hides its own put',
   'writes share a batch',
   'a batch is full',
-  'a batch is applied in steps',
-  'a command is applied in steps',
-  'a load is too large',
+  'a command waits between steps',
   'a result is left out',
   'a result is too large to be sent',
   'a write tries its ranges first',

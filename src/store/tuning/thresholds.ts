@@ -10,11 +10,8 @@ export interface Thresholds {
   // Memory. Few of these are full at the same time. The rest of the budget is for Node.js and for garbage.
 
   readonly budgetBytes: number;
-  /** Keys are in memory up to this size. A larger state is on disk, and has memtables and a cache instead. */
-  readonly keysBytes: number;
-  /** They return to memory when a purge leaves less than `keysBytes` divided by this. */
-  readonly returnDivisor: number;
   readonly memtableBytes: number;
+  /** The blocks of tables that were read most. */
   readonly cacheBytes: number;
   /**
    * The log behind the last snapshot. Twice as much may be uncommitted, unapplied, or kept for followers. A start
@@ -57,11 +54,7 @@ export interface Thresholds {
   readonly snapshotChunkBytes: number;
   /** Values of at least this many bytes are kept apart from their keys. */
   readonly apartBytes: number;
-  /** Keys move to the disk without a pause if their unwritten changes have at most this size. */
-  readonly moveAtOnceBytes: number;
-  /** At the end of that move, commands wait while the last changes are written, up to this size. */
-  readonly moveEndBytes: number;
-  /** The keys on disk are counted in parts of this many. A part is divided when it has four times as many. */
+  /** The keys are counted in parts of this many. A part is divided when it has four times as many. */
   readonly countedKeys: number;
 
   // Steps of long work.
@@ -93,10 +86,8 @@ export interface Thresholds {
    * replica: see replica/send-queues.ts.
    */
   readonly batchBytes: number;
-  /** Commands that delete or read more keys than this are applied in steps. */
+  /** An entry of the log deletes up to this many keys of ranges at once. Larger deletions are deferred. */
   readonly shortKeys: number;
-  /** A batch is applied without a pause until its results have this many bytes. */
-  readonly shortResultBytes: number;
   /** Larger results do not fit into a message between members, so each member uses its own. All must have the same. */
   readonly sentResultBytes: number;
   /**
@@ -124,8 +115,6 @@ export interface Thresholds {
 
   // Reads.
 
-  /** Ranges in memory with more keys are read in steps. */
-  readonly shortRangeKeys: number;
   /**
    * A quick read has this many steps for each range: for its keys, their values and their count. Twice as many are
    * spare, because an earlier version takes more.
@@ -142,11 +131,7 @@ export interface Thresholds {
 
   // Watches.
 
-  /** With more new revisions than this at once, live watches fall behind and catch up in steps. */
-  readonly liveRevisions: number;
-  /** The same limit for changes, because one revision may have millions. */
-  readonly liveChanges: number;
-  /** The same limit for the bytes of events that are read from the disk. */
+  /** With more bytes of new changes at once, live watches fall behind and catch up in steps. */
   readonly liveBytes: number;
   /**
    * How many watches that are behind read the history together. When a member stops, all its watches move to the
@@ -182,10 +167,8 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
     Math.floor(Math.min(budgetBytes / divisor, mostMebibytes * mebibyte));
   return {
     budgetBytes,
-    keysBytes: part(16, 256),
-    returnDivisor: 4,
     memtableBytes: part(64, 16),
-    cacheBytes: part(32, 64),
+    cacheBytes: part(16, 128),
     logBytes: part(64, 32),
     peerBytes: Math.max(part(16, 64), 16 * mebibyte),
     longestRequestBytes: Math.max(part(16, 128), 10 * mebibyte),
@@ -205,8 +188,6 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
     snapshotPartBytes: 128 * kibibyte,
     snapshotChunkBytes: mebibyte,
     apartBytes: kibibyte,
-    moveAtOnceBytes: 128 * kibibyte,
-    moveEndBytes: mebibyte,
     countedKeys: 1000,
 
     stepBytes: 512 * kibibyte,
@@ -221,7 +202,6 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
 
     batchBytes: 128 * kibibyte,
     shortKeys: 1000,
-    shortResultBytes: 4 * mebibyte,
     sentResultBytes: 15 * mebibyte,
     resultBytes: Math.max(part(24, 512), 16 * mebibyte),
 
@@ -233,15 +213,12 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
     rewrittenBytes: 4 * mebibyte,
     rewrittenKeys: 200,
 
-    shortRangeKeys: 1000,
     quickSteps: 3,
     freeReadBytes: 64 * kibibyte,
     smallAnswerBytes: 2 * mebibyte,
     unreadBytes: mebibyte,
     streamPartBytes: mebibyte,
 
-    liveRevisions: 1000,
-    liveChanges: 10_000,
     liveBytes: 4 * mebibyte,
     groupWatches: 10_000,
     groupEvents: 100_000,

@@ -80,7 +80,7 @@ integrationTest('wrong flags are named', async () => {
     [['--seeds', '3', '--steps', '1'], /for one --seed/],
     [['--seed', '1', '--steps', 'x'], /--steps/],
     [['--seed', '1', '--steps', '999'], /--steps must be a number from 1 to/],
-    [['--seed', '1', '--thresholds', 'keybytes'], /keysBytes/],
+    [['--seed', '1', '--thresholds', 'cachbytes'], /cacheBytes/],
     [['--seed', '5', '--links', 'n1-n9'], /--links/],
     [['--seed', '1', '--links', 'n1-n2'], /seed 1 draws no links/],
   ] as const) {

@@ -78,9 +78,10 @@ export const store: readonly Exhibit[] = [
     title: 'a member that crashes while it applies commands has other revisions afterwards',
     note: 'Its state is stored with a later revision than its own, and the next commands count again.',
     seen: 'https://github.com/etcd-io/etcd/issues/13766',
-    file: 'store/server/machine/snapshot-format.ts',
-    find: 'yield header;',
-    replace: 'yield headerOf(keyspace, isLevelled);',
+    file: 'store/server/machine/store-machine.ts',
+    find: 'const parts = snapshotParts(this.#keyspace);',
+    replace:
+      'const parts = { [Symbol.iterator]: () => snapshotParts(this.#keyspace)[Symbol.iterator]() };',
     caughtBy: { 'stories of the store': restarts },
   },
   {

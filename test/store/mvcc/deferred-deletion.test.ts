@@ -13,9 +13,14 @@ import {
 } from '../../../src/store/mvcc/ordered-map.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
 import { atOnce, stepByStep } from '../../../src/store/mvcc/steps.ts';
-import { oldRange, sortable } from '../../../src/store/mvcc/versions.ts';
+import {
+  type ChangeRecord,
+  oldRange,
+  sortable,
+  type Version,
+} from '../../../src/store/mvcc/versions.ts';
 import { defaultThresholds } from '../../../src/store/tuning/thresholds.ts';
-import { putOf, rangeOf } from './requests.ts';
+import { countIn, putOf, rangeIn, rangeOf } from './requests.ts';
 
 const keys = ['\0', 'a', 'a\0', 'a\0\0', 'a\0\xff', 'aa', 'b', 'b\xff', 'c', 'd', '\xff'];
 
@@ -31,6 +36,12 @@ function paged(view: View<unknown>, range: KeyRange, limit: number): unknown[] {
   return all;
 }
 
+/** The two forms of a deletion give their changes other positions within the revision, so keys are left out. */
+const valuesOf = (entries: readonly unknown[]): unknown[] =>
+  (entries as Entries<Version | ChangeRecord>).map(([, value]) =>
+    'replaced' in value ? [value.key, value.replaced, value.isDeletion, value.hidden] : value,
+  );
+
 function drawRange(draw: (below: number) => number): KeyRange {
   const from = draw(keys.length);
   return { from: keys[from] as string, to: keys[from + 1 + draw(keys.length)] ?? null };
@@ -44,12 +55,12 @@ function drawPair(draw: (below: number) => number): [Keyspace, Keyspace] {
     const put = putOf(key as string, 'v'.repeat(draw(2000)));
     for (const each of [keyspace, direct]) {
       each.usesNewForms = true;
-      each.put(put);
+      atOnce(each.put(put));
     }
   }
   for (const range of [rest, drawRange(draw), drawRange(draw), drawRange(draw)]) {
-    if (!keyspace.deferred.mayAdd(range, 1) || direct.count(range) === 0) continue;
-    atOnce(direct.deleteInSteps({ key: range.from, rangeEnd: range.to ?? '\0', prevKv: false }));
+    if (!keyspace.deferred.mayAdd(range, 1) || countIn(direct, 'live', range) === 0) continue;
+    atOnce(direct.delete({ key: range.from, rangeEnd: range.to ?? '\0', prevKv: false }));
     keyspace.restore(direct.revision, 0);
     keyspace.deferred.add({ revision: direct.revision, position: 0 }, range);
   }
@@ -61,9 +72,8 @@ function writeSome(draw: (below: number) => number, keyspace: Keyspace, direct: 
   for (let left = draw(4); left > 0; left--) {
     const key = keys[draw(keys.length)] as string;
     const put = draw(4) > 0 ? putOf(key, 'w'.repeat(draw(2000)), { prevKv: true }) : null;
-    atOnce(keyspace.deferred.makeWay([oneKey(key)]));
     const [found, expected] = [keyspace, direct].map((each) =>
-      put ? each.put(put) : atOnce(each.deleteInSteps({ key, rangeEnd: '', prevKv: true })),
+      put ? atOnce(each.put(put)) : atOnce(each.delete({ key, rangeEnd: '', prevKv: true })),
     );
     assert.deepEqual(found, expected);
   }
@@ -79,16 +89,20 @@ test('a compaction during a deferred deletion leaves what it leaves after a dire
     const revision = direct.revision - draw(4);
     for (const each of [keyspace, direct]) each.compact(revision);
     const all = rangeOf('\0', '\0', { revision });
-    while (atOnce(keyspace.collectInSteps(1 + draw(3)))) {
+    while (atOnce(keyspace.collect(1 + draw(3)))) {
       if (draw(3) === 0) writeSome(draw, keyspace, direct);
-      assert.deepEqual(atOnce(readRange(keyspace.view(), all)), direct.range(all), `seed ${seed}`);
+      assert.deepEqual(
+        atOnce(readRange(keyspace.view(), all)),
+        rangeIn(direct, all),
+        `seed ${seed}`,
+      );
     }
-    while (atOnce(direct.collectInSteps()));
-    const [found, expected] = [keyspace, direct].map(({ bytes, versions }) => [
-      bytes,
-      ...[versions.live, versions.old, versions.values].map((map) => map.read(everything, 1000)),
-      versions.changes.read(everything, 1000).map(([, change]) => change),
-    ]);
+    while (atOnce(direct.collect()));
+    const [found, expected] = [keyspace, direct].map(({ bytes, versions }) => {
+      const { live, old, values, changes } = versions.view();
+      const maps = [live, old, values].map((map) => map.read(everything, 1000));
+      return [bytes, maps, valuesOf(changes.read(everything, 1000) as Entries<unknown>)];
+    });
     assert.deepEqual(found, expected, `seed ${seed}`);
   }
 });
@@ -96,16 +110,16 @@ test('a compaction during a deferred deletion leaves what it leaves after a dire
 test('garbage collection goes on when a command has finished the deletion meanwhile', () => {
   const [keyspace, direct] = drawPair(() => 0);
   for (const each of [keyspace, direct]) each.compact(each.revision);
-  while (atOnce(direct.collectInSteps()));
+  while (atOnce(direct.collect()));
   const finish = (): void => {
     while (atOnce(keyspace.deferred.carryOut()));
   };
-  atOnce(keyspace.collectInSteps());
-  const steps = keyspace.collectInSteps();
+  atOnce(keyspace.collect());
+  const steps = keyspace.collect();
   let step = steps.next();
   for (finish(); !step.done; ) step = steps.next(step.value);
   assert.equal(step.value, true);
-  while (atOnce(keyspace.collectInSteps()));
+  while (atOnce(keyspace.collect()));
   assert.equal(keyspace.bytes, direct.bytes);
 });
 
@@ -113,21 +127,20 @@ test('steps that wait side by side take each key once, and leave a key that was 
   const [keyspace, direct] = drawPair(() => 0);
   const waiting = keyspace.deferred.carryOut();
   const { value } = waiting.next();
-  atOnce(keyspace.deferred.makeWay([oneKey('\0')]));
-  for (const each of [keyspace, direct]) each.put(putOf('\0', 'again'));
+  for (const each of [keyspace, direct]) atOnce(each.put(putOf('\0', 'again')));
   assert.equal(waiting.next(value).done, true);
-  assert.deepEqual(keyspace.range(rangeOf('\0')), direct.range(rangeOf('\0')));
+  assert.deepEqual(rangeIn(keyspace, rangeOf('\0')), rangeIn(direct, rangeOf('\0')));
   assert.equal(keyspace.bytes, direct.bytes);
 });
 
 test('a step whose write fails leaves its keys to a step that waits', (t) => {
   const [keyspace, direct] = drawPair(() => 0);
-  const waiting = keyspace.deferred.makeWay([oneKey('\0')]);
+  const waiting = keyspace.deferred.makeWay('\0');
   const { value } = waiting.next();
-  t.mock.method(keyspace.versions.live, 'write', () => assert.fail('ENOSPC'), { times: 1 });
+  t.mock.method(keyspace.versions.live, 'delete', () => assert.fail('ENOSPC'), { times: 1 });
   assert.throws(() => atOnce(keyspace.deferred.carryOut()), /ENOSPC/);
   waiting.next(value);
-  assert.deepEqual(keyspace.range(rangeOf('\0')), direct.range(rangeOf('\0')));
+  assert.deepEqual(rangeIn(keyspace, rangeOf('\0')), rangeIn(direct, rangeOf('\0')));
 });
 
 test('a deletion stands still once a snapshot has replaced its versions', () => {
@@ -140,10 +153,9 @@ test('a deletion stands still once a snapshot has replaced its versions', () => 
 
 test('a step whose pause fails releases its view', async (t) => {
   const [keyspace] = drawPair(() => 0);
-  const { live } = keyspace.versions;
   const release = t.mock.fn();
-  const view = { ...live.view(), release };
-  t.mock.method(live, 'view', () => view);
+  const view = { ...keyspace.versions.view(), release };
+  t.mock.method(keyspace.versions, 'view', () => view);
   const failing = (): Promise<void> => Promise.reject(new Error('EIO'));
   await assert.rejects(stepByStep(keyspace.deferred.carryOut(), failing), /EIO/);
   assert.equal(release.mock.callCount(), 1);
@@ -153,50 +165,52 @@ test('compacted versions are collected while a later deletion is carried out', (
   const [keyspace] = drawPair(() => 0);
   keyspace.compact(keyspace.revision - 1);
   keyspace.deferred.add({ revision: keyspace.revision, position: 0 }, oneKey('z'));
-  atOnce(keyspace.collectInSteps());
+  atOnce(keyspace.collect());
   assert.ok(keyspace.collectedBytes > 0 && !keyspace.deferred.isEmpty);
 });
 
-test('many rewritten keys are skipped by reads, and make commands wait for the deletion', () => {
+test('many rewritten keys are skipped by reads, and make puts wait for the deletion', () => {
   const keyspace = new Keyspace();
-  for (const key of ['a', 'y', 'z']) keyspace.put(putOf(key));
+  for (const key of ['a', 'y', 'z']) atOnce(keyspace.put(putOf(key)));
   keyspace.restore(5, 0);
   const { deferred } = keyspace;
+  // On a tight disk, puts do not wait.
+  const disk = { isTight: true, fileBytes: 0 };
+  deferred.disk = disk;
   deferred.add({ revision: 4, position: 0 }, oneKey('0'));
   deferred.add({ revision: 5, position: 0 }, { from: 'a', to: null });
-  for (let at = 0; !deferred.isOverrun; at++) keyspace.put(putOf(`b${at}`.padEnd(4000)));
-  const { changes } = keyspace.historyView();
+  for (let at = 0; !deferred.isOverrun; at++) atOnce(keyspace.put(putOf(`b${at}`.padEnd(4000))));
+  const { changes } = keyspace.view();
   for (const isReverse of [false, true]) {
     const found = changes.read({ from: sortable(5), to: sortable(6) }, 3, isReverse);
     const names = (found as Entries<{ key: string }>).map(([, { key }]) => key);
     assert.equal(names.join(''), isReverse ? 'zya' : 'ayz');
   }
   const { live } = keyspace.view();
-  assert.equal(paged(live, everything, 1000).length, keyspace.keyCount - 3);
-  atOnce(keyspace.deferred.makeWay([]));
+  assert.equal(paged(live, everything, 1000).length, countIn(keyspace, 'live') - 3);
+  disk.isTight = false;
+  atOnce(keyspace.put(putOf('b')));
   assert.deepEqual([deferred.isOverrun, deferred.remaining.length], [false, 2]);
 });
 
 test('writes into its range first wake a deletion, and then carry out a part of it each', () => {
   const keyspace = new Keyspace();
-  for (let at = 100; at < 200; at++) keyspace.put(putOf(`a${at}`));
+  for (let at = 100; at < 200; at++) atOnce(keyspace.put(putOf(`a${at}`)));
   const { deferred, revision } = keyspace;
   keyspace.restore(revision + 1, 0);
   deferred.add({ revision: revision + 1, position: 0 }, { from: 'a', to: 'c' }, true);
   const after = (puts: number): unknown[] => {
-    for (let at = 0; at < puts; at++) keyspace.put(putOf(`b${puts} ${at}`.padEnd(10_000)));
-    atOnce(deferred.makeWay([oneKey('b'), oneKey('other')]));
-    return [deferred.isDue, keyspace.count({ from: 'a', to: 'b' })];
+    for (let at = 0; at < puts; at++) atOnce(keyspace.put(putOf(`b${puts} ${at}`.padEnd(10_000))));
+    atOnce(keyspace.put(putOf('other')));
+    return [deferred.isDue, countIn(keyspace, 'live', { from: 'a', to: 'b' })];
   };
   assert.deepEqual(after(10), [false, 100]);
   assert.deepEqual(after(100), [true, 100]);
-  assert.deepEqual(after(400), [true, 90]);
+  assert.deepEqual(after(306), [true, 100]);
+  assert.deepEqual(after(2), [true, 80]);
 });
 
 test('at each step of a deferred deletion, views show the maps as they are after a direct one', () => {
-  /** The two forms of a deletion give their changes other positions within the revision. */
-  const valuesOf = (entries: readonly unknown[]): unknown[] =>
-    (entries as Entries<unknown>).map(([, value]) => value);
   for (let seed = 1; seed <= 100; seed++) {
     const random = createRandom(seed);
     const draw = (below: number): number => nextInteger(random, 0, below);
@@ -205,7 +219,7 @@ test('at each step of a deferred deletion, views show the maps as they are after
     const states = [];
     do {
       writeSome(draw, keyspace, direct);
-      states.push([keyspace.historyView(), direct.historyView()] as const);
+      states.push([keyspace.view(), direct.view()] as const);
     } while (atOnce(keyspace.deferred.carryOut(1 + draw(3))));
     assert.ok(keyspace.deferred.isEmpty);
     assert.equal(keyspace.bytes, direct.bytes);

@@ -10,12 +10,13 @@ import {
   SnapshotReader,
   snapshotParts,
 } from '../../../src/store/server/machine/snapshot-format.ts';
-import { operationOf, putOf, rangeOf, txnOf } from './requests.ts';
+import { copyVersions } from './copy-versions.ts';
+import { operationOf, putOf, rangeIn, rangeOf, txnOf } from './requests.ts';
 
 function allEvents(keyspace: Keyspace, from: number): KeyEvent[] {
   const events: KeyEvent[] = [];
   for (let next: number | null = from; next !== null; ) {
-    const read: History = atOnce(readHistory(keyspace.history, next));
+    const read: History = atOnce(readHistory(keyspace.view(), next));
     for (const each of read.revisions) {
       assert.ok(each.events.every(({ kv }) => kv.modRevision === each.revision));
       events.push(...each.events);
@@ -34,23 +35,23 @@ test('the events of each revision lead from the state before to the state after'
     for (let revision = 2; revision <= 60; revision = keyspace.revision + 1) {
       const [key, rangeEnd] = [keyAt(), nextInteger(random, 0, 2) === 0 ? '' : 'k9'];
       if (nextInteger(random, 0, 3) === 0)
-        atOnce(keyspace.deleteInSteps({ key, rangeEnd, prevKv: false }));
+        atOnce(keyspace.delete({ key, rangeEnd, prevKv: false }));
       else {
         const others = [key, `${key}x`].map((name) => putOf(name, `${revision}`));
         atOnce(
-          keyspace.transactInSteps(
+          keyspace.transact(
             txnOf({ success: others.map((put) => operationOf({ requestPut: put })) }),
           ),
         );
       }
       if (keyspace.revision < revision) continue;
-      const { kvs } = keyspace.range(rangeOf('\0', '\0'));
+      const { kvs } = rangeIn(keyspace, rangeOf('\0', '\0'));
       states.push(new Map(kvs.map((kv) => [kv.key, kv.value])));
     }
     keyspace.compact(nextInteger(random, 1, keyspace.revision));
     // What is compacted is not told, whether it is still there or not.
-    if (seed % 2 === 0) while (atOnce(keyspace.collectInSteps()));
-    const copy = new Keyspace();
+    if (seed % 2 === 0) while (atOnce(keyspace.collect()));
+    const copy = new Keyspace(copyVersions(keyspace.versions));
     const reader = new SnapshotReader(copy);
     for (const part of snapshotParts(keyspace)) reader.add(part);
     reader.finish();
@@ -71,12 +72,12 @@ test('the events of each revision lead from the state before to the state after'
 
 test('a key that one transaction puts and deletes has both events', () => {
   const keyspace = new Keyspace();
-  keyspace.put(putOf('a', 'before'));
+  atOnce(keyspace.put(putOf('a', 'before')));
   const success = [
     operationOf({ requestPut: putOf('a', 'hidden') }),
     operationOf({ requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } }),
   ];
-  atOnce(keyspace.transactInSteps(txnOf({ success })));
+  atOnce(keyspace.transact(txnOf({ success })));
   const told = allEvents(keyspace, 3).map(({ isDeletion, kv, prevKv }) => [
     isDeletion ? 'DELETE' : 'PUT',
     kv.value,
@@ -90,11 +91,11 @@ test('a key that one transaction puts and deletes has both events', () => {
 
 test('a large revision comes whole, and long histories in parts', () => {
   const keyspace = new Keyspace();
-  for (let at = 0; at < 1500; at++) keyspace.put(putOf(`${at}`, ''));
-  atOnce(keyspace.deleteInSteps({ key: '\0', rangeEnd: '\0', prevKv: false }));
+  for (let at = 0; at < 1500; at++) atOnce(keyspace.put(putOf(`${at}`, '')));
+  atOnce(keyspace.delete({ key: '\0', rangeEnd: '\0', prevKv: false }));
   const sizes: number[] = [];
   for (let next: number | null = 2; next !== null; ) {
-    const read: History = atOnce(readHistory(keyspace.history, next));
+    const read: History = atOnce(readHistory(keyspace.view(), next));
     for (const { revision, events } of read.revisions) {
       assert.equal(events.length, revision === 1502 ? 1500 : 1);
     }
@@ -111,18 +112,18 @@ test('a large revision comes whole, and long histories in parts', () => {
 test('a lease takes its keys with it in one revision, and an earlier leader ends none', () => {
   const keyspace = new Keyspace();
   keyspace.leases.grant(7n, 10);
-  for (const key of ['b', 'a', 'c']) keyspace.put({ ...putOf(key, ''), lease: 7n });
-  keyspace.put(putOf('c', 'no longer leased'));
-  atOnce(keyspace.expireInSteps(5, []));
-  atOnce(keyspace.expireInSteps(4, [7n]));
+  for (const key of ['b', 'a', 'c']) atOnce(keyspace.put({ ...putOf(key, ''), lease: 7n }));
+  atOnce(keyspace.put(putOf('c', 'no longer leased')));
+  atOnce(keyspace.expire(5, []));
+  atOnce(keyspace.expire(4, [7n]));
   assert.equal(keyspace.leases.size, 1);
   const { revision } = keyspace;
-  atOnce(keyspace.expireInSteps(5, [7n, 8n]));
+  atOnce(keyspace.expire(5, [7n, 8n]));
   assert.equal(keyspace.revision, revision + 1);
   const told = allEvents(keyspace, revision + 1).map(({ isDeletion, kv }) => [isDeletion, kv.key]);
   assert.deepEqual(told, [
     [true, 'a'],
     [true, 'b'],
   ]);
-  assert.throws(() => atOnce(keyspace.revokeInSteps(7n)), /leaseNotFound/);
+  assert.throws(() => atOnce(keyspace.revoke(7n)), /leaseNotFound/);
 });

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { checkTxn } from '../../../src/store/mvcc/checks.ts';
 import { Collector } from '../../../src/store/mvcc/collector.ts';
 import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
+import type { Entries } from '../../../src/store/mvcc/ordered-map.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
 import {
   compareTargets,
@@ -12,7 +13,9 @@ import {
   type TxnRequest,
 } from '../../../src/store/mvcc/requests.ts';
 import { atOnce, stepByStep } from '../../../src/store/mvcc/steps.ts';
-import { compareOf, operationOf, putOf, rangeOf, txnOf } from './requests.ts';
+import type { Version } from '../../../src/store/mvcc/versions.ts';
+import { defaultThresholds } from '../../../src/store/tuning/thresholds.ts';
+import { compareOf, countIn, operationOf, putOf, rangeIn, rangeOf, txnOf } from './requests.ts';
 
 const refused = (refusal: string) => (error: unknown) =>
   error instanceof RefusedRequest && error.refusal === refusal;
@@ -21,11 +24,11 @@ test('an earlier state is found without reading all versions', () => {
   const keyspace = new Keyspace();
   const [keys, versions] = [20, 2000];
   for (let at = 0; at < keys * versions; at++)
-    keyspace.put(putOf(`k${100 + (at % keys)}`, `${at}`));
+    atOnce(keyspace.put(putOf(`k${100 + (at % keys)}`, `${at}`)));
   const state = keyspace.view();
   let entries = 0;
   const read: typeof state.old.read = (...asked) => {
-    const found = state.old.read(...asked) as ReturnType<typeof keyspace.versions.old.read>;
+    const found = state.old.read(...asked) as Entries<Version>;
     entries += found.length;
     return found;
   };
@@ -41,58 +44,53 @@ test('an earlier state is found without reading all versions', () => {
 
 test('a compaction gives back the space of what nobody can read', () => {
   const keyspace = new Keyspace();
-  for (let times = 0; times < 1000; times++) keyspace.put(putOf('a', `${times}`));
-  atOnce(keyspace.deleteInSteps({ key: 'a', rangeEnd: '', prevKv: false }));
-  keyspace.put(putOf('b'));
+  for (let times = 0; times < 1000; times++) atOnce(keyspace.put(putOf('a', `${times}`)));
+  atOnce(keyspace.delete({ key: 'a', rangeEnd: '', prevKv: false }));
+  atOnce(keyspace.put(putOf('b')));
   keyspace.compact(keyspace.revision);
-  while (atOnce(keyspace.collectInSteps()));
-  const { old, changes } = keyspace.versions;
-  const everything = { from: '', to: null };
+  while (atOnce(keyspace.collect()));
   // What the compacted revision itself has changed can still be watched.
-  assert.deepEqual([old.count(everything), changes.count(everything)], [0, 1]);
+  assert.deepEqual([countIn(keyspace, 'old'), countIn(keyspace, 'changes')], [0, 1]);
   const fresh = new Keyspace();
-  fresh.put(putOf('b'));
+  atOnce(fresh.put(putOf('b')));
   assert.equal(keyspace.bytes, fresh.bytes);
-  assert.equal(keyspace.range(rangeOf('a', '\0')).count, 1);
-  assert.throws(() => keyspace.range(rangeOf('a', '', { revision: 5 })), refused('compacted'));
+  assert.equal(rangeIn(keyspace, rangeOf('a', '\0')).count, 1);
+  assert.throws(() => rangeIn(keyspace, rangeOf('a', '', { revision: 5 })), refused('compacted'));
   assert.throws(() => keyspace.compact(5), refused('compacted'));
   assert.throws(() => keyspace.compact(keyspace.revision + 1), refused('futureRevision'));
 });
 
 test('a key that is deleted and put again by each transaction takes no more space in the end', () => {
   const keyspace = new Keyspace();
-  keyspace.put(putOf('b'));
+  atOnce(keyspace.put(putOf('b')));
   const { bytes } = keyspace;
   const remove = { requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } };
   const put = { requestPut: putOf('b') };
   const within = { requestTxn: txnOf({ success: [operationOf(put)] }) };
   for (const success of [[remove, put], [remove, within], [remove, put, remove], [put]]) {
-    atOnce(keyspace.transactInSteps(txnOf({ success: success.map(operationOf) })));
+    atOnce(keyspace.transact(txnOf({ success: success.map(operationOf) })));
   }
   keyspace.compact(keyspace.revision);
-  while (atOnce(keyspace.collectInSteps()));
+  while (atOnce(keyspace.collect()));
   assert.equal(keyspace.bytes, bytes);
 });
 
 test('a compaction keeps a key that one transaction has deleted and put again', () => {
   for (const isReplacedMeanwhile of [false, true]) {
     const keyspace = new Keyspace();
-    keyspace.put(putOf('b', 'first'));
+    atOnce(keyspace.put(putOf('b', 'first')));
     const deleteAll = { key: 'a', rangeEnd: '\0', prevKv: false };
     const success = [{ requestDeleteRange: deleteAll }, { requestPut: putOf('b', 'second') }];
-    atOnce(keyspace.transactInSteps(txnOf({ success: success.map(operationOf) })));
-    keyspace.put(putOf('c'));
+    atOnce(keyspace.transact(txnOf({ success: success.map(operationOf) })));
+    atOnce(keyspace.put(putOf('c')));
     const { revision } = keyspace;
     keyspace.compact(revision);
-    const before = keyspace.historyView();
-    keyspace.put(putOf('b', 'third'));
-    const collector = new Collector(
-      () => keyspace.versions,
-      () => {},
-    );
-    const state = isReplacedMeanwhile ? before : keyspace.historyView();
+    const before = keyspace.view();
+    atOnce(keyspace.put(putOf('b', 'third')));
+    const collector = new Collector(keyspace.versions, () => {});
+    const state = isReplacedMeanwhile ? before : keyspace.view();
     atOnce(collector.collect(state, keyspace.compactRevision, 100));
-    const { kvs } = keyspace.range(rangeOf('b', '', { revision }));
+    const { kvs } = rangeIn(keyspace, rangeOf('b', '', { revision }));
     assert.deepEqual(
       kvs.map(({ value }) => value),
       ['second'],
@@ -102,42 +100,40 @@ test('a compaction keeps a key that one transaction has deleted and put again', 
 
 test('a compaction subtracts the size of each version once, also on a disk', () => {
   const keyspace = new Keyspace();
-  keyspace.put(putOf('a'));
+  atOnce(keyspace.put(putOf('a')));
   const deleteAll = { requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } };
   const put = { requestPut: putOf('b') };
   for (const success of [[put, deleteAll], [put], [deleteAll, put], [deleteAll]]) {
-    atOnce(keyspace.transactInSteps(txnOf({ success: success.map(operationOf) })));
+    atOnce(keyspace.transact(txnOf({ success: success.map(operationOf) })));
   }
-  keyspace.put(putOf('c'));
+  atOnce(keyspace.put(putOf('c')));
   keyspace.compact(keyspace.revision);
   const dropped: string[] = [];
-  const collector = new Collector(
-    () => keyspace.versions,
-    ({ key, modRevision, version }) =>
-      dropped.push(`version ${version} of ${key} at ${modRevision}`),
+  const collector = new Collector(keyspace.versions, ({ key, modRevision, version }) =>
+    dropped.push(`version ${version} of ${key} at ${modRevision}`),
   );
   // A disk shows what was there before the first was dropped.
-  while (atOnce(collector.collect(keyspace.historyView(), keyspace.compactRevision, 100)));
+  while (atOnce(collector.collect(keyspace.view(), keyspace.compactRevision, 100)));
   assert.deepEqual(dropped, [...new Set(dropped)]);
-  assert.equal(keyspace.versions.old.count({ from: '', to: null }), 0);
+  assert.equal(countIn(keyspace, 'old'), 0);
 });
 
 test('a compaction during a long deletion subtracts the size of each version once', async () => {
   const run = async (collect: (keyspace: Keyspace) => void): Promise<number> => {
     const keyspace = new Keyspace();
-    for (let number = 0; number < 5000; number++) keyspace.put(putOf(`k${number % 2500}`));
+    for (let number = 0; number < 5000; number++) atOnce(keyspace.put(putOf(`k${number % 2500}`)));
     keyspace.compact(keyspace.revision);
-    const deletion = keyspace.deleteInSteps({ key: 'k', rangeEnd: 'l', prevKv: false });
-    await keyspace.inSteps(deletion, () => {
+    const deletion = keyspace.delete({ key: 'k', rangeEnd: 'l', prevKv: false });
+    await stepByStep(deletion, () => {
       collect(keyspace);
       return null;
     });
-    while (atOnce(keyspace.collectInSteps()));
+    while (atOnce(keyspace.collect()));
     return keyspace.bytes;
   };
   const expected = await run(() => {});
   const collectMuch = (keyspace: Keyspace): void => {
-    for (let times = 0; times < 20; times++) atOnce(keyspace.collectInSteps());
+    for (let times = 0; times < 20; times++) atOnce(keyspace.collect());
   };
   assert.equal(await run(collectMuch), expected);
 });
@@ -145,12 +141,12 @@ test('a compaction during a long deletion subtracts the size of each version onc
 test('a view is read in steps while the store changes', async () => {
   const keyspace = new Keyspace();
   for (let number = 0; number < 10_000; number++)
-    keyspace.put(putOf(`k${number % 5000}`, `${number}`));
+    atOnce(keyspace.put(putOf(`k${number % 5000}`, `${number}`)));
   const { revision } = keyspace;
   let pauses = 0;
   const pause = (): null => {
     pauses++;
-    atOnce(keyspace.deleteInSteps({ key: 'k', rangeEnd: 'l', prevKv: false }));
+    atOnce(keyspace.delete({ key: 'k', rangeEnd: 'l', prevKv: false }));
     return null;
   };
   const newest = await stepByStep(readRange(keyspace.view(), rangeOf('k', 'l')), pause);
@@ -162,10 +158,10 @@ test('a view is read in steps while the store changes', async () => {
   );
   assert.deepEqual(older.kvs, newest.kvs);
   const hot = new Keyspace();
-  for (let number = 0; number < 10_000; number++) hot.put(putOf('hot', `${number}`));
-  hot.put(putOf('later'));
+  for (let number = 0; number < 10_000; number++) atOnce(hot.put(putOf('hot', `${number}`)));
+  atOnce(hot.put(putOf('later')));
   for (const revision of [2, 5001, 10_000, 10_001]) {
-    const { kvs } = hot.range(rangeOf('a', '\0', { revision }));
+    const { kvs } = rangeIn(hot, rangeOf('a', '\0', { revision }));
     assert.deepEqual(
       kvs.map(({ value }) => value),
       [`${revision - 2}`],
@@ -175,11 +171,11 @@ test('a view is read in steps while the store changes', async () => {
 
 test('a comparison holds for a long range only if it does for every key', () => {
   const keyspace = new Keyspace();
-  for (let at = 1000; at < 3500; at++) keyspace.put(putOf(`k${at}`));
+  for (let at = 1000; at < 3500; at++) atOnce(keyspace.put(putOf(`k${at}`)));
   const areNew = compareOf('k', { rangeEnd: 'l', target: 0, version: 1 });
-  assert.equal(atOnce(keyspace.transactInSteps(txnOf({ compare: [areNew] }))).succeeded, true);
-  keyspace.put(putOf('k3400'));
-  assert.equal(atOnce(keyspace.transactInSteps(txnOf({ compare: [areNew] }))).succeeded, false);
+  assert.equal(atOnce(keyspace.transact(txnOf({ compare: [areNew] }))).succeeded, true);
+  atOnce(keyspace.put(putOf('k3400')));
+  assert.equal(atOnce(keyspace.transact(txnOf({ compare: [areNew] }))).succeeded, false);
 });
 
 test('a key is written once in a branch, and operations are limited', () => {
@@ -220,11 +216,32 @@ test('a comparison of many large values reads them in steps', () => {
   const keyspace = new Keyspace();
   keyspace.usesNewForms = true;
   const value = 'v'.repeat(100_000);
-  for (let at = 0; at < 100; at++) keyspace.put(putOf(`k${at}`, value));
+  for (let at = 0; at < 100; at++) atOnce(keyspace.put(putOf(`k${at}`, value)));
   const compare = [compareOf('k', { rangeEnd: 'l', target: compareTargets.value, value })];
-  const steps = keyspace.transactInSteps(txnOf({ compare }));
+  const steps = keyspace.transact(txnOf({ compare }));
   let count = 0;
   let step = steps.next();
   for (; !step.done; count++) step = steps.next(step.value);
   assert.ok(step.value.succeeded && count > 10, `${count} steps`);
+});
+
+test('between the steps of a request, reads see nothing of it', () => {
+  const keyspace = new Keyspace(undefined, { ...defaultThresholds, stepKeys: 2, stepPairs: 2 });
+  keyspace.leases.grant(7n, 60);
+  const all = { key: 'k', rangeEnd: 'l', prevKv: true };
+  const success = [{ requestPut: putOf('a') }, { requestDeleteRange: all }].map(operationOf);
+  for (const request of [
+    () => keyspace.delete(all),
+    () => keyspace.transact(txnOf({ success })),
+    () => keyspace.revoke(7n),
+  ]) {
+    for (let at = 0; at < 9; at++) atOnce(keyspace.put(putOf(`k${at}`, 'v', { lease: 7n })));
+    const before = rangeIn(keyspace, rangeOf('a', 'z'));
+    const steps = request();
+    let count = 0;
+    for (let step = steps.next(); !step.done; step = steps.next(step.value), count++)
+      assert.deepEqual(rangeIn(keyspace, rangeOf('a', 'z')), before);
+    assert.ok(count > 3, `${count} steps`);
+    assert.equal(rangeIn(keyspace, rangeOf('k', 'l')).count, 0);
+  }
 });

@@ -1,11 +1,12 @@
 /** A store as plain as can be: it keeps every state that there ever was. */
 
-import type { KeyValue, PutRequest } from '../../../src/store/mvcc/requests.ts';
+import type { KeyValue } from '../../../src/store/mvcc/requests.ts';
+import type { TextPut } from './requests.ts';
 
 export type PlainState = ReadonlyMap<string, KeyValue>;
 
 /** A put, or a deletion of one key. */
-export type PlainChange = PutRequest | { readonly key: string; readonly value?: never };
+export type PlainChange = TextPut | { readonly key: string; readonly value?: never };
 
 export class PlainKeyspace {
   /** The state at each revision. */

@@ -1,14 +1,22 @@
 /** Requests with defaults for what a test does not mention. */
 
+import type { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
+import { everything, type KeyRange } from '../../../src/store/mvcc/ordered-map.ts';
+import { readRange } from '../../../src/store/mvcc/ranges.ts';
 import type {
   Compare,
   Operation,
   PutRequest,
   RangeRequest,
+  RangeResult,
   TxnRequest,
 } from '../../../src/store/mvcc/requests.ts';
+import { atOnce } from '../../../src/store/mvcc/steps.ts';
+import type { Views } from '../../../src/store/mvcc/versions.ts';
 
-export const putOf = (key: string, value = '', more: Partial<PutRequest> = {}): PutRequest => ({
+export type TextPut = PutRequest & { readonly value: string };
+
+export const putOf = (key: string, value = '', more: Partial<TextPut> = {}): TextPut => ({
   key,
   value,
   lease: 0n,
@@ -65,3 +73,14 @@ export const txnOf = (more: Partial<TxnRequest>): TxnRequest => ({
   failure: [],
   ...more,
 });
+
+/** Reads a keyspace that never waits for a disk. */
+export const rangeIn = (keyspace: Keyspace, request: RangeRequest): RangeResult =>
+  atOnce(readRange(keyspace.view(), request));
+
+/** The number of entries in one of its maps, as they are stored. */
+export const countIn = (
+  { versions }: Keyspace,
+  map: keyof Views,
+  range: KeyRange = everything,
+): number => versions.view()[map].count(range) as number;

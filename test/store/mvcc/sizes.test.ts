@@ -11,20 +11,20 @@ const all = { key: '\0', rangeEnd: '\0', prevKv: false };
 function compact(keyspace: Keyspace): void {
   keyspace.compact(keyspace.revision);
   assert.ok(!keyspace.isSizeExact);
-  while (atOnce(keyspace.collectInSteps()));
+  while (atOnce(keyspace.collect()));
   assert.ok(keyspace.isSizeExact);
 }
 
 test('a pair counts less than in etcd, where 16,000 of these take 2 MB', () => {
   const keyspace = new Keyspace();
-  keyspace.put(putOf('k'.repeat(45), 'v'.repeat(16)));
+  atOnce(keyspace.put(putOf('k'.repeat(45), 'v'.repeat(16))));
   assert.equal(keyspace.databaseBytes, 101);
 });
 
 test('a deletion adds nothing, and its compaction leaves nothing', () => {
   const keyspace = new Keyspace();
-  for (let at = 0; at < 10; at++) keyspace.put(putOf(`${at}`));
-  atOnce(keyspace.deleteInSteps(all));
+  for (let at = 0; at < 10; at++) atOnce(keyspace.put(putOf(`${at}`)));
+  atOnce(keyspace.delete(all));
   assert.equal(keyspace.databaseBytes, 410);
   compact(keyspace);
   assert.equal(keyspace.databaseBytes, 0);
@@ -34,12 +34,12 @@ test('a value that its own transaction deletes counts until it is compacted, and
   const keyspace = new Keyspace();
   const put = operationOf({ requestPut: putOf('z', 'v'.repeat(1000)) });
   const request = txnOf({ success: [put, operationOf({ requestDeleteRange: all })] });
-  atOnce(keyspace.transactInSteps(request));
+  atOnce(keyspace.transact(request));
   assert.equal(keyspace.databaseBytes, 1041);
   assert.ok(keyspace.bytes > 1000, 'it takes memory');
   compact(keyspace);
   assert.equal(keyspace.databaseBytes, 0);
-  keyspace.put(putOf('a'));
+  atOnce(keyspace.put(putOf('a')));
   compact(keyspace);
   assert.equal(keyspace.databaseBytes, 41);
   assert.ok(keyspace.bytes < 1000);

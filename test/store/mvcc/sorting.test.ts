@@ -24,7 +24,7 @@ test('items are sorted as by Array.sort, and equal ones keep their order', () =>
 test('a long range is sorted in steps', () => {
   const keyspace = new Keyspace();
   const keys = Array.from({ length: 10_000 }, (_, at) => String(at).padStart(4, '0'));
-  for (const key of keys) keyspace.put(putOf(key, 'v'));
+  for (const key of keys) atOnce(keyspace.put(putOf(key, 'v')));
   const stepsOf = (sortTarget: number): number => {
     const request = rangeOf('0', ':', { sortOrder: 2, sortTarget });
     const steps = readRange(keyspace.view(), request);

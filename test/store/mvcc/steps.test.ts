@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Steps, syncOrAsync } from '../../../src/store/mvcc/steps.ts';
+import { runSteps, type Steps } from '../../../src/store/mvcc/steps.ts';
 
 /** Waits for each value, and lists what it gets back. */
 function* collect(values: readonly unknown[]): Steps<unknown[]> {
@@ -15,11 +15,25 @@ function* collect(values: readonly unknown[]): Steps<unknown[]> {
   return seen;
 }
 
-test('steps that never yield return their result without a promise', () => {
-  assert.deepEqual(syncOrAsync(collect([])), []);
+test('steps that need not wait return their result without a promise', () => {
+  assert.deepEqual(
+    runSteps(collect([1, null]), () => null),
+    [1, null],
+  );
 });
 
 test('steps get what they have waited for, and a rejection is thrown at its yield', async () => {
   const steps = collect([Promise.reject('a fault'), Promise.resolve(1), null]);
-  assert.deepEqual(await syncOrAsync(steps), ['caught a fault', 1, null]);
+  assert.deepEqual(await runSteps(steps, () => null), ['caught a fault', 1, null]);
+});
+
+test('a pause follows each step, and its failure is thrown at the yield', async () => {
+  const pauses = [null, Promise.resolve(), Promise.resolve(), 'at once', Promise.reject('later')];
+  const pause = (): Promise<void> | null => {
+    const next = pauses.shift() ?? null;
+    if (typeof next === 'string') throw next;
+    return next;
+  };
+  const result = runSteps(collect([1, 2, Promise.resolve(3), 4, 5, 6]), pause);
+  assert.deepEqual(await result, [1, 2, 3, 'caught at once', 'caught later', 6]);
 });

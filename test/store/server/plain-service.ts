@@ -23,6 +23,7 @@ import {
   type PlainState,
   pairsIn,
 } from '../mvcc/plain-keyspace.ts';
+import type { TextPut } from '../mvcc/requests.ts';
 
 /** By the numbers of the API. */
 export const compareFields = [
@@ -100,7 +101,7 @@ export class PlainService {
       const { key, ignoreValue, ignoreLease } = requestPut;
       refuseIf((ignoreValue || ignoreLease) && !before.has(key), 'keyNotFound');
       this.#checkLease(requestPut);
-      changes.push(requestPut);
+      changes.push(requestPut as TextPut);
       const prevKv = requestPut.prevKv ? state.get(key) : undefined;
       return responseOp.create({ responsePut: { header: this.#header(changes), prevKv } });
     }

@@ -83,7 +83,7 @@ export async function visible(machine: StoreMachine): Promise<unknown> {
   for (const at of [from, Math.ceil((from + revision) / 2), revision]) {
     states.push(await run(readRange(keyspace.view(), rangeOf('\0', '\0', { revision: at }))));
   }
-  const history = await run(readHistory(keyspace.historyView(), from));
+  const history = await run(readHistory(keyspace.view(), from));
   const { count } = await run(readRange(keyspace.view(), rangeOf('\0', '\0', { countOnly: true })));
   const leases = [...keyspace.leases.all()].map(({ id, ttl, keys }) => [id, ttl, [...keys].sort()]);
   return {

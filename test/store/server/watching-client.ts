@@ -29,7 +29,7 @@ export function createHub(machine: StoreMachine, log: Log = () => {}): WatchHub 
   machine.onCompacting = () => hub.beforeCompaction();
   machine.onGarbage = () => {
     setImmediate(() => {
-      while (atOnce(machine.keyspace.collectInSteps()));
+      while (atOnce(machine.keyspace.collect()));
     });
   };
   return hub;

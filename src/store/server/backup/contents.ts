@@ -46,7 +46,7 @@ export class BackupContents {
 
   constructor({ keyspace, ...options }: BackupOptions) {
     this.#options = options;
-    this.#state = keyspace.historyView();
+    this.#state = keyspace.view();
     this.#users = userEntries(options.access, keyspace.revision);
     this.#leases = [...keyspace.leases.all()];
     this.#sortedPairs = options.createSort();

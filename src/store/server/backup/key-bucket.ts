@@ -9,7 +9,7 @@
 import { type KeyValue, keyValue } from '../../api/kv.ts';
 import { visitVersions } from '../../mvcc/backup.ts';
 import { type HistoryState, versionAt } from '../../mvcc/history.ts';
-import { Scan } from '../../mvcc/map-scan.ts';
+import { Scan } from '../../mvcc/scan.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import { isPair, pairOf, withValue } from '../../mvcc/values.ts';
 import { delimited, delimitedKeyIn, revisionOf, sortable } from '../../mvcc/versions.ts';

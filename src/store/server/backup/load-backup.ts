@@ -5,7 +5,7 @@
  * nothing is looked up, and the tables need not be merged.
  */
 
-import { type Change, MachineEngine, nodeDisk } from '../../../lsm/index.ts';
+import { type Change, type Engine, MachineEngine, nodeDisk } from '../../../lsm/index.ts';
 import { realLoop } from '../../../replica/event-loop.ts';
 import { keyValue } from '../../api/kv.ts';
 import { type BackupEvent, changeOf, isLive, isOld } from '../../mvcc/backup.ts';
@@ -53,7 +53,7 @@ export async function loadBackup(backup: Backup, loading: Loading): Promise<Rest
   const files = new MachineEngine(nodeDisk(loading.directory), engineOptions);
   try {
     (await files.open(null)).release();
-    const loader = new Loader(backup, new EngineVersions(files.engine), loading);
+    const loader = new Loader(backup, files, loading);
     await loader.load();
     await files.engine.compacted();
     const { keyspace, keyCount } = loader;
@@ -108,16 +108,14 @@ const placeLength = 17;
 function encodedVersionOf(pair: Buffer): string {
   const kv = keyValue.decode(pair);
   if (kv.value.length < defaultThresholds.apartBytes) return '';
-  const version = withValue(kv, kv.value.length);
-  const bytes = Buffer.allocUnsafe(newestFormat.bytesOf(version));
-  newestFormat.write(bytes, version);
-  return bytes.toString('latin1');
+  return Buffer.from(newestFormat.encode(withValue(kv, kv.value.length))).toString('latin1');
 }
 
 class Loader {
   readonly keyspace: Keyspace;
   keyCount = 0;
   readonly #backup: Backup;
+  readonly #engine: Engine;
   readonly #versions: EngineVersions;
   readonly #loading: Loading;
   readonly #events: ExternalSort;
@@ -127,7 +125,9 @@ class Loader {
   readonly #values: ExternalSort;
   readonly #counts = { events: 0, changes: 0, leased: 0, values: 0 };
 
-  constructor(backup: Backup, versions: EngineVersions, loading: Loading) {
+  constructor(backup: Backup, { engine }: MachineEngine, loading: Loading) {
+    const versions = new EngineVersions({ engine });
+    this.#engine = engine;
     const { directory, sortBytes } = loading;
     const createSort = (): ExternalSort => new ExternalSort(blockingScratch(directory), sortBytes);
     this.keyspace = new Keyspace(versions);
@@ -185,7 +185,9 @@ class Loader {
       if (!this.#loading.newestOnly && event.revision >= compactRevision) {
         const change = changeOf(event, previous, (put) => this.#pairOf(put));
         if (change.hidden !== undefined) this.keyspace.sizes.add(change.hidden);
-        const encoded = Buffer.from(this.#versions.changes.encode(change)).toString('latin1');
+        const encoded = Buffer.from(this.#versions.changes.format.encode(change)).toString(
+          'latin1',
+        );
         atOnce(this.#changes.add(event.at, encoded));
         this.#counts.changes++;
       }
@@ -204,7 +206,7 @@ class Loader {
         atOnce(this.#leased.add(number64(kv.lease), kv.key));
         this.#counts.leased++;
       }
-      yield [kv.key, this.#versions.live.encode(kv)];
+      yield [kv.key, Buffer.from(this.#versions.live.format.encode(kv))];
     }
     atOnce(this.#leased.finish());
   }
@@ -214,7 +216,7 @@ class Loader {
       if (!isOld(event, next, this.#backup.compactRevision)) continue;
       const kv = this.#versionOf(event);
       this.keyspace.sizes.add(kv);
-      yield [oldKey(kv.key, event.revision), this.#versions.old.encode(kv)];
+      yield [oldKey(kv.key, event.revision), Buffer.from(this.#versions.old.format.encode(kv))];
     }
   }
 
@@ -232,7 +234,7 @@ class Loader {
     atOnce(this.#values.finish());
     for (const text of this.#read(this.#values, 'writing the large values', this.#counts.values)) {
       const kv = this.#pairAt(text.slice(delimitedKeyIn(text, 8)[1]));
-      yield [valueKey(kv), this.#versions.values.encode(kv.value)];
+      yield [valueKey(kv), Buffer.from(this.#versions.values.format.encode(kv.value))];
     }
   }
 
@@ -313,7 +315,8 @@ class Loader {
       }
     }
     while (step.done !== true) {
-      await this.#versions.writeSorted(table());
+      await this.#engine.room();
+      await this.#engine.writeSorted(table());
       if (failure !== undefined) throw failure;
     }
   }

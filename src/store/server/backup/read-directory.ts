@@ -17,20 +17,16 @@ import { type Disk, FileStore, nodeDisk } from '../../../storage/index.ts';
 import { syncFlags } from '../../../storage/windows-files.ts';
 import type { AccessState } from '../../mvcc/access.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
-import { everything } from '../../mvcc/ordered-map.ts';
+import { everything, releasing } from '../../mvcc/ordered-map.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
 import { DataFault } from '../directory/data-fault.ts';
 import { checkNotInterrupted } from '../directory/interrupted.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import { pauses } from '../pauses.ts';
-import { EngineVersions } from '../state/engine-versions.ts';
-import { MemberState, type StateOptions } from '../state/member-state.ts';
+import { MemberState } from '../state/member-state.ts';
 import { engineOptions, type OnProgress, type RestoredState } from './restoring.ts';
 import { checkRoom } from './room.ts';
-
-/** The options of a state to which a restore applies commands. The state stays in memory only up to 1 MiB. */
-export const stateOptions: StateOptions = { keysBytes: 2 ** 20, ...engineOptions };
 
 /** @throws DataFault when this is not a data directory */
 export async function checkIsDataDirectory(path: string): Promise<void> {
@@ -93,15 +89,8 @@ export async function restoredFrom(
   machine.keyspace.restore(keyspace.revision, keyspace.compactRevision);
   const { memoryBytes, databaseBytes, isMeasured } = keyspace.sizes;
   machine.keyspace.sizes.restore(memoryBytes, isMeasured ? databaseBytes : undefined);
-  const keyCount = await countKeys(keyspace);
+  const keyCount = await releasing(keyspace.view(), async ({ live }) => live.count(everything));
   return { machine, files, leases: keyspace.leases.all(), access, keyCount, source };
-}
-
-/** The count of `live` would begin work in the background. */
-async function countKeys({ versions }: Keyspace): Promise<number> {
-  return (versions instanceof EngineVersions ? versions.keys : versions.live)
-    .view()
-    .count(everything);
 }
 
 /** A state that begins with copies of another engine's tables. By then, the log store has locked their directory. */
@@ -111,7 +100,7 @@ class CopiedState extends MemberState {
   readonly #onProgress: OnProgress;
 
   constructor(from: string, to: string, onProgress: OnProgress) {
-    super(nodeDisk(to), stateOptions);
+    super(nodeDisk(to), engineOptions);
     this.#from = from;
     this.#to = to;
     this.#onProgress = onProgress;

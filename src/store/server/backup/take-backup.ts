@@ -50,9 +50,8 @@ export async function takeBackup(
     createSort: () => new ExternalSort(memberScratch(directory, spare), sortBytesOf(budgetBytes)),
   });
   try {
-    // Copies of pairs only save time, and only if the pairs are on disk. The backup itself may need the same disk.
-    const hasRoom =
-      keyspace.isOnDisk && (await spare(directory).catch(() => 0)) > 4 * keyspace.bytes;
+    // Copies of pairs only save time. The backup itself may need the same disk.
+    const hasRoom = (await spare(directory).catch(() => 0)) > 4 * keyspace.bytes;
     await stepByStep(contents.sort(hasRoom ? copiedBytes : 0), pause);
     await stepByStep(sendFile(contents, send), pause);
     return { revision, appliedIndex };

@@ -25,8 +25,8 @@ export function thresholdsOf(given: Given): Thresholds {
   const flag = (name: ValueName, least: number, most: number): number | undefined =>
     given.has(name) ? size(name, given.text(name), least, most) : undefined;
   const limits = thresholdsFor(budgetBytes(flag('memory-bytes', leastMemoryBytes, 2 ** 50)));
-  const keysBytes = flag('keys-in-memory-bytes', 0, 2 ** 40) ?? limits.keysBytes;
+  const cacheBytes = flag('keys-in-memory-bytes', 0, 2 ** 40) ?? limits.cacheBytes;
   const memtableBytes = flag('memtable-bytes', 1024, 2 ** 30);
   const tables = memtableBytes && { memtableBytes, tableBytes: memtableBytes / 2 };
-  return { ...limits, keysBytes, ...tables };
+  return { ...limits, cacheBytes, ...tables };
 }

@@ -37,12 +37,13 @@ export function raftSettings(flags: RaftFlags, seed: number): Settings {
   const { logBytes, snapshotChunkBytes } = flags.thresholds;
   const { trailingEntries, maxInflightBytes } = defaultSettings;
   // A snapshot slows a member down, so the members take theirs at different times.
-  const snapshotEntries = Math.ceil(snapshotCount * (1 - (seed % 300) / 1000));
+  const share = 1 - (seed % 300) / 1000;
+  const snapshotEntries = Math.ceil(snapshotCount * share);
   return {
     ...defaultSettings,
     ...(times === null ? {} : electionSettings(times)),
     snapshotEntries,
-    snapshotBytes: logBytes,
+    snapshotBytes: Math.ceil(logBytes * share),
     maxSnapshotChunkBytes: snapshotChunkBytes,
     maxUncommittedBytes: 2 * logBytes,
     maxInflightBytes: Math.min(maxInflightBytes, logBytes),

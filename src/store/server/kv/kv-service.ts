@@ -2,18 +2,16 @@
 
 import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
-import {
-  compactionRequest,
-  deleteRangeRequest,
-  type PutRequest,
-  putRequest,
-  type RequestOp,
-  rangeRequest,
-  type TxnRequest,
-  txnRequest,
-} from '../../api/kv.ts';
+import { compactionRequest, deleteRangeRequest, rangeRequest } from '../../api/kv.ts';
 import { checkKey, checkPut, checkRange, checkTxn } from '../../mvcc/checks.ts';
+import type { PutRequest } from '../../mvcc/requests.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
+import {
+  type ReceivedOperation,
+  type ReceivedTxn,
+  receivedPut,
+  receivedTxn,
+} from '../machine/writes.ts';
 import type { Member } from '../member/member.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
 import { onePut } from '../space/gate.ts';
@@ -46,7 +44,7 @@ export function kvService(
     request: Buffer,
     call: UnaryCall,
     isOwn: boolean,
-    answer: () => Promise<void> | null,
+    answer: () => void | Promise<void>,
   ): void => {
     const run = (): void => {
       if (call.isOver) return;
@@ -59,14 +57,16 @@ export function kvService(
     kind: CommandKind,
     request: Buffer,
     call: UnaryCall,
-    operation: Partial<RequestOp>,
+    operation: Partial<ReceivedOperation>,
   ): void => {
     const { maxRequestBytes } = limits;
     if (request.length + overheadBytes > maxRequestBytes) throw apiError('requestTooLarge');
     const ranges = returnedRanges(operation);
     if (!mayBeTooLarge(ranges, member, call, maxRequestBytes))
       return member.answer(kind, request, call);
-    member.rightsOf(call)?.transact(txnRequest.create({ success: [operation as RequestOp] }));
+    member
+      .rightsOf(call)
+      ?.transact(receivedTxn.create({ success: [operation as ReceivedOperation] }));
     const { account } = call;
     if (!account.requests.take(request.length)) throw account.refuse();
     const kept = Buffer.from(request);
@@ -87,7 +87,7 @@ export function kvService(
     [
       '/etcdserverpb.KV/Put',
       unary((bytes, call) => {
-        const requestPut = putRequest.decode(bytes);
+        const requestPut = receivedPut.decode(bytes);
         checkPut(requestPut);
         limits.quota.admit(bytes, call, onePut, (admitted) => {
           if (requestPut.lease !== 0n) limits.checkLeases();
@@ -109,7 +109,7 @@ export function kvService(
     [
       '/etcdserverpb.KV/Txn',
       unary((bytes, call) => {
-        const request = txnRequest.decode(bytes);
+        const request = receivedTxn.decode(bytes);
         checkTxn(request, limits.maxTxnOps);
         const send = (admitted: Buffer): void => {
           if (hasPut(request, ({ lease }) => lease !== 0n)) limits.checkLeases();
@@ -139,20 +139,20 @@ export function kvService(
   ];
 }
 
-function hasPut({ success, failure }: TxnRequest, isMeant: (put: PutRequest) => boolean): boolean {
-  const has = ({ requestPut, requestTxn }: RequestOp): boolean =>
+function hasPut({ success, failure }: ReceivedTxn, isMeant: (put: PutRequest) => boolean): boolean {
+  const has = ({ requestPut, requestTxn }: ReceivedOperation): boolean =>
     (requestPut !== undefined && isMeant(requestPut)) ||
     (requestTxn !== undefined && hasPut(requestTxn, isMeant));
   return success.some(has) || failure.some(has);
 }
 
-function rangesDeletedBy({ requestDeleteRange, requestTxn }: Partial<RequestOp>): number {
+function rangesDeletedBy({ requestDeleteRange, requestTxn }: Partial<ReceivedOperation>): number {
   if (requestDeleteRange !== undefined) return requestDeleteRange.rangeEnd === '' ? 0 : 1;
   const operations = [...(requestTxn?.success ?? []), ...(requestTxn?.failure ?? [])];
   return operations.reduce((sum, operation) => sum + rangesDeletedBy(operation), 0);
 }
 
-function isReadOnly({ success, failure }: TxnRequest): boolean {
+function isReadOnly({ success, failure }: ReceivedTxn): boolean {
   return [...success, ...failure].every(
     ({ requestPut, requestDeleteRange, requestTxn }) =>
       requestPut === undefined &&
@@ -162,7 +162,7 @@ function isReadOnly({ success, failure }: TxnRequest): boolean {
 }
 
 /** Whether all operations of a transaction allow stale reads. Compares have no such flag. */
-function isSerializable({ success, failure }: TxnRequest): boolean {
+function isSerializable({ success, failure }: ReceivedTxn): boolean {
   const operations = [...success, ...failure];
   return operations.length > 0 && operations.every((each) => each.requestRange?.serializable);
 }

@@ -5,17 +5,16 @@
  */
 
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
-import { type RangeRequest, type RequestOp, rangeRequest } from '../../api/kv.ts';
+import { rangeRequest } from '../../api/kv.ts';
 import { readRange } from '../../mvcc/ranges.ts';
-import { RefusedRequest } from '../../mvcc/requests.ts';
-import { stepByStep } from '../../mvcc/steps.ts';
+import { type Operation, type RangeRequest, RefusedRequest } from '../../mvcc/requests.ts';
 import type { Member } from '../member/member.ts';
 import { maxHeldBytes, viewFor } from './read-answers.ts';
 import type { Reads } from './reads.ts';
 
 /** The ranges whose pairs an operation returns, in any branch. */
 export function returnedRanges(
-  operation: Partial<RequestOp>,
+  operation: Partial<Operation>,
   found: RangeRequest[] = [],
 ): RangeRequest[] {
   const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
@@ -46,20 +45,22 @@ export function mayBeTooLarge(
 }
 
 /** Reads the ranges from this member's copy, and rejects if they do not fit. */
-export function tryRanges(
+export async function tryRanges(
   ranges: readonly RangeRequest[],
   member: Member,
   reads: Reads,
   call: UnaryCall,
 ): Promise<void> {
   member.thresholds.onMode?.('a write tries its ranges first');
-  return reads.run(call, ranges.length, async (slot) => {
+  return reads.run(call, ranges.length, function* (slot) {
     const state = viewFor(member, call, slot);
     for (const range of ranges) {
-      await stepByStep(readRange(state, range), slot.pause).catch((error: unknown) => {
+      try {
+        yield* readRange(state, range);
+      } catch (error) {
         // Only the write itself can tell whether it takes that branch.
         if (!(error instanceof RefusedRequest)) throw error;
-      });
+      }
     }
   });
 }

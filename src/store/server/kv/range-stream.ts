@@ -13,7 +13,7 @@ import {
 } from '../../api/kv.ts';
 import { checkRange } from '../../mvcc/checks.ts';
 import { isInOrder, takeAnswer } from '../../mvcc/ranges.ts';
-import { stepByStep } from '../../mvcc/steps.ts';
+import type { Steps } from '../../mvcc/steps.ts';
 import type { Member } from '../member/member.ts';
 import { attempt, grpcErrorOf } from '../net/unary.ts';
 import type { ReadSlot, Reads } from './reads.ts';
@@ -29,13 +29,10 @@ export function rangeStream(member: Member, reads: Reads): [path: string, method
       const text = 'RangeStream only has ranges in ascending order of their keys, without filters';
       throw new GrpcError(codes.unimplemented, text);
     }
-    const read = (): void => {
-      reads
-        .run(call, request.rangeEnd === '' ? 'oneKey' : 1, (slot) =>
-          send(member, request, call, slot),
-        )
-        .catch((error: unknown) => call.fail(grpcErrorOf(error)));
-    };
+    const parts = request.rangeEnd === '' ? 'oneKey' : 1;
+    const run = async (): Promise<void> =>
+      reads.run(call, parts, (slot) => send(member, request, call, slot));
+    const read = (): void => void run().catch((error: unknown) => call.fail(grpcErrorOf(error)));
     if (request.serializable) member.queryOwn(read, call.timeoutMs, (error) => call.fail(error));
     else member.query(read, call);
   };
@@ -55,12 +52,12 @@ export function rangeStream(member: Member, reads: Reads): [path: string, method
  * Sends pairs while it reads them, and no faster than the client takes them. A small answer is sent only at its end, so
  * it needs no streaming slot.
  */
-async function send(
+function* send(
   member: Member,
   request: RangeRequest,
   call: StreamCall,
   slot: ReadSlot,
-): Promise<void> {
+): Steps<void> {
   member.rightsOf(call)?.read(request);
   let part: KeyValue[] = [];
   let bytes = 0;
@@ -95,7 +92,7 @@ async function send(
     }
   };
   const reading = takeAnswer(slot.view(member.machine.keyspace), request, take);
-  const { more, count, revision } = await stepByStep(reading, slot.pause);
+  const { more, count, revision } = yield* reading;
   // The header without its tag and its length.
   const header = responseHeader.decode(member.header(revision).subarray(2));
   respond({ header, kvs: part, more, count });

@@ -6,11 +6,17 @@
 import { giveBack } from '../../../rpc/blocks.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
-import { type KeyValue, type RangeRequest, rangeResponse, type TxnRequest } from '../../api/kv.ts';
+import { type KeyValue, type RangeRequest, rangeResponse } from '../../api/kv.ts';
 import { readTransaction } from '../../mvcc/paths.ts';
-import { hasFilter, isInOrder, type RangeState, takeAnswer } from '../../mvcc/ranges.ts';
-import { rangeOf, sortOrders } from '../../mvcc/requests.ts';
-import { type Steps, stepByStep } from '../../mvcc/steps.ts';
+import {
+  isInOrder,
+  isOneNewest,
+  type RangeState,
+  readRange,
+  takeAnswer,
+} from '../../mvcc/ranges.ts';
+import type { TxnRequest } from '../../mvcc/requests.ts';
+import type { Steps } from '../../mvcc/steps.ts';
 import { encodeKvs, encodeRange, encodeTxn, mostBytes } from '../machine/answers.ts';
 import type { Member } from '../member/member.ts';
 import type { ReadSlot, Reads } from './reads.ts';
@@ -18,45 +24,40 @@ import type { ReadSlot, Reads } from './reads.ts';
 /** The longest message that etcd sends, in bytes. */
 const maxAnswerBytes = 2 ** 31 - 1;
 
-/** Returns null if it has answered at once. */
+/** Returns a promise only if it has to wait. */
 export function answerRange(
   member: Member,
   reads: Reads,
   request: RangeRequest,
   call: UnaryCall,
-): Promise<void> | null {
-  const { keyspace, counts } = member.machine;
+): void | Promise<void> {
   member.rightsOf(call)?.read(request);
-  counts.ranges++;
-  const isAtHand = !keyspace.isOnDisk && !keyspace.isChanging;
-  const isNewest = isAtHand && (request.revision <= 0 || request.revision === keyspace.revision);
-  // Sorting and filters read the whole range, whatever the limit.
-  const isLimited =
-    request.limit > 0 && request.sortOrder === sortOrders.none && !hasFilter(request);
-  const most = isLimited ? request.limit : Number.POSITIVE_INFINITY;
-  const isShort =
-    isNewest &&
-    (request.rangeEnd === '' ||
-      Math.min(most, keyspace.count(rangeOf(request))) <= keyspace.thresholds.shortRangeKeys);
-  if (isShort || (isNewest && request.countOnly)) {
-    const result = keyspace.range(request);
-    let bytes = 0;
-    for (const kv of result.kvs) bytes += mostBytes(kv);
-    if (call.account.answers.hasRoom(bytes)) {
-      call.reply(member.header(result.revision), ...encodeRange(result));
-      return null;
-    }
-  }
+  member.machine.counts.ranges++;
+  if (isOneNewest(request))
+    return reads.run(call, 'oneKey', (slot) => sendKey(member, request, call, slot));
   const parts = request.rangeEnd === '' ? 'oneKey' : 1;
-  return reads.run(call, parts, (slot) => longRange(member, request, call, slot));
+  return reads.run(call, parts, (slot) => sendRange(member, request, call, slot));
 }
 
-async function longRange(
+function* sendKey(
   member: Member,
   request: RangeRequest,
   call: UnaryCall,
   slot: ReadSlot,
-): Promise<void> {
+): Steps<void> {
+  const result = yield* readRange(slot.view(member.machine.keyspace), request);
+  const [kv] = result.kvs;
+  if (kv !== undefined && !slot.hold(mostBytes(kv)))
+    return yield* sendRange(member, request, call, slot);
+  call.reply(member.header(result.revision), encodeRange(result));
+}
+
+function* sendRange(
+  member: Member,
+  request: RangeRequest,
+  call: UnaryCall,
+  slot: ReadSlot,
+): Steps<void> {
   const state = viewFor(member, call, slot);
   const header = member.header(state.revision);
   // Other ranges hold their pairs already, and would need them all again.
@@ -78,7 +79,7 @@ async function longRange(
     }
     if (bytes > maxAnswerBytes) throw tooLong(bytes);
   };
-  const { more, count } = await stepByStep(takeAnswer(state, request, add), slot.pause);
+  const { more, count } = yield* takeAnswer(state, request, add);
   const last = rangeResponse.encode({ more, count });
   if (parts !== null) return call.reply(header, ...parts, last);
   slot.release();
@@ -96,7 +97,7 @@ async function longRange(
       await slot.untilRead();
     }
   };
-  await stepByStep(takeAnswer(state, request, send), slot.pause);
+  yield* takeAnswer(state, request, send);
   reply.add(last);
   reply.end();
 }
@@ -107,17 +108,13 @@ export function answerTransaction(
   reads: Reads,
   request: TxnRequest,
   call: UnaryCall,
-): Promise<void> {
+): void | Promise<void> {
   member.rightsOf(call)?.transact(request);
-  return reads.run(call, partsOf(request), async (slot) => {
+  return reads.run(call, partsOf(request), function* (slot) {
     const state = viewFor(member, call, slot);
-    const answer = function* (): Steps<readonly Uint8Array[]> {
-      const result = yield* readTransaction(state, request);
-      const parts = yield* encodeTxn(result, state.thresholds.stepEntries);
-      member.machine.counts.noteTransaction(result);
-      return parts;
-    };
-    const parts = await stepByStep(answer(), slot.pause);
+    const result = yield* readTransaction(state, request);
+    const parts = yield* encodeTxn(result, state.thresholds.stepEntries);
+    member.machine.counts.noteTransaction(result);
     call.reply(member.header(state.revision), ...parts);
   });
 }

@@ -12,9 +12,9 @@ import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import type { Account } from '../../../rpc/shares.ts';
-import type { Keyspace } from '../../mvcc/keyspace.ts';
-import type { Held } from '../../mvcc/ordered-map.ts';
+import type { Keyspace, KeyspaceView } from '../../mvcc/keyspace.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
+import { type Pause, runSteps, type Steps } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { progressBytes } from '../net/client.ts';
 import { isUnread, nextCheckMs, sharedPauses, wait } from '../pauses.ts';
@@ -31,127 +31,153 @@ const abandonedMs = 5 * 60_000;
 const noLongSlot = new Error('the read needs a long slot');
 const noStreamingSlot = new Error('the read needs a streaming slot');
 
-/** What a read may use in its slot. */
-export interface ReadSlot {
-  /** For `stepByStep`. It throws when the read must end. */
-  readonly pause: () => Promise<void> | null;
-  /** The current state. It is released when the read ends. */
-  view(keyspace: Keyspace): RangeState;
-  /** Takes memory for the answer until the read ends, or gives some back. Returns false if there is no room. */
-  hold(bytes: number): boolean;
-  /** Gives all that memory back. */
-  release(): void;
-  /** Moves the read to a streaming slot. @throws if none is free. The read then begins again when it has one */
-  beginStreaming(): void;
-  /** Resolves when the client has read most of what was sent. Only for a streaming slot. */
-  untilRead(): Promise<void>;
+/** The kinds of slots. */
+type Slots = { readonly [kind in 'oneKey' | 'quick' | 'long' | 'streaming']: ReadSlots };
+
+interface Setting {
+  readonly slots: Slots;
+  readonly thresholds: Thresholds;
+  readonly clock: Pick<Clock, 'after' | 'now'>;
+  readonly loop: EventLoop;
 }
 
+/** The steps of a read. They may begin again, unless they have had a streaming slot. */
+type Read = (slot: ReadSlot) => Steps<void>;
+
 export class Reads {
-  readonly #clock: Pick<Clock, 'after' | 'now'>;
-  readonly #thresholds: Thresholds;
-  readonly #loop: EventLoop;
-  readonly #ofOneKey: ReadSlots;
-  readonly #quick: ReadSlots;
-  readonly #long: ReadSlots;
-  readonly #streaming: ReadSlots;
+  readonly #setting: Setting;
 
   constructor(thresholds: Thresholds, clock: Pick<Clock, 'after' | 'now'>, loop: EventLoop) {
-    const { answersBytes } = thresholds;
-    this.#thresholds = thresholds;
-    this.#loop = loop;
-    this.#clock = clock;
-    this.#ofOneKey = new ReadSlots(answersBytes / oneKeyBytes, clock);
-    this.#quick = new ReadSlots(answersBytes / rangeBytes, clock);
-    this.#long = new ReadSlots(answersBytes / rangeBytes, clock);
-    this.#streaming = new ReadSlots(answersBytes / rangeBytes, clock);
+    const slotsOf = (bytes: number): ReadSlots =>
+      new ReadSlots(thresholds.answersBytes / bytes, clock);
+    const slots = {
+      oneKey: slotsOf(oneKeyBytes),
+      quick: slotsOf(rangeBytes),
+      long: slotsOf(rangeBytes),
+      streaming: slotsOf(rangeBytes),
+    };
+    this.#setting = { slots, thresholds, clock, loop };
   }
 
   /**
+   * Returns a promise only if the read has to wait. Otherwise it has ended, or throws.
+   *
    * @param parts how many ranges and comparisons it has, or `oneKey`
-   * @param read may be called again, unless it has had a streaming slot
    */
-  async run(
-    call: UnaryCall,
-    parts: number | 'oneKey',
-    read: (slot: ReadSlot) => Promise<void>,
-  ): Promise<void> {
-    const quickSteps = this.#thresholds.quickSteps * (2 + (parts === 'oneKey' ? 1 : parts));
-    let slots = parts === 'oneKey' ? this.#ofOneKey : this.#quick;
-    for (;;) {
+  run(call: UnaryCall, parts: number | 'oneKey', read: Read): void | Promise<void> {
+    return runSteps(this.#attempts(call, parts, read), noPause);
+  }
+
+  *#attempts(call: UnaryCall, parts: number | 'oneKey', read: Read): Steps<void> {
+    const { slots, thresholds } = this.#setting;
+    const quickSteps = thresholds.quickSteps * (2 + (parts === 'oneKey' ? 1 : parts));
+    for (let first = parts === 'oneKey' ? slots.oneKey : slots.quick; ; ) {
+      if (!first.tryBegin(call.account)) yield first.begin(call);
+      const slot = new ReadSlot(this.#setting, call, first, quickSteps);
       try {
-        return await this.#runIn(slots, call, quickSteps, read);
+        if (!call.isOver) yield runSteps(read(slot), () => slot.pause());
+        return;
       } catch (error) {
         if (error !== noLongSlot && error !== noStreamingSlot) throw error;
-        const isLong = error === noLongSlot;
-        slots = isLong ? this.#long : this.#streaming;
-        this.#thresholds.onMode?.(`a read waits for a ${isLong ? 'long' : 'streaming'} slot`);
+        const kind = error === noLongSlot ? 'long' : 'streaming';
+        thresholds.onMode?.(`a read waits for a ${kind} slot`);
+        first = slots[kind];
+      } finally {
+        slot.end();
       }
     }
   }
+}
 
-  async #runIn(
-    first: ReadSlots,
-    call: UnaryCall,
-    quickSteps: number,
-    read: (slot: ReadSlot) => Promise<void>,
-  ): Promise<void> {
-    const { account } = call;
-    if (!first.tryBegin(account)) await first.begin(call);
-    let slots = first;
-    let steps = 0;
-    let heldBytes = 0;
-    const pause = sharedPauses(this.#loop);
-    let view: (RangeState & Held) | undefined;
-    const moveTo = (next: ReadSlots, ifNoneIsFree: Error): void => {
-      if (slots === next || slots === this.#streaming) return;
-      if (!next.tryBegin(account)) throw ifNoneIsFree;
-      slots.end(account);
-      slots = next;
-    };
-    const slot: ReadSlot = {
-      view: (keyspace) => (view ??= keyspace.view()),
-      pause: () => {
-        if (call.isOver) throw gone();
-        if (++steps > quickSteps) moveTo(this.#long, noLongSlot);
-        return pause();
-      },
-      hold: (bytes) => {
-        if (bytes > 0 && !mayHold(account, bytes, heldBytes + bytes, this.#thresholds))
-          return false;
-        account.answers.add(bytes);
-        heldBytes += bytes;
-        return true;
-      },
-      release: () => void slot.hold(-heldBytes),
-      beginStreaming: () => moveTo(this.#streaming, noStreamingSlot),
-      untilRead: () => this.#untilRead(call),
-    };
-    try {
-      if (!call.isOver) await read(slot);
-    } finally {
-      view?.release();
-      slot.release();
-      slots.end(account);
-    }
+const noPause = (): null => null;
+
+/** What a read may use in its slot. */
+export class ReadSlot {
+  readonly #setting: Setting;
+  readonly #call: UnaryCall;
+  #slots: ReadSlots;
+  /** How many more steps it may take before it needs a long slot. */
+  #quickSteps: number;
+  #heldBytes = 0;
+  #view: KeyspaceView | null = null;
+  #pause: Pause | null = null;
+
+  constructor(setting: Setting, call: UnaryCall, slots: ReadSlots, quickSteps: number) {
+    this.#setting = setting;
+    this.#call = call;
+    this.#slots = slots;
+    this.#quickSteps = quickSteps;
   }
 
-  /** A client that has stalled loses its slot to one that waits. */
-  async #untilRead(call: UnaryCall): Promise<void> {
-    let sinceMs = this.#clock.now();
+  /** The current state. It is released when the read ends. */
+  view(keyspace: Keyspace): RangeState {
+    this.#view ??= keyspace.view();
+    return this.#view;
+  }
+
+  /** @throws when the read must end */
+  pause(): Promise<void> | null {
+    if (this.#call.isOver) throw gone();
+    if (--this.#quickSteps < 0) this.#moveTo(this.#setting.slots.long, noLongSlot);
+    this.#pause ??= sharedPauses(this.#setting.loop);
+    return this.#pause();
+  }
+
+  /** Takes memory for the answer until the read ends, or gives some back. Returns false if there is no room. */
+  hold(bytes: number): boolean {
+    const { account } = this.#call;
+    const wholeBytes = this.#heldBytes + bytes;
+    if (bytes > 0 && !mayHold(account, bytes, wholeBytes, this.#setting.thresholds)) return false;
+    account.answers.add(bytes);
+    this.#heldBytes = wholeBytes;
+    return true;
+  }
+
+  /** Gives all that memory back. */
+  release(): void {
+    this.hold(-this.#heldBytes);
+  }
+
+  /** Moves the read to a streaming slot. @throws if none is free. The read then begins again when it has one */
+  beginStreaming(): void {
+    this.#moveTo(this.#setting.slots.streaming, noStreamingSlot);
+  }
+
+  #moveTo(next: ReadSlots, ifNoneIsFree: Error): void {
+    const { account } = this.#call;
+    if (this.#slots === next || this.#slots === this.#setting.slots.streaming) return;
+    if (!next.tryBegin(account)) throw ifNoneIsFree;
+    this.#slots.end(account);
+    this.#slots = next;
+  }
+
+  /**
+   * Resolves when the client has read most of what was sent. Only for a streaming slot. A client that has stalled loses
+   * that to one that waits.
+   */
+  async untilRead(): Promise<void> {
+    const { slots, thresholds, clock } = this.#setting;
+    const call = this.#call;
+    let sinceMs = clock.now();
     let waitingBytes = call.waitingBytes;
-    while (isUnread(call, this.#thresholds.unreadBytes)) {
-      this.#thresholds.onMode?.('a read waits for its client');
+    while (isUnread(call, thresholds.unreadBytes)) {
+      thresholds.onMode?.('a read waits for its client');
       if (call.waitingBytes <= waitingBytes - progressBytes) {
-        sinceMs = this.#clock.now();
+        sinceMs = clock.now();
         waitingBytes = call.waitingBytes;
       }
-      const waitedMs = this.#clock.now() - sinceMs;
-      if (waitedMs >= (this.#streaming.isWaitedFor ? call.account.stalledMs : abandonedMs))
+      const waitedMs = clock.now() - sinceMs;
+      if (waitedMs >= (slots.streaming.isWaitedFor ? call.account.stalledMs : abandonedMs))
         throw call.account.refuse();
-      await wait(this.#clock, nextCheckMs(waitedMs));
+      await wait(clock, nextCheckMs(waitedMs));
     }
     if (call.isOver) throw gone();
+  }
+
+  end(): void {
+    this.#view?.release();
+    this.release();
+    this.#slots.end(this.#call.account);
   }
 }
 

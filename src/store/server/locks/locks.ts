@@ -248,13 +248,11 @@ export class Locks {
         member.rightsOf({ identity })?.read(keys);
         const { keyspace } = member.machine;
         const range = rangeRequest.create({ ...keys, limit: 1, ...request });
-        if (!keyspace.isOnDisk) resolve(keyspace.range(range));
-        else
-          resolve(
-            releasing(keyspace.view(), (state) =>
-              stepByStep(readRange(state, range), pauses(member.loop)),
-            ),
-          );
+        resolve(
+          releasing(keyspace.view(), (state) =>
+            stepByStep(readRange(state, range), pauses(member.loop)),
+          ),
+        );
       };
       member.query(read, call);
     });

@@ -66,9 +66,9 @@ export function encodeHeader(ids: Uint8Array, revision: number, raftTerm: number
   return bytes;
 }
 
-/** A range's answer without its header. Its memory may be reused as soon as it is sent. */
-export function encodeRange({ kvs, more, count }: RangeResult): Parts {
-  return [...encodeKvs(kvs), rangeResponse.encode({ more, count })];
+/** The answer to a read of one key, without its header. Its memory may be reused as soon as it is sent. */
+export function encodeRange({ kvs, count }: RangeResult): Uint8Array {
+  return rangeResponse.encode({ kvs, count }, memoryOf(kvs[0] ? mostBytes(kvs[0]) + 8 : 0));
 }
 
 /** An upper bound on a pair's bytes besides its key and value: five numbers, and seven tags and lengths. */

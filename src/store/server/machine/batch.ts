@@ -10,7 +10,7 @@
 
 import { leb128Bytes, readLeb128, writeLeb128 } from '../../../common/leb128.ts';
 import { Slabs } from '../../../common/slabs.ts';
-import { atOnce, type Steps } from '../../mvcc/steps.ts';
+import type { Steps } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { commandKinds } from './commands.ts';
 import { putsIn } from './earlier-commands.ts';
@@ -55,11 +55,6 @@ export class BatchResult {
     this.#thresholds = thresholds;
   }
 
-  /** The size of all results so far. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   add(result: Uint8Array): void {
     const isKept = this.#bytes < this.#thresholds.resultBytes;
     if (!isKept) this.#thresholds.onMode?.('a result is left out');
@@ -72,12 +67,8 @@ export class BatchResult {
     return this.#results.at(-1) ?? leftOut;
   }
 
-  encode(): Uint8Array {
-    return this.#isBatch ? atOnce(this.encodeInSteps()) : this.#last;
-  }
-
   /** Copies one result in each step. */
-  *encodeInSteps(): Steps<Uint8Array> {
+  *encode(): Steps<Uint8Array> {
     const results = this.#results;
     if (!this.#isBatch) return this.#last;
     const bytes = Buffer.allocUnsafe(joinedBytes(results));

@@ -1,6 +1,6 @@
 /** Checks a command that another member has forwarded, without applying it. */
 
-import { compactionRequest, deleteRangeRequest, putRequest, txnRequest } from '../../api/kv.ts';
+import { compactionRequest, deleteRangeRequest } from '../../api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../api/lease.ts';
 import { accessChangeOf } from './access-changes.ts';
 import { commandsIn } from './batch.ts';
@@ -10,13 +10,14 @@ import { restoreEnd } from './restored-revision.ts';
 import { parseLevelRise, parseMemberChange, parsePublication, parseRenewal } from './roster.ts';
 import { tokenNote } from './token-note.ts';
 import { decodeUserCommand } from './user-command.ts';
+import { receivedPut, receivedTxn } from './writes.ts';
 
 type Check = (request: Uint8Array) => unknown;
 
 const checks: ReadonlyMap<number | undefined, Check> = new Map<number, Check>([
-  [commandKinds.put, (request) => putRequest.decode(request)],
+  [commandKinds.put, (request) => receivedPut.decode(request)],
   [commandKinds.delete, (request) => deleteRangeRequest.decode(request)],
-  [commandKinds.txn, (request) => txnRequest.decode(request)],
+  [commandKinds.txn, (request) => receivedTxn.decode(request)],
   [commandKinds.compact, (request) => compactionRequest.decode(request)],
   [commandKinds.ownCompact, (request) => compactionRequest.decode(request)],
   [commandKinds.leaseGrant, (request) => leaseGrantRequest.decode(request)],

@@ -1,6 +1,6 @@
 /**
- * The snapshot format of a keyspace: a format name, the two revisions, and then all versions and changes, each as
- * a tag and its fields. Numbers and byte strings are encoded as in protobuf.
+ * The snapshot format of a keyspace: a format name, the two revisions, and then entries, each as a tag and its fields.
+ * Numbers and byte strings are encoded as in protobuf. The versions of keys are in the engine's tables.
  */
 
 import { ProtobufFault, Reader } from '../../../rpc/protobuf/reader.ts';
@@ -8,23 +8,14 @@ import { Writer } from '../../../rpc/protobuf/writer.ts';
 import type { Remaining } from '../../mvcc/deferred-views.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
-import {
-  type Entries,
-  everything,
-  type KeyRange,
-  restOf,
-  type View,
-} from '../../mvcc/ordered-map.ts';
+import { everything } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
-import { atOnce } from '../../mvcc/steps.ts';
-import { findPair } from '../../mvcc/values.ts';
-import type { Version } from '../../mvcc/versions.ts';
 import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
 
-/** Releases without cluster levels refuse the second form, and do not know `kept`. */
+/** 0.3.0 and older write the first form at level 0. It has all versions and changes in itself. */
 const forms = ['mvcc1', 'mvcc2'] as const;
 
-/** The tags of entries. `kept` holds the size of the versions, if they are stored outside the snapshot. */
+/** The tags of entries. Only the first form has the first three. `kept` holds the size of the versions in the tables. */
 const tags = {
   live: 1,
   old: 2,
@@ -39,60 +30,22 @@ const tags = {
 /** The flags of a change, combined into one number. */
 const marks = { isDeletion: 1, hasHidden: 2 } as const;
 
-/**
- * The snapshot of the state at the time of the call, part by part. Versions that are stored separately are left out.
- *
- * @param isLevelled whether only releases with cluster levels will read it. If not, it includes all versions
- */
-export function snapshotParts(keyspace: Keyspace, isLevelled = false): Iterable<Uint8Array> {
-  const header = headerOf(keyspace, isLevelled);
-  // Leases come before their keys.
-  const { versions, bytes, thresholds } = keyspace;
-  const leases = [...leaseParts(keyspace.leases.all(), thresholds)];
-  if (isLevelled && versions.leasedKeys !== undefined) {
-    const size = new Writer();
-    size.varint(tags.kept);
-    // Versions up to 0.3.0 could subtract too much, and the reader cannot decode a negative number.
-    size.varint(Math.max(0, bytes));
-    const deferred = keyspace.deferred.remaining.flatMap((each) => [
-      ...deferredParts(each, thresholds),
-    ]);
-    return [header, ...leases, size.finish(), ...deferred];
-  }
-  thresholds.onMode?.('a snapshot has all keys in itself');
-  const live = versions.live.view();
-  const old = versions.old.view();
-  const changes = versions.changes.view();
-  const values = versions.values.view();
-  const pairOf = (version: Version): KeyValue => findPair(values, version) as KeyValue;
-  return (function* parts(): Iterable<Uint8Array> {
-    yield header;
-    yield* leases;
-    yield* encoded(entriesOf(live, thresholds), thresholds, (writer, [, kv]) => {
-      writer.varint(tags.live);
-      writeKeyValue(writer, pairOf(kv));
-    });
-    yield* encoded(entriesOf(old, thresholds), thresholds, (writer, [key, kv]) => {
-      writer.varint(tags.old);
-      writer.byteString(key);
-      writeKeyValue(writer, pairOf(kv));
-    });
-    yield* encoded(
-      entriesOf(changes, thresholds),
-      thresholds,
-      (writer, [at, { key, replaced, isDeletion, hidden }]) => {
-        writer.varint(tags.changes);
-        writer.byteString(at);
-        writer.byteString(key);
-        writer.varint(replaced);
-        writer.varint((isDeletion ? marks.isDeletion : 0) + (hidden ? marks.hasHidden : 0));
-        if (hidden !== undefined) writeKeyValue(writer, hidden);
-      },
-    );
-  })();
+/** The snapshot of the state at the time of the call, part by part. */
+export function snapshotParts(keyspace: Keyspace): Iterable<Uint8Array> {
+  const { leases, deferred, bytes, thresholds } = keyspace;
+  const size = new Writer();
+  size.varint(tags.kept);
+  // Versions up to 0.3.0 could subtract too much, and the reader cannot decode a negative number.
+  size.varint(Math.max(0, bytes));
+  return [
+    headerOf(keyspace),
+    ...leaseParts(leases.all(), thresholds),
+    size.finish(),
+    ...deferred.remaining.flatMap((each) => [...deferredParts(each, thresholds)]),
+  ];
 }
 
-/** The entries of leases. If the versions are stored outside the snapshot, they may also follow all its other parts. */
+/** The entries of leases. They may also follow all other parts of a snapshot. */
 export function leaseParts(
   leases: Iterable<Pick<Lease, 'id' | 'ttl'>>,
   thresholds: Thresholds = defaultThresholds,
@@ -117,31 +70,24 @@ function* deferredParts(
   first.byteString(rest.from);
   first.byteString(rest.to ?? '');
   yield first.finish();
-  yield* encoded(entriesOf(rewritten, thresholds), thresholds, (writer, [key]) => {
-    writer.varint(tags.rewritten);
-    writer.byteString(key);
-  });
+  yield* encoded(
+    rewritten.read(everything, Number.POSITIVE_INFINITY),
+    thresholds,
+    (writer, [key]) => {
+      writer.varint(tags.rewritten);
+      writer.byteString(key);
+    },
+  );
 }
 
-function headerOf(keyspace: Keyspace, isLevelled: boolean): Uint8Array {
+function headerOf(keyspace: Keyspace): Uint8Array {
   const writer = new Writer();
-  writer.byteString(forms[isLevelled ? 1 : 0]);
+  writer.byteString(forms[1]);
   writer.varint(keyspace.revision);
   writer.varint(keyspace.compactRevision);
   writer.varint(tags.leaseTerm);
   writer.varint(keyspace.leases.term);
   return writer.finish();
-}
-
-function* entriesOf<Value>(
-  view: View<Value>,
-  { stepEntries }: Thresholds,
-): Iterable<Entries<Value>[number]> {
-  for (let rest: KeyRange | null = everything; rest !== null; ) {
-    const entries = view.read(rest, stepEntries) as Entries<Value>;
-    yield* entries;
-    rest = restOf(rest, entries, stepEntries);
-  }
 }
 
 function* encoded<Item>(
@@ -159,23 +105,12 @@ function* encoded<Item>(
   if (writer.length > 0) yield writer.finish();
 }
 
-function writeKeyValue(writer: Writer, kv: KeyValue): void {
-  writer.byteString(kv.key);
-  writer.byteString(kv.value);
-  writer.varint(kv.createRevision);
-  writer.varint(kv.modRevision);
-  writer.varint(kv.version);
-  writer.byteString(kv.lease === 0n ? '' : String(kv.lease));
-}
-
 /** Fills an empty keyspace from the parts of a snapshot. */
 export class SnapshotReader {
   readonly #keyspace: Keyspace;
   #rest: Uint8Array = new Uint8Array(0);
   #hasBegun = false;
-  /** Whether the versions are stored outside the snapshot. */
-  #isKept = false;
-  /** Their size, from the snapshot's header. */
+  /** The size of the versions, from the snapshot's header. */
   databaseBytes: number | undefined;
 
   constructor(keyspace: Keyspace) {
@@ -198,11 +133,8 @@ export class SnapshotReader {
   finish(): void {
     if (this.#rest.length > 0 || !this.#hasBegun)
       throw new Error('the snapshot of the store is cut off');
-    if (!this.#isKept) return;
     const { versions, leases } = this.#keyspace;
     for (const [key, lease] of versions.leasedKeys?.() ?? []) leases.restoreKey(key, lease);
-    // This member may have more memory than the one that took the snapshot.
-    if (!this.#keyspace.isOnDisk) while (atOnce(this.#keyspace.deferred.carryOut()));
   }
 
   /** @throws ProtobufFault when the entry is cut off. Nothing has changed in that case */
@@ -220,22 +152,22 @@ export class SnapshotReader {
     switch (tag) {
       case tags.live: {
         const kv = keyValue(reader);
-        versions.live.write([[kv.key, kv]]);
+        versions.live.set(kv.key, kv, true);
         leases.move(kv.key, 0n, kv.lease);
         return sizes.add(kv);
       }
       case tags.old: {
         const [key, kv] = [text(reader), keyValue(reader)];
-        versions.old.write([[key, kv]]);
+        versions.old.set(key, kv);
         return sizes.add(kv);
       }
       case tags.changes: {
         const [at, key, replaced] = [text(reader), text(reader), number(reader)];
         const marked = number(reader);
         const change = { key, replaced, isDeletion: (marked & marks.isDeletion) !== 0 };
-        if ((marked & marks.hasHidden) === 0) return versions.changes.write([[at, change]]);
+        if ((marked & marks.hasHidden) === 0) return versions.changes.set(at, change);
         const hidden = keyValue(reader);
-        versions.changes.write([[at, { ...change, hidden }]]);
+        versions.changes.set(at, { ...change, hidden });
         return sizes.add(hidden);
       }
       case tags.lease:
@@ -243,13 +175,8 @@ export class SnapshotReader {
       case tags.leaseTerm:
         leases.term = number(reader);
         return;
-      case tags.kept: {
-        const bytes = number(reader);
-        if (versions.leasedKeys === undefined)
-          throw new Error('the keys of this snapshot are stored apart from it');
-        this.#isKept = true;
-        return sizes.restore(bytes, this.databaseBytes);
-      }
+      case tags.kept:
+        return sizes.restore(number(reader), this.databaseBytes);
       case tags.deferred: {
         const place = { revision: number(reader), position: number(reader) };
         const awaitsCompaction = number(reader) === 1;

@@ -4,20 +4,14 @@
  */
 
 import type { Assembler, MachineFiles, SteppingMachine } from '../../../machine/machine.ts';
-import {
-  compactionRequest,
-  deleteRangeRequest,
-  putRequest,
-  putResponse,
-  txnRequest,
-} from '../../api/kv.ts';
+import { compactionRequest, deleteRangeRequest, putResponse } from '../../api/kv.ts';
 import { leaseGrantRequest, leaseGrantResponse, leaseRequest } from '../../api/lease.ts';
 import { AccessControl, type AccessState } from '../../mvcc/access.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import { Rights } from '../../mvcc/rights.ts';
-import { atOnce, type Steps, stepByStep, syncOrAsync } from '../../mvcc/steps.ts';
+import { atOnce, runSteps, type Steps } from '../../mvcc/steps.ts';
 import { newFormsLevel } from '../config/version.ts';
 import { accessChangeOf } from './access-changes.ts';
 import { encodeDeletion, encodeTxn } from './answers.ts';
@@ -39,6 +33,7 @@ import { SnapshotReader, snapshotParts } from './snapshot-format.ts';
 import { decodeSnapshotHeader, encodeSnapshotHeader } from './snapshot-header.ts';
 import { type TokenNote, tokenNote } from './token-note.ts';
 import { decodeUserCommand } from './user-command.ts';
+import { receivedPut, receivedTxn } from './writes.ts';
 
 /** A read of this member's copy of the state. It is called when the read is linearizable. */
 export type StoreQuery = (machine: StoreMachine) => void;
@@ -53,7 +48,7 @@ export class StoreMachine
   #roster = new Roster();
   /** Called after a compaction or a deferred deletion, so that garbage collection can start. */
   onGarbage: () => void = () => {};
-  /** Called after each write that was not refused, and after a snapshot was restored. */
+  /** Called after each write, and after a snapshot was restored. */
   onChanged: () => void = () => {};
   /** Called before a compaction is applied. */
   onCompacting: () => void = () => {};
@@ -75,10 +70,7 @@ export class StoreMachine
   #pendingRestore: PendingRestore | undefined;
   readonly counts: OperationCounts = new OperationCounts();
   readonly #disk: KeyStorage | null;
-  /** Loads the keys that these commands read. Defined only if the machine has a `KeyStorage`. */
-  readonly prepare?: (commands: readonly Uint8Array[]) => Promise<void> | null;
-  /** Like `apply`, but it lets other work run during long work. Defined only with a `KeyStorage`. */
-  readonly applyInSteps?: (command: Uint8Array) => Uint8Array | Promise<Uint8Array>;
+  readonly #pause = (): Promise<void> | null => this.#disk?.pause() ?? null;
   readonly files?: MachineFiles;
 
   constructor(
@@ -88,10 +80,7 @@ export class StoreMachine
     this.#createKeyspace = createKeyspace;
     this.#keyspace = createKeyspace();
     this.#disk = disk;
-    if (disk === null) return;
-    this.prepare = (commands) => disk.prepare(this.#keyspace, commands);
-    this.applyInSteps = (command) => syncOrAsync(this.#applyBatch(command, disk));
-    if (disk.files !== undefined) this.files = disk.files;
+    if (disk?.files !== undefined) this.files = disk.files;
   }
 
   get keyspace(): Keyspace {
@@ -108,7 +97,7 @@ export class StoreMachine
 
   /** Call it between the steps of background work that writes. It waits while the disk lags behind. */
   pause(): Promise<void> | null {
-    return this.holdBackground() ?? this.#disk?.pause() ?? null;
+    return this.holdBackground() ?? this.#pause();
   }
 
   /** Whether the state is still that of a backup. Clients must not see it yet. */
@@ -128,68 +117,40 @@ export class StoreMachine
     this.#pendingRestore = pending;
   }
 
+  prepare(): Promise<void> | null {
+    return this.#disk?.prepare() ?? null;
+  }
+
+  /** Only for a keyspace that never waits for a disk. A member calls `applyInSteps`. */
   apply(command: Uint8Array): Uint8Array {
-    return atOnce(this.#applyBatch(command, null));
+    return atOnce(this.#applyBatch(command));
   }
 
-  /**
-   * Applies the writes of one command of the log, in their order.
-   *
-   * Usually it does not yield. After a long write, or once the results are large, it lets other work run before each
-   * further write. Each of those loads its own keys, because a long write releases the loaded ones.
-   *
-   * @param disk null: never pause
-   */
-  *#applyBatch(batch: Uint8Array, disk: KeyStorage | null): Steps<Uint8Array> {
+  /** Returns a promise only if it has to wait for the disk, or has taken long enough to let other work run. */
+  applyInSteps(command: Uint8Array): Uint8Array | Promise<Uint8Array> {
+    const result = runSteps(this.#applyBatch(command), this.#pause);
+    if (result instanceof Promise)
+      this.#keyspace.thresholds.onMode?.('a command waits between steps');
+    return result;
+  }
+
+  /** Applies the writes of one command of the log, in their order. A refusal is a result, too. */
+  *#applyBatch(batch: Uint8Array): Steps<Uint8Array> {
     const keyspace = this.#keyspace;
-    const { thresholds } = keyspace;
-    const results = new BatchResult(batch, thresholds);
-    let isPausing = disk?.isUnprepared ?? false;
+    const results = new BatchResult(batch, keyspace.thresholds);
+    keyspace.deletedKeys = 0;
     for (const write of commandsIn(batch)) {
-      if (disk !== null && isPausing) {
-        thresholds.onMode?.('a batch is applied in steps');
-        yield disk.pause();
-        yield disk.prepare(keyspace, [write]);
-      }
-      const result = this.#applyWrite(write, disk);
-      isPausing ||= result instanceof Promise || results.bytes > thresholds.shortResultBytes;
-      results.add((isPausing ? yield result : result) as Uint8Array);
-    }
-    if (disk === null || !isPausing) return results.encode();
-    return (yield stepByStep(results.encodeInSteps(), () => disk.pause())) as Uint8Array;
-  }
-
-  /** Applies a short write at once, and a long one in steps. A refusal is a result, too. */
-  #applyWrite(write: Uint8Array, disk: KeyStorage | null): Uint8Array | Promise<Uint8Array> {
-    const keyspace = this.#keyspace;
-    const isLong = disk?.beginLong(keyspace, write);
-    this.#disk?.enter();
-    const steps = this.#execute(write);
-    if (disk === null || !isLong) {
       try {
-        const result = atOnce(steps);
-        this.onChanged();
-        return result;
+        results.add(yield* this.#execute(write));
       } catch (error) {
-        return refusalOf(error, keyspace);
-      } finally {
-        disk?.leave();
+        if (!(error instanceof RefusedRequest)) throw error;
+        results.add(encodeRefusal(error.refusal, keyspace.revision));
       }
-    }
-    keyspace.thresholds.onMode?.('a command is applied in steps');
-    const pause = async (): Promise<void> => {
-      await disk.pause();
-      disk.enter();
-    };
-    const finish = (result: Uint8Array): Uint8Array => {
       if (keyspace.deferred.isDue) this.onGarbage();
       this.onChanged();
-      return result;
-    };
-    return keyspace
-      .inSteps(steps, pause)
-      .then(finish, (error) => refusalOf(error, keyspace))
-      .finally(() => disk.leave());
+      yield;
+    }
+    return yield* results.encode();
   }
 
   /**
@@ -210,7 +171,7 @@ export class StoreMachine
   }
 
   /**
-   * Carries out one write. Deletions, transactions and the end of a lease may take several steps.
+   * Carries out one write.
    *
    * @throws RefusedRequest
    */
@@ -222,17 +183,17 @@ export class StoreMachine
     const request = command.subarray(1);
     switch (command[0]) {
       case commandKinds.put: {
-        const { revision, prevKv } = keyspace.put(putRequest.decode(request));
+        const { revision, prevKv } = yield* keyspace.put(receivedPut.decode(request));
         this.counts.puts++;
         return encodeResult(revision, prevKv ? putResponse.encode({ prevKv }) : nothing);
       }
       case commandKinds.delete: {
-        const result = yield* keyspace.deleteInSteps(deleteRangeRequest.decode(request));
+        const result = yield* keyspace.delete(deleteRangeRequest.decode(request));
         this.counts.deletions++;
         return yield* encodeLongResult(result.revision, yield* encodeDeletion(result, stepEntries));
       }
       case commandKinds.txn: {
-        const result = yield* keyspace.transactInSteps(txnRequest.decode(request));
+        const result = yield* keyspace.transact(receivedTxn.decode(request));
         this.counts.noteTransaction(result);
         return yield* encodeLongResult(result.revision, yield* encodeTxn(result, stepEntries));
       }
@@ -281,14 +242,14 @@ export class StoreMachine
       case commandKinds.leaseRevoke: {
         const { ID } = leaseRequest.decode(request);
         this.#noteEnding([ID], null);
-        return encodeResult(yield* keyspace.revokeInSteps(ID), nothing);
+        return encodeResult(yield* keyspace.revoke(ID), nothing);
       }
       case commandKinds.leaseExpire: {
         const expiry = leaseExpiry.decode(request);
         const { term, ids } = expiry;
         this.onLeaseExpiry(expiry);
         if (term >= keyspace.leases.term) this.#noteEnding(ids, term);
-        return encodeResult(yield* keyspace.expireInSteps(term, ids), nothing);
+        return encodeResult(yield* keyspace.expire(term, ids), nothing);
       }
       case commandKinds.access:
         accessChangeOf(request).apply(this.#access, request.subarray(1));
@@ -317,11 +278,11 @@ export class StoreMachine
     const request = command.subarray(1);
     switch (command[0]) {
       case commandKinds.put:
-        return rights.put(putRequest.decode(request));
+        return rights.put(receivedPut.decode(request));
       case commandKinds.delete:
         return rights.delete(deleteRangeRequest.decode(request));
       case commandKinds.txn:
-        return rights.transact(txnRequest.decode(request));
+        return rights.transact(receivedTxn.decode(request));
       case commandKinds.leaseGrant:
         return;
       case commandKinds.leaseRevoke:
@@ -348,7 +309,7 @@ export class StoreMachine
       databaseBytes: sizes.isMeasured ? sizes.databaseBytes : undefined,
       pendingRestore: this.#pendingRestore,
     });
-    const parts = snapshotParts(this.#keyspace, this.#roster.level > 0);
+    const parts = snapshotParts(this.#keyspace);
     return (function* () {
       yield header;
       yield* parts;
@@ -392,10 +353,4 @@ export class StoreMachine
       },
     };
   }
-}
-
-/** @throws the error itself, if it is not a refusal */
-function refusalOf(error: unknown, { revision }: Keyspace): Uint8Array {
-  if (error instanceof RefusedRequest) return encodeRefusal(error.refusal, revision);
-  throw error;
 }

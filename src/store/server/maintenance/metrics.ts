@@ -42,7 +42,7 @@ export interface MeasuredParts {
   readonly member: Member;
   readonly services: MeasuredServices;
   readonly peers: Pick<Peers, 'links'>;
-  readonly state: { readonly diskBytes: number };
+  readonly state: { readonly diskBytes: number; readonly keyCount: number | undefined };
   readonly space: Pick<MemberSpace, 'accounts'>;
   readonly flags: { readonly quotaBytes: number };
 }
@@ -172,6 +172,11 @@ export function registerStoreMetrics(
       raft.attach(member.replica);
       const { gauge } = collectorsOf(registry);
       gauge('etcd_server_quota_backend_bytes', 'The limit of the state.', () => flags.quotaBytes);
+      gauge(
+        'raftwright_keys',
+        'Keys in the store. Absent while they are being counted.',
+        () => state.keyCount,
+      );
       gauge('raftwright_tables_bytes', "The size of the state's files.", () => state.diskBytes);
       registerSpace(registry, space);
       registerEtcdFamilies(registry, member, () => leaderChanges);
@@ -277,9 +282,6 @@ function registerEtcdFamilies(
     'etcd_debugging_mvcc_compact_revision',
     'The compacted revision.',
     () => machine.keyspace.compactRevision,
-  );
-  gauge('raftwright_keys', 'Keys in the store, unless they are on disk.', () =>
-    machine.keyspace.isOnDisk ? undefined : machine.keyspace.keyCount,
   );
   const { counts } = machine;
   counter('etcd_mvcc_put_total', 'Puts, also those in transactions.', () => counts.puts);

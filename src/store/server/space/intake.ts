@@ -20,12 +20,7 @@ export interface Lack {
 
 type State = Pick<
   MemberState,
-  | 'copyBytes'
-  | 'diskBytes'
-  | 'missingBytes'
-  | 'forgetReceiving'
-  | 'unwrittenBytes'
-  | 'unwrittenInMemoryBytes'
+  'copyBytes' | 'diskBytes' | 'missingBytes' | 'forgetReceiving' | 'unwrittenBytes'
 >;
 
 /** A compaction, and the entry that a snapshot needs, have at most this size. They always get to the leader's log. */
@@ -66,11 +61,10 @@ export class Intake {
     return lack !== null && this.#clock.now() - lack.sinceMs >= lastingMs ? lack : null;
   }
 
-  /** How much of the leader's tables fits beside the member's own. They replace its entries, and its changes in memory. */
+  /** How much of the leader's tables fits beside the member's own. They replace its entries. */
   get tableRoomBytes(): number {
     const { data, entryDebtBytes } = this.#space;
-    const replacedBytes = entryDebtBytes + this.#state.unwrittenInMemoryBytes;
-    return data.availableBytes + replacedBytes - 2 * data.margins.floorBytes;
+    return data.availableBytes + entryDebtBytes - 2 * data.margins.floorBytes;
   }
 
   /** See `ReplicaOptions`. */
@@ -106,12 +100,11 @@ export class Intake {
   #lackForEntries({ entries, commitIndex }: AppendRequest<unknown>): number {
     const { floorBytes, deletionFloorBytes } = this.#space.data.margins;
     const { leastFileBytes, shortKeys, apartBytes } = this.#thresholds;
-    const { copyBytes, diskBytes, unwrittenBytes, unwrittenInMemoryBytes } = this.#state;
+    const { copyBytes, diskBytes, unwrittenBytes } = this.#state;
     const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0);
     const missed = entries.filter(({ index }) => index <= commitIndex).length;
-    // Keys in memory can wait, and a compaction may be what lets them fit.
-    if (bytes <= leastFileBytes && missed < entries.length)
-      return this.#lackFor(bytes, floorBytes - unwrittenInMemoryBytes);
+    // These may be the compaction that makes room.
+    if (bytes <= leastFileBytes && missed < entries.length) return this.#lackFor(bytes, floorBytes);
     if (missed === 0) return this.#lackFor(bytes, deletionFloorBytes / 2);
     // No gate has counted missed entries for this disk. Each may copy the versions that it deletes or replaces.
     const deletedBytes = Math.min(

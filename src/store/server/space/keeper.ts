@@ -122,8 +122,6 @@ export class SpaceKeeper {
     const { space, member } = this.#options;
     const { availableBytes, margins } = space.data;
     const floorBytes = Math.min(this.#collectorFloorBytes, margins.collectorFloorBytes);
-    // In memory, it only lowers what the next snapshot has to write.
-    if (!member.machine.keyspace.isOnDisk) return null;
     if (availableBytes >= floorBytes && !this.#isResting) return null;
     member.thresholds.onMode?.('the collector waits for space');
     this.#noteGarbage();

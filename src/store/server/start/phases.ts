@@ -90,7 +90,7 @@ export async function createStorage(
   life: Lifetime,
   { metrics, syncs, diskWatch }: Parts['monitors'],
 ): Promise<Parts['storage']> {
-  const { flags, log, host, bootstrap } = setup;
+  const { flags, host, bootstrap } = setup;
   const { dataDir, thresholds } = flags;
   const onDamage = (damage: FileDamage): void => life.noteDamage(damage);
   const space = await MemberSpace.open(flags, host, life.timers);
@@ -107,13 +107,6 @@ export async function createStorage(
     loop: host.loop,
     space: space.data,
     onDamage,
-    onMoved: (isOnDisk) =>
-      log(
-        'info',
-        isOnDisk
-          ? 'the keys have outgrown their memory limit or the free disk space, and are read from disk'
-          : 'the keys fit into memory again, and are read from there',
-      ),
   });
   life.atEnd('state', () => state.close());
   const logObserver = diskWatch.observing(syncs.beside(metrics.wal));

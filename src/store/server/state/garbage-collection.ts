@@ -61,7 +61,7 @@ async function collectAll(machine: StoreMachine, loop: EventLoop): Promise<void>
   try {
     while (again.delete(machine)) {
       do await (machine.pause() ?? nextTurn());
-      while (await stepByStep(machine.keyspace.collectInSteps(), () => null));
+      while (await stepByStep(machine.keyspace.collect(), () => null));
     }
   } catch (error) {
     // It is reported later, because a member that stops closes its tables during a pass.

@@ -8,15 +8,25 @@
 
 import type { EventLoop } from '../../../replica/event-loop.ts';
 import { MemoryMap } from '../../mvcc/memory-map.ts';
-import { type Entries, isIn, type KeyRange, restOf, type View } from '../../mvcc/ordered-map.ts';
+import {
+  type Entries,
+  type Held,
+  isIn,
+  type KeyRange,
+  restOf,
+  type View,
+} from '../../mvcc/ordered-map.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { pauses } from '../pauses.ts';
 
 /** A key that was added (1) or deleted (-1). */
 type CountChange = readonly [key: string, change: number];
 
+/** Returns the current keys. */
+type ViewKeys = () => Held & { readonly view: View<unknown> };
+
 export class KeyCounts {
-  readonly #keys: () => View<unknown>;
+  readonly #keys: ViewKeys;
   readonly #thresholds: Thresholds;
   readonly #loop: EventLoop;
   /** Maps the first key of each part to the number of keys in that part. */
@@ -25,11 +35,14 @@ export class KeyCounts {
   /** The changes since the count of a part began; null when no part is being counted. */
   #since: CountChange[] | null = null;
 
-  /** @param keys returns the current keys */
-  constructor(keys: () => View<unknown>, thresholds: Thresholds, loop: EventLoop) {
+  constructor(keys: ViewKeys, thresholds: Thresholds, loop: EventLoop) {
     this.#thresholds = thresholds;
     this.#loop = loop;
     this.#keys = keys;
+  }
+
+  get isComplete(): boolean {
+    return this.#state === 'complete';
   }
 
   /** Begins to count all keys, unless it has. Until that has ended, each count reads its whole range. */
@@ -39,20 +52,15 @@ export class KeyCounts {
     void this.#divide('');
   }
 
-  /** Call this after the keys have changed. Otherwise a part that is divided now would miss the changes. */
-  note(changes: readonly CountChange[]): void {
+  /** Call this after the key was added or deleted. Otherwise a part that is divided now would miss the change. */
+  note(key: string, change: number): void {
     if (this.#state === 'new') return;
-    let largest = '';
-    let most = 0;
-    for (const [key, change] of changes) {
-      this.#since?.push([key, change]);
-      const [from, count] = this.#add(key, change);
-      if (count >= most) [largest, most] = [from, count];
-    }
+    this.#since?.push([key, change]);
+    const [from, count] = this.#add(key, change);
     if (this.#state !== 'complete' || this.#since !== null) return;
-    if ((this.#parts.get(largest) ?? 0) <= 4 * this.#thresholds.countedKeys) return;
+    if (count <= 4 * this.#thresholds.countedKeys) return;
     this.#thresholds.onMode?.('a part of the counts is divided');
-    void this.#divide(largest);
+    void this.#divide(from);
   }
 
   #add(key: string, change: number): readonly [from: string, count: number] {
@@ -61,7 +69,8 @@ export class KeyCounts {
     const count = before + change;
     // An empty part merges into the previous one, unless a part is being counted.
     const isNeeded = count > 0 || from === '' || this.#since !== null;
-    this.#parts.write([[from, isNeeded ? count : undefined]]);
+    if (isNeeded) this.#parts.set(from, count);
+    else this.#parts.delete(from);
     return [from, count];
   }
 
@@ -75,7 +84,7 @@ export class KeyCounts {
     let part: [from: string, count: number] = [from, 0];
     const found = [part];
     const pause = pauses(this.#loop);
-    const keys = this.#keys();
+    const { view: keys, release } = this.#keys();
     try {
       for (let rest: KeyRange | null = { from, to: end }; rest !== null; ) {
         const entries: Entries<unknown> = await keys.read(rest, countedKeys, false, stepBytes);
@@ -94,10 +103,10 @@ export class KeyCounts {
       this.#since = null;
       return;
     } finally {
-      keys.release?.();
+      release();
     }
     this.#since = null;
-    this.#parts.write(found);
+    for (const [first, count] of found) this.#parts.set(first, count);
     for (const [key, change] of since) {
       if (isIn({ from, to: end }, key)) this.#add(key, change);
     }

@@ -6,8 +6,8 @@ export type LeasedKey = readonly [key: string, lease: bigint];
 
 /** Moves a key from one lease to another. 0 means no lease. */
 export function moveKey(map: OrderedMap<true>, key: string, before: bigint, after: bigint): void {
-  if (before !== 0n) map.write([[prefixOf(before) + key, undefined]]);
-  if (after !== 0n) map.write([[prefixOf(after) + key, true]]);
+  if (before !== 0n) map.delete(prefixOf(before) + key);
+  if (after !== 0n) map.set(prefixOf(after) + key, true);
 }
 
 export function leasedIn(entries: Entries<true>): LeasedKey[] {

@@ -24,12 +24,12 @@ const lastLiterals = 5;
 const slackBytes = 512;
 
 /** The result is valid until the next call. */
-export const compress: (text: string) => Uint8Array = createCompression();
+export const compress: (text: string | Uint8Array) => Uint8Array = createCompression();
 
 /** @throws Error when it is not a block of a text of at most `maxTextBytes` */
 export const decompress: (block: Uint8Array) => string = createDecompression();
 
-function createCompression(): (text: string) => Uint8Array {
+function createCompression(): (text: string | Uint8Array) => Uint8Array {
   const plain = Buffer.alloc(maxTextBytes + slackBytes);
   const packed = Buffer.alloc(maxTextBytes + slackBytes);
   const plainWords = new DataView(plain.buffer);
@@ -72,8 +72,10 @@ function createCompression(): (text: string) => Uint8Array {
   };
 
   return (text) => {
-    const end = plain.write(text, 0, maxTextBytes, 'latin1');
-    if (end < text.length) throw new RangeError('the text is too long for one block');
+    const end = text.length;
+    if (end > maxTextBytes) throw new RangeError('the text is too long for one block');
+    if (typeof text === 'string') plain.write(text, 0, 'latin1');
+    else plain.set(text);
     positions.fill(0);
     let written = 0;
     let literalsFrom = 0;

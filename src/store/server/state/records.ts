@@ -6,17 +6,17 @@
  *     value     0 and the bytes, or 1 and a block of LZ4
  */
 
+import { asBuffer } from '../../../common/latin1.ts';
 import { type Cursor, leb128Bytes, readLeb128, writeLeb128 } from '../../../common/leb128.ts';
-import type { KeyValue } from '../../mvcc/requests.ts';
+import type { Bytes, KeyValue } from '../../mvcc/requests.ts';
 import type { ChangeRecord, Version } from '../../mvcc/versions.ts';
 import { compress, decompress, maxTextBytes } from './lz4.ts';
+import { Scratch } from './scratch.ts';
 
 /** Writes and reads the values of a map. `key` is the one in the map. */
 export interface RecordFormat<Value> {
-  /** The most bytes that `write` needs. */
-  bytesOf(value: Value): number;
-  /** Returns how many bytes it has written. */
-  write(bytes: Buffer, value: Value): number;
+  /** The result is valid until the next call for any format. */
+  encode(value: Value): Uint8Array;
   decode(key: string, bytes: Uint8Array): Value;
 }
 
@@ -26,16 +26,21 @@ const isDeleted = 1;
 const hasHidden = 2;
 const isCompressed = 1;
 
+const memory = new Scratch();
+
+const nothing = new Uint8Array(0);
+
+/** The format of a map that has keys but no values. */
+export const keyFormat: RecordFormat<true> = { encode: () => nothing, decode: () => true };
+
 export const newestFormat: RecordFormat<Version> = {
-  bytesOf: versionBytes,
-  write: writeVersion,
+  encode: encodeVersion,
   decode: (key, bytes) => decodeVersion(key, asBuffer(bytes), 0),
 };
 
 /** Here, the key in the map is that of `oldKey`. */
 export const oldFormat: RecordFormat<Version> = {
-  bytesOf: versionBytes,
-  write: writeVersion,
+  encode: encodeVersion,
   decode: (at, bytes) => {
     const key = at.slice(0, -10);
     const plain = key.includes('\0') ? key.replaceAll('\0\xff', '\0') : key;
@@ -44,16 +49,15 @@ export const oldFormat: RecordFormat<Version> = {
 };
 
 export const changeFormat: RecordFormat<ChangeRecord> = {
-  bytesOf({ key, replaced, hidden }) {
+  encode({ key, replaced, isDeletion, hidden }) {
     const headBytes = 1 + leb128Bytes(replaced) + leb128Bytes(key.length);
-    return headBytes + key.length + (hidden === undefined ? 0 : versionBytes(hidden));
-  },
-  write(bytes, { key, replaced, isDeletion, hidden }) {
+    const bytes = memory.take(headBytes + key.length + (hidden ? versionBytes(hidden) : 0));
     bytes[0] = (isDeletion ? isDeleted : 0) + (hidden === undefined ? 0 : hasHidden);
     let at = writeLeb128(bytes, 1, replaced);
     at = writeLeb128(bytes, at, key.length);
     at = writeLatin1(bytes, at, key);
-    return hidden === undefined ? at : writeVersion(bytes, hidden, at);
+    if (hidden !== undefined) writeVersion(bytes, hidden, at);
+    return bytes;
   },
   decode(_, given) {
     const bytes = asBuffer(given);
@@ -71,17 +75,15 @@ export const changeFormat: RecordFormat<ChangeRecord> = {
 };
 
 /** Compression must save an eighth. Values above its limit would block the thread, and are mostly archives anyway. */
-export const valueFormat: RecordFormat<string> = {
-  bytesOf: ({ length }) => 1 + length,
-  write(bytes, value) {
+export const valueFormat: RecordFormat<Bytes> = {
+  encode(value) {
     const block = value.length <= maxTextBytes ? compress(value) : null;
-    if (block === null || 8 * block.length > 7 * value.length) {
-      bytes[0] = 0;
-      return writeLatin1(bytes, 1, value);
-    }
-    bytes[0] = isCompressed;
-    bytes.set(block, 1);
-    return 1 + block.length;
+    const isWorthIt = block !== null && 8 * block.length <= 7 * value.length;
+    const bytes = memory.take(1 + (isWorthIt ? block : value).length);
+    bytes[0] = isWorthIt ? isCompressed : 0;
+    if (isWorthIt) bytes.set(block, 1);
+    else writeLatin1(bytes, 1, value);
+    return bytes;
   },
   decode: (_, bytes) =>
     bytes[0] === isCompressed
@@ -95,7 +97,13 @@ function versionBytes({ value, createRevision, modRevision, version, lease }: Ve
   return 1 + numbers + (lease === 0n ? 0 : 8) + valueBytes;
 }
 
-function writeVersion(bytes: Buffer, kv: Version, start = 0): number {
+function encodeVersion(version: Version): Uint8Array {
+  const bytes = memory.take(versionBytes(version));
+  writeVersion(bytes, version, 0);
+  return bytes;
+}
+
+function writeVersion(bytes: Buffer, kv: Version, start: number): number {
   const { value, createRevision, modRevision, version, lease } = kv;
   bytes[start] = (lease === 0n ? 0 : hasLease) + (typeof value === 'number' ? isApart : 0);
   let at = writeLeb128(bytes, start + 1, createRevision);
@@ -117,9 +125,6 @@ function decodeVersion(key: string, bytes: Buffer, start: number): Version {
   return { key, value, createRevision, modRevision, version, lease };
 }
 
-const asBuffer = (bytes: Uint8Array): Buffer =>
-  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-
 function readNumber(cursor: Cursor): number {
   const number = readLeb128(cursor);
   if (!Number.isFinite(number)) throw new Error('a stored record is cut off or damaged');
@@ -127,8 +132,9 @@ function readNumber(cursor: Cursor): number {
 }
 
 /** Returns the position behind the text. For short texts, a loop is faster than the call into Node.js. */
-export function writeLatin1(bytes: Buffer, start: number, text: string): number {
-  if (text.length > 40) bytes.write(text, start, 'latin1');
+export function writeLatin1(bytes: Buffer, start: number, text: Bytes): number {
+  if (typeof text !== 'string') bytes.set(text, start);
+  else if (text.length > 40) bytes.write(text, start, 'latin1');
   else for (let at = 0; at < text.length; at++) bytes[start + at] = text.charCodeAt(at);
   return start + text.length;
 }

@@ -3,10 +3,10 @@
 import { realLoop } from '../../../replica/event-loop.ts';
 import { nodeDisk } from '../../../storage/index.ts';
 import { AccessControl, type AccessState } from '../../mvcc/access.ts';
-import { Keyspace } from '../../mvcc/keyspace.ts';
+import { Leases } from '../../mvcc/leases.ts';
 import { type Loading, loadBackup } from '../backup/load-backup.ts';
-import { restoredFrom, stateOptions } from '../backup/read-directory.ts';
-import type { OnProgress, RestoredState } from '../backup/restoring.ts';
+import { restoredFrom } from '../backup/read-directory.ts';
+import { engineOptions, type OnProgress, type RestoredState } from '../backup/restoring.ts';
 import { type Survey, surveyOf } from '../backup/survey.ts';
 import type { EtcdLogEnd } from '../cluster/introduction.ts';
 import { DataFault } from '../directory/data-fault.ts';
@@ -33,14 +33,14 @@ export async function loadState(
   const { database, log, applied } = records;
   // A transaction in the log may read the history.
   const loaded = await loadBackup(database, { ...loading, newestOnly: false });
-  const state = new MemberState(nodeDisk(loading.directory), stateOptions);
+  const state = new MemberState(nodeDisk(loading.directory), engineOptions);
   try {
     const machine = await reopened(loaded, state);
     const requests = new EtcdRequests(records, machine.keyspace.leases);
     await replay(records, requests, async (command) => {
-      await machine.prepare?.([command]);
-      const result = await machine.applyInSteps?.(command);
-      if (result !== undefined) requests.noteRefusal(decodeResult(result).refusal);
+      await machine.prepare();
+      const result = await machine.applyInSteps(command);
+      requests.noteRefusal(decodeResult(result).refusal);
     });
     checkNotCorrupt(requests);
     // A follower may apply an entry before it has written it to its log.
@@ -75,7 +75,7 @@ export async function surveyState(
   onProgress: OnProgress,
 ): Promise<Survey & { readonly access: AccessState }> {
   const survey = await surveyOf(records.database, onProgress);
-  const requests = new EtcdRequests(records, new Keyspace().leases);
+  const requests = new EtcdRequests(records, new Leases());
   let { databaseBytes } = survey;
   await replay(records, requests, (command) => {
     databaseBytes += command.length;

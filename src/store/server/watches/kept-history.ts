@@ -4,14 +4,12 @@
  */
 
 import type { Cancel, Clock } from '../../../replica/index.ts';
-import type { Keyspace } from '../../mvcc/keyspace.ts';
+import type { Keyspace, KeyspaceView } from '../../mvcc/keyspace.ts';
 import { UseCount } from '../../mvcc/use-count.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 
-type HistoryView = ReturnType<Keyspace['historyView']>;
-
 interface Kept {
-  readonly view: HistoryView;
+  readonly view: KeyspaceView;
   readonly uses: UseCount;
   readonly release: () => void;
   /** `writtenBytes` of the keyspace when the view was taken. */
@@ -41,7 +39,7 @@ export class KeptHistory {
     const { revisionBytes, keptHistoryMs } = this.#thresholds;
     // Views keep what was written between them in memory.
     this.#dropWhile((oldest) => writtenBytes - oldest.writtenBytes > revisionBytes);
-    const view = keyspace.historyView();
+    const view = keyspace.view();
     const uses = new UseCount(view.release);
     const cancelTimer = this.#clock.after(keptHistoryMs, () =>
       this.#dropWhile((oldest) => oldest.view.revision <= view.revision),
@@ -50,9 +48,9 @@ export class KeptHistory {
   }
 
   /** A view that has this revision, and as much after it as possible. The caller releases it. */
-  viewFrom(revision: number, keyspace: Keyspace): HistoryView {
+  viewFrom(revision: number, keyspace: Keyspace): KeyspaceView {
     const kept = this.#kept.findLast(({ view }) => view.compactRevision <= revision);
-    if (kept === undefined || revision >= keyspace.compactRevision) return keyspace.historyView();
+    if (kept === undefined || revision >= keyspace.compactRevision) return keyspace.view();
     this.#thresholds.onMode?.('history is kept for a watch');
     return { ...kept.view, release: kept.uses.add() };
   }

@@ -11,10 +11,10 @@ import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { damageOf } from '../../../storage/file-damage.ts';
 import {
-  allEvents,
   bytesOfEvent,
-  type History,
+  eventsOf,
   type HistoryState,
+  type Interest,
   type KeyEvent,
   RevisionTooLarge,
   readHistory,
@@ -23,8 +23,8 @@ import {
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
 import { releasing } from '../../mvcc/ordered-map.ts';
+import type { RevisionChanges } from '../../mvcc/recent-changes.ts';
 import { atOnce, ifAtOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
-import { sortable } from '../../mvcc/versions.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { Log } from '../log/logger.ts';
 import { pauses, wait } from '../pauses.ts';
@@ -143,56 +143,33 @@ export class WatchHub {
     this.#keyspace = keyspace;
     if (isReplaced) this.#kept.dropBefore(Number.POSITIVE_INFINITY);
     const { revision } = keyspace;
+    const recent = keyspace.recent.take(this.#seen + 1, revision);
     if (this.#live.size > 0 && (isReplaced || revision > this.#seen)) {
-      const view = keyspace.isOnDisk ? keyspace.historyView() : null;
-      const state = view ?? keyspace.history;
-      const { liveRevisions, liveBytes } = this.#thresholds;
-      if (isReplaced || revision - this.#seen > liveRevisions || this.#isMuch(state)) {
-        this.#loseAll(this.#seen + 1);
-      } else this.#tell(state, view === null ? Number.POSITIVE_INFINITY : liveBytes);
-      view?.release();
+      if (isReplaced || recent === null) this.#loseAll(this.#seen + 1);
+      else this.#tell(recent);
     }
     this.#seen = revision;
   }
 
-  /** Whether there are too many changes to deliver in one step. */
-  #isMuch({ changes }: HistoryState): boolean {
-    const count = changes.count({ from: sortable(this.#seen + 1), to: null });
-    if (!(count instanceof Promise)) return count > this.#thresholds.liveChanges;
-    // The events are read next, and a failure of the disk is handled there.
-    count.catch(() => {});
-    return false;
-  }
-
-  #tell(state: HistoryState, maxBytes: number): void {
-    let leftBytes = maxBytes;
-    for (let from: number | null = this.#seen + 1; from !== null; ) {
-      const read: History | null = this.#readAtOnce(
-        state,
-        from,
-        Math.min(leftBytes, this.#thresholds.revisionBytes),
-      );
-      if (read === null) return this.#loseAll(from);
-      const { revisions, next }: History = read;
-      for (const { revision, events } of revisions) {
-        leftBytes -= bytesOfEvents(events);
-        for (const [watch, seen] of atOnce(this.#concerned(this.#live, revision, events))) {
-          if (watch.isFull(bytesOfEvents(seen))) this.#lose(watch, revision);
-          else this.#send(watch, revision, seen);
-        }
+  #tell(recent: readonly RevisionChanges[]): void {
+    const state = this.#keyspace.view();
+    const interest = this.#interestOf(this.#live);
+    for (const { revision, changes } of recent) {
+      // Null if a previous value must come from the disk, or the events take too much memory.
+      const events = ifAtOnce(eventsOf(state, revision, changes, interest));
+      if (events === null) this.#loseAll(revision);
+      if (events === null) break;
+      for (const [watch, seen] of atOnce(this.#concerned(this.#live, revision, events))) {
+        if (watch.isFull(bytesOfEvents(seen))) this.#lose(watch, revision);
+        else this.#send(watch, revision, seen);
       }
-      from = next;
     }
+    state.release();
   }
 
-  /** Null if that would have to wait for the disk, or take too much memory. */
-  #readAtOnce(state: HistoryState, from: number, maxBytes: number): History | null {
-    try {
-      return ifAtOnce(readHistory(state, from, { wants: allEvents.wants, maxBytes }));
-    } catch (error) {
-      if (error instanceof RevisionTooLarge) return null;
-      throw error;
-    }
+  #interestOf(index: WatchIndex<Watch>): Interest {
+    const wants = (key: string, isDeletion: boolean): Wanted => wantedOf(index, key, isDeletion);
+    return { wants, maxBytes: this.#thresholds.revisionBytes };
   }
 
   /** The watches that want some of these events, with the events. */
@@ -374,9 +351,7 @@ export class WatchHub {
 
   /** The next events for these watches, and the revision at which to continue. */
   *#newsFor(index: WatchIndex<Watch>, state: HistoryState, from: number): Steps<News> {
-    const wants = (key: string, isDeletion: boolean): Wanted => wantedOf(index, key, isDeletion);
-    const interest = { wants, maxBytes: this.#thresholds.revisionBytes };
-    const { revisions, next: rest } = yield* readHistory(state, from, interest);
+    const { revisions, next: rest } = yield* readHistory(state, from, this.#interestOf(index));
     const news = new Map<Watch, KeyEvent[]>();
     let next = rest;
     let found = 0;

@@ -12,6 +12,7 @@ import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { asNodeId, membershipOf, Replica, realClock } from '../../../../src/replica/index.ts';
 import type { StreamCall } from '../../../../src/rpc/grpc/server.ts';
 import { MemoryStore } from '../../../../src/storage/index.ts';
+import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { spareOnDisk } from '../../../../src/store/server/backup/room.ts';
 import { memberScratch, ScratchFault } from '../../../../src/store/server/backup/scratch.ts';
 import { snapshotService } from '../../../../src/store/server/backup/snapshot-service.ts';
@@ -55,7 +56,7 @@ class Client {
 /** A member with 2 MB of values, which sends one backup at a time. */
 async function started() {
   const machine = new StoreMachine();
-  for (let at = 0; at < 20; at++) machine.keyspace.put(putOf(`${at}`, 'x'.repeat(100_000)));
+  for (let at = 0; at < 20; at++) atOnce(machine.keyspace.put(putOf(`${at}`, 'x'.repeat(100_000))));
   const node = asNodeId('a');
   const replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({
     id: node,

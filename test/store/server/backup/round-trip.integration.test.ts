@@ -9,8 +9,9 @@ import { createRandom, nextInteger, type Random } from '../../../../src/raft/ind
 import { AccessControl } from '../../../../src/store/mvcc/access.ts';
 import { type History, type KeyEvent, readHistory } from '../../../../src/store/mvcc/history.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
-import { everything } from '../../../../src/store/mvcc/ordered-map.ts';
+import { everything, type OrderedMap } from '../../../../src/store/mvcc/ordered-map.ts';
 import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
+import { type Versions, versionsInMemory } from '../../../../src/store/mvcc/versions.ts';
 import { BackupContents } from '../../../../src/store/server/backup/contents.ts';
 import { ExternalSort } from '../../../../src/store/server/backup/external-sort.ts';
 import { loadBackup } from '../../../../src/store/server/backup/load-backup.ts';
@@ -18,9 +19,8 @@ import { readBackup } from '../../../../src/store/server/backup/read-backup.ts';
 import { blockingScratch } from '../../../../src/store/server/backup/scratch.ts';
 import { sendFile } from '../../../../src/store/server/backup/send-file.ts';
 import { EngineVersions } from '../../../../src/store/server/state/engine-versions.ts';
-import { MemoryVersions } from '../../../../src/store/server/state/memory-versions.ts';
 import { isDeep } from '../../../tiers.ts';
-import { operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
+import { countIn, operationOf, putOf, rangeIn, rangeOf, txnOf } from '../../mvcc/requests.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-round-trip-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -30,7 +30,7 @@ const sortBytes = 1000;
 function allEvents(keyspace: Keyspace): KeyEvent[] {
   const events: KeyEvent[] = [];
   for (let next: number | null = keyspace.compactRevision; next !== null; ) {
-    const read: History = atOnce(readHistory(keyspace.history, next));
+    const read: History = atOnce(readHistory(keyspace.view(), next));
     for (const revision of read.revisions) events.push(...revision.events);
     next = read.next;
   }
@@ -57,6 +57,15 @@ async function backupOf(keyspace: Keyspace, copiedBytes = 1024): Promise<Buffer>
   return Buffer.concat(blobs);
 }
 
+async function copyInSteps(versions: Versions): Promise<Versions> {
+  const [copy, views] = [versionsInMemory(), versions.view()];
+  for (const name of ['live', 'old', 'changes', 'values'] as const) {
+    const map: OrderedMap<unknown> = copy[name];
+    for (const [key, value] of await views[name].read(everything, 1e9)) map.set(key, value);
+  }
+  return copy;
+}
+
 /** Restores a backup of a keyspace, and copies the result from the engine to memory. */
 async function restored(keyspace: Keyspace, newestOnly = false): Promise<Keyspace> {
   const path = join(directory, 'backup');
@@ -67,15 +76,14 @@ async function restored(keyspace: Keyspace, newestOnly = false): Promise<Keyspac
     const { machine, files, leases, keyCount } = await loadBackup(backup, loading);
     const { versions, revision, compactRevision, bytes, databaseBytes } = machine.keyspace;
     assert.ok(versions instanceof EngineVersions);
-    const memory = new MemoryVersions();
-    await memory.fill(versions, Number.POSITIVE_INFINITY);
-    const copy = new Keyspace(memory);
+    const copy = new Keyspace(await copyInSteps(versions));
     copy.restore(revision, compactRevision);
     copy.sizes.restore(bytes, databaseBytes);
     for (const { id, ttl } of leases) copy.leases.grant(id, ttl);
-    for (const [key, lease] of memory.leasedKeys()) copy.leases.restoreKey(key, lease);
-    assert.equal(keyCount, keyspace.keyCount);
-    assert.equal(await versions.keys.view().count(everything), keyCount);
+    await stepByStep(versions.begin(), () => null);
+    for (const [key, lease] of versions.leasedKeys()) copy.leases.restoreKey(key, lease);
+    assert.equal(keyCount, countIn(keyspace, 'live'));
+    assert.equal(await versions.viewOf(versions.keys).view.count(everything), keyCount);
     for (const { id, ttl } of copy.leases.all()) machine.keyspace.leases.grant(id, ttl);
     const again = await backupOf(machine.keyspace, 0);
     assert.ok(newestOnly || again.equals(file), 'the engine gives the same backup, without copies');
@@ -97,19 +105,19 @@ function randomStore(random: Random): Keyspace {
     const put = operationOf({ requestPut: pair });
     const deletion = { key, rangeEnd, prevKv: false };
     const chosen = nextInteger(random, 0, 5);
-    if (chosen === 0) atOnce(keyspace.deleteInSteps(deletion));
+    if (chosen === 0) atOnce(keyspace.delete(deletion));
     else if (chosen === 1) {
       const success = [put, operationOf({ requestDeleteRange: deletion })];
-      atOnce(keyspace.transactInSteps(txnOf({ success })));
+      atOnce(keyspace.transact(txnOf({ success })));
     } else if (chosen === 3) {
       const success = ['z', key, 'y'].map((each) =>
         operationOf({ requestPut: putOf(each, value) }),
       );
-      atOnce(keyspace.transactInSteps(txnOf({ success })));
-    } else keyspace.put(pair);
+      atOnce(keyspace.transact(txnOf({ success })));
+    } else atOnce(keyspace.put(pair));
     if (chosen === 2 && keyspace.revision > keyspace.compactRevision) {
       keyspace.compact(nextInteger(random, keyspace.compactRevision + 1, keyspace.revision));
-      atOnce(keyspace.collectInSteps(nextInteger(random, 1, 5)));
+      atOnce(keyspace.collect(nextInteger(random, 1, 5)));
     }
   }
   return keyspace;
@@ -121,15 +129,19 @@ test('every state and event that a store still knows is in its backup', async ()
     const copy = await restored(keyspace);
     for (let revision = keyspace.compactRevision; revision <= keyspace.revision; revision++) {
       const request = rangeOf('\0', '\0', { revision });
-      assert.deepEqual(copy.range(request), keyspace.range(request), `seed ${seed}, ${revision}`);
+      assert.deepEqual(
+        rangeIn(copy, request),
+        rangeIn(keyspace, request),
+        `seed ${seed}, ${revision}`,
+      );
     }
     assert.deepEqual(allEvents(copy), allEvents(keyspace), `seed ${seed}`);
     assert.deepEqual([...copy.leases.all()], [...keyspace.leases.all()], `seed ${seed}`);
-    while (atOnce(copy.collectInSteps()));
-    while (atOnce(keyspace.collectInSteps()));
-    const sizes = [keyspace, copy].map(({ bytes, versions: { live, old, changes, values } }) => [
-      bytes,
-      ...[live, old, changes, values].map((map) => map.count(everything)),
+    while (atOnce(copy.collect()));
+    while (atOnce(keyspace.collect()));
+    const sizes = [keyspace, copy].map((each) => [
+      each.bytes,
+      ...(['live', 'old', 'changes', 'values'] as const).map((map) => countIn(each, map)),
     ]);
     assert.deepEqual(sizes[1], sizes[0], `seed ${seed}: nothing useless is kept`);
   }
@@ -137,13 +149,13 @@ test('every state and event that a store still knows is in its backup', async ()
 
 test('a key that one revision has deleted and put again can be replaced after a restore', async () => {
   const keyspace = new Keyspace();
-  keyspace.put(putOf('a', 'first'));
+  atOnce(keyspace.put(putOf('a', 'first')));
   const deletion = operationOf({ requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } });
   const success = [deletion, operationOf({ requestPut: putOf('a', 'second') })];
-  atOnce(keyspace.transactInSteps(txnOf({ success })));
+  atOnce(keyspace.transact(txnOf({ success })));
   const [expected, found] = [keyspace, await restored(keyspace)].map((each) => {
-    each.put(putOf('a', 'third'));
-    return [each.bytes, each.versions.old.read(everything, 10)];
+    atOnce(each.put(putOf('a', 'third')));
+    return [each.bytes, each.view().old.read(everything, 10)];
   });
   assert.deepEqual(found, expected);
 });
@@ -152,9 +164,9 @@ test('a store can be restored to its newest state alone', async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const keyspace = randomStore(createRandom(seed));
     const copy = await restored(keyspace, true);
-    assert.deepEqual(copy.range(rangeOf('\0', '\0')), keyspace.range(rangeOf('\0', '\0')));
-    assert.equal(copy.versions.old.count(everything), 0);
-    assert.equal(copy.versions.changes.count(everything), 0);
+    assert.deepEqual(rangeIn(copy, rangeOf('\0', '\0')), rangeIn(keyspace, rangeOf('\0', '\0')));
+    assert.equal(countIn(copy, 'old'), 0);
+    assert.equal(countIn(copy, 'changes'), 0);
   }
 });
 

@@ -13,6 +13,7 @@ import {
   txnRequest,
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
+import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import {
   BatchResult,
   batchOf,
@@ -37,7 +38,7 @@ import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { repositoryFile } from '../../../process.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { integrationTest } from '../../../tiers.ts';
-import { operationOf, putOf } from '../../mvcc/requests.ts';
+import { countIn, operationOf, putOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 import { StoreClient } from '../backups.ts';
 import { Members } from '../members.ts';
@@ -116,7 +117,7 @@ test('writes of all kinds share a command, and each has its own result', async (
   await commitAll();
   assert.deepEqual(await answers, [2, 'etcdserver: requested lease not found', 2, 3, 4, 5, 6]);
   assert.deepEqual(await sizes(), [7]);
-  assert.equal(machine.keyspace.keyCount, 1);
+  assert.equal(countIn(machine.keyspace, 'live'), 1);
 });
 
 test('each write of a batch is checked for its own user', async () => {
@@ -239,16 +240,16 @@ test('a malformed result leaves the outcome of its writes unknown', async () => 
   assert.deepEqual(await answers, [timedOut, timedOut]);
 });
 
-/** A machine whose commands are long if they touch more than four keys. */
-async function openMachine(keysBytes: number) {
-  const state = new MemberState(new MemoryDisk(), { keysBytes, shortKeys: 4 });
+/** A machine that defers deletions of more than four keys. */
+async function openMachine(loop = realLoop) {
+  const state = new MemberState(new MemoryDisk(), { loop, shortKeys: 4 });
   const machine = state.createMachine();
   await state.open(null);
   const apply = async (commands: readonly Uint8Array[]) => {
     const batch = batchOf(commands);
-    await machine.prepare?.([batch]);
-    const result = machine.applyInSteps?.(batch);
-    const results = resultsIn((await result) as Uint8Array, commands.length);
+    await machine.prepare();
+    const result = machine.applyInSteps(batch);
+    const results = resultsIn(await result, commands.length);
     const answers = results.map((each) => decodeResult(each as Uint8Array));
     return { isAtOnce: !(result instanceof Promise), answers };
   };
@@ -262,43 +263,34 @@ const putCommand = (fields: Partial<PutRequest>): Uint8Array =>
 const deletionOf = (key: string): Uint8Array =>
   commandOf(commandKinds.delete, deleteRangeRequest.encode({ key, rangeEnd: `${key}9` }));
 
-for (const [where, keysBytes] of Object.entries({ 'in memory': 1e9, 'on disk': 0 })) {
-  test(`many short deletions in a batch share the limit of one step, ${where}`, async () => {
-    const { state, machine, apply } = await openMachine(keysBytes);
-    const keys = [...'abcde'].flatMap((prefix) => [`${prefix}1`, `${prefix}2`]);
-    await apply(keys.map((key) => putCommand({ key })));
-    const { isAtOnce, answers } = await apply([...'abcde'].map(deletionOf));
-    assert.deepEqual([isAtOnce, machine.keyspace.isOnDisk], [false, keysBytes === 0]);
-    assert.deepEqual(
-      answers.map(({ revision, body }) => [revision, deleteRangeResponse.decode(body).deleted]),
-      [12, 13, 14, 15, 16].map((revision) => [revision, 2]),
-    );
-    await state.close();
-  });
-
-  test(`a batch with large results is applied with pauses, ${where}`, async () => {
-    const { state, apply } = await openMachine(keysBytes);
-    const keys = [...'abcdefgh'];
-    for (const key of keys) await apply([putCommand({ key, value: key.repeat(2 ** 20) })]);
-    const { isAtOnce, answers } = await apply(keys.map((key) => putCommand({ key, prevKv: true })));
-    assert.equal(isAtOnce, false);
-    const previous = answers.map(({ body }) => putResponse.decode(body).prevKv?.value);
-    assert.ok(keys.every((key, at) => previous[at] === key.repeat(2 ** 20)));
-    await state.close();
-  });
-}
-
-test('a batch of long writes prepares each of them at most twice', async (t) => {
-  const { state, apply } = await openMachine(0);
-  const prefixes = [...'abcdefghij'];
-  await apply(prefixes.flatMap((key) => [...'12345'].map((at) => putCommand({ key: key + at }))));
-  const { mock } = t.mock.method(state, 'prepare');
-  const { answers } = await apply(prefixes.map(deletionOf));
-  assert.ok(answers.every(({ body }) => deleteRangeResponse.decode(body).deleted === 5));
-  const prepared = mock.calls.flatMap(({ arguments: [, commands] }) =>
-    commands.flatMap(commandsIn),
+test('many short deletions in a batch share one limit, beyond which they are deferred', async () => {
+  const { state, machine, apply } = await openMachine();
+  const keys = [...'abcde'].flatMap((prefix) => [`${prefix}1`, `${prefix}2`]);
+  await apply(keys.map((key) => putCommand({ key })));
+  const { answers } = await apply([...'abcde'].map(deletionOf));
+  assert.deepEqual(
+    answers.map(({ revision, body }) => [revision, deleteRangeResponse.decode(body).deleted]),
+    [12, 13, 14, 15, 16].map((revision) => [revision, 2]),
   );
-  assert.ok(prepared.length <= 2 * prefixes.length, `${prepared.length} writes were prepared`);
+  assert.deepEqual(
+    machine.keyspace.deferred.remaining.map(({ revision }) => revision),
+    [14, 15, 16],
+  );
+  await state.close();
+});
+
+test('a batch is applied at once, and with pauses if it takes long', async () => {
+  let [nowMs, stepMs] = [0, 0];
+  const { state, apply } = await openMachine({ ...realLoop, now: () => (nowMs += stepMs) });
+  const keys = [...'abcdefgh'];
+  assert.equal((await apply(keys.map((key) => putCommand({ key, value: key })))).isAtOnce, true);
+  stepMs = 2;
+  const { isAtOnce, answers } = await apply(keys.map((key) => putCommand({ key, prevKv: true })));
+  assert.equal(isAtOnce, false);
+  assert.deepEqual(
+    answers.map(({ body }) => putResponse.decode(body).prevKv?.value),
+    keys,
+  );
   await state.close();
 });
 
@@ -308,7 +300,7 @@ test('results beyond the limit are left out, and the first never is', () => {
     resultBytes: 3,
   });
   for (const text of ['long', 'a']) results.add(Buffer.from(text));
-  assert.deepEqual(resultsIn(results.encode(), 2), [Buffer.from('long'), null]);
+  assert.deepEqual(resultsIn(atOnce(results.encode()), 2), [Buffer.from('long'), null]);
 });
 
 test('a batch and its result keep their form', () => {

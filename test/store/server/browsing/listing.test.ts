@@ -17,7 +17,7 @@ test('the pages together have each key and folder that a user may read, once', a
       Array.from({ length: nextInteger(random, 1, most + 1) }, () => pick('\0./0ab\xff')).join('');
     const keys = [...new Set(Array.from({ length: 800 }, () => word(5)))].sort();
     const keyspace = new Keyspace();
-    for (const key of keys) keyspace.put(putOf(key));
+    for (const key of keys) atOnce(keyspace.put(putOf(key)));
     const access = new AccessControl();
     for (const user of ['root', 'ann']) access.addUser(user, '');
     access.grantRole('root', 'root');
@@ -63,9 +63,9 @@ test('the pages together have each key and folder that a user may read, once', a
 
 test('a page stays small with long keys and values, and does not read through folders', async () => {
   const keyspace = new Keyspace();
-  for (let at = 0; at < 5000; at++) keyspace.put(putOf(`a/${at}`));
+  for (let at = 0; at < 5000; at++) atOnce(keyspace.put(putOf(`a/${at}`)));
   for (let at = 0; at < 10; at++)
-    keyspace.put(putOf(`b${at}`.padEnd(100_000), 'v'.repeat(100_000)));
+    atOnce(keyspace.put(putOf(`b${at}`.padEnd(100_000), 'v'.repeat(100_000))));
   const state = keyspace.view();
   let pairs = 0;
   const read: typeof state.live.read = async (...asked) => {
@@ -73,7 +73,7 @@ test('a page stays small with long keys and values, and does not read through fo
     pairs += entries.length;
     return entries;
   };
-  const live = { read, count: state.live.count.bind(state.live) };
+  const live = { ...state.live, read };
 
   const { rows, next } = await listKeys({ ...state, live }, [everything], { prefix: '', from: '' });
 
@@ -88,7 +88,7 @@ test('a page stays small with long keys and values, and does not read through fo
 test('a page with large values has fewer rows', async () => {
   const keyspace = new Keyspace();
   const value = 'v'.repeat(1024 * 1024);
-  for (let at = 100; at < 200; at++) keyspace.put(putOf(`k${at}`, value));
+  for (let at = 100; at < 200; at++) atOnce(keyspace.put(putOf(`k${at}`, value)));
 
   const { next } = await listKeys(keyspace.view(), [everything], { prefix: '', from: '' });
 
@@ -104,18 +104,17 @@ test('the history of a key has its deletions, and nothing that is compacted', as
       (more ? '…' : '')
     );
   };
-  const remove = (): unknown =>
-    atOnce(keyspace.deleteInSteps({ key: 'k', rangeEnd: '', prevKv: false }));
-  for (const value of 'ab') keyspace.put(putOf('k', value));
+  const remove = (): unknown => atOnce(keyspace.delete({ key: 'k', rangeEnd: '', prevKv: false }));
+  for (const value of 'ab') atOnce(keyspace.put(putOf('k', value)));
   remove();
-  keyspace.put(putOf('k', 'c'));
-  for (const value of 'xy') keyspace.put(putOf('k\0', value));
+  atOnce(keyspace.put(putOf('k', 'c')));
+  for (const value of 'xy') atOnce(keyspace.put(putOf('k\0', value)));
   assert.equal(await history(), 'c-ba');
   keyspace.compact(3);
   assert.equal(await history(), 'c-b');
   keyspace.compact(4);
   remove();
   assert.equal(await history(), '-c');
-  for (let at = 0; at < 60; at++) keyspace.put(putOf('k', 'd'));
+  for (let at = 0; at < 60; at++) atOnce(keyspace.put(putOf('k', 'd')));
   assert.equal(await history(), `${'d'.repeat(50)}…`);
 });

@@ -9,9 +9,11 @@ import {
   type Usage,
 } from '../../../../src/store/api/browsing.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
+import type { Entries } from '../../../../src/store/mvcc/ordered-map.ts';
 import { everything, type KeyRange } from '../../../../src/store/mvcc/ordered-map.ts';
 import { databaseBytesOf } from '../../../../src/store/mvcc/sizes.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
+import type { Version } from '../../../../src/store/mvcc/versions.ts';
 import { SpaceSurvey } from '../../../../src/store/server/browsing/space-survey.ts';
 import { SpaceTally } from '../../../../src/store/server/browsing/space-tally.ts';
 import { putOf } from '../../mvcc/requests.ts';
@@ -34,7 +36,7 @@ class Surveyed {
         if (this.fault !== null) throw this.fault;
         return state.live.read(...asked);
       };
-      return { ...state, live: { read, count: () => 0 } };
+      return { ...state, live: { ...state.live, read, count: () => 0 } };
     },
   });
 
@@ -67,7 +69,7 @@ class Surveyed {
 
 function withSlowReads(): Surveyed {
   const surveyed = new Surveyed();
-  for (let at = 0; at < 200; at++) surveyed.keyspace.put(putOf(`k${at}`));
+  for (let at = 0; at < 200; at++) atOnce(surveyed.keyspace.put(putOf(`k${at}`)));
   surveyed.readMs = 200;
   return surveyed;
 }
@@ -80,14 +82,14 @@ test('each sum is that of all versions with its prefix, and the total is the siz
     for (let at = 0; at < 1000; at++) {
       const letter = (): string => '\0/:1ab\xff'.charAt(nextInteger(random, 0, 7));
       const key = Array.from({ length: nextInteger(random, 1, 6) }, letter).join('');
-      if (at % 7 === 0) atOnce(keyspace.deleteInSteps({ key, rangeEnd: '', prevKv: false }));
-      else keyspace.put(putOf(key, 'v'.repeat(nextInteger(random, 0, 500))));
+      if (at % 7 === 0) atOnce(keyspace.delete({ key, rangeEnd: '', prevKv: false }));
+      else atOnce(keyspace.put(putOf(key, 'v'.repeat(nextInteger(random, 0, 500)))));
     }
     const sumOf = (isMeant: (key: string) => boolean): Omit<Usage, 'name' | 'isKey'> => {
-      const [live = [], old = []] = [keyspace.versions.live, keyspace.versions.old].map((map) =>
-        map
-          .read(everything, 9999)
-          .flatMap(([, kv]) => (isMeant(kv.key) ? [databaseBytesOf(kv)] : [])),
+      const [live = [], old = []] = [keyspace.view().live, keyspace.view().old].map((map) =>
+        (map.read(everything, 9999) as Entries<Version>).flatMap(([, kv]) =>
+          isMeant(kv.key) ? [databaseBytesOf(kv)] : [],
+        ),
       );
       const sum = (all: number[]): number => all.reduce((a, b) => a + b, 0);
       return { keys: live.length, bytes: sum(live) + sum(old), historyBytes: sum(old) };

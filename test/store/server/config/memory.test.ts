@@ -19,12 +19,12 @@ test('a size may have a unit, which is a power of 1,024, in any letter case', ()
 test('the budget is never more than the container or the heap allows', (t) => {
   assert.ok(memoryOf('--memory-bytes', '1T').budgetBytes <= getHeapStatistics().heap_size_limit);
   t.mock.method(process, 'constrainedMemory', () => 2 ** 28);
-  const { budgetBytes, keysBytes, memtableBytes } = memoryOf();
-  assert.deepEqual([budgetBytes, keysBytes, memtableBytes], [2 ** 28, 2 ** 24, 2 ** 22]);
+  const { budgetBytes, cacheBytes, memtableBytes } = memoryOf();
+  assert.deepEqual([budgetBytes, cacheBytes, memtableBytes], [2 ** 28, 2 ** 24, 2 ** 22]);
 });
 
 test('the flags of single limits come before the budget', () => {
   const flags = ['--memory-bytes=256M', '--keys-in-memory-bytes=0', '--memtable-bytes=2K'];
-  const { keysBytes, memtableBytes, tableBytes } = memoryOf(...flags);
-  assert.deepEqual([keysBytes, memtableBytes, tableBytes], [0, 2048, 1024]);
+  const { cacheBytes, memtableBytes, tableBytes } = memoryOf(...flags);
+  assert.deepEqual([cacheBytes, memtableBytes, tableBytes], [0, 2048, 1024]);
 });

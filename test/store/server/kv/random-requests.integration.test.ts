@@ -28,6 +28,7 @@ import { isDeep } from '../../../tiers.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 import { drawOperation, drawRevision } from '../drawn-requests.ts';
+import { MachineInMemory } from '../machine-in-memory.ts';
 import { PlainService } from '../plain-service.ts';
 
 const types = {
@@ -74,8 +75,8 @@ class Service {
   }
 
   async apply(command: Uint8Array): Promise<Uint8Array> {
-    await this.#machine.prepare?.([command]);
-    return this.#machine.applyInSteps?.(command) ?? this.#machine.apply(command);
+    await this.#machine.prepare();
+    return this.#machine.applyInSteps(command) ?? this.#machine.apply(command);
   }
 
   /** Grants or revokes a lease as root. */
@@ -152,16 +153,6 @@ function isAllowed(access: AccessControl, operation: Operation): boolean {
   );
 }
 
-/** Goes on from a snapshot of itself. */
-function restoreInParts(machine: StoreMachine, partBytes: number): void {
-  const bytes = machine.snapshot();
-  const restoring = machine.restoreParts();
-  for (let at = 0; at < bytes.length; at += partBytes) {
-    restoring.add(bytes.subarray(at, at + partBytes));
-  }
-  restoring.finish();
-}
-
 async function run(seed: number, machine: StoreMachine): Promise<void> {
   const random = createRandom(seed);
   const plain = new PlainService();
@@ -181,8 +172,9 @@ async function run(seed: number, machine: StoreMachine): Promise<void> {
       await service.changeLease(ID, true);
       plain.leases.add(ID);
     } else if (kind === 4) {
-      if (!machine.keyspace.isOnDisk) restoreInParts(machine, nextInteger(random, 1, 1000));
-    } else if (kind === 5) await stepByStep(machine.keyspace.collectInSteps(7), () => null);
+      if (machine instanceof MachineInMemory)
+        machine.install(machine, nextInteger(random, 1, 1000));
+    } else if (kind === 5) await stepByStep(machine.keyspace.collect(7), () => null);
     else {
       const operation = drawOperation(random, plain);
       const expected = isAllowed(machine.access, operation)
@@ -201,12 +193,12 @@ async function run(seed: number, machine: StoreMachine): Promise<void> {
 }
 
 test('the store answers every request as the API says', async () => {
-  for (let seed = 1; seed <= (isDeep ? 100 : 2); seed++) await run(seed, new StoreMachine());
+  for (let seed = 1; seed <= (isDeep ? 100 : 2); seed++) await run(seed, new MachineInMemory());
 });
 
 test('users are refused what they may not do, and get the same answers to all else', async () => {
   for (let seed = 1; seed <= (isDeep ? 100 : 2); seed++) {
-    const machine = new StoreMachine();
+    const machine = new MachineInMemory();
     const { access } = machine;
     for (const user of ['root', 'ann']) access.addUser(user, '');
     access.grantRole('root', 'root');
@@ -223,7 +215,7 @@ test('users are refused what they may not do, and get the same answers to all el
 
 test('a store on disk answers every request as the API says', async () => {
   for (let seed = 1; seed <= (isDeep ? 100 : 2); seed++) {
-    const state = new MemberState(new MemoryDisk(), { keysBytes: 0, shortKeys: 2 });
+    const state = new MemberState(new MemoryDisk(), { shortKeys: 2 });
     const machine = state.createMachine();
     await state.open(null);
     await new Service(machine).apply(allAreNew);

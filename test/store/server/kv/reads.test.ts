@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
+import type { Steps } from '../../../../src/store/mvcc/steps.ts';
 import { type ReadSlot, Reads } from '../../../../src/store/server/kv/reads.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { accountOf, clientsOf } from '../net/accounts.ts';
@@ -14,13 +15,19 @@ const tooMany = 'etcdserver: too many requests';
 /** With two slots of each kind. */
 function setUp() {
   const clock = new VirtualClock();
-  const reads = new Reads({ ...defaultThresholds, answersBytes: 8 * 2 ** 20 }, clock, realLoop);
+  const reads = new Reads({ ...defaultThresholds, answersBytes: 8 * 2 ** 20 }, clock, {
+    ...realLoop,
+    now: () => 0,
+  });
   const clients = clientsOf();
   const events: string[] = [];
   const callOf = (account = accountOf(clients), waitingBytes = 0): UnaryCall =>
     ({ account, timeoutMs: 1e9, isOver: false, waitingBytes }) as unknown as UnaryCall;
   const run = (name: string, call: UnaryCall, read: (slot: ReadSlot) => Promise<void>): void => {
-    reads.run(call, 1, read).then(
+    const steps = function* (slot: ReadSlot): Steps<void> {
+      yield read(slot);
+    };
+    Promise.resolve(reads.run(call, 1, steps)).then(
       () => events.push(name),
       ({ message }: Error) => events.push(`${name}: ${message}`),
     );

@@ -82,51 +82,46 @@ async function fill(session: ClientHttp2Session): Promise<void> {
   await call('/etcdserverpb.Lease/LeaseGrant', leaseGrantRequest.encode({ ID: 1n, TTL: 3600 }));
 }
 
-for (const [where, keysBytes] of [
-  ['in memory', '64MiB'],
-  ['on disk', '0'],
-] as const) {
-  test(`with keys ${where}, a small read does not wait behind ten large lists`, async (t) => {
-    const flags = ['--memory-bytes', '256MiB', '--keys-in-memory-bytes', keysBytes];
-    const [port] = (await Members.start(1, flags)).ports;
-    const sessionOf = (): ClientHttp2Session => {
-      const session = connect(`http://127.0.0.1:${port}`).on('error', () => {});
-      t.after(() => session.destroy());
-      return session;
-    };
-    const shared = sessionOf();
-    await fill(shared);
-    const list = (session: ClientHttp2Session, name: string, limit = 0): ClientHttp2Stream => {
-      const request = api.rangeRequest.encode({ ...below('large'), limit });
-      const stream = open(session, kv(name), request);
-      const reading = setInterval(() => stream.read(), 200);
-      t.after(() => clearInterval(reading));
-      return stream;
-    };
-    // These two take the whole share of their connection.
-    await once(list(shared, 'Range', 100), 'response');
-    await once(list(shared, 'RangeStream'), 'response');
-    let begun = 0;
-    await new Promise<void>((resolve) => {
-      for (let at = 0; at < 8; at++) {
-        list(sessionOf(), 'RangeStream').on('response', () => ++begun === 3 && resolve());
-      }
-    });
-
-    for (const session of [shared, sessionOf()]) {
-      const failures: string[] = [];
-      for (const [name, path, request] of smallCalls) {
-        const outcome = await outcomeOf(open(session, path, request));
-        if (outcome !== 'ok') failures.push(`${name}: ${outcome}`);
-      }
-      assert.deepEqual(failures, []);
-    }
-    assert.equal((await post(port, 'kv/range', { key: btoa('long') })).status, 200);
-    assert.equal((await post(port, 'browse/list', { prefix: btoa('small/') })).status, 200);
-    const createRequest = { key: 'small/1', startRevision: 2 };
-    const watching = watchRequest.encode({ createRequest } as never);
-    for await (const part of open(shared, '/etcdserverpb.Watch/Watch', watching)) {
-      if (String(part).includes('small/1')) break;
+test('a small read does not wait behind ten large lists', async (t) => {
+  const flags = ['--memory-bytes', '256MiB'];
+  const [port] = (await Members.start(1, flags)).ports;
+  const sessionOf = (): ClientHttp2Session => {
+    const session = connect(`http://127.0.0.1:${port}`).on('error', () => {});
+    t.after(() => session.destroy());
+    return session;
+  };
+  const shared = sessionOf();
+  await fill(shared);
+  const list = (session: ClientHttp2Session, name: string, limit = 0): ClientHttp2Stream => {
+    const request = api.rangeRequest.encode({ ...below('large'), limit });
+    const stream = open(session, kv(name), request);
+    const reading = setInterval(() => stream.read(), 200);
+    t.after(() => clearInterval(reading));
+    return stream;
+  };
+  // These two take the whole share of their connection.
+  await once(list(shared, 'Range', 100), 'response');
+  await once(list(shared, 'RangeStream'), 'response');
+  let begun = 0;
+  await new Promise<void>((resolve) => {
+    for (let at = 0; at < 8; at++) {
+      list(sessionOf(), 'RangeStream').on('response', () => ++begun === 3 && resolve());
     }
   });
-}
+
+  for (const session of [shared, sessionOf()]) {
+    const failures: string[] = [];
+    for (const [name, path, request] of smallCalls) {
+      const outcome = await outcomeOf(open(session, path, request));
+      if (outcome !== 'ok') failures.push(`${name}: ${outcome}`);
+    }
+    assert.deepEqual(failures, []);
+  }
+  assert.equal((await post(port, 'kv/range', { key: btoa('long') })).status, 200);
+  assert.equal((await post(port, 'browse/list', { prefix: btoa('small/') })).status, 200);
+  const createRequest = { key: 'small/1', startRevision: 2 };
+  const watching = watchRequest.encode({ createRequest } as never);
+  for await (const part of open(shared, '/etcdserverpb.Watch/Watch', watching)) {
+    if (String(part).includes('small/1')) break;
+  }
+});

@@ -93,7 +93,7 @@ class Cluster {
       : expiry;
     for (const { keyspace, leaseClock } of this.#members.values()) {
       leaseClock.ages.follow(written);
-      atOnce(keyspace.expireInSteps(expiry.term, expiry.ids));
+      atOnce(keyspace.expire(expiry.term, expiry.ids));
     }
     return true;
   }

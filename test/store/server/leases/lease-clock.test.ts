@@ -11,7 +11,7 @@ import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
 import { wait } from '../../../../src/store/server/pauses.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { countRetained } from '../../../retained.ts';
-import { putOf } from '../../mvcc/requests.ts';
+import { countIn, putOf } from '../../mvcc/requests.ts';
 
 function start(isAnswering: () => boolean | Promise<boolean> = () => true, roundTripMs = 0) {
   const clock = new VirtualClock();
@@ -26,7 +26,7 @@ function start(isAnswering: () => boolean | Promise<boolean> = () => true, round
     roundTripMs: () => roundTripMs,
     async submit({ term, ids }) {
       if (!(await isAnswering())) return false;
-      atOnce(keyspace.expireInSteps(term, ids));
+      atOnce(keyspace.expire(term, ids));
       commands.push(ids.length);
       return true;
     },
@@ -155,7 +155,7 @@ test('a new leader gives each lease its whole time again, and its predecessor en
   leaseClock.lead(null);
   leaseClock.lead(3);
   await clock.advance(10);
-  atOnce(keyspace.expireInSteps(1, [1n]));
+  atOnce(keyspace.expire(1, [1n]));
   await clock.advance(5000);
   assert.equal(keyspace.leases.size, 1);
   await clock.advance(1500);
@@ -213,11 +213,11 @@ test('ten thousand leases that end at once end in many small steps', async () =>
   await clock.advance(10);
   for (let id = 1n; id <= 10_000n; id++) {
     grant(id, 2);
-    keyspace.put({ ...putOf(`${id}`), lease: id });
+    atOnce(keyspace.put({ ...putOf(`${id}`), lease: id }));
   }
   await clock.advance(3000);
   assert.equal(keyspace.leases.size, 0);
-  assert.equal(keyspace.keyCount, 0);
+  assert.equal(countIn(keyspace, 'live'), 0);
   assert.ok(Math.max(...commands) <= 100, `${Math.max(...commands)} in one command`);
 });
 
@@ -226,7 +226,7 @@ test('a lease that has the id of an earlier one has its own time', async () => {
   leaseClock.lead(1);
   await clock.advance(10);
   grant(1n, 2);
-  atOnce(keyspace.revokeInSteps(1n));
+  atOnce(keyspace.revoke(1n));
   grant(1n, 8);
   await clock.advance(7500);
   assert.equal(keyspace.leases.size, 1);
@@ -245,7 +245,7 @@ test('a lease that is revoked and granted again while many others end does not e
   await clock.advance(500);
   for (let id = 1n; id <= 101n; id++) grant(id, 2);
   while (asked === 1) await clock.advance(10);
-  atOnce(keyspace.revokeInSteps(101n));
+  atOnce(keyspace.revoke(101n));
   grant(101n, 8);
   await clock.advance(5000);
   assert.equal(keyspace.leases.size, 1);
@@ -286,7 +286,7 @@ test('a lease that is revoked is freed at once, however long its time', async ()
     grant(id, 1_000_000 + at);
     const lease = new WeakRef(keyspace.leases.get(id) ?? {});
     assert.equal(leaseClock.ages.unsure.size, at === 0 ? 1 : 0);
-    atOnce(keyspace.revokeInSteps(id));
+    atOnce(keyspace.revoke(id));
     return lease;
   });
   assert.equal(await countRetained(revoked), 0);

@@ -11,15 +11,16 @@ test('leases and their keys are refused beyond their memory, until some have end
   const keyspace = new Keyspace();
   const noted: string[] = [];
   const check = leaseRoom(() => keyspace.leases, 2000, { note: (key) => noted.push(key) });
-  const put = (key: string, lease: bigint): unknown => keyspace.put({ ...putOf(key, ''), lease });
+  const put = (key: string, lease: bigint): unknown =>
+    atOnce(keyspace.put({ ...putOf(key, ''), lease }));
   for (const id of [1n, 2n]) keyspace.leases.grant(id, 60);
   for (const lease of [1n, 1n, 2n, 1n]) put('a'.repeat(600), lease);
   check();
   put('b'.repeat(600), 2n);
   assert.throws(check, { code: 8, message: /too many leases/ });
   assert.deepEqual(noted, ['leases']);
-  atOnce(keyspace.revokeInSteps(1n));
+  atOnce(keyspace.revoke(1n));
   check();
-  atOnce(keyspace.revokeInSteps(2n));
+  atOnce(keyspace.revoke(2n));
   assert.equal(keyspace.leases.bytes, 0);
 });

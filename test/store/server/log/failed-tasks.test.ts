@@ -57,7 +57,7 @@ test('a broken assertion is no error of the system', () => {
 test('garbage collection that has failed is reported, and continues without another compaction', async (context) => {
   const { virtual, lines, clock } = start();
   const machine = new StoreMachine();
-  const { mock } = context.mock.method(machine.keyspace, 'collectInSteps');
+  const { mock } = context.mock.method(machine.keyspace, 'collect');
   mock.mockImplementationOnce(() => {
     throw failure('EIO');
   });

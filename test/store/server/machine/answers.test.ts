@@ -2,19 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  headerResponse,
-  rangeResponse,
-  responseHeader,
-  txnResponse,
-} from '../../../../src/store/api/kv.ts';
+import { headerResponse, responseHeader, txnResponse } from '../../../../src/store/api/kv.ts';
 import type { TxnResult } from '../../../../src/store/mvcc/requests.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
-import {
-  encodeHeader,
-  encodeRange,
-  encodeTxn,
-} from '../../../../src/store/server/machine/answers.ts';
+import { encodeHeader, encodeTxn } from '../../../../src/store/server/machine/answers.ts';
 
 test('the answer to a transaction is the same in parts, if it has many pairs', () => {
   const pairs = Array.from({ length: 2500 }, (_, at) => ({
@@ -63,15 +54,5 @@ test('a header has the bytes that its field table gives', () => {
     const header = { revision: number, raftTerm: number, ...ids };
     const bytes = encodeHeader(responseHeader.encode(ids), number, number);
     assert.deepEqual(bytes, headerResponse.encode({ header }));
-  }
-});
-
-test('ranges that find the same pair tell their own count', () => {
-  const kv = { key: 'k', value: 'v', createRevision: 2, modRevision: 3, version: 2, lease: 0n };
-  const alone = { kvs: [kv], more: false, count: 1 };
-  const changed = { ...alone, kvs: [{ ...kv, value: 'w' }] };
-  for (const found of [alone, alone, { ...alone, more: true, count: 2 }, alone, changed]) {
-    const parts = encodeRange({ revision: 3, ...found });
-    assert.deepEqual(rangeResponse.decode(Buffer.concat(parts)), rangeResponse.create(found));
   }
 });

@@ -1,4 +1,4 @@
-/** The store's machine: maps that have to be waited for, restarts, and commands of newer versions. */
+/** The store's machine: maps that have to be waited for, compactions, and commands of newer versions. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -17,11 +17,6 @@ import {
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
-import {
-  type Version,
-  type Versions,
-  versionsInMemory,
-} from '../../../../src/store/mvcc/versions.ts';
 import { batchOf } from '../../../../src/store/server/machine/batch.ts';
 import { checkCommand } from '../../../../src/store/server/machine/check-command.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
@@ -31,25 +26,13 @@ import {
   type StoreQuery,
 } from '../../../../src/store/server/machine/store-machine.ts';
 import { collectGarbage } from '../../../../src/store/server/state/garbage-collection.ts';
-import { Prefetch } from '../../../../src/store/server/state/prefetch.ts';
-import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
-import { DelayedMap } from '../../mvcc/delayed-map.ts';
-import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
+import { copyVersions } from '../../mvcc/copy-versions.ts';
+import { delayedVersions } from '../../mvcc/delayed-versions.ts';
+import { compareOf, countIn, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
+import { visible } from '../store-commands.ts';
 
-test('commands wait until the map has what they read', async () => {
-  const live = new DelayedMap<Version>();
-  const versions: Versions = {
-    ...versionsInMemory(),
-    live,
-    async load(needs) {
-      await live.prepare(needs.live);
-      return { enter() {}, release() {} };
-    },
-  };
-  const machine = new StoreMachine(
-    () => new Keyspace(versions),
-    new Prefetch(defaultThresholds, realLoop),
-  );
+test('commands wait for each read of a map that takes time', async () => {
+  const machine = new StoreMachine(() => new Keyspace(delayedVersions()));
   const format = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
   const id = asNodeId('n1');
   const replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({
@@ -80,7 +63,6 @@ test('commands wait until the map has what they read', async () => {
   const { succeeded, responses } = txnResponse.decode(body);
   assert.ok(succeeded);
   assert.equal(responses[0]?.responseRange?.count, 3);
-  assert.ok(live.preparations > 1);
   replica.stop();
 });
 
@@ -145,14 +127,13 @@ function randomCommand(random: Random, at: number): Uint8Array {
       return commandOf(commandKinds.compact, compactionRequest.encode({ revision: at >> 1 }));
     default: {
       const lease = nextInteger(random, 0, 2) === 0 ? ID : 0n;
-      // One is longer than the parts of a snapshot.
-      const value = at === 20 ? 'v'.repeat(300_000) : `${at}`;
+      const value = `${at}`;
       return commandOf(commandKinds.put, putRequest.encode({ key, value, lease }));
     }
   }
 }
 
-test('a member that crashes while it applies commands comes back to the same revisions and keys', () => {
+test('a member that crashes while it applies commands comes back to the same revisions and keys', async () => {
   for (let seed = 1; seed <= 50; seed++) {
     const random = createRandom(seed);
     const log = Array.from({ length: 100 }, (_, at) => randomCommand(random, at));
@@ -161,6 +142,7 @@ test('a member that crashes while it applies commands comes back to the same rev
     for (const command of log.slice(0, taken)) machine.apply(command);
     // It goes on while its snapshot is written, and crashes when that is done.
     const parts: Uint8Array[] = [];
+    const tables = copyVersions(machine.keyspace.versions);
     let applied = taken;
     for (const part of machine.snapshotParts()) {
       parts.push(part.slice());
@@ -168,11 +150,12 @@ test('a member that crashes while it applies commands comes back to the same rev
       applied += 3;
     }
     for (const command of log.slice(applied)) machine.apply(command);
-    const restarted = new StoreMachine();
+    const restarted = new StoreMachine(() => new Keyspace(tables));
     restarted.restore(Buffer.concat(parts));
     for (const command of log.slice(taken)) restarted.apply(command);
     assert.equal(restarted.keyspace.revision, machine.keyspace.revision, `seed ${seed}`);
     assert.deepEqual(restarted.snapshot(), machine.snapshot(), `seed ${seed}`);
+    assert.deepEqual(await visible(restarted), await visible(machine), `seed ${seed}`);
   }
 });
 
@@ -189,14 +172,13 @@ function withVersions(): StoreMachine {
   return machine;
 }
 
-const oldVersions = ({ keyspace }: StoreMachine): number =>
-  keyspace.versions.old.count({ from: '', to: null });
+const oldVersions = ({ keyspace }: StoreMachine): number => countIn(keyspace, 'old');
 
 test('a compaction during the last step of another one gives its space back, too', async () => {
   const machine = withVersions();
   const { keyspace } = machine;
-  const collect = keyspace.collectInSteps.bind(keyspace);
-  keyspace.collectInSteps = function* () {
+  const collect = keyspace.collect.bind(keyspace);
+  keyspace.collect = function* () {
     const hasMore = yield* collect();
     if (!hasMore && keyspace.compactRevision === 1000)
       machine.apply(compactionAt(keyspace.revision));
@@ -210,7 +192,7 @@ test('a compaction during the last step of another one gives its space back, too
 test('a member goes on with a compaction that had not ended when its snapshot was taken', async () => {
   const machine = withVersions();
   machine.apply(compactionAt(machine.keyspace.revision));
-  const other = new StoreMachine();
+  const other = new StoreMachine(() => new Keyspace(machine.keyspace.versions));
   other.onGarbage = () => void collectGarbage(other, realLoop);
   other.restore(machine.snapshot());
   assert.equal(oldVersions(other), 1999);

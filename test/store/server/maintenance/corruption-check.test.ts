@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
+import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import {
   CorruptionCheck,
@@ -35,7 +36,7 @@ async function findOne(
     const keyspace = new Keyspace();
     for (let at = 0; at < 2000; at++) {
       const value = node === 'b' && at === 1234 ? 'rotten' : 'sound';
-      keyspace.put({ ...put, key: `k${at}`, value });
+      atOnce(keyspace.put({ ...put, key: `k${at}`, value }));
     }
     const status = () => ({ membership: { voters: names, learners: [] } });
     const member = {

@@ -5,25 +5,25 @@ import { test } from 'node:test';
 import { crc32c } from '../../../../src/storage/crc32c.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { type RangeState, takeRange } from '../../../../src/store/mvcc/ranges.ts';
-import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
+import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { hashOf } from '../../../../src/store/server/maintenance/hash.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
 /** Long values are read a few at a time, short ones in thousands. */
 function filled(): Keyspace {
   const keyspace = new Keyspace();
-  for (let at = 0; at < 3000; at++) keyspace.put(putOf(`short ${at}`, `${at}`));
-  for (let at = 0; at < 300; at++) keyspace.put(putOf(`long ${at}`, 'x'.repeat(40_000)));
+  for (let at = 0; at < 3000; at++) atOnce(keyspace.put(putOf(`short ${at}`, `${at}`)));
+  for (let at = 0; at < 300; at++) atOnce(keyspace.put(putOf(`long ${at}`, 'x'.repeat(40_000))));
   return keyspace;
 }
 
 test('the hash never changes: members of two versions compare theirs', async () => {
   const keyspace = new Keyspace();
-  keyspace.put(putOf('a', '\xff'));
-  keyspace.put(putOf('b', 'second'));
+  atOnce(keyspace.put(putOf('a', '\xff')));
+  atOnce(keyspace.put(putOf('b', 'second')));
   const bytes = Buffer.from('a\x002\x002\x001\x000\0\xffb\x003\x003\x001\x000\0second', 'latin1');
   assert.equal(await hashOf(keyspace.view(), 0, () => null), crc32c(bytes));
-  keyspace.put(putOf('a', 'other'));
+  atOnce(keyspace.put(putOf('a', 'other')));
   assert.equal(
     await hashOf(keyspace.view(), 3, () => null),
     crc32c(bytes),
@@ -37,7 +37,7 @@ test('a large state is read in parts that need little memory', async () => {
   const keyspace = filled();
   const state: RangeState = keyspace.view();
   const newest = await hashOf(state, 0, () => null);
-  keyspace.put(putOf('long 7', 'changed'));
+  atOnce(keyspace.put(putOf('long 7', 'changed')));
   assert.equal(await hashOf(keyspace.view(), state.revision, () => null), newest);
   for (const revision of [0, state.revision]) {
     let most = 0;

@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 import { member } from '../../../../src/store/api/maintenance.ts';
 import { AccessControl } from '../../../../src/store/mvcc/access.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
-import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
+import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { BackupContents } from '../../../../src/store/server/backup/contents.ts';
 import { ExternalSort } from '../../../../src/store/server/backup/external-sort.ts';
 import { backupName } from '../../../../src/store/server/backup/names.ts';
@@ -28,7 +28,7 @@ after(() => rmSync(root, { recursive: true }));
 /** A backup of a cluster whose only member has this id. */
 async function backupAt(revision: number, ID: bigint): Promise<Buffer> {
   const keyspace = new Keyspace();
-  while (keyspace.revision < revision) keyspace.put(putOf('a', 'x'.repeat(1000)));
+  while (keyspace.revision < revision) atOnce(keyspace.put(putOf('a', 'x'.repeat(1000))));
   const contents = new BackupContents({
     ...{ keyspace, access: new AccessControl().save(), members: [member.create({ ID })] },
     ...{ appliedIndex: 1, term: 1, createSort: () => new ExternalSort(blockingScratch(root), 1e6) },

@@ -40,7 +40,7 @@ function stored(name: string, backup: Uint8Array): string {
 /** Writes the directory of a member without keys. */
 function writeEmpty(path: string, bootstrap: Bootstrap): Promise<void> {
   return writeNewDirectory(path, (parts) => {
-    const files = new MemberState(nodeDisk(join(parts, 'state')), { keysBytes: 0 });
+    const files = new MemberState(nodeDisk(join(parts, 'state')), {});
     return writeLogStore(parts, bootstrap, { machine: files.createMachine(), files, leases: [] });
   });
 }

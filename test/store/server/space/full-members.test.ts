@@ -265,9 +265,13 @@ test('a member without a reserve and a free byte serves reads, and goes on when 
   await cluster.pass(1000);
   const { volume } = small;
   const reserve = volume.folder(`${volume.dataDir}/reserve`);
-  for (const name of [...reserve.files.keys()]) volume.remove(`${volume.dataDir}/reserve/${name}`);
-  volume.fill(false);
-  await cluster.pass(12_000);
+  // The first time, it still has an old segment to delete.
+  for (const ms of [2000, 12_000]) {
+    for (const name of [...reserve.files.keys()])
+      volume.remove(`${volume.dataDir}/reserve/${name}`);
+    volume.fill(false);
+    await cluster.pass(ms);
+  }
 
   assert.match(problemsOf(small), /the reserve is used up.*enlarge the file system/);
   await assert.rejects(load.delete(1), noSpace);

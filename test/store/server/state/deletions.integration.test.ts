@@ -1,4 +1,4 @@
-/** Large deletions on disk, in all their forms. A machine in memory, which defers nothing, is the reference. */
+/** Large deletions, in all their forms. A machine in memory, which defers nothing, is the reference. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -29,7 +29,7 @@ const deletion = (key: string, rangeEnd: string, prevKv = false): Uint8Array =>
 const compaction = (revision: number): Uint8Array =>
   commandOf(commandKinds.compact, compactionRequest.encode({ revision }));
 
-const options = { keysBytes: 0, memtableBytes: 100_000, cacheBytes: 50_000, shortKeys: 2 };
+const options = { memtableBytes: 100_000, cacheBytes: 50_000, shortKeys: 2 };
 
 class Twins {
   readonly #disk = new MemoryDisk();
@@ -47,8 +47,8 @@ class Twins {
   }
 
   async apply(command: Uint8Array): Promise<void> {
-    await this.machine.prepare?.([command]);
-    const result = (await this.machine.applyInSteps?.(command)) ?? [];
+    await this.machine.prepare();
+    const result = await this.machine.applyInSteps(command);
     assert.deepEqual(Buffer.from(result), Buffer.from(this.reference.apply(command)));
   }
 
@@ -57,7 +57,7 @@ class Twins {
     await this.#state.close();
     this.#state = new MemberState(this.#disk, options);
     this.machine = this.#state.createMachine();
-    await this.#state.open(files?.manifest ?? null);
+    await this.#state.open(files.manifest);
     this.machine.restore(snapshot);
   }
 
@@ -72,7 +72,7 @@ class Twins {
 
   async collect(): Promise<void> {
     for (const { keyspace } of [this.machine, this.reference]) {
-      while (await stepByStep(keyspace.collectInSteps(), () => null));
+      while (await stepByStep(keyspace.collect(), () => null));
     }
   }
 
@@ -105,7 +105,7 @@ for (const [form, commands] of Object.entries(forms)) {
     let isCollecting = false;
     twins.machine.onGarbage = () => (isCollecting = true);
     for (const command of commands) await twins.apply(command);
-    const left = await twins.machine.keyspace.versions.live.view().count(everything);
+    const left = await twins.machine.keyspace.versions.view().live.count(everything);
     assert.ok(left >= 99 && isCollecting, `${left} keys are left for the background`);
     await twins.restart();
     await twins.assertSame();
@@ -122,7 +122,7 @@ test('a very large deletion writes nothing until it is compacted, also after a r
   await twins.restart();
   await twins.collect();
   const { deferred, versions, revision } = twins.machine.keyspace;
-  assert.equal(await versions.old.view().count(everything), 200, 'only of the small deletion');
+  assert.equal(await versions.view().old.count(everything), 200, 'only of the small deletion');
   await twins.apply(compaction(revision));
   await twins.finish();
   assert.ok(deferred.isEmpty);
@@ -131,12 +131,10 @@ test('a very large deletion writes nothing until it is compacted, also after a r
 test('many small parts of a deletion leave a place for a very large one', async () => {
   const twins = await Twins.start();
   await twins.apply(txn(Array.from({ length: 10_000 }, (_, at) => put(`m${at}`))));
-  const compare = Array.from({ length: 100 }, (_, at) =>
-    compareOf(`k${100 + at}x`, { target: 0, version: 0 }),
-  );
-  await twins.apply(txn([remove('k', 'n')], compare));
+  const puts = Array.from({ length: 100 }, (_, at) => put(`k${100 + at}x`));
+  await twins.apply(txn([...puts, remove('k', 'n')]));
   const { versions, revision } = twins.machine.keyspace;
-  assert.equal(await versions.live.view().count({ from: 'm', to: 'n' }), 10_000);
+  assert.equal(await versions.view().live.count({ from: 'm', to: 'n' }), 10_000);
   await twins.apply(compaction(revision));
   await twins.finish();
 });
@@ -170,7 +168,7 @@ for (let seed = 1; seed <= (isDeep ? 12 : 3); seed++) {
     for (let step = 0; step < 60; step++) {
       const { keyspace } = twins.machine;
       keyspace.deferred.shouldAwait = () => draw(2) === 0;
-      const background = stepByStep(keyspace.collectInSteps(1 + draw(5)), () => null);
+      const background = stepByStep(keyspace.collect(1 + draw(5)), () => null);
       // A transaction may put each key once.
       const keys = new Set(Array.from({ length: 1 + draw(30) }, drawKey));
       await twins.apply(txn([...keys].map(drawOperation)));

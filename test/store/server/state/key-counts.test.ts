@@ -20,25 +20,24 @@ test('ranges have as many keys as are in them, also while keys come and go', asy
   const keyAt = (number: number): string => `key ${String(number).padStart(6, '0')}`;
   const keys = new MemoryMap<true>();
   const engine = await Engine.open(new MemoryDisk());
-  const { live } = new EngineVersions(engine);
+  const versions = new EngineVersions({ engine });
   const revisions = { createRevision: 1, modRevision: 1, version: 1 };
   const change = (...numbers: readonly number[]): void => {
-    const isThere = (key: string): boolean => keys.get(key) !== undefined;
-    const changed = [...new Set(numbers.map(keyAt))];
-    live.write(
-      changed.map((key) => [
-        key,
-        isThere(key) ? undefined : { key, value: '', lease: 0n, ...revisions },
-      ]),
-    );
-    keys.write(changed.map((key) => [key, isThere(key) ? undefined : true]));
+    for (const key of numbers.map(keyAt)) {
+      const isThere = keys.get(key) !== undefined;
+      if (isThere) for (const map of [keys, versions.live]) map.delete(key);
+      else {
+        versions.live.set(key, { key, value: '', lease: 0n, ...revisions }, true);
+        keys.set(key, true);
+      }
+    }
   };
   const drawRange = (most: number): KeyRange => {
     const from = draw(most);
     const to = draw(5) === 0 ? null : keyAt(from + draw(most - from) + 1);
     return { from: draw(5) === 0 ? '' : keyAt(from), to };
   };
-  const open: { count: View<unknown>['count']; range: KeyRange; expected: number }[] = [];
+  const open: { live: View<unknown>; range: KeyRange; expected: number }[] = [];
   for (let step = 0; step < 100; step++) {
     // Keys are appended, put between others, and deleted all together.
     const most = 1000 + 300 * step;
@@ -49,18 +48,18 @@ test('ranges have as many keys as are in them, also while keys come and go', asy
     }
     const range = drawRange(most);
     const expected = keys.count(range);
-    const { count } = live.view();
-    open.push({ count, range, expected });
-    assert.equal(await count(range), expected, `step ${step}`);
+    const { live } = versions.view();
+    open.push({ live, range, expected });
+    assert.equal(await live.count(range), expected, `step ${step}`);
     if (step % 7 === 0) await turn();
   }
-  for (const { count, range, expected } of open) assert.equal(await count(range), expected);
+  for (const { live, range, expected } of open) assert.equal(await live.count(range), expected);
   await engine.close();
 });
 
 test('a range is counted without looking at most of its keys, also after a failure', async () => {
   const keys = new MemoryMap<true>();
-  for (let at = 0; at < 50_000; at++) keys.write([[String(at).padStart(6, '0'), true]]);
+  for (let at = 0; at < 50_000; at++) keys.set(String(at).padStart(6, '0'), true);
   let counted = 0;
   let failures = 0;
   const view = () => {
@@ -76,7 +75,7 @@ test('a range is counted without looking at most of its keys, also after a failu
       },
     };
   };
-  const counts = new KeyCounts(view, defaultThresholds, realLoop);
+  const counts = new KeyCounts(() => ({ view: view(), release() {} }), defaultThresholds, realLoop);
   const all = { from: '000100', to: '049900' };
   assert.equal(await counts.view(view())(all), 49_800);
   for (let turns = 0; counted > 0 && turns < 10_000; turns++) {
@@ -90,16 +89,22 @@ test('a range is counted without looking at most of its keys, also after a failu
 
 test('a part that is divided without a remainder leaves the count of the next part alone', async () => {
   const keys = new MemoryMap<true>();
-  const counts = new KeyCounts(() => keys.view(), defaultThresholds, realLoop);
+  const counts = new KeyCounts(
+    () => ({ view: keys.view(), release() {} }),
+    { ...defaultThresholds, countedKeys: 1 },
+    realLoop,
+  );
   const add = async (prefix: string, count: number): Promise<void> => {
     const added = Array.from({ length: count }, (_, at) => `${prefix}${1e4 + at}`);
-    keys.write(added.map((key) => [key, true]));
-    counts.note(added.map((key) => [key, 1]));
+    for (const key of added) {
+      keys.set(key, true);
+      counts.note(key, 1);
+    }
     counts.begin();
     for (let turns = 0; turns < 20; turns++) await turn();
   };
-  await add('z', 2500);
-  // The first part ends with its last key, and grows to 5,000.
-  await add('a', 4000);
-  assert.equal(await counts.view(keys.view())({ from: '', to: null }), 6500);
+  await add('z', 3);
+  // The first part ends with its last key, and is divided when it has grown to 5.
+  await add('a', 4);
+  assert.equal(await counts.view(keys.view())({ from: '', to: null }), 7);
 });

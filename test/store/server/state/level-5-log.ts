@@ -1,7 +1,8 @@
-/** The commands that have made the snapshot in `level-5/`. They must not change. */
+/** The commands that have made the snapshots in `level-5/` and `level-0-snapshot`. They must not change. */
 
 import { createHash } from 'node:crypto';
 import { deleteRangeRequest, putRequest } from '../../../../src/store/api/kv.ts';
+import { leaseGrantRequest } from '../../../../src/store/api/lease.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 
 const put = (key: string, value: string): Uint8Array =>
@@ -19,4 +20,10 @@ export const levelFiveLog: readonly Uint8Array[] = [
   // The snapshot has it as deferred, with the first key carried out, and the last one rewritten.
   commandOf(commandKinds.delete, deleteRangeRequest.encode({ key: 'gone', rangeEnd: 'h' })),
   put('gone 3', 'again'),
+];
+
+export const levelZeroLog: readonly Uint8Array[] = [
+  ...levelFiveLog.slice(1),
+  commandOf(commandKinds.leaseGrant, leaseGrantRequest.encode({ ID: 7n, TTL: 60 })),
+  commandOf(commandKinds.put, putRequest.encode({ key: 'small', lease: 7n })),
 ];

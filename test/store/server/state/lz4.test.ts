@@ -47,10 +47,10 @@ test('a value is stored compressed only if that saves space', () => {
     String.fromCharCode(...Array.from({ length: 2000 }, () => nextInteger(noise, 0, 256))),
   ];
   const lengths = texts.map((text) => {
-    const bytes = Buffer.alloc(valueFormat.bytesOf(text));
-    const length = valueFormat.write(bytes, text);
-    assert.equal(valueFormat.decode('', bytes.subarray(0, length)), text);
-    return length;
+    const bytes = Buffer.from(valueFormat.encode(text));
+    assert.deepEqual(valueFormat.encode(Buffer.from(text, 'latin1')), bytes);
+    assert.equal(valueFormat.decode('', bytes), text);
+    return bytes.length;
   });
   assert.deepEqual(lengths, [23, 2001]);
 });

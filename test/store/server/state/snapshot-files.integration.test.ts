@@ -6,87 +6,74 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { leaseLeasesResponse } from '../../../../src/store/api/lease.ts';
 import { repositoryFile, run } from '../../../process.ts';
-import { deepTest } from '../../../tiers.ts';
 import { StoreClient } from '../backups.ts';
 import { Members } from '../members.ts';
 
 const flags = ['--snapshot-count', '40', '--corrupt-check-time', '0'];
 
-const places = [
-  ['in memory', [], deepTest],
-  ['on disk', ['--keys-in-memory-bytes', '0'], test],
-] as const;
-
-for (const [where, more, register] of places) {
-  register(
-    `a killed member gets the files that it has missed, with the keys ${where}`,
-    async () => {
-      const members = await Members.start(3, [...flags, ...more]);
-      const first = await StoreClient.of(members, 0);
-      const write = async (from: number, to: number): Promise<void> => {
-        for (let at = from; at < to; at++) await first.put(`key ${at % 70}`, `value ${at}`);
-      };
-      await write(0, 100);
-      await members.kill(2);
-      await write(100, 300);
-      const { kvs } = await first.all();
-      await members.restart(2);
-      const last = await StoreClient.of(members, 2);
-      assert.deepEqual((await last.all()).kvs, kvs);
-      const tables = readdirSync(join(members.directoryOf(2), 'state')).filter((name) =>
-        name.endsWith('.table'),
-      );
-      assert.ok(tables.length > 0);
-      for (const each of [first, last]) each.close();
-
-      await Promise.all([0, 1, 2].map((at) => members.kill(at)));
-      await Promise.all([0, 1, 2].map((at) => members.restart(at)));
-      const again = await StoreClient.of(members, 1);
-      assert.deepEqual((await again.all()).kvs, kvs);
-      again.close();
-      await members.kill(2);
-      const restored = await Members.restored(1, members.directoryOf(2));
-      const client = await StoreClient.of(restored);
-      assert.deepEqual((await client.all()).kvs, kvs);
-      client.close();
-    },
+test('a killed member gets the files that it has missed', async () => {
+  const members = await Members.start(3, flags);
+  const first = await StoreClient.of(members, 0);
+  const write = async (from: number, to: number): Promise<void> => {
+    for (let at = from; at < to; at++) await first.put(`key ${at % 70}`, `value ${at}`);
+  };
+  await write(0, 100);
+  await members.kill(2);
+  await write(100, 300);
+  const { kvs } = await first.all();
+  await members.restart(2);
+  const last = await StoreClient.of(members, 2);
+  assert.deepEqual((await last.all()).kvs, kvs);
+  const tables = readdirSync(join(members.directoryOf(2), 'state')).filter((name) =>
+    name.endsWith('.table'),
   );
-}
+  assert.ok(tables.length > 0);
+  for (const each of [first, last]) each.close();
 
-for (const [where, more] of places) {
-  test(`a directory from before there were tables is taken over, with the keys ${where}`, async () => {
-    const earlier = repositoryFile('test/store/server/earlier-member');
-    const members = await Members.continued(earlier, ['--snapshot-count', '20', ...more]);
-    for (const hasNewSnapshot of [false, true]) {
-      const client = await StoreClient.of(members);
-      const { kvs, revision } = await client.all({ maxModRevision: 74 });
-      assert.equal(revision, hasNewSnapshot ? 104 : 74);
-      assert.deepEqual(
-        kvs.map(({ key, value, version }) => [key, value, version]),
-        [
-          ['key 0', 'value 63', 7],
-          ['key 1', 'value 64', 8],
-          ['key 2', 'value 65', 8],
-          ['key 4', 'last', 9],
-          ['key 5', 'value 68', 8],
-          ['key 6', 'value 69', 8],
-          ['key 7', 'value 70', 8],
-          ['key 8', 'value 62', 7],
-          ['leased', 'yes', 1],
-        ],
-      );
-      const before = await client.all({ revision: 50 });
-      assert.equal(before.kvs.find(({ key }) => key === 'key 4')?.value, 'value 49');
-      await assert.rejects(client.all({ revision: 39 }), /has been compacted/);
-      const { leases } = leaseLeasesResponse.decode(await client.call('Lease/LeaseLeases'));
-      assert.equal(leases.length, 1);
-      for (let at = 0; at < 30; at++) await client.put('new', `${at}`);
-      client.close();
-      await members.kill(0);
-      await members.restart(0);
-    }
-  });
-}
+  await Promise.all([0, 1, 2].map((at) => members.kill(at)));
+  await Promise.all([0, 1, 2].map((at) => members.restart(at)));
+  const again = await StoreClient.of(members, 1);
+  assert.deepEqual((await again.all()).kvs, kvs);
+  again.close();
+  await members.kill(2);
+  const restored = await Members.restored(1, members.directoryOf(2));
+  const client = await StoreClient.of(restored);
+  assert.deepEqual((await client.all()).kvs, kvs);
+  client.close();
+});
+
+test('a directory from before there were tables is taken over', async () => {
+  const earlier = repositoryFile('test/store/server/earlier-member');
+  const members = await Members.continued(earlier, ['--snapshot-count', '20']);
+  for (const hasNewSnapshot of [false, true]) {
+    const client = await StoreClient.of(members);
+    const { kvs, revision } = await client.all({ maxModRevision: 74 });
+    assert.equal(revision, hasNewSnapshot ? 104 : 74);
+    assert.deepEqual(
+      kvs.map(({ key, value, version }) => [key, value, version]),
+      [
+        ['key 0', 'value 63', 7],
+        ['key 1', 'value 64', 8],
+        ['key 2', 'value 65', 8],
+        ['key 4', 'last', 9],
+        ['key 5', 'value 68', 8],
+        ['key 6', 'value 69', 8],
+        ['key 7', 'value 70', 8],
+        ['key 8', 'value 62', 7],
+        ['leased', 'yes', 1],
+      ],
+    );
+    const before = await client.all({ revision: 50 });
+    assert.equal(before.kvs.find(({ key }) => key === 'key 4')?.value, 'value 49');
+    await assert.rejects(client.all({ revision: 39 }), /has been compacted/);
+    const { leases } = leaseLeasesResponse.decode(await client.call('Lease/LeaseLeases'));
+    assert.equal(leases.length, 1);
+    for (let at = 0; at < 30; at++) await client.put('new', `${at}`);
+    client.close();
+    await members.kill(0);
+    await members.restart(0);
+  }
+});
 
 test('a damaged table is named, by the member that refuses to start and by the tool', async () => {
   const earlier = repositoryFile('test/store/server/earlier-member');

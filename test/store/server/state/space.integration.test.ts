@@ -19,38 +19,33 @@ function tableBytes(members: Members): number {
   return readdirSync(directory).reduce((sum, name) => sum + sizeOf(name), 0);
 }
 
-for (const [place, keysBytes] of [
-  ['on disk', 600_000],
-  ['in memory', 1e8],
-] as const) {
-  test(`an idle store with its keys ${place} gives the space back after a compaction`, async () => {
-    const members = await Members.start(1, [
-      ...['--unsafe-no-fsync', '--snapshot-count', '50', '--memtable-bytes', '100000'],
-      ...['--keys-in-memory-bytes', `${keysBytes}`],
-    ]);
-    const [port] = members.ports;
-    using store = connect({ endpoints: [`http://127.0.0.1:${port}`] });
-    const watch = store.watch({ prefix: 'k' });
-    await watch.ready;
-    for (let at = 0; at < keys; at++) {
-      await store.put(`k${at}`, randomBytes(valueBytes / 2).toString('hex'));
-      // Each kind of read keeps the tables of its moment until it has ended.
-      if (at % 50 > 0) continue;
-      await store.get('k0');
-      await store.count({ prefix: 'k' });
-      await (await store.lock('lock')).release();
-      await post(port, 'maintenance/hash', {});
-    }
-    while (tableBytes(members) < (keys * valueBytes) / 2) await setTimeout(10);
-    await store.delete({ prefix: 'k' });
-    await store.put('kept', 'value');
-    const revision = (await store.entry('kept'))?.modRevision;
-    assert.equal((await post(port, 'kv/compaction', { revision })).status, 200);
-    while (tableBytes(members) > 10_000) await setTimeout(10);
-    await store.put('later', 'value');
-    if (place === 'on disk') await members.untilLogged(0, /into memory again/);
-    await members.kill(0);
-    await members.restart(0);
-    assert.deepEqual([await store.get('kept'), await store.count({ prefix: '' })], ['value', 2]);
-  });
-}
+test('an idle store gives the space back after a compaction', async () => {
+  const members = await Members.start(1, [
+    '--unsafe-no-fsync',
+    '--snapshot-count=50',
+    '--memtable-bytes=100000',
+  ]);
+  const [port] = members.ports;
+  using store = connect({ endpoints: [`http://127.0.0.1:${port}`] });
+  const watch = store.watch({ prefix: 'k' });
+  await watch.ready;
+  for (let at = 0; at < keys; at++) {
+    await store.put(`k${at}`, randomBytes(valueBytes / 2).toString('hex'));
+    // Each kind of read keeps the tables of its moment until it has ended.
+    if (at % 50 > 0) continue;
+    await store.get('k0');
+    await store.count({ prefix: 'k' });
+    await (await store.lock('lock')).release();
+    await post(port, 'maintenance/hash', {});
+  }
+  while (tableBytes(members) < (keys * valueBytes) / 2) await setTimeout(10);
+  await store.delete({ prefix: 'k' });
+  await store.put('kept', 'value');
+  const revision = (await store.entry('kept'))?.modRevision;
+  assert.equal((await post(port, 'kv/compaction', { revision })).status, 200);
+  while (tableBytes(members) > 10_000) await setTimeout(10);
+  await store.put('later', 'value');
+  await members.kill(0);
+  await members.restart(0);
+  assert.deepEqual([await store.get('kept'), await store.count({ prefix: '' })], ['value', 2]);
+});

@@ -61,16 +61,16 @@ class Node {
   readonly #logStore: Store<Uint8Array>;
   index = 0;
 
-  private constructor(disks: Disks, keysBytes: number) {
-    const small = { memtableBytes: 1000, tableBytes: 1000, pause: () => Promise.resolve() };
-    this.#state = new MemberState(disks.state, { ...small, keysBytes });
+  private constructor(disks: Disks) {
+    const small = { memtableBytes: 1000, tableBytes: 1000 };
+    this.#state = new MemberState(disks.state, small);
     this.machine = this.#state.createMachine();
     this.#files = new FileStore({ disk: disks.log, node: 'n1', format, segmentBytes: 2048 });
     this.#logStore = withFiles({ store: this.#files, machine: this.machine }).store;
   }
 
-  static async start(disks: Disks, keysBytes: number): Promise<Node> {
-    const node = new Node(disks, keysBytes);
+  static async start(disks: Disks): Promise<Node> {
+    const node = new Node(disks);
     const { snapshot, entries } = await load({ store: node.#logStore, machine: node.machine });
     node.index = snapshot?.index ?? 0;
     for (const entry of entries) {
@@ -80,8 +80,8 @@ class Node {
   }
 
   async apply(command: Uint8Array): Promise<void> {
-    await this.machine.prepare?.([command]);
-    this.machine.apply(command);
+    await this.machine.prepare();
+    await this.machine.applyInSteps(command);
     this.index++;
   }
 
@@ -155,9 +155,9 @@ interface NodePoint extends CrashPoint {
   readonly written: number;
 }
 
-async function recordPoints(keysBytes: number): Promise<NodePoint[]> {
+async function recordPoints(): Promise<NodePoint[]> {
   const points: NodePoint[] = [];
-  const leader = await Node.start(mounted({ log: createDisk(), state: createDisk() }), keysBytes);
+  const leader = await Node.start(mounted({ log: createDisk(), state: createDisk() }));
   for (let at = 0; at < 60; at++) await leader.command();
   await leader.snapshot();
   let node: Node | null = null;
@@ -169,10 +169,7 @@ async function recordPoints(keysBytes: number): Promise<NodePoint[]> {
       const written = Math.max(acknowledged + 1, installing);
       points.push({ ...point, where, other: otherDisk.copy(), acknowledged, written });
     });
-  node = await Node.start(
-    { log: record('log', disks.state), state: record('state', disks.log) },
-    keysBytes,
-  );
+  node = await Node.start({ log: record('log', disks.state), state: record('state', disks.log) });
   for (let round = 0; round < 12; round++) {
     for (let at = 0; at < 3; at++) await node.command();
     await node.snapshot();
@@ -206,60 +203,36 @@ async function keysOf(machine: StoreMachine): Promise<unknown> {
   return [await run(from), await run(rangeOf('\0', '\0'))];
 }
 
-for (const [where, keysBytes] of [
-  ['in memory', 1e9],
-  ['on disk', 0],
-] as const) {
-  test(`a crash at any byte loses no command, with the keys ${where}`, async () => {
-    const expected: unknown[] = [];
-    const plain = new StoreMachine();
-    for (let index = 0; index <= 70; index++) {
-      if (index > 0) plain.apply(commandAt(index));
-      expected.push(await keysOf(plain));
-    }
-    const points = await recordPoints(keysBytes);
-    const random = createRandom(3);
-    let crashes = 0;
-    for (const [at, point] of points.entries()) {
-      if (!isDeep && at % 5 !== 0) continue;
-      for (const { disks, what } of crashesAt(point, random)) {
-        crashes++;
-        const node = await Node.start(mounted(disks), keysBytes).catch((error) => {
-          throw new Error(`a crash before "${what}"`, { cause: error });
-        });
-        const { index } = node;
-        assert.ok(index >= point.acknowledged, `"${what}": ${index} of ${point.acknowledged}`);
-        assert.ok(index <= point.written, `"${what}": ${index} of ${point.written}`);
-        assert.deepEqual(await keysOf(node.machine), expected[index], what);
-        await node.close();
-      }
-    }
-    assert.ok(crashes > 500, `${crashes} crashes`);
-  });
-}
-
-test('a small store goes on without snapshots while the disk of its tables is full', async () => {
-  const disks = { log: createDisk(), state: createDisk() };
-  const node = await Node.start(mounted(disks), 1e9);
-  for (let at = 0; at < 5; at++) await node.command();
-  await node.snapshot();
-  disks.state.capacityBytes = 0;
-  for (let at = 0; at < 3; at++) {
-    await node.command();
-    assert.match(String(await node.trySnapshot()), /ENOSPC/);
+test('a crash at any byte loses no command', async () => {
+  const expected: unknown[] = [];
+  const plain = new StoreMachine();
+  for (let index = 0; index <= 70; index++) {
+    if (index > 0) plain.apply(commandAt(index));
+    expected.push(await keysOf(plain));
   }
-  disks.state.capacityBytes = Number.POSITIVE_INFINITY;
-  await node.snapshot();
-  const keys = await keysOf(node.machine);
-  await node.close();
-  const again = await Node.start(mounted(disks), 1e9);
-  assert.deepEqual(await keysOf(again.machine), keys);
-  await again.close();
+  const points = await recordPoints();
+  const random = createRandom(3);
+  let crashes = 0;
+  for (const [at, point] of points.entries()) {
+    if (!isDeep && at % 5 !== 0) continue;
+    for (const { disks, what } of crashesAt(point, random)) {
+      crashes++;
+      const node = await Node.start(mounted(disks)).catch((error) => {
+        throw new Error(`a crash before "${what}"`, { cause: error });
+      });
+      const { index } = node;
+      assert.ok(index >= point.acknowledged, `"${what}": ${index} of ${point.acknowledged}`);
+      assert.ok(index <= point.written, `"${what}": ${index} of ${point.written}`);
+      assert.deepEqual(await keysOf(node.machine), expected[index], what);
+      await node.close();
+    }
+  }
+  assert.ok(crashes > 500, `${crashes} crashes`);
 });
 
-test('a large store ends when the disk is full, and the next start has everything', async () => {
+test('a store ends when the disk is full, and the next start has everything', async () => {
   const disks = { log: createDisk(), state: createDisk() };
-  const node = await Node.start(mounted(disks), 0);
+  const node = await Node.start(mounted(disks));
   for (let at = 0; at < 5; at++) await node.command();
   await node.snapshot();
   disks.state.capacityBytes = 0;
@@ -271,15 +244,15 @@ test('a large store ends when the disk is full, and the next start has everythin
   const plain = new StoreMachine();
   for (let index = 1; index <= node.index + 1; index++) plain.apply(commandAt(index));
   await node.close();
-  const again = await Node.start(mounted(disks), 0);
+  const again = await Node.start(mounted(disks));
   assert.equal(again.index, node.index + 1);
   assert.deepEqual(await keysOf(again.machine), await keysOf(plain));
   await again.close();
 });
 
-test('a large store goes on if its disk has room again before the next command', async () => {
+test('a store goes on if its disk has room again before the next command', async () => {
   const disks = { log: createDisk(), state: createDisk() };
-  const node = await Node.start(mounted(disks), 0);
+  const node = await Node.start(mounted(disks));
   for (let at = 0; at < 5; at++) await node.command();
   disks.state.capacityBytes = 0;
   await assert.rejects(async () => node.machine.files?.save(), /ENOSPC/);
@@ -289,7 +262,7 @@ test('a large store goes on if its disk has room again before the next command',
   await node.close();
   const plain = new StoreMachine();
   for (let index = 1; index <= node.index; index++) plain.apply(commandAt(index));
-  const again = await Node.start(mounted(disks), 0);
+  const again = await Node.start(mounted(disks));
   assert.deepEqual(await keysOf(again.machine), await keysOf(plain));
   await again.close();
 });

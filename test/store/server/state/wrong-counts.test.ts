@@ -1,4 +1,4 @@
-/** The counts of keys on disk are a cache. Here it is wrong, and nothing but the counts may follow from that. */
+/** The counts of keys are a cache. Here it is wrong, and nothing but the counts may follow from that. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -15,12 +15,12 @@ import { allAreNew } from '../all-are-new.ts';
 for (const wrongCount of [0, 1_000_000]) {
   test(`lists and deletions follow the keys, although each count is ${wrongCount}`, async (t) => {
     t.mock.method(KeyCounts.prototype, 'view', () => () => wrongCount);
-    const state = new MemberState(new MemoryDisk(), { keysBytes: 0, shortKeys: -1 });
+    const state = new MemberState(new MemoryDisk(), { shortKeys: -1 });
     const machine = state.createMachine();
     await state.open(null);
     const apply = async (command: Uint8Array): Promise<void> => {
-      await machine.prepare?.([command]);
-      await machine.applyInSteps?.(command);
+      await machine.prepare();
+      await machine.applyInSteps(command);
     };
     const list = async (limit: number): Promise<[keys: string, more: boolean]> => {
       let keys = '';
@@ -32,7 +32,6 @@ for (const wrongCount of [0, 1_000_000]) {
     };
     await apply(allAreNew);
     for (const key of 'abc') await apply(commandOf(commandKinds.put, putRequest.encode({ key })));
-    assert.ok(machine.keyspace.isOnDisk);
     assert.deepEqual(await list(2), ['ab', true]);
     assert.deepEqual(await list(3), ['abc', false]);
 

@@ -16,10 +16,11 @@ import type { Watch } from '../../../../src/store/server/watches/watch-hub.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { isDeep } from '../../../tiers.ts';
 import { allAreNew } from '../all-are-new.ts';
+import { MachineInMemory } from '../machine-in-memory.ts';
 import { createHub, turn, WatchingClient } from '../watching-client.ts';
 
 class Member {
-  readonly machine = new StoreMachine();
+  readonly machine = new MachineInMemory();
   readonly hub = createHub(this.machine);
   applied = 0;
 
@@ -81,7 +82,7 @@ async function run(seed: number): Promise<void> {
       checkProgress(client);
     }
     if (nextInteger(random, 0, 50) === 0 && member !== leader) {
-      member.machine.restore(leader.machine.snapshot());
+      member.machine.install(leader.machine);
       member.applied = log.length;
     }
     if (nextInteger(random, 0, 3) === 0) await turn();
@@ -111,7 +112,7 @@ async function run(seed: number): Promise<void> {
 }
 
 function eventsFor(client: WatchingClient, { keyspace }: StoreMachine): KeyEvent[] {
-  const { revisions, next } = atOnce(readHistory(keyspace.history, 2));
+  const { revisions, next } = atOnce(readHistory(keyspace.view(), 2));
   assert.equal(next, null);
   return revisions.flatMap(({ events }) => events).filter((event) => client.wants(event));
 }
@@ -148,9 +149,9 @@ test('thousands of watches that come from another member read the history togeth
     .map((key) => commandOf(commandKinds.put, putRequest.encode({ key, value: 'x' })));
   member.apply(log, log.length);
   const { keyspace } = member.machine;
-  const view = keyspace.historyView.bind(keyspace);
+  const view = keyspace.view.bind(keyspace);
   let reads = 0;
-  keyspace.historyView = () => {
+  keyspace.view = () => {
     reads++;
     return view();
   };
@@ -179,7 +180,7 @@ test('a watch that has missed nothing waits without work, whatever happens to it
     member.hub.add(watch);
     if (next > 2) member.apply(many, many.length);
     await turn();
-    member.machine.restore(member.machine.snapshot());
+    member.machine.install(member.machine);
     for (let turns = 0; turns < 5; turns++) await turn();
     assert.equal(member.hub.behindCount, 0);
     while (member.machine.keyspace.revision <= next) member.machine.apply(put);
@@ -198,7 +199,7 @@ test('a member that is restored from a snapshot ends watches that have missed so
   const compaction = commandOf(commandKinds.compact, compactionRequest.encode({ revision: 8 }));
   ahead.apply([...puts, compaction], 11);
   for (let turns = 0; turns < 5; turns++) await turn();
-  behind.machine.restore(ahead.machine.snapshot());
+  behind.machine.install(ahead.machine);
   for (let turns = 0; turns < 5; turns++) await turn();
   assert.deepEqual([client.missedUntil, client.seen], [8, []]);
 });
@@ -236,11 +237,11 @@ test('a watch goes on when the disk can be read again, and the log has both once
   );
   for (const put of puts) machine.apply(put);
   const { keyspace } = machine;
-  const readable = keyspace.historyView.bind(keyspace);
+  const readable = keyspace.view.bind(keyspace);
   let failures = 0;
   const watch = async (count: number): Promise<void> => {
     const until = failures + count;
-    keyspace.historyView = () => {
+    keyspace.view = () => {
       const changes = readable().changes;
       const read = () => Promise.reject(new Error('EIO'));
       if (failures === until) return readable();
@@ -262,12 +263,12 @@ test('a watch goes on when the disk can be read again, and the log has both once
   ]);
 });
 
-test('many megabytes of events on disk are delivered in steps', async () => {
-  const state = new MemberState(new MemoryDisk(), { keysBytes: 0 });
+test('many megabytes of events are delivered in steps', async () => {
+  const state = new MemberState(new MemoryDisk(), {});
   const machine = state.createMachine();
   await state.open(null);
   const apply = async (commands: readonly Uint8Array[]): Promise<void> => {
-    await machine.prepare?.(commands);
+    await machine.prepare();
     for (const command of commands) machine.apply(command);
   };
   await apply([allAreNew, commandOf(commandKinds.put, putRequest.encode({ key: 'other' }))]);
@@ -277,7 +278,7 @@ test('many megabytes of events on disk are delivered in steps', async () => {
   const put = putRequest.encode({ key: 'a', value: 'v'.repeat(500_000) });
   await apply(Array.from({ length: 20 }, () => commandOf(commandKinds.put, put)));
   hub.advance();
-  assert.ok(machine.keyspace.isOnDisk && client.seen.length < 10, `${client.seen.length} at once`);
+  assert.ok(client.seen.length < 10, `${client.seen.length} at once`);
   while (client.seen.length < 20) await turn();
   await state.close();
 });
@@ -295,7 +296,7 @@ test('compactions end no watch that is behind only because its member is', async
     put('other');
     const { revision } = machine.keyspace;
     machine.apply(commandOf(commandKinds.compact, compactionRequest.encode({ revision })));
-    while (atOnce(machine.keyspace.collectInSteps()));
+    while (atOnce(machine.keyspace.collect()));
   }
   assert.equal(hub.behindCount, 2);
   const late = new WatchingClient('j', 'k');
@@ -307,14 +308,57 @@ test('compactions end no watch that is behind only because its member is', async
   assert.deepEqual([late.missedUntil, late.seen.length], [machine.keyspace.compactRevision, 0]);
 });
 
-test('a count of the changes that fails ends neither the process nor a watch', async (t) => {
+test('live watches look up only the previous values that they want', async (t) => {
   const { machine, hub } = new Member();
+  const put = (key: string): void =>
+    void machine.apply(
+      commandOf(commandKinds.put, putRequest.encode({ key, value: key.repeat(2000) })),
+    );
+  machine.apply(allAreNew);
+  for (const key of ['a', 'b']) put(key);
+  const seen: KeyEvent[] = [];
   const client = new WatchingClient('a', 'b');
   client.moveTo(hub);
-  const { changes } = machine.keyspace.history;
-  const count = t.mock.method(changes, 'count', () => Promise.reject(new Error('EIO')));
-  machine.apply(commandOf(commandKinds.put, putRequest.encode({ key: 'a' })));
-  await turn();
-  await turn();
-  assert.deepEqual([count.mock.callCount(), client.seen.length], [1, 1]);
+  while (hub.behindCount > 0) await turn();
+  Object.assign(client.watch as Watch, {
+    wants: () => 'previous',
+    deliver: (_: number, events: readonly KeyEvent[]) => seen.push(...events),
+  });
+  const views = machine.keyspace.versions.view();
+  t.mock.method(machine.keyspace.versions, 'view', () => views);
+  const lookups = [views.live, views.old, views.values].map(
+    (map) => t.mock.method(map, 'get').mock,
+  );
+  for (const key of ['a', 'b']) put(key);
+  hub.advance();
+  assert.deepEqual(
+    lookups.map((mock) => mock.callCount()),
+    [0, 0, 1],
+  );
+  const value = 'a'.repeat(2000);
+  assert.deepEqual(
+    seen.map(({ kv, prevKv }) => [kv.value, prevKv?.value]),
+    [[value, value]],
+  );
+});
+
+test('a previous value that cannot be read at once ends neither the process nor a watch', async (t) => {
+  const { machine, hub } = new Member();
+  const put = putRequest.encode({ key: 'a', value: 'v'.repeat(2000) });
+  const client = new WatchingClient('a', 'b');
+  client.moveTo(hub);
+  Object.assign(client.watch as Watch, { wants: () => 'previous' });
+  for (const command of [
+    allAreNew,
+    commandOf(commandKinds.put, put),
+    commandOf(commandKinds.put, put),
+  ])
+    machine.apply(command);
+  const views = machine.keyspace.versions.view();
+  const values = { ...views.values, get: () => Promise.reject(new Error('EIO')) };
+  t.mock.method(machine.keyspace.versions, 'view', () => ({ ...views, values }), { times: 1 });
+  hub.advance();
+  assert.deepEqual([hub.behindCount, client.seen.length], [1, 1]);
+  while (hub.behindCount > 0) await turn();
+  assert.equal(client.seen[1]?.prevKv?.value.length, 2000);
 });

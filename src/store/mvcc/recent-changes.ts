@@ -1,0 +1,59 @@
+/** The newest changes, with the versions that their requests had at hand. Live watches need not look these up. */
+
+import type { Bytes } from './requests.ts';
+import { bytesOf, type ChangeRecord, type Version } from './versions.ts';
+
+export interface KnownChange extends ChangeRecord {
+  /** The version that it has replaced. */
+  readonly before?: Version | undefined;
+  /** The version that it has put, and the value of that. */
+  readonly after?: Version | undefined;
+  readonly value?: Bytes | undefined;
+}
+
+export interface RevisionChanges {
+  readonly revision: number;
+  readonly changes: KnownChange[];
+  bytes: number;
+}
+
+export class RecentChanges {
+  readonly #maxBytes: number;
+  #revisions: RevisionChanges[] = [];
+  #bytes = 0;
+  /** The changes up to this revision are not all here. */
+  #lostUntil = 0;
+
+  /** @param maxBytes if more is waiting, it is all dropped */
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
+  add(revision: number, change: KnownChange): void {
+    if (revision <= this.#lostUntil) return;
+    const { before, after } = change;
+    const bytes = (before ? bytesOf(before) : 0) + (after ? bytesOf(after) : 0);
+    this.#bytes += bytes;
+    if (this.#bytes > this.#maxBytes) return this.loseUntil(revision);
+    const last = this.#revisions.at(-1);
+    if (last?.revision !== revision)
+      return void this.#revisions.push({ revision, changes: [change], bytes });
+    last.changes.push(change);
+    last.bytes += bytes;
+  }
+
+  /** The changes up to this revision must be read from the history. */
+  loseUntil(revision: number): void {
+    this.#lostUntil = revision;
+    this.#revisions = [];
+    this.#bytes = 0;
+  }
+
+  /** Removes the changes up to `until`, and returns those from `from` on. Null if some of these are lost. */
+  take(from: number, until: number): readonly RevisionChanges[] | null {
+    const end = this.#revisions.findLastIndex(({ revision }) => revision <= until) + 1;
+    const taken = this.#revisions.splice(0, end);
+    for (const { bytes } of taken) this.#bytes -= bytes;
+    return from <= this.#lostUntil ? null : taken.filter(({ revision }) => revision >= from);
+  }
+}

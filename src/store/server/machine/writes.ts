@@ -1,0 +1,28 @@
+/** Puts and transactions as a member reads them. Their values stay in the bytes of the request, and are not copied. */
+
+import { inOneof, message, repeated, view } from '../../../rpc/protobuf/fields.ts';
+import type { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import { putRequest, type RangeRequest, requestOp, txnRequest } from '../../api/kv.ts';
+import type { Operation, PutRequest, TxnRequest } from '../../mvcc/requests.ts';
+
+export interface ReceivedOperation extends Operation {
+  readonly requestRange: RangeRequest | undefined;
+  readonly requestTxn: ReceivedTxn | undefined;
+}
+
+export interface ReceivedTxn extends TxnRequest {
+  readonly success: readonly ReceivedOperation[];
+  readonly failure: readonly ReceivedOperation[];
+}
+
+export const receivedPut: MessageType<PutRequest> = putRequest.with({ value: view(2) });
+
+const operation: MessageType<ReceivedOperation> = requestOp.with({
+  requestPut: inOneof(message(2, () => receivedPut)),
+  requestTxn: inOneof(message(4, () => receivedTxn)),
+});
+
+export const receivedTxn: MessageType<ReceivedTxn> = txnRequest.with({
+  success: repeated(message(2, () => operation)),
+  failure: repeated(message(3, () => operation)),
+});

@@ -1,0 +1,25 @@
+/** Memory for bytes that are copied at once, as the engine does with keys and values. */
+
+/** The views up to this length are kept, because to create one takes longer than to fill it. */
+const shortBytes = 1024;
+
+/** Longer memory is not kept. */
+const longBytes = 2 * 1024 * 1024;
+
+export class Scratch {
+  readonly #short = Buffer.allocUnsafeSlow(shortBytes);
+  readonly #byLength = new Array<Buffer | null>(shortBytes).fill(null);
+  #long = this.#short;
+
+  /** The result is valid until the next call. */
+  take(length: number): Buffer {
+    if (length < shortBytes) {
+      this.#byLength[length] ??= this.#short.subarray(0, length);
+      return this.#byLength[length];
+    }
+    if (length > longBytes) return Buffer.allocUnsafeSlow(length);
+    if (length > this.#long.length)
+      this.#long = Buffer.allocUnsafeSlow(Math.min(2 * length, longBytes));
+    return this.#long.subarray(0, length);
+  }
+}

@@ -1,0 +1,44 @@
+/** Versions whose every read takes time, as those on a disk may. */
+
+import type { Entries, OrderedMap, View } from '../../../src/store/mvcc/ordered-map.ts';
+import { type Versions, versionsInMemory } from '../../../src/store/mvcc/versions.ts';
+
+const later = <Value>(value: Value | Promise<Value>): Promise<Value> =>
+  new Promise((resolve) => setImmediate(resolve, value));
+
+const delayedMap = <Value>(map: OrderedMap<Value>): OrderedMap<Value> => ({
+  get: (key) => later(map.get(key)),
+  set: (key, value) => map.set(key, value),
+  delete: (key) => map.delete(key),
+});
+
+const delayedView = <Value>(view: View<Value>): View<Value> => ({
+  get: (key) => later(view.get(key)),
+  read(range, limit, isReverse, maxBytes) {
+    // As if each entry had half of these bytes.
+    const isCut = maxBytes !== undefined && limit > 2;
+    const entries = view.read(range, isCut ? 2 : limit, isReverse) as Entries<Value>;
+    return later(Object.assign([...entries], { isCut: isCut && entries.length === 2 }));
+  },
+  count: (range) => later(view.count(range)),
+});
+
+export function delayedVersions(): Versions {
+  const versions = versionsInMemory();
+  return {
+    live: delayedMap(versions.live),
+    old: delayedMap(versions.old),
+    changes: delayedMap(versions.changes),
+    values: delayedMap(versions.values),
+    view() {
+      const { live, old, changes, values, release } = versions.view();
+      return {
+        live: delayedView(live),
+        old: delayedView(old),
+        changes: delayedView(changes),
+        values: delayedView(values),
+        release,
+      };
+    },
+  };
+}

@@ -1,0 +1,24 @@
+import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
+import { versionsInMemory } from '../../../src/store/mvcc/versions.ts';
+import { StoreMachine } from '../../../src/store/server/machine/store-machine.ts';
+import { copyVersions } from '../mvcc/copy-versions.ts';
+
+/** A machine without a disk that can go on from a snapshot. */
+export class MachineInMemory extends StoreMachine {
+  readonly #tables: { versions: Keyspace['versions'] };
+
+  constructor(tables: { versions: Keyspace['versions'] } = { versions: versionsInMemory() }) {
+    super(() => new Keyspace(tables.versions));
+    this.#tables = tables;
+  }
+
+  /** Takes the state of a machine, which may be this one. */
+  install(from: StoreMachine, partBytes: number = Number.POSITIVE_INFINITY): void {
+    const bytes = from.snapshot();
+    this.#tables.versions = copyVersions(from.keyspace.versions);
+    const restoring = this.restoreParts();
+    for (let at = 0; at < bytes.length; at += partBytes)
+      restoring.add(bytes.subarray(at, at + partBytes));
+    restoring.finish();
+  }
+}

@@ -15,6 +15,8 @@ export interface EngineOptions {
   readonly tableBytes?: number;
   /** Lets others have their turn during long work. Default: `setImmediate`. */
   readonly pause?: () => Promise<void>;
+  /** The same during a long read. Default: `pause`. */
+  readonly pauseRead?: () => Promise<void>;
   /** Is asked for space before each merge. Default: there is always enough. */
   readonly space?: EngineSpace;
   /** Called when a read, a merge or a snapshot of the open engine meets damage, before it fails. */
@@ -27,6 +29,12 @@ const maxEntryBytes = 256 * mebibyte;
 
 /** The most full memtables that may wait for their flush. With more, writers should wait. */
 export const maxFull = 1;
+
+/**
+ * Short-lived keys, such as those of locks, leave tombstones that each read of their range must pass. A flush drops
+ * them. So each pass counts as this many bytes of the memtable. (`memtable_op_scan_flush_trigger` in RocksDB)
+ */
+export const passedDeletionBytes = 32;
 
 /** @throws RangeError when an entry is too large */
 export function checkSize(bytes: number): void {
@@ -42,6 +50,7 @@ export function withDefaults(options: EngineOptions): Required<EngineOptions> {
     cacheBytes: 'number',
     tableBytes: 'number',
     pause: 'function',
+    pauseRead: 'function',
     space: 'object',
     onDamage: 'function',
   } as const;
@@ -51,6 +60,7 @@ export function withDefaults(options: EngineOptions): Required<EngineOptions> {
     cacheBytes = 64 * mebibyte,
     tableBytes = 8 * mebibyte,
     pause = nextTurn,
+    pauseRead = pause,
     space = endlessSpace,
     onDamage = () => {},
   } = options;
@@ -59,7 +69,7 @@ export function withDefaults(options: EngineOptions): Required<EngineOptions> {
     if (!(bytes >= 0))
       throw new TypeError(`an engine: ${name} must be at least 0, and not ${shown(bytes)}`);
   }
-  return { pause, space, onDamage, ...sizes };
+  return { pause, pauseRead, space, onDamage, ...sizes };
 }
 
 export function shapeFor({ memtableBytes, space }: Required<EngineOptions>): Shape {

@@ -250,7 +250,7 @@ async function flood(means: Means, capacityBytes: number): Promise<void> {
   if (dice.chance(0.5) && !root.scene.world.isCalm) await clearAndWrite(means);
 }
 
-/** Frees most of the space while puts go on. Then keys on disk return to memory. */
+/** Frees most of the space while puts go on. */
 async function clearAndWrite(means: Means): Promise<unknown> {
   const { dice, requests, root } = means;
   await root.write(

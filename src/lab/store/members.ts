@@ -115,7 +115,7 @@ export class StoreMembers {
         ['--initial-cluster', members.#cluster],
         ['--snapshot-count', String(snapshotEntries)],
       ];
-      // One member has its keys on disk. It must answer like the others.
+      // One member has no cache, and tiny tables. It must answer like the others.
       if (options.bin === null && name === options.names[0]) {
         flags.push(['--keys-in-memory-bytes', '0'], ['--memtable-bytes', String(memtableBytes)]);
       }

@@ -192,7 +192,7 @@ export class ServerCall implements StreamCall {
   /** Ends the call with code 4 when its time is over. */
   limitTime(): void {
     if (this.timeoutMs > 2 ** 31 - 1) return;
-    const late = new GrpcError(codes.deadlineExceeded, 'context deadline exceeded');
+    const late = { code: codes.deadlineExceeded, message: 'context deadline exceeded' };
     this.#cancelTimer = after(this.timeoutMs, () => this.abort(late));
   }
 

@@ -129,7 +129,7 @@ export class Keyspace {
     return this.#compactRevision;
   }
 
-  /** About how much memory all versions take. */
+  /** About how much memory all versions would take. */
   get bytes(): number {
     return this.sizes.memoryBytes;
   }

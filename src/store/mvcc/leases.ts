@@ -37,7 +37,7 @@ export class Leases {
   /** About how much memory their names take. */
   keysBytes = 0;
 
-  /** About how much memory they take, also when the keys are on disk. */
+  /** About how much memory they take. */
   get bytes(): number {
     return leaseBytes * this.#leases.size + this.keysBytes;
   }

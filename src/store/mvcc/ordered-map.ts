@@ -49,7 +49,7 @@ export interface View<Value> {
   /**
    * The first entries of a range, or in reverse the last ones, the last first.
    *
-   * @param maxBytes the map of a member stops when it has read this much. `restOf` tells where to go on
+   * @param maxBytes a map in the engine stops when it has read this much. `restOf` tells where to go on
    */
   read(
     range: KeyRange,

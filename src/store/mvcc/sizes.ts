@@ -24,7 +24,7 @@ export const databaseBytesOf = ({ key, value, version }: Version): number =>
   version === 0 ? 0 : key.length + lengthOf(value) + pairOverheadBytes;
 
 export class Sizes {
-  /** About how much memory the versions take, or would take. It differs between members. */
+  /** About how much memory the versions would take if they were read. It differs between members. */
   memoryBytes = 0;
   databaseBytes = 0;
   /** The memory of all pairs that were added since this member started. */

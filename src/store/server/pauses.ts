@@ -43,34 +43,47 @@ export function pauses(
   };
 }
 
-/** The work for clients that waits for its next step. */
-const waitingIn = new WeakMap<EventLoop, (() => void)[]>();
+/** The jobs that clients can start in any number. They share one step in each turn of the event loop. */
+class SharedTurns {
+  readonly #loop: EventLoop;
+  readonly #waiting: (() => void)[] = [];
+  /** When the first job of this turn has ended a step. */
+  #beganMs: number | null = null;
 
-function resumeOneByOne(loop: EventLoop, waiting: (() => void)[]): void {
-  loop.nextTurn(() => {
-    waiting.shift()?.();
-    if (waiting.length > 0) resumeOneByOne(loop, waiting);
-  });
-}
+  constructor(loop: EventLoop) {
+    this.#loop = loop;
+  }
 
-/**
- * Like `pauses`, for jobs that clients can start in any number. Each turn of the event loop resumes only one such job,
- * so that Raft waits for one step, and not for one of each.
- */
-export function sharedPauses(loop: EventLoop): () => Promise<void> | null {
-  let startMs = loop.now();
-  return () => {
-    if (loop.now() - startMs < answering.workMs) return null;
+  readonly pause = (): Promise<void> | null => {
+    const nowMs = this.#loop.now();
+    if (this.#beganMs === null) {
+      this.#beganMs = nowMs;
+      this.#loop.nextTurn(() => {
+        this.#beganMs = null;
+      });
+    }
+    if (nowMs - this.#beganMs < answering.workMs) return null;
     return new Promise((resolve) => {
-      const goOn = (): void => {
-        startMs = loop.now();
-        resolve();
-      };
-      const waiting = waitingIn.get(loop) ?? [];
-      waitingIn.set(loop, waiting);
-      if (waiting.push(goOn) === 1) resumeOneByOne(loop, waiting);
+      if (this.#waiting.push(resolve) === 1) this.#resumeOne();
     });
   };
+
+  #resumeOne(): void {
+    this.#loop.nextTurn(() => {
+      this.#beganMs = null;
+      this.#waiting.shift()?.();
+      if (this.#waiting.length > 0) this.#resumeOne();
+    });
+  }
+}
+
+const turnsOf = new WeakMap<EventLoop, SharedTurns>();
+
+/** Like `pauses`, for jobs that clients can start in any number. Raft waits for one step, and not for one of each. */
+export function sharedPauses(loop: EventLoop): () => Promise<void> | null {
+  const turns = turnsOf.get(loop) ?? new SharedTurns(loop);
+  turnsOf.set(loop, turns);
+  return turns.pause;
 }
 
 export const wait = (clock: Pick<Clock, 'after'>, ms: number): Promise<void> =>

@@ -38,7 +38,7 @@ interface Setting {
   readonly slots: Slots;
   readonly thresholds: Thresholds;
   readonly clock: Pick<Clock, 'after' | 'now'>;
-  readonly loop: EventLoop;
+  readonly pause: Pause;
 }
 
 /** The steps of a read. They may begin again, unless they have had a streaming slot. */
@@ -56,7 +56,7 @@ export class Reads {
       long: slotsOf(rangeBytes),
       streaming: slotsOf(rangeBytes),
     };
-    this.#setting = { slots, thresholds, clock, loop };
+    this.#setting = { slots, thresholds, clock, pause: sharedPauses(loop) };
   }
 
   /**
@@ -100,7 +100,6 @@ export class ReadSlot {
   #quickSteps: number;
   #heldBytes = 0;
   #view: KeyspaceView | null = null;
-  #pause: Pause | null = null;
 
   constructor(setting: Setting, call: UnaryCall, slots: ReadSlots, quickSteps: number) {
     this.#setting = setting;
@@ -119,8 +118,7 @@ export class ReadSlot {
   pause(): Promise<void> | null {
     if (this.#call.isOver) throw gone();
     if (--this.#quickSteps < 0) this.#moveTo(this.#setting.slots.long, noLongSlot);
-    this.#pause ??= sharedPauses(this.#setting.loop);
-    return this.#pause();
+    return this.#setting.pause();
   }
 
   /** Takes memory for the answer until the read ends, or gives some back. Returns false if there is no room. */

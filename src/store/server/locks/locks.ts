@@ -31,7 +31,7 @@ import { stepByStep } from '../../mvcc/steps.ts';
 import type { LeaseTimes } from '../leases/lease-times.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
-import { pauses } from '../pauses.ts';
+import { sharedPauses } from '../pauses.ts';
 import type { Watch, WatchHub } from '../watches/watch-hub.ts';
 
 export interface LocksOptions {
@@ -250,7 +250,7 @@ export class Locks {
         const range = rangeRequest.create({ ...keys, limit: 1, ...request });
         resolve(
           releasing(keyspace.view(), (state) =>
-            stepByStep(readRange(state, range), pauses(member.loop)),
+            stepByStep(readRange(state, range), sharedPauses(member.loop)),
           ),
         );
       };

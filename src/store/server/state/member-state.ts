@@ -21,7 +21,7 @@ import { stepByStep } from '../../mvcc/steps.ts';
 import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
 import type { KeyStorage } from '../machine/key-storage.ts';
 import { StoreMachine } from '../machine/store-machine.ts';
-import { type Pace, pauses } from '../pauses.ts';
+import { type Pace, pauses, sharedPauses } from '../pauses.ts';
 import { EngineVersions } from './engine-versions.ts';
 import { endlessStateSpace, type StateSpace, type StateTables } from './state-space.ts';
 
@@ -81,12 +81,13 @@ export class MemberState implements KeyStorage, MachineFiles {
     const thresholds = { ...defaultThresholds, ...given };
     const { memtableBytes, tableBytes, cacheBytes } = thresholds;
     const rest = pauses(loop, () => this.#pace);
-    const pause = async (): Promise<void> => void (await rest());
+    const takeTurns = sharedPauses(loop);
     this.#files = new MachineEngine(disk, {
       memtableBytes,
       tableBytes,
       cacheBytes,
-      pause,
+      pause: async () => void (await rest()),
+      pauseRead: async () => void (await takeTurns()),
       onDamage,
       space,
     });

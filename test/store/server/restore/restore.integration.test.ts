@@ -39,9 +39,11 @@ function stored(name: string, backup: Uint8Array): string {
 
 /** Writes the directory of a member without keys. */
 function writeEmpty(path: string, bootstrap: Bootstrap): Promise<void> {
-  return writeNewDirectory(path, (parts) => {
+  return writeNewDirectory(path, async (parts) => {
     const files = new MemberState(nodeDisk(join(parts, 'state')), {});
-    return writeLogStore(parts, bootstrap, { machine: files.createMachine(), files, leases: [] });
+    (await files.open(null)).release();
+    await writeLogStore(parts, bootstrap, { machine: files.createMachine(), files, leases: [] });
+    await files.close();
   });
 }
 

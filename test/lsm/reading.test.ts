@@ -1,0 +1,55 @@
+/** What reads cost: tombstones in their way, pauses, and the cache. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Block, BlockBuilder } from '../../src/lsm/block.ts';
+import { BlockCache, type CachedBlock } from '../../src/lsm/cache.ts';
+import { Engine } from '../../src/lsm/index.ts';
+import { MemoryDisk } from '../storage/memory-disk.ts';
+
+const everything = { from: new Uint8Array(0), to: null };
+const keyAt = (at: number): Buffer => Buffer.from(`key ${at}`);
+
+test('a memtable is flushed when reads have passed many of its tombstones', async () => {
+  const engine = await Engine.open(new MemoryDisk(), { memtableBytes: 100_000 });
+  for (let at = 0; at < 200; at++) {
+    for (const value of [keyAt(at), undefined]) engine.write([[keyAt(at), value]]);
+  }
+  const flushesAfter = async (reads: number): Promise<boolean> => {
+    for (let at = 0; at < reads; at++) await engine.read(everything, 10);
+    engine.write([[keyAt(-1), keyAt(reads)]]);
+    for (let turns = 0; turns < 100; turns++) await new Promise(setImmediate);
+    return engine.tableCount > 0;
+  };
+  assert.deepEqual([await flushesAfter(5), await flushesAfter(10)], [false, true]);
+  const snapshot = await engine.snapshot();
+  assert.equal(snapshot.entries, 1, 'the tombstones have hidden nothing, so they are dropped');
+  await engine.close();
+});
+
+test('a long read has pauses of its own', async (t) => {
+  const [pause, pauseRead] = [t.mock.fn(async () => {}), t.mock.fn(async () => {})];
+  const engine = await Engine.open(new MemoryDisk(), { pause, pauseRead });
+  for (let at = 0; at < 5000; at++) engine.write([[keyAt(at), keyAt(at)]]);
+  assert.equal((await engine.read(everything, 1e9)).length, 5000);
+  assert.deepEqual([pause.mock.callCount(), pauseRead.mock.callCount()], [0, 2]);
+  await engine.close();
+});
+
+test('the blocks of a closed table make room for others, unless they are pinned', () => {
+  const builder = new BlockBuilder();
+  builder.add(keyAt(1), 0, 5, Buffer.alloc(10_000), 0, 10_000, false);
+  const bytes = new Uint8Array(builder.maxBytes);
+  const block = new Block(bytes.subarray(0, builder.finish(bytes, 0)));
+  const cache = new BlockCache(35_000);
+  const closed: (CachedBlock | undefined)[] = [];
+  const open: typeof closed = [];
+  cache.add(block, open, 0);
+  cache.add(block, closed, 0);
+  cache.pin(cache.add(block, closed, 1));
+  const hasRoom = (): boolean => cache.noteRead(10_000, new Uint32Array(1), 0);
+  assert.equal(hasRoom(), false);
+  cache.drop(closed);
+  assert.equal(hasRoom(), true);
+  assert.deepEqual([...open, ...closed].map(Boolean), [true, false, true]);
+});

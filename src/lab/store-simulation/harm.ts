@@ -47,9 +47,15 @@ export function harm(volume: Volume, dice: Dice, sparesJson: boolean): Harm | nu
     file.cut(at);
     return { text: `${path} is cut at byte ${at} of ${usedBytes}`, isCertain: () => false };
   }
+  const [right] = file.read(at, 1);
   file.flip(8 * at + dice.below(8));
   const [wrong] = file.read(at, 1);
-  const wasNeeded = at < usedBytes && file.length === file.durableLength && isNeeded(volume, path);
+  // A write that is not synced yet may cover the wrong bit.
+  const wasNeeded =
+    wrong !== right &&
+    at < usedBytes &&
+    file.length === file.durableLength &&
+    isNeeded(volume, path);
   return {
     text: `${path} gets a wrong bit in byte ${at} of ${usedBytes}`,
     isCertain: () =>

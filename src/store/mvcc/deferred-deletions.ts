@@ -13,7 +13,6 @@ const keysPerRewrite = 10;
 /** The keyspace, as its deletions use it. */
 export interface Owner {
   readonly versions: Versions;
-  revision(): number;
   compactRevision(): number;
   noteTombstone(tombstone: Version): void;
   /** Adds versions that have left `live` to `old`. */

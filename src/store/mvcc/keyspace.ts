@@ -98,7 +98,6 @@ export class Keyspace {
     this.deferred = new DeferredDeletions(
       {
         versions,
-        revision: () => this.#revision,
         compactRevision: () => this.#compactRevision,
         noteTombstone: (tombstone) => this.sizes.add(tombstone),
         keep: (taken) => {

@@ -89,8 +89,8 @@ export const store: readonly Exhibit[] = [
     title: 'a lease does not know its keys after a restart',
     note: 'When it ends, only members that were not restarted delete them.',
     file: 'store/server/machine/snapshot-format.ts',
-    find: '        leases.move(kv.key, 0n, kv.lease);\n',
-    replace: '',
+    find: 'leases.restoreKey(key, lease);',
+    replace: 'void [leases, key, lease];',
     caughtBy: { 'stories of the store': restarts },
   },
   {

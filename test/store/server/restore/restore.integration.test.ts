@@ -220,7 +220,7 @@ test('no member starts with an empty store where a restore was interrupted', asy
   const interrupted: string[] = [];
   t.mock.method(fs, 'renameSync', (from: string, to: string) => {
     const copy = `${path} ${interrupted.length}`;
-    cpSync(path, copy, { recursive: true });
+    cpSync(path, copy, { recursive: true, filter: (file) => !fs.statSync(file).isSocket() });
     interrupted.push(copy);
     renameSync(from, to);
   });

@@ -97,7 +97,9 @@ export class World {
 
   tell(line: string): void {
     if (this.violation !== null) return;
-    this.story.push(`${this.clock.now().toFixed(1).padStart(8)} ms  ${shown(line)}`);
+    // A stack trace depends on where the program is and how it was built, and a story only on its seed.
+    const text = line.replaceAll(/\n {4}at .*/g, '');
+    this.story.push(`${this.clock.now().toFixed(1).padStart(8)} ms  ${shown(text)}`);
   }
 
   reach(mode: Reached): void {

@@ -42,7 +42,7 @@ export class KeptHistory {
     const view = keyspace.view();
     const uses = new UseCount(view.release);
     const cancelTimer = this.#clock.after(keptHistoryMs, () =>
-      this.#dropWhile((oldest) => oldest.view.revision <= view.revision),
+      this.#dropWhile((oldest) => oldest.view === view),
     );
     this.#kept.push({ view, uses, release: uses.add(), writtenBytes, cancelTimer });
   }

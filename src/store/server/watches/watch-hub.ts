@@ -157,8 +157,10 @@ export class WatchHub {
     for (const { revision, changes } of recent) {
       // Null if a previous value must come from the disk, or the events take too much memory.
       const events = ifAtOnce(eventsOf(state, revision, changes, interest));
-      if (events === null) this.#loseAll(revision);
-      if (events === null) break;
+      if (events === null) {
+        this.#loseAll(revision);
+        break;
+      }
       for (const [watch, seen] of atOnce(this.#concerned(this.#live, revision, events))) {
         if (watch.isFull(bytesOfEvents(seen))) this.#lose(watch, revision);
         else this.#send(watch, revision, seen);

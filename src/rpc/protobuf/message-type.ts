@@ -11,9 +11,8 @@ export interface Field {
   readonly number: number;
   /**
    * `bytes` are byte strings: texts with a character for each byte. A `view` of them is a part of the decoded array,
-   * which saves the copy. `int` is an int64 as a number,
-   * `long` and `unsigned` are int64 and uint64 as bigints. `exact` is an int64 as a number if that is exact, and
-   * otherwise as a bigint.
+   * which saves the copy. `int` is an int64 as a number. `long` and `unsigned` are int64 and uint64 as bigints.
+   * `exact` is an int64 as a number if that is exact, and otherwise as a bigint.
    */
   readonly kind:
     | 'bytes'

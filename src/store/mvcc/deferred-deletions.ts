@@ -7,7 +7,7 @@ import { everything, isIn, type KeyRange, oneKey } from './ordered-map.ts';
 import type { Steps } from './steps.ts';
 import type { Version, Versions } from './versions.ts';
 
-/** While writes slow down, a put carries this many keys out. */
+/** While writes slow down, each put deletes this many keys of a deferred deletion. */
 const keysPerRewrite = 10;
 
 /** The keyspace, as its deletions use it. */

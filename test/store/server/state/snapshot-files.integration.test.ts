@@ -1,4 +1,4 @@
-/** Snapshots are files of the storage engine, whether the keys are in memory or not. */
+/** Snapshots are files of the storage engine. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -7,14 +7,15 @@ import type { Entries, Loaded, Needs, View } from './handles.ts';
 import type { Levels } from './levels.ts';
 import { LoadedView } from './loaded.ts';
 import type { Memtable } from './memtable.ts';
-import { always, type MemtablePart, type Scanning, StoredView } from './view.ts';
+import { always, type MemtablePart, StoredView } from './view.ts';
 
 export interface ContentsOptions {
   readonly cache: BlockCache;
   readonly levels: DurableLevels;
   /** The present memtables, the newest first. */
   memtables(): readonly Memtable[];
-  readonly scanning: Scanning;
+  /** Lets others have their turn. */
+  pause(): Promise<void>;
 }
 
 export class Contents {
@@ -46,8 +47,8 @@ export class Contents {
   }
 
   #viewOf(parts: readonly MemtablePart[]): StoredView {
-    const { levels, scanning } = this.#options;
-    return new StoredView(parts, levels.current, scanning);
+    const { levels, pause } = this.#options;
+    return new StoredView(parts, levels.current, pause);
   }
 
   read(range: KeyRange, limit: number, isReverse: boolean): Entries | Promise<Entries> {
@@ -55,11 +56,11 @@ export class Contents {
   }
 
   load(needs: Needs): Loaded | Promise<Loaded> {
-    const { cache, levels, scanning } = this.#options;
+    const { cache, levels, pause } = this.#options;
     const onRelease = (released: LoadedView): void => void this.#loaded.delete(released);
     const loaded = new LoadedView(this.#parts(), levels.current, cache, onRelease);
     this.#loaded.add(loaded);
-    return loaded.load(needs, scanning.pause);
+    return loaded.load(needs, pause);
   }
 
   #parts(): readonly MemtablePart[] {

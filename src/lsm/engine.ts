@@ -31,18 +31,11 @@ import { bytesOf, sumOf } from './levels.ts';
 import { decodeManifest, type Manifest, type Position, tableNumbers } from './manifest.ts';
 import { Memtable } from './memtable.ts';
 import { type OpenedFiles, openFiles } from './opening.ts';
-import {
-  type EngineOptions,
-  maxFull,
-  passedDeletionBytes,
-  shapeFor,
-  withDefaults,
-} from './options.ts';
+import { type EngineOptions, maxFull, shapeFor, withDefaults } from './options.ts';
 import { type EarlierFiles, SnapshotReceiver } from './receiving.ts';
 import { Room } from './room.ts';
 import { StoredSnapshot } from './snapshot.ts';
 import { SortedChanges } from './sorted-changes.ts';
-import type { Scanning } from './view.ts';
 
 /** An ordered key-value engine in a directory. Create it with `Engine.open`. */
 export class Engine {
@@ -52,7 +45,6 @@ export class Engine {
   readonly #flusher: Flusher;
   readonly #compactor: Compactor;
   readonly #contents: Contents;
-  readonly #scanning: Scanning;
   #memtable: Memtable;
   #position: Position;
   /** Whether more changes of the same log entry will follow. */
@@ -98,11 +90,10 @@ export class Engine {
       onFailure: (error) => void this.#fail(error),
       isStopped: () => this.#isClosed || this.#isReplacing,
     });
-    this.#scanning = { pause: options.pauseRead, passedDeletions: 0 };
     this.#position = levels.position;
     this.#memtable = new Memtable(this.#memtableBytes);
     const memtables = (): readonly Memtable[] => [this.#memtable, ...this.#flusher.memtables];
-    this.#contents = new Contents({ cache, levels, memtables, scanning: this.#scanning });
+    this.#contents = new Contents({ cache, levels, memtables, pause: options.pauseRead });
     levels.onChange = () => this.#refresh();
     levels.onDamage = ({ where, what }) => options.onDamage({ where, what });
   }
@@ -231,8 +222,7 @@ export class Engine {
     this.#isWithinEntry = position === null;
     if (position === null) return;
     this.#position = position;
-    const passedBytes = passedDeletionBytes * this.#scanning.passedDeletions;
-    if (this.#memtable.size + passedBytes >= this.#memtableBytes) this.#endMemtable();
+    if (this.#memtable.size >= this.#memtableBytes) this.#endMemtable();
   }
 
   #checkWritable(): void {
@@ -333,7 +323,6 @@ export class Engine {
   }
 
   #beginMemtable(): void {
-    this.#scanning.passedDeletions = 0;
     this.#memtable = new Memtable(this.#memtableBytes);
     this.#contents.addMemtable(this.#memtable);
     this.#refresh();

@@ -30,12 +30,6 @@ const maxEntryBytes = 256 * mebibyte;
 /** The most full memtables that may wait for their flush. With more, writers should wait. */
 export const maxFull = 1;
 
-/**
- * Short-lived keys, such as those of locks, leave tombstones that each read of their range must pass. A flush drops
- * them. So each pass counts as this many bytes of the memtable. (`memtable_op_scan_flush_trigger` in RocksDB)
- */
-export const passedDeletionBytes = 32;
-
 /** @throws RangeError when an entry is too large */
 export function checkSize(bytes: number): void {
   if (bytes > maxEntryBytes) throw new RangeError(`an entry of ${bytes} bytes is too large`);

@@ -29,27 +29,23 @@ export const stepEntries = 2000;
 /** How many keys share an array. */
 const sharedKeys = 64;
 
-/** What the views of an engine share. */
-export interface Scanning {
-  /** Lets others have their turn. */
-  pause(): Promise<void>;
-  /** How many tombstones reads have passed. */
-  passedDeletions: number;
-}
-
 export class StoredView implements View {
   /** The newest first. */
   readonly #memtables: readonly MemtablePart[];
   readonly #levels: Levels;
-  readonly #scanning: Scanning | null;
+  readonly #pause: (() => Promise<void>) | null;
   #isReleased = false;
   #forgotten: FinalizationRegistry<Levels> | null = null;
 
-  /** @param scanning null if what is read is loaded, and nobody waits */
-  constructor(memtables: readonly MemtablePart[], levels: Levels, scanning: Scanning | null) {
+  /** @param pause lets others have their turn; null if what is read is loaded, and nobody waits */
+  constructor(
+    memtables: readonly MemtablePart[],
+    levels: Levels,
+    pause: (() => Promise<void>) | null,
+  ) {
     this.#memtables = memtables;
     this.#levels = levels.retain();
-    this.#scanning = scanning;
+    this.#pause = pause;
   }
 
   get(key: Uint8Array): Uint8Array | undefined | Promise<Uint8Array | undefined> {
@@ -107,12 +103,11 @@ export class StoredView implements View {
     );
     const tables = this.#levels.cursors(range, isReverse, cachedBlock);
     const cursor = new MergingCursor([...memtables, ...tables], isReverse);
-    const scanning = this.#scanning;
     const run = (): Promise<void> | null => {
       for (let steps = 0; !cursor.isAtEnd; steps++) {
-        if (steps === stepEntries && scanning !== null)
-          return scanning.pause().then(() => run() ?? undefined);
-        if (cursor.isDeletion && scanning !== null) scanning.passedDeletions++;
+        if (steps === stepEntries && this.#pause !== null) {
+          return this.#pause().then(() => run() ?? undefined);
+        }
         if (!cursor.isDeletion && !visit(cursor)) return null;
         const waiting = cursor.next();
         if (waiting !== null) return waiting.then(() => run() ?? undefined);

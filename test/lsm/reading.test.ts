@@ -1,4 +1,4 @@
-/** What reads cost: tombstones in their way, pauses, and the cache. */
+/** What reads cost: pauses, and the cache. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -9,23 +9,6 @@ import { MemoryDisk } from '../storage/memory-disk.ts';
 
 const everything = { from: new Uint8Array(0), to: null };
 const keyAt = (at: number): Buffer => Buffer.from(`key ${at}`);
-
-test('a memtable is flushed when reads have passed many of its tombstones', async () => {
-  const engine = await Engine.open(new MemoryDisk(), { memtableBytes: 100_000 });
-  for (let at = 0; at < 200; at++) {
-    for (const value of [keyAt(at), undefined]) engine.write([[keyAt(at), value]]);
-  }
-  const flushesAfter = async (reads: number): Promise<boolean> => {
-    for (let at = 0; at < reads; at++) await engine.read(everything, 10);
-    engine.write([[keyAt(-1), keyAt(reads)]]);
-    for (let turns = 0; turns < 100; turns++) await new Promise(setImmediate);
-    return engine.tableCount > 0;
-  };
-  assert.deepEqual([await flushesAfter(5), await flushesAfter(10)], [false, true]);
-  const snapshot = await engine.snapshot();
-  assert.equal(snapshot.entries, 1, 'the tombstones have hidden nothing, so they are dropped');
-  await engine.close();
-});
 
 test('a long read has pauses of its own', async (t) => {
   const [pause, pauseRead] = [t.mock.fn(async () => {}), t.mock.fn(async () => {})];

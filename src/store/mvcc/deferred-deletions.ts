@@ -154,18 +154,24 @@ export class DeferredDeletions {
 
   /** Prepares for a put: if its key is deleted, it leaves `live`. */
   *makeWay(key: string): Steps<void> {
-    const { rewrittenBytes, stepKeys, onMode } = this.#thresholds;
+    const { rewrittenBytes, stepKeys } = this.#thresholds;
     const range = oneKey(key);
     if (!this.meets(range)) return;
-    let isOwing = this.#rewrittenBytes > rewrittenBytes;
     // On a tight disk, the copies might not fit. Puts end soon there, so their names take little more memory.
-    for (; (isOwing || this.isOverrun) && !this.isEmpty && !this.disk.isTight; isOwing = false) {
-      onMode?.(this.isOverrun ? 'rewritten keys stop writes' : 'rewritten keys slow writes down');
-      const fullest = this.#all.reduce((a, b) => (b.rewrittenBytes > a.rewrittenBytes ? b : a));
-      yield* this.#carryOut(fullest, everything, this.isOverrun ? stepKeys : keysPerRewrite, false);
+    if (this.#rewrittenBytes > rewrittenBytes && !this.disk.isTight) {
+      do yield* this.#passRewritten();
+      while (this.isOverrun && !this.disk.isTight);
     }
     const deletion = this.#all.find((each) => each.meets(range));
     if (deletion !== undefined) yield* this.#carryOut(deletion, range, stepKeys, false);
+  }
+
+  /** Advances the deletion that has the most rewritten keys. */
+  *#passRewritten(): Steps<void> {
+    const { stepKeys, onMode } = this.#thresholds;
+    onMode?.(this.isOverrun ? 'rewritten keys stop writes' : 'rewritten keys slow writes down');
+    const fullest = this.#all.reduce((a, b) => (b.rewrittenBytes > a.rewrittenBytes ? b : a));
+    yield* this.#carryOut(fullest, everything, this.isOverrun ? stepKeys : keysPerRewrite, false);
   }
 
   *#carryOut(

@@ -56,7 +56,6 @@ import {
   type Versions,
   type VersionsView,
   valueKey,
-  versionsInMemory,
 } from './versions.ts';
 
 /** The keyspace at one moment, for `readRange` and `readHistory`. */
@@ -86,7 +85,7 @@ export class Keyspace {
   /** The state before the request that is being applied. */
   #before: { readonly view: KeyspaceView; readonly uses: UseCount } | null = null;
 
-  constructor(versions: Versions = versionsInMemory(), thresholds: Thresholds = defaultThresholds) {
+  constructor(versions: Versions, thresholds: Thresholds = defaultThresholds) {
     this.versions = versions;
     this.thresholds = thresholds;
     this.recent = new RecentChanges(thresholds.liveBytes);

@@ -9,7 +9,6 @@
  */
 
 import type { Thresholds } from '../tuning/thresholds.ts';
-import { MemoryMap } from './memory-map.ts';
 import type { Held, KeyRange, OrderedMap, View } from './ordered-map.ts';
 import type { Bytes, KeyValue } from './requests.ts';
 
@@ -47,20 +46,6 @@ export interface Views {
   readonly old: View<Version>;
   readonly changes: View<ChangeRecord>;
   readonly values: View<Bytes>;
-}
-
-/** Versions that need no disk, for tests. A member has `EngineVersions`. */
-export function versionsInMemory(): Versions {
-  const [live, old] = [new MemoryMap<Version>(), new MemoryMap<Version>()];
-  const [changes, values] = [new MemoryMap<ChangeRecord>(), new MemoryMap<Bytes>()];
-  const view = (): Views & Held => ({
-    live: live.view(),
-    old: old.view(),
-    changes: changes.view(),
-    values: values.view(),
-    release() {},
-  });
-  return { live, old, changes, values, view };
 }
 
 export interface VersionsView extends Omit<Views, 'changes'> {

@@ -1,5 +1,6 @@
 import { type Entries, everything, type OrderedMap } from '../../../src/store/mvcc/ordered-map.ts';
-import { type Version, type Versions, versionsInMemory } from '../../../src/store/mvcc/versions.ts';
+import type { Version, Versions } from '../../../src/store/mvcc/versions.ts';
+import { versionsInMemory } from './in-memory.ts';
 
 /** A copy in memory, which stands for the tables of a snapshot. The versions must not wait for a disk. */
 export function copyVersions(versions: Versions): Versions {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextInteger } from '../../../src/raft/index.ts';
 import { readHistory } from '../../../src/store/mvcc/history.ts';
-import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
+import type { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import {
   type Entries,
   everything,
@@ -20,6 +20,7 @@ import {
   type Version,
 } from '../../../src/store/mvcc/versions.ts';
 import { defaultThresholds } from '../../../src/store/tuning/thresholds.ts';
+import { keyspaceInMemory } from './in-memory.ts';
 import { countIn, putOf, rangeIn, rangeOf } from './requests.ts';
 
 const keys = ['\0', 'a', 'a\0', 'a\0\0', 'a\0\xff', 'aa', 'b', 'b\xff', 'c', 'd', '\xff'];
@@ -49,7 +50,7 @@ function drawRange(draw: (below: number) => number): KeyRange {
 
 /** Two keyspaces with the same history. The first has deferred the deletions at its end. */
 function drawPair(draw: (below: number) => number): [Keyspace, Keyspace] {
-  const [keyspace, direct] = [new Keyspace(), new Keyspace()];
+  const [keyspace, direct] = [keyspaceInMemory(), keyspaceInMemory()];
   const rest = drawRange(draw);
   for (const key of [rest.from, ...Array.from({ length: 25 }, () => keys[draw(keys.length)])]) {
     const put = putOf(key as string, 'v'.repeat(draw(2000)));
@@ -170,7 +171,7 @@ test('compacted versions are collected while a later deletion is carried out', (
 });
 
 test('many rewritten keys are skipped by reads, and make puts wait for the deletion', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   for (const key of ['a', 'y', 'z']) atOnce(keyspace.put(putOf(key)));
   keyspace.restore(5, 0);
   const { deferred } = keyspace;
@@ -194,7 +195,7 @@ test('many rewritten keys are skipped by reads, and make puts wait for the delet
 });
 
 test('writes into its range first wake a deletion, and then carry out a part of it each', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   for (let at = 100; at < 200; at++) atOnce(keyspace.put(putOf(`a${at}`)));
   const { deferred, revision } = keyspace;
   keyspace.restore(revision + 1, 0);

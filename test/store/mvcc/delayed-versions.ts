@@ -1,7 +1,8 @@
 /** Versions whose every read takes time, as those on a disk may. */
 
 import type { Entries, OrderedMap, View } from '../../../src/store/mvcc/ordered-map.ts';
-import { type Versions, versionsInMemory } from '../../../src/store/mvcc/versions.ts';
+import type { Versions } from '../../../src/store/mvcc/versions.ts';
+import { versionsInMemory } from './in-memory.ts';
 
 const later = <Value>(value: Value | Promise<Value>): Promise<Value> =>
   new Promise((resolve) => setImmediate(resolve, value));

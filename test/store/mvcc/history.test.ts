@@ -11,6 +11,7 @@ import {
   snapshotParts,
 } from '../../../src/store/server/machine/snapshot-format.ts';
 import { copyVersions } from './copy-versions.ts';
+import { keyspaceInMemory } from './in-memory.ts';
 import { operationOf, putOf, rangeIn, rangeOf, txnOf } from './requests.ts';
 
 function allEvents(keyspace: Keyspace, from: number): KeyEvent[] {
@@ -30,7 +31,7 @@ test('the events of each revision lead from the state before to the state after'
   for (let seed = 1; seed <= 30; seed++) {
     const random = createRandom(seed);
     const keyAt = (): string => `k${nextInteger(random, 0, 5)}`;
-    const keyspace = new Keyspace();
+    const keyspace = keyspaceInMemory();
     const states = [new Map<string, string>(), new Map<string, string>()];
     for (let revision = 2; revision <= 60; revision = keyspace.revision + 1) {
       const [key, rangeEnd] = [keyAt(), nextInteger(random, 0, 2) === 0 ? '' : 'k9'];
@@ -71,7 +72,7 @@ test('the events of each revision lead from the state before to the state after'
 });
 
 test('a key that one transaction puts and deletes has both events', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   atOnce(keyspace.put(putOf('a', 'before')));
   const success = [
     operationOf({ requestPut: putOf('a', 'hidden') }),
@@ -90,7 +91,7 @@ test('a key that one transaction puts and deletes has both events', () => {
 });
 
 test('a large revision comes whole, and long histories in parts', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   for (let at = 0; at < 1500; at++) atOnce(keyspace.put(putOf(`${at}`, '')));
   atOnce(keyspace.delete({ key: '\0', rangeEnd: '\0', prevKv: false }));
   const sizes: number[] = [];
@@ -110,7 +111,7 @@ test('a large revision comes whole, and long histories in parts', () => {
 });
 
 test('a lease takes its keys with it in one revision, and an earlier leader ends none', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   keyspace.leases.grant(7n, 10);
   for (const key of ['b', 'a', 'c']) atOnce(keyspace.put({ ...putOf(key, ''), lease: 7n }));
   atOnce(keyspace.put(putOf('c', 'no longer leased')));

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkTxn } from '../../../src/store/mvcc/checks.ts';
 import { Collector } from '../../../src/store/mvcc/collector.ts';
-import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
+import type { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import type { Entries } from '../../../src/store/mvcc/ordered-map.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
 import {
@@ -15,13 +15,14 @@ import {
 import { atOnce, stepByStep } from '../../../src/store/mvcc/steps.ts';
 import type { Version } from '../../../src/store/mvcc/versions.ts';
 import { defaultThresholds } from '../../../src/store/tuning/thresholds.ts';
+import { keyspaceInMemory } from './in-memory.ts';
 import { compareOf, countIn, operationOf, putOf, rangeIn, rangeOf, txnOf } from './requests.ts';
 
 const refused = (refusal: string) => (error: unknown) =>
   error instanceof RefusedRequest && error.refusal === refusal;
 
 test('an earlier state is found without reading all versions', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   const [keys, versions] = [20, 2000];
   for (let at = 0; at < keys * versions; at++)
     atOnce(keyspace.put(putOf(`k${100 + (at % keys)}`, `${at}`)));
@@ -43,7 +44,7 @@ test('an earlier state is found without reading all versions', () => {
 });
 
 test('a compaction gives back the space of what nobody can read', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   for (let times = 0; times < 1000; times++) atOnce(keyspace.put(putOf('a', `${times}`)));
   atOnce(keyspace.delete({ key: 'a', rangeEnd: '', prevKv: false }));
   atOnce(keyspace.put(putOf('b')));
@@ -51,7 +52,7 @@ test('a compaction gives back the space of what nobody can read', () => {
   while (atOnce(keyspace.collect()));
   // What the compacted revision itself has changed can still be watched.
   assert.deepEqual([countIn(keyspace, 'old'), countIn(keyspace, 'changes')], [0, 1]);
-  const fresh = new Keyspace();
+  const fresh = keyspaceInMemory();
   atOnce(fresh.put(putOf('b')));
   assert.equal(keyspace.bytes, fresh.bytes);
   assert.equal(rangeIn(keyspace, rangeOf('a', '\0')).count, 1);
@@ -61,7 +62,7 @@ test('a compaction gives back the space of what nobody can read', () => {
 });
 
 test('a key that is deleted and put again by each transaction takes no more space in the end', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   atOnce(keyspace.put(putOf('b')));
   const { bytes } = keyspace;
   const remove = { requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } };
@@ -77,7 +78,7 @@ test('a key that is deleted and put again by each transaction takes no more spac
 
 test('a compaction keeps a key that one transaction has deleted and put again', () => {
   for (const isReplacedMeanwhile of [false, true]) {
-    const keyspace = new Keyspace();
+    const keyspace = keyspaceInMemory();
     atOnce(keyspace.put(putOf('b', 'first')));
     const deleteAll = { key: 'a', rangeEnd: '\0', prevKv: false };
     const success = [{ requestDeleteRange: deleteAll }, { requestPut: putOf('b', 'second') }];
@@ -99,7 +100,7 @@ test('a compaction keeps a key that one transaction has deleted and put again', 
 });
 
 test('a compaction subtracts the size of each version once, also on a disk', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   atOnce(keyspace.put(putOf('a')));
   const deleteAll = { requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } };
   const put = { requestPut: putOf('b') };
@@ -120,7 +121,7 @@ test('a compaction subtracts the size of each version once, also on a disk', () 
 
 test('a compaction during a long deletion subtracts the size of each version once', async () => {
   const run = async (collect: (keyspace: Keyspace) => void): Promise<number> => {
-    const keyspace = new Keyspace();
+    const keyspace = keyspaceInMemory();
     for (let number = 0; number < 5000; number++) atOnce(keyspace.put(putOf(`k${number % 2500}`)));
     keyspace.compact(keyspace.revision);
     const deletion = keyspace.delete({ key: 'k', rangeEnd: 'l', prevKv: false });
@@ -139,7 +140,7 @@ test('a compaction during a long deletion subtracts the size of each version onc
 });
 
 test('a view is read in steps while the store changes', async () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   for (let number = 0; number < 10_000; number++)
     atOnce(keyspace.put(putOf(`k${number % 5000}`, `${number}`)));
   const { revision } = keyspace;
@@ -157,7 +158,7 @@ test('a view is read in steps while the store changes', async () => {
     () => null,
   );
   assert.deepEqual(older.kvs, newest.kvs);
-  const hot = new Keyspace();
+  const hot = keyspaceInMemory();
   for (let number = 0; number < 10_000; number++) atOnce(hot.put(putOf('hot', `${number}`)));
   atOnce(hot.put(putOf('later')));
   for (const revision of [2, 5001, 10_000, 10_001]) {
@@ -170,7 +171,7 @@ test('a view is read in steps while the store changes', async () => {
 });
 
 test('a comparison holds for a long range only if it does for every key', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   for (let at = 1000; at < 3500; at++) atOnce(keyspace.put(putOf(`k${at}`)));
   const areNew = compareOf('k', { rangeEnd: 'l', target: 0, version: 1 });
   assert.equal(atOnce(keyspace.transact(txnOf({ compare: [areNew] }))).succeeded, true);
@@ -213,7 +214,7 @@ test('a key is written once in a branch, and operations are limited', () => {
 });
 
 test('a comparison of many large values reads them in steps', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   keyspace.usesNewForms = true;
   const value = 'v'.repeat(100_000);
   for (let at = 0; at < 100; at++) atOnce(keyspace.put(putOf(`k${at}`, value)));
@@ -226,7 +227,7 @@ test('a comparison of many large values reads them in steps', () => {
 });
 
 test('between the steps of a request, reads see nothing of it', () => {
-  const keyspace = new Keyspace(undefined, { ...defaultThresholds, stepKeys: 2, stepPairs: 2 });
+  const keyspace = keyspaceInMemory({ ...defaultThresholds, stepKeys: 2, stepPairs: 2 });
   keyspace.leases.grant(7n, 60);
   const all = { key: 'k', rangeEnd: 'l', prevKv: true };
   const success = [{ requestPut: putOf('a') }, { requestDeleteRange: all }].map(operationOf);

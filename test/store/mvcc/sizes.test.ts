@@ -2,8 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
+import type { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import { atOnce } from '../../../src/store/mvcc/steps.ts';
+import { keyspaceInMemory } from './in-memory.ts';
 import { operationOf, putOf, txnOf } from './requests.ts';
 
 const all = { key: '\0', rangeEnd: '\0', prevKv: false };
@@ -16,13 +17,13 @@ function compact(keyspace: Keyspace): void {
 }
 
 test('a pair counts less than in etcd, where 16,000 of these take 2 MB', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   atOnce(keyspace.put(putOf('k'.repeat(45), 'v'.repeat(16))));
   assert.equal(keyspace.databaseBytes, 101);
 });
 
 test('a deletion adds nothing, and its compaction leaves nothing', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   for (let at = 0; at < 10; at++) atOnce(keyspace.put(putOf(`${at}`)));
   atOnce(keyspace.delete(all));
   assert.equal(keyspace.databaseBytes, 410);
@@ -31,7 +32,7 @@ test('a deletion adds nothing, and its compaction leaves nothing', () => {
 });
 
 test('a value that its own transaction deletes counts until it is compacted, and once', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   const put = operationOf({ requestPut: putOf('z', 'v'.repeat(1000)) });
   const request = txnOf({ success: [put, operationOf({ requestDeleteRange: all })] });
   atOnce(keyspace.transact(request));

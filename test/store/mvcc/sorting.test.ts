@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextInteger } from '../../../src/raft/index.ts';
-import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
 import { sortTargets } from '../../../src/store/mvcc/requests.ts';
 import { sortSteps } from '../../../src/store/mvcc/sorting.ts';
 import { atOnce } from '../../../src/store/mvcc/steps.ts';
+import { keyspaceInMemory } from './in-memory.ts';
 import { putOf, rangeOf } from './requests.ts';
 
 test('items are sorted as by Array.sort, and equal ones keep their order', () => {
@@ -22,7 +22,7 @@ test('items are sorted as by Array.sort, and equal ones keep their order', () =>
 });
 
 test('a long range is sorted in steps', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   const keys = Array.from({ length: 10_000 }, (_, at) => String(at).padStart(4, '0'));
   for (const key of keys) atOnce(keyspace.put(putOf(key, 'v')));
   const stepsOf = (sortTarget: number): number => {

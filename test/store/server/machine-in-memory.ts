@@ -1,7 +1,7 @@
 import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
-import { versionsInMemory } from '../../../src/store/mvcc/versions.ts';
 import { StoreMachine } from '../../../src/store/server/machine/store-machine.ts';
 import { copyVersions } from '../mvcc/copy-versions.ts';
+import { versionsInMemory } from '../mvcc/in-memory.ts';
 
 /** A machine without a disk that can go on from a snapshot. */
 export class MachineInMemory extends StoreMachine {

@@ -7,7 +7,7 @@ import type { Assembler, MachineFiles, SteppingMachine } from '../../../machine/
 import { compactionRequest, deleteRangeRequest, putResponse } from '../../api/kv.ts';
 import { leaseGrantRequest, leaseGrantResponse, leaseRequest } from '../../api/lease.ts';
 import { AccessControl, type AccessState } from '../../mvcc/access.ts';
-import { Keyspace } from '../../mvcc/keyspace.ts';
+import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import { Rights } from '../../mvcc/rights.ts';
@@ -73,10 +73,7 @@ export class StoreMachine
   readonly #pause = (): Promise<void> | null => this.#disk?.pause() ?? null;
   readonly files?: MachineFiles;
 
-  constructor(
-    createKeyspace: () => Keyspace = () => new Keyspace(),
-    disk: KeyStorage | null = null,
-  ) {
+  constructor(createKeyspace: () => Keyspace, disk: KeyStorage | null = null) {
     this.#createKeyspace = createKeyspace;
     this.#keyspace = createKeyspace();
     this.#disk = disk;

@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import { realClock } from '../../../../src/replica/index.ts';
 import type { StreamCall } from '../../../../src/rpc/grpc/server.ts';
 import { AccessControl, root } from '../../../../src/store/mvcc/access.ts';
-import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { Tokens } from '../../../../src/store/server/auth/tokens.ts';
 import { withUsers } from '../../../../src/store/server/auth/users.ts';
 import type { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { Member, type MemberOptions } from '../../../../src/store/server/member/member.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 
 test('a call does not begin when its client has gone before its user is known', () => {
   const waiting: (() => void)[] = [];
@@ -41,7 +41,7 @@ test('a call does not begin when its client has gone before its user is known', 
 
 test('a certificate tells the user of a stream that has begun before users are checked', () => {
   const access = new AccessControl();
-  const keyspace = { leases: new Keyspace().leases };
+  const keyspace = { leases: keyspaceInMemory().leases };
   const machine = { access, keyspace, roster: { corrupt: new Set() } };
   const member = new Member({
     node: 'n1',

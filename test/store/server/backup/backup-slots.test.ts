@@ -22,6 +22,7 @@ import {
   type StoreQuery,
 } from '../../../../src/store/server/machine/store-machine.ts';
 import { Member } from '../../../../src/store/server/member/member.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
 class Client {
@@ -55,7 +56,7 @@ class Client {
 
 /** A member with 2 MB of values, which sends one backup at a time. */
 async function started() {
-  const machine = new StoreMachine();
+  const machine = new StoreMachine(keyspaceInMemory);
   for (let at = 0; at < 20; at++) atOnce(machine.keyspace.put(putOf(`${at}`, 'x'.repeat(100_000))));
   const node = asNodeId('a');
   const replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({

@@ -11,7 +11,7 @@ import { type History, type KeyEvent, readHistory } from '../../../../src/store/
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { everything, type OrderedMap } from '../../../../src/store/mvcc/ordered-map.ts';
 import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
-import { type Versions, versionsInMemory } from '../../../../src/store/mvcc/versions.ts';
+import type { Versions } from '../../../../src/store/mvcc/versions.ts';
 import { BackupContents } from '../../../../src/store/server/backup/contents.ts';
 import { ExternalSort } from '../../../../src/store/server/backup/external-sort.ts';
 import { loadBackup } from '../../../../src/store/server/backup/load-backup.ts';
@@ -20,6 +20,7 @@ import { blockingScratch } from '../../../../src/store/server/backup/scratch.ts'
 import { sendFile } from '../../../../src/store/server/backup/send-file.ts';
 import { EngineVersions } from '../../../../src/store/server/state/engine-versions.ts';
 import { isDeep } from '../../../tiers.ts';
+import { keyspaceInMemory, versionsInMemory } from '../../mvcc/in-memory.ts';
 import { countIn, operationOf, putOf, rangeIn, rangeOf, txnOf } from '../../mvcc/requests.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-round-trip-'));
@@ -94,7 +95,7 @@ async function restored(keyspace: Keyspace, newestOnly = false): Promise<Keyspac
 
 /** Puts, deletions and transactions that may change a key twice. */
 function randomStore(random: Random): Keyspace {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   keyspace.usesNewForms = true;
   for (const id of [7n, -7n]) keyspace.leases.grant(id, 60);
   const keyAt = (): string => ['a', 'b', 'b\0', 'c', 'c\0\xff'][nextInteger(random, 0, 4)] ?? '';
@@ -148,7 +149,7 @@ test('every state and event that a store still knows is in its backup', async ()
 });
 
 test('a key that one revision has deleted and put again can be replaced after a restore', async () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   atOnce(keyspace.put(putOf('a', 'first')));
   const deletion = operationOf({ requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } });
   const success = [deletion, operationOf({ requestPut: putOf('a', 'second') })];

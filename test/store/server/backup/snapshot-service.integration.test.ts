@@ -22,6 +22,7 @@ import {
   type StoreQuery,
 } from '../../../../src/store/server/machine/store-machine.ts';
 import { Member } from '../../../../src/store/server/member/member.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { changesIn, takeBackup } from '../backups.ts';
 import { Members } from '../members.ts';
 
@@ -71,7 +72,7 @@ test('a member that is busy for too long sends its own copy, and only once', asy
           ready = resolve;
         })
       : null;
-  const machine = Object.assign(new StoreMachine(), { prepare: wait });
+  const machine = Object.assign(new StoreMachine(keyspaceInMemory), { prepare: wait });
   const node = asNodeId('a');
   const replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({
     id: node,

@@ -38,6 +38,7 @@ import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { repositoryFile } from '../../../process.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { integrationTest } from '../../../tiers.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { countIn, operationOf, putOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 import { StoreClient } from '../backups.ts';
@@ -57,7 +58,7 @@ interface Submitted {
 
 /** A member whose commands are under way until the test ends them. */
 function setUp({ isNew = true } = {}) {
-  const machine = new StoreMachine();
+  const machine = new StoreMachine(keyspaceInMemory);
   if (isNew) machine.apply(allAreNew);
   const log: Submitted[] = [];
   const replica = {
@@ -306,14 +307,14 @@ test('results beyond the limit are left out, and the first never is', () => {
 test('a batch and its result keep their form', () => {
   const batch = Buffer.from(batchOf([putCommand({ key: 'a' }), putCommand({ key: 'b' })]));
   assert.equal(batch.toString('hex'), '1304010a016104010a0162');
-  const result = Buffer.from(new StoreMachine().apply(batch));
+  const result = Buffer.from(new StoreMachine(keyspaceInMemory).apply(batch));
   assert.equal(result.toString('hex'), '0900400000000000000009004008000000000000');
   assert.throws(() => checkCommand(batchOf([batch, batch])), /unknown kind 19/);
 });
 
 test('the earlier command for puts has the result of its last put, or is refused whole', (context) => {
   const puts = Buffer.from('100a030a01610a030a0162', 'hex');
-  const machine = new StoreMachine();
+  const machine = new StoreMachine(keyspaceInMemory);
   assert.equal(Buffer.from(machine.apply(puts)).toString('hex'), '004008000000000000');
   context.mock.getter(machine.access, 'isEnabled', () => true);
   assert.equal(decodeResult(machine.apply(puts)).refusal, 'userEmpty');

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
 import { AccessControl, permissionTypes } from '../../../../src/store/mvcc/access.ts';
-import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { everything } from '../../../../src/store/mvcc/ordered-map.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { listKeys, listVersions } from '../../../../src/store/server/browsing/listing.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
 test('the pages together have each key and folder that a user may read, once', async () => {
@@ -16,7 +16,7 @@ test('the pages together have each key and folder that a user may read, once', a
     const word = (most: number): string =>
       Array.from({ length: nextInteger(random, 1, most + 1) }, () => pick('\0./0ab\xff')).join('');
     const keys = [...new Set(Array.from({ length: 800 }, () => word(5)))].sort();
-    const keyspace = new Keyspace();
+    const keyspace = keyspaceInMemory();
     for (const key of keys) atOnce(keyspace.put(putOf(key)));
     const access = new AccessControl();
     for (const user of ['root', 'ann']) access.addUser(user, '');
@@ -62,7 +62,7 @@ test('the pages together have each key and folder that a user may read, once', a
 });
 
 test('a page stays small with long keys and values, and does not read through folders', async () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   for (let at = 0; at < 5000; at++) atOnce(keyspace.put(putOf(`a/${at}`)));
   for (let at = 0; at < 10; at++)
     atOnce(keyspace.put(putOf(`b${at}`.padEnd(100_000), 'v'.repeat(100_000))));
@@ -86,7 +86,7 @@ test('a page stays small with long keys and values, and does not read through fo
 });
 
 test('a page with large values has fewer rows', async () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   const value = 'v'.repeat(1024 * 1024);
   for (let at = 100; at < 200; at++) atOnce(keyspace.put(putOf(`k${at}`, value)));
 
@@ -96,7 +96,7 @@ test('a page with large values has fewer rows', async () => {
 });
 
 test('the history of a key has its deletions, and nothing that is compacted', async () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   const history = async (): Promise<string> => {
     const { versions, more } = await listVersions(keyspace.view(), 'k');
     return (

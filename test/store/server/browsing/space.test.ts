@@ -8,7 +8,6 @@ import {
   spaceResponse,
   type Usage,
 } from '../../../../src/store/api/browsing.ts';
-import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import type { Entries } from '../../../../src/store/mvcc/ordered-map.ts';
 import { everything, type KeyRange } from '../../../../src/store/mvcc/ordered-map.ts';
 import { databaseBytesOf } from '../../../../src/store/mvcc/sizes.ts';
@@ -16,11 +15,12 @@ import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import type { Version } from '../../../../src/store/mvcc/versions.ts';
 import { SpaceSurvey } from '../../../../src/store/server/browsing/space-survey.ts';
 import { SpaceTally } from '../../../../src/store/server/browsing/space-tally.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
 /** A survey whose reads of the newest keys each take `readMs`, and fail while `fault` is set. */
 class Surveyed {
-  readonly keyspace = new Keyspace();
+  readonly keyspace = keyspaceInMemory();
   readonly clock = new VirtualClock();
   readMs = 0;
   reads = 0;

@@ -17,12 +17,13 @@ import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { Member } from '../../../../src/store/server/member/member.ts';
 import { freeAddresses, openStation, turningClock } from '../../../transport/tcp-world.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { Members } from '../members.ts';
 
 /** The leader "a" of three members, and the state that all of them have. */
 function leader() {
   const clock = new VirtualClock();
-  const machine = new StoreMachine();
+  const machine = new StoreMachine(keyspaceInMemory);
   const status = {
     currentTerm: 1,
     membership: { voters: ['a', 'b'], outgoing: [], learners: ['c'] },

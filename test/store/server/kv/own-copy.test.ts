@@ -20,14 +20,15 @@ import { commandKinds } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { Member } from '../../../../src/store/server/member/member.ts';
 import { watchService } from '../../../../src/store/server/watches/watch-service.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { createHub, turn } from '../watching-client.ts';
 
 const call = { timeoutMs: 1000, fail: (error: object) => assert.fail(String(error)) };
 
 /** A member that only applies what its leader has applied, and answers reads, when `catchUp` is called. */
 class LateMember {
-  readonly machine = new StoreMachine();
-  readonly #leader = new StoreMachine();
+  readonly machine = new StoreMachine(keyspaceInMemory);
+  readonly #leader = new StoreMachine(keyspaceInMemory);
   readonly #commands: Uint8Array[] = [];
   readonly #queries: (() => void)[] = [];
   #index = 0;

@@ -25,6 +25,7 @@ import { Member } from '../../../../src/store/server/member/member.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { isDeep } from '../../../tiers.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 import { drawOperation, drawRevision } from '../drawn-requests.ts';
@@ -225,7 +226,7 @@ test('a store on disk answers every request as the API says', async () => {
 });
 
 test('a wrong request is refused, also in a branch that is not taken', async () => {
-  const service = new Service(new StoreMachine());
+  const service = new Service(new StoreMachine(keyspaceInMemory));
   const noKey = { key: '', rangeEnd: '', prevKv: false };
   const wrong: readonly (readonly [Partial<Operation>, ApiErrorName])[] = [
     [{ requestRange: rangeOf('') }, 'keyNotProvided'],

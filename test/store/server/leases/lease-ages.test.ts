@@ -6,7 +6,7 @@ import { setImmediate } from 'node:timers/promises';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { asNodeId, createRandom, membershipOf, nextInteger } from '../../../../src/raft/index.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
-import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
+import type { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
 import { type LeaseTime, LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
@@ -14,6 +14,7 @@ import type { LeaseExpiry } from '../../../../src/store/server/machine/lease-exp
 import type { Member } from '../../../../src/store/server/member/member.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { integrationTest } from '../../../tiers.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 
 interface Running {
   readonly keyspace: Keyspace;
@@ -43,7 +44,7 @@ class Cluster {
   }
 
   /** It keeps its leases, and forgets their times. */
-  restart(node: string, keyspace = this.#members.get(node)?.keyspace ?? new Keyspace()): void {
+  restart(node: string, keyspace = this.#members.get(node)?.keyspace ?? keyspaceInMemory()): void {
     this.#members.get(node)?.timers.end();
     if (this.#leader === node) this.#leader = null;
     const clock = new TimerScope(this.#clock);

@@ -5,17 +5,17 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
-import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
 import { wait } from '../../../../src/store/server/pauses.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { countRetained } from '../../../retained.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { countIn, putOf } from '../../mvcc/requests.ts';
 
 function start(isAnswering: () => boolean | Promise<boolean> = () => true, roundTripMs = 0) {
   const clock = new VirtualClock();
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   const commands: number[] = [];
   const leaseClock = new LeaseClock({
     thresholds: defaultThresholds,
@@ -258,7 +258,7 @@ test('a member that stops when it has just been elected does not try for ever to
   const leaseClock = new LeaseClock({
     thresholds: defaultThresholds,
     clock,
-    leases: () => new Keyspace().leases,
+    leases: () => keyspaceInMemory().leases,
     hasLeader: () => true,
     allowanceMs: () => 1000,
     roundTripMs: () => 0,

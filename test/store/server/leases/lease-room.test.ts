@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { leaseRoom } from '../../../../src/store/server/leases/lease-room.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
 test('leases and their keys are refused beyond their memory, until some have ended', () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   const noted: string[] = [];
   const check = leaseRoom(() => keyspace.leases, 2000, { note: (key) => noted.push(key) });
   const put = (key: string, lease: bigint): unknown =>

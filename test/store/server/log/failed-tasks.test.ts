@@ -15,6 +15,7 @@ import {
   collectGarbage,
   keepCollecting,
 } from '../../../../src/store/server/state/garbage-collection.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 
 const failure = (code: string): Error => Object.assign(new Error(`${code}: failed`), { code });
 
@@ -56,7 +57,7 @@ test('a broken assertion is no error of the system', () => {
 
 test('garbage collection that has failed is reported, and continues without another compaction', async (context) => {
   const { virtual, lines, clock } = start();
-  const machine = new StoreMachine();
+  const machine = new StoreMachine(keyspaceInMemory);
   const { mock } = context.mock.method(machine.keyspace, 'collect');
   mock.mockImplementationOnce(() => {
     throw failure('EIO');

@@ -28,6 +28,7 @@ import {
 import { collectGarbage } from '../../../../src/store/server/state/garbage-collection.ts';
 import { copyVersions } from '../../mvcc/copy-versions.ts';
 import { delayedVersions } from '../../mvcc/delayed-versions.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, countIn, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 import { visible } from '../store-commands.ts';
 
@@ -67,7 +68,7 @@ test('commands wait for each read of a map that takes time', async () => {
 });
 
 test('a command that is not known stops the node', () => {
-  const machine = new StoreMachine();
+  const machine = new StoreMachine(keyspaceInMemory);
   assert.throws(() => machine.apply(Uint8Array.of(99)), /a newer version has written it/);
 });
 
@@ -84,7 +85,7 @@ function assertSameRefusals(commands: readonly Uint8Array[]): void {
   const seen = { accepted: 0, refused: 0 };
   for (const command of commands) {
     const isAccepted = isFine(() => checkCommand(command));
-    const isApplied = isFine(() => new StoreMachine().apply(command));
+    const isApplied = isFine(() => new StoreMachine(keyspaceInMemory).apply(command));
     assert.equal(isAccepted, isApplied, `${command}`);
     seen[isAccepted ? 'accepted' : 'refused']++;
   }
@@ -137,7 +138,7 @@ test('a member that crashes while it applies commands comes back to the same rev
   for (let seed = 1; seed <= 50; seed++) {
     const random = createRandom(seed);
     const log = Array.from({ length: 100 }, (_, at) => randomCommand(random, at));
-    const machine = new StoreMachine();
+    const machine = new StoreMachine(keyspaceInMemory);
     const taken = nextInteger(random, 1, log.length);
     for (const command of log.slice(0, taken)) machine.apply(command);
     // It goes on while its snapshot is written, and crashes when that is done.
@@ -164,7 +165,7 @@ const compactionAt = (revision: number): Uint8Array =>
 
 /** A machine with many versions of a key, which deletes useless ones by itself. */
 function withVersions(): StoreMachine {
-  const machine = new StoreMachine();
+  const machine = new StoreMachine(keyspaceInMemory);
   machine.onGarbage = () => void collectGarbage(machine, realLoop);
   for (let at = 0; at < 2000; at++) {
     machine.apply(commandOf(commandKinds.put, putRequest.encode({ key: 'a', value: `${at}` })));

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
-import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import {
@@ -13,6 +12,7 @@ import {
 import type { Member } from '../../../../src/store/server/member/member.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { deepTest } from '../../../tiers.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { Members, post } from '../members.ts';
 
 const put = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
@@ -33,7 +33,7 @@ async function findOne(
   const corrupt: string[] = [];
   const all = new Map<string, CorruptionCheck>();
   for (const node of names) {
-    const keyspace = new Keyspace();
+    const keyspace = keyspaceInMemory();
     for (let at = 0; at < 2000; at++) {
       const value = node === 'b' && at === 1234 ? 'rotten' : 'sound';
       atOnce(keyspace.put({ ...put, key: `k${at}`, value }));
@@ -88,7 +88,7 @@ test('the next comparison waits for a far member, because it would discard its a
     loop: realLoop,
     node: 'a',
     replica: { leader: 'a', patienceMs: () => 2000, status },
-    machine: { keyspace: new Keyspace() },
+    machine: { keyspace: keyspaceInMemory() },
   } as unknown as Member;
   const askedMs: number[] = [];
   const tell = (): void => void askedMs.push(clock.now());
@@ -134,7 +134,7 @@ test('members compare soon after their start, and then once in each period, unde
       node,
       replica,
       loop: realLoop,
-      machine: { keyspace: new Keyspace() },
+      machine: { keyspace: keyspaceInMemory() },
     } as unknown as Member;
     const tell = (to: string, bytes: Uint8Array): void => {
       if (node !== replica.leader) return;

@@ -3,22 +3,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32c } from '../../../../src/storage/crc32c.ts';
-import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
+import type { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { type RangeState, takeRange } from '../../../../src/store/mvcc/ranges.ts';
 import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { hashOf } from '../../../../src/store/server/maintenance/hash.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
 /** Long values are read a few at a time, short ones in thousands. */
 function filled(): Keyspace {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   for (let at = 0; at < 3000; at++) atOnce(keyspace.put(putOf(`short ${at}`, `${at}`)));
   for (let at = 0; at < 300; at++) atOnce(keyspace.put(putOf(`long ${at}`, 'x'.repeat(40_000))));
   return keyspace;
 }
 
 test('the hash never changes: members of two versions compare theirs', async () => {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   atOnce(keyspace.put(putOf('a', '\xff')));
   atOnce(keyspace.put(putOf('b', 'second')));
   const bytes = Buffer.from('a\x002\x002\x001\x000\0\xffb\x003\x003\x001\x000\0second', 'latin1');

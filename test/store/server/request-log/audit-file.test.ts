@@ -14,6 +14,7 @@ import { StoreMachine } from '../../../../src/store/server/machine/store-machine
 import type { Member } from '../../../../src/store/server/member/member.ts';
 import { AuditFile, openAuditFile } from '../../../../src/store/server/request-log/audit-file.ts';
 import { AuditLog } from '../../../../src/store/server/request-log/audit-log.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 
 const directory = fs.mkdtempSync(join(tmpdir(), 'raftwright-audit-'));
 after(() => fs.rmSync(directory, { recursive: true }));
@@ -99,7 +100,10 @@ test('a stalled file costs limited memory, is told, and gets a line for the gap'
   disk.ready = new Promise((resolve) => {
     answer = resolve;
   });
-  const member = { machine: new StoreMachine(), idOfMember: () => 1n } as unknown as Member;
+  const member = {
+    machine: new StoreMachine(keyspaceInMemory),
+    idOfMember: () => 1n,
+  } as unknown as Member;
   const flags = { name: 'n'.repeat(1000), quotaBytes: 1 };
   const audit = new AuditLog({ member, flags, log: () => {}, ...options });
   const call = { timeoutMs: 0, fail: () => {} };

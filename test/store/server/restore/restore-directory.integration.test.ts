@@ -9,7 +9,6 @@ import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { member } from '../../../../src/store/api/maintenance.ts';
 import { AccessControl } from '../../../../src/store/mvcc/access.ts';
-import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { BackupContents } from '../../../../src/store/server/backup/contents.ts';
 import { ExternalSort } from '../../../../src/store/server/backup/external-sort.ts';
@@ -19,6 +18,7 @@ import { sendFile } from '../../../../src/store/server/backup/send-file.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { restore } from '../../../../src/store/server/restore/restore.ts';
 import { run } from '../../../process.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 import { program } from '../members.ts';
 
@@ -27,7 +27,7 @@ after(() => rmSync(root, { recursive: true }));
 
 /** A backup of a cluster whose only member has this id. */
 async function backupAt(revision: number, ID: bigint): Promise<Buffer> {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   while (keyspace.revision < revision) atOnce(keyspace.put(putOf('a', 'x'.repeat(1000))));
   const contents = new BackupContents({
     ...{ keyspace, access: new AccessControl().save(), members: [member.create({ ID })] },

@@ -7,12 +7,12 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { checkCommand } from '../../../../src/store/server/machine/check-command.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { restoreEnd, revisionAt } from '../../../../src/store/server/machine/restored-revision.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { Child, hangMs, repositoryFile } from '../../../process.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { changesIn, StoreClient } from '../backups.ts';
 import { Members, post } from '../members.ts';
 import { Restorable } from '../restorable.ts';
@@ -22,11 +22,11 @@ const finish = (revision: number): Uint8Array =>
 
 /** As a member reads it from the snapshot that `restore` has written. */
 function restoredAt(revision: number, raisesRevision = true): StoreMachine {
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   keyspace.restore(revision, 0);
   const written = new StoreMachine(() => keyspace);
   written.beginRestore({ isEnabled: false, revision: 7, users: [], roles: [] }, { raisesRevision });
-  const machine = new StoreMachine();
+  const machine = new StoreMachine(keyspaceInMemory);
   machine.restore(written.snapshot());
   assert.ok(machine.isRestorePending);
   return machine;

@@ -11,6 +11,7 @@ import { StoreMachine } from '../../../../src/store/server/machine/store-machine
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { isDeep } from '../../../tiers.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 import { visible } from '../store-commands.ts';
@@ -35,7 +36,7 @@ class Twins {
   readonly #disk = new MemoryDisk();
   #state = new MemberState(this.#disk, options);
   machine = this.#state.createMachine();
-  readonly reference = new StoreMachine();
+  readonly reference = new StoreMachine(keyspaceInMemory);
 
   /** Both have the keys k100 to k199. */
   static async start(): Promise<Twins> {

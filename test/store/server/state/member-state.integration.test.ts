@@ -20,6 +20,7 @@ import { newestFormat } from '../../../../src/store/server/state/records.ts';
 import { repositoryFile } from '../../../process.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { isDeep } from '../../../tiers.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 import { drawCommand, visible } from '../store-commands.ts';
@@ -73,7 +74,7 @@ async function open(
 async function run(seed: number, steps: number): Promise<void> {
   const random = createRandom(seed);
   const drawMemory = (): number => [0, 50_000, 1e9][nextInteger(random, 0, 3)] as number;
-  const inMemory = new StoreMachine();
+  const inMemory = new StoreMachine(keyspaceInMemory);
   const log: Uint8Array[] = [allAreNew];
   let disk = new MemoryDisk();
   let saved: Saved | null = null;
@@ -238,7 +239,7 @@ test('commands do not wait for a large deletion, also for its keys and after a r
   const deletion = deleteRangeRequest.encode({ key: 'k', rangeEnd: 'l' });
   const log = [allAreNew, grant, ...puts, commandOf(commandKinds.delete, deletion)];
   log.push(put('other'), put('k1200'), put('k1200a', 7n));
-  const inMemory = new StoreMachine();
+  const inMemory = new StoreMachine(keyspaceInMemory);
   for (const command of log) inMemory.apply(command);
   for (let at = 0; at < log.length; at += 50) await apply(machine, log.slice(at, at + 50));
   assert.deepEqual(machine.keyspace.deferred.remaining[0]?.rest, { from: 'k', to: 'l' });
@@ -276,7 +277,7 @@ test('a snapshot of level 5, as its first version wrote it, opens', async () => 
   const files = readdirSync(directory).map(
     (name) => [name, readFileSync(join(directory, name))] as const,
   );
-  const inMemory = new StoreMachine();
+  const inMemory = new StoreMachine(keyspaceInMemory);
   for (const command of levelFiveLog) inMemory.apply(command);
   // The first snapshot is of a release that stores no database size.
   for (const name of ['snapshot', 'snapshot-with-size']) {
@@ -296,7 +297,7 @@ test('a snapshot with all keys in itself, as 0.3.0 writes it at level 0, moves t
   const disk = new MemoryDisk();
   const [state, machine] = await open(disk);
   machine.restore(readFileSync(repositoryFile('test/store/server/state/level-0-snapshot')));
-  const inMemory = new StoreMachine();
+  const inMemory = new StoreMachine(keyspaceInMemory);
   for (const command of levelZeroLog) inMemory.apply(command);
   const saved = { disk, state: machine.snapshot(), files: await state.save(), applied: 0 };
   const [later, restored] = await open(disk.copy(), saved);

@@ -24,6 +24,7 @@ import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { disksAfter } from '../../../storage/crash-harness.ts';
 import { type CrashPoint, recordDisk } from '../../../storage/recorded-disk.ts';
 import { isDeep } from '../../../tiers.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf, rangeOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 
@@ -205,7 +206,7 @@ async function keysOf(machine: StoreMachine): Promise<unknown> {
 
 test('a crash at any byte loses no command', async () => {
   const expected: unknown[] = [];
-  const plain = new StoreMachine();
+  const plain = new StoreMachine(keyspaceInMemory);
   for (let index = 0; index <= 70; index++) {
     if (index > 0) plain.apply(commandAt(index));
     expected.push(await keysOf(plain));
@@ -241,7 +242,7 @@ test('a store ends when the disk is full, and the next start has everything', as
   };
   await assert.rejects(writing(), /ENOSPC/);
   disks.state.capacityBytes = Number.POSITIVE_INFINITY;
-  const plain = new StoreMachine();
+  const plain = new StoreMachine(keyspaceInMemory);
   for (let index = 1; index <= node.index + 1; index++) plain.apply(commandAt(index));
   await node.close();
   const again = await Node.start(mounted(disks));
@@ -260,7 +261,7 @@ test('a store goes on if its disk has room again before the next command', async
   for (let at = 0; at < 5; at++) await node.command();
   await node.snapshot();
   await node.close();
-  const plain = new StoreMachine();
+  const plain = new StoreMachine(keyspaceInMemory);
   for (let index = 1; index <= node.index; index++) plain.apply(commandAt(index));
   const again = await Node.start(mounted(disks));
   assert.deepEqual(await keysOf(again.machine), await keysOf(plain));

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
-import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { KeptHistory } from '../../../../src/store/server/watches/kept-history.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 
 test('each compaction keeps the history for the whole time, also without a write since the last one', async () => {
   const clock = new VirtualClock();
-  const keyspace = new Keyspace();
+  const keyspace = keyspaceInMemory();
   const halfMs = keyspace.thresholds.keptHistoryMs / 2;
   const kept = new KeptHistory(clock, keyspace.thresholds);
   keyspace.restore(9, 2);

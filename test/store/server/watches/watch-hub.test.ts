@@ -15,6 +15,7 @@ import { MemberState } from '../../../../src/store/server/state/member-state.ts'
 import type { Watch } from '../../../../src/store/server/watches/watch-hub.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { isDeep } from '../../../tiers.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { allAreNew } from '../all-are-new.ts';
 import { MachineInMemory } from '../machine-in-memory.ts';
 import { createHub, turn, WatchingClient } from '../watching-client.ts';
@@ -49,7 +50,7 @@ async function run(seed: number): Promise<void> {
   const log: Uint8Array[] = [];
   const leader = new Member();
   /** Never compacts, so it knows everything. */
-  const witness = new StoreMachine();
+  const witness = new StoreMachine(keyspaceInMemory);
   const members = [leader, new Member(), new Member()];
   const ranges = [
     ['a1', 'a1\0'],
@@ -229,7 +230,7 @@ test('a watch that ends with its first event is gone, also if it had to read the
 });
 
 test('a watch goes on when the disk can be read again, and the log has both once', async () => {
-  const machine = new StoreMachine();
+  const machine = new StoreMachine(keyspaceInMemory);
   const messages: string[] = [];
   const hub = createHub(machine, (level, message) => messages.push(`${level}: ${message}`));
   const puts = Array.from({ length: 10 }, () =>

@@ -1,0 +1,23 @@
+/** A keyspace that needs no disk, and never waits. */
+
+import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
+import { MemoryMap } from '../../../src/store/mvcc/memory-map.ts';
+import type { Bytes } from '../../../src/store/mvcc/requests.ts';
+import type { ChangeRecord, Version, Versions } from '../../../src/store/mvcc/versions.ts';
+import type { Thresholds } from '../../../src/store/tuning/thresholds.ts';
+
+export function versionsInMemory(): Versions {
+  const [live, old] = [new MemoryMap<Version>(), new MemoryMap<Version>()];
+  const [changes, values] = [new MemoryMap<ChangeRecord>(), new MemoryMap<Bytes>()];
+  const view: Versions['view'] = () => ({
+    live: live.view(),
+    old: old.view(),
+    changes: changes.view(),
+    values: values.view(),
+    release() {},
+  });
+  return { live, old, changes, values, view };
+}
+
+export const keyspaceInMemory = (thresholds?: Thresholds): Keyspace =>
+  new Keyspace(versionsInMemory(), thresholds);

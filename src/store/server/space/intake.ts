@@ -4,7 +4,8 @@
  * leader sends that again. It still votes.
  */
 
-import type { AppendRequest } from '../../../raft/index.ts';
+import type { AppendRequest, SnapshotChunk } from '../../../raft/index.ts';
+import { dataBytesIn } from '../../../replica/files-format.ts';
 import type { Clock, ReplicaMessage } from '../../../replica/index.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { MemberState } from '../state/member-state.ts';
@@ -39,6 +40,8 @@ export class Intake {
   readonly #thresholds: Thresholds;
   /** The snapshot that has last been arriving. */
   #snapshotIndex = 0;
+  /** Its size without the tables. */
+  #snapshotBytes = 0;
   /** Of the last append that was decided. */
   #prevIndex = 0;
   #lack: (Lack & { readonly lastMs: number }) | null = null;
@@ -85,16 +88,22 @@ export class Intake {
         const lacking = this.#lackFor(bytes, data.margins.deletionFloorBytes / 2);
         return bytes <= tinyBytes || this.#decide('commands', lacking);
       }
-      case 'snapshotRequest': {
-        // The list of its tables comes first, in parts of its own.
-        if (message.snapshot.index !== this.#snapshotIndex) this.#state.forgetReceiving();
-        this.#snapshotIndex = message.snapshot.index;
-        const { missingBytes } = this.#state;
-        return missingBytes === 0 || this.#decide('tables', missingBytes - this.tableRoomBytes);
-      }
+      case 'snapshotRequest':
+        return this.#hasRoomForSnapshot(message);
       default:
         return true;
     }
+  }
+
+  /** The list of its tables comes first, with the results of sessions. Both are written after the tables. */
+  #hasRoomForSnapshot({ snapshot, offset, data }: SnapshotChunk): boolean {
+    if (snapshot.index !== this.#snapshotIndex) this.#state.forgetReceiving();
+    this.#snapshotIndex = snapshot.index;
+    if (offset === 0) this.#snapshotBytes = dataBytesIn(data) ?? 0;
+    const { missingBytes } = this.#state;
+    const lacking = missingBytes + this.#snapshotBytes - this.tableRoomBytes;
+    const isSmall = this.#snapshotBytes <= this.#space.data.margins.floorBytes;
+    return (missingBytes === 0 && (isSmall || lacking <= 0)) || this.#decide('tables', lacking);
   }
 
   #lackForEntries({ entries, commitIndex }: AppendRequest<unknown>): number {

@@ -7,6 +7,7 @@ import type { Machine } from '../../../../src/lab/store-simulation/machine.ts';
 import {
   deleteRangeRequest,
   putRequest,
+  rangeRequest,
   requestOp,
   txnRequest,
 } from '../../../../src/store/api/kv.ts';
@@ -175,6 +176,33 @@ for (const missed of ['entries', 'tables'] as const) {
     },
   );
 }
+
+test('a follower counts the results in a snapshot, which are written after its tables', async () => {
+  const { cluster, first, small, load, untilLogged, untilCaughtUp } = await found(3);
+  small.kill(false);
+  await cluster.pass(7000);
+  for (let added = 0; added < 280; added += 10) assert.ok(await load.add(10));
+  await load.makeRoom(0.75);
+  await load.call('Maintenance/Defragment', new Uint8Array(0));
+  // A restarted member never confirms the last result of its previous life.
+  const other = cluster.machines[1] as Machine;
+  const all = rangeRequest.create({ key: 'key/', rangeEnd: 'key0' });
+  const success = [{ requestRange: all }, { requestPut: putRequest.create({ key: 'a' }) }];
+  const txn = txnRequest.encode({ success: success.map((each) => requestOp.create(each)) });
+  await cluster.within(10_000, cluster.begin(other, 'KV/Txn', txn));
+  other.kill(false);
+  other.start();
+  await cluster.until('the restart', () => other.life?.isReady === true);
+  for (let round = 0; round < 3; round++) {
+    for (const machine of [first, other]) memberAt(machine).renewSnapshot(true);
+    await cluster.pass(1000);
+  }
+
+  small.start();
+  await untilLogged(/n3 logs: this member has no room for the leader's tables/);
+  small.volume.capacityBytes *= 4;
+  await untilCaughtUp();
+});
 
 integrationTest(
   'a follower takes in parts the entries that it has no room for at once',

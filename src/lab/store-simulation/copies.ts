@@ -1,6 +1,7 @@
 /** The rule "nothing large is sent twice". It reads what members write to their connections. */
 
 import type { Fields } from '../../raft/parsing/fields.ts';
+import { longBytes } from '../../replica/relaying/conversation.ts';
 import { decodePacket } from '../../transport/packets.ts';
 import type { Sent } from '../simulation/hosts.ts';
 import type { World } from './world.ts';
@@ -23,6 +24,8 @@ export class Copies {
     const packet = decodePacket(message);
     // A relayed message may be lost on a later connection.
     if (packet.kind === 'survey' || (packet.kind === 'relayed' && packet.path.length > 0)) return;
+    // A new detour drops long messages. The short ones behind them are refused, and sent again.
+    if (packet.kind === 'relayed' && message.length <= longBytes) return;
     const { type, outcome } = packet.payload;
     if (type === 'forwardResponse' && (outcome as Fields)['kind'] === 'refused') this.#refusals++;
     const origin = packet.kind === 'relayed' ? packet.origin : from;

@@ -44,6 +44,8 @@ export interface Life {
   readonly clock: NodeClock;
   readonly thresholds: Thresholds;
   running: Incarnations | null;
+  /** Null until its parts have started. */
+  member: Offer['member'] | null;
   /** Null unless it takes calls. */
   offer: Offer | null;
   /** Whether it has joined its cluster. */
@@ -127,6 +129,7 @@ export class Machine {
         },
       },
       running: null,
+      member: null,
       offer: null,
       isReady: false,
       isStopping: false,
@@ -216,6 +219,7 @@ export class Machine {
       },
       front: {
         open: async (offer) => {
+          life.member = offer.member;
           void offer.ready.then(() => {
             if (this.life === life && isOpen && !life.isStopping) life.offer = offer;
           });
@@ -303,6 +307,7 @@ export class Machine {
 }
 
 function closeFront(life: Life): void {
+  life.member = null;
   life.offer = null;
   life.isReady = false;
   for (const close of life.closers) close();

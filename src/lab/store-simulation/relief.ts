@@ -11,11 +11,21 @@ import type { World } from './world.ts';
 /** How long a member stays behind before the operator acts, in milliseconds. */
 const patienceMs = 5000;
 
-const statusOf = ({ life }: Machine) => life?.offer?.member.replica.status();
+const statusOf = ({ life }: Machine) => life?.member?.replica.status();
+
+/** Those whose reserve is smaller than a snapshot of any member. Beside the names of tables, that has only results. */
+function tooSmallForResults(machines: readonly Machine[]): Machine[] {
+  const snapshots = machines
+    .flatMap(({ volume }) => [...volume.log.files])
+    .filter(([name]) => name.endsWith('.snapshot'));
+  return machines.filter(({ volume }) =>
+    snapshots.some(([, { length }]) => length > volume.capacityBytes / 8),
+  );
+}
 
 /**
- * A member that was away may have no room for what it has missed. It must catch up once the keys are deleted. Only if
- * the others can commit nothing without it, it gets more space.
+ * A member that was away may have no room for what it has missed. It must catch up once the keys are deleted. Disks get
+ * more space only in the cases that docs/store/disk-space.md names as limits.
  */
 export async function keepRelieving(
   world: World,
@@ -28,6 +38,12 @@ export async function keepRelieving(
   const isStuck = (machine: Machine): boolean =>
     (machine.lackingMs ?? 0) >= patienceMs &&
     (statusOf(machine)?.lastIndex ?? 0) < most('lastIndex');
+  const enlarge = (some: readonly Machine[], reason: string): void => {
+    for (const { name, volume } of some) {
+      world.tell(`the disk of ${name} is enlarged, because ${reason}`);
+      volume.capacityBytes *= 2;
+    }
+  };
   for (;;) {
     await world.sleep(patienceMs);
     if (!machines.some(isStuck)) continue;
@@ -35,11 +51,10 @@ export async function keepRelieving(
     const committed = most('commitIndex');
     const other = machines.find((machine) => machine.life?.isReady && !isStuck(machine));
     if (other !== undefined) await clearAt(other);
-    if (most('commitIndex') > committed || most('lastIndex') === committed) continue;
-    for (const { name, volume } of machines.filter(isStuck)) {
-      world.tell(`the disk of ${name} is enlarged, because no majority has room`);
-      volume.capacityBytes *= 2;
-    }
+    if (most('commitIndex') === committed && most('lastIndex') > committed)
+      enlarge(machines.filter(isStuck), 'no majority has room');
+    else if (machines.some(isStuck))
+      enlarge(tooSmallForResults(machines), 'a snapshot keeps a large result');
   }
 }
 

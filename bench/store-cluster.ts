@@ -10,7 +10,7 @@ import { setTimeout } from 'node:timers/promises';
 import { freePorts } from '../src/lab/testbed/free-ports.ts';
 import { selfSigned } from '../src/store/server/tls/self-signed.ts';
 import { repositoryFile } from '../test/process.ts';
-import { cpuMsOf } from './cpu-time.ts';
+import { cpuMsOf, mainThreadMsOf } from './cpu-time.ts';
 
 /** This project's store, as a command. */
 export const ownStore: readonly string[] = [
@@ -105,6 +105,11 @@ export class StoreCluster {
   /** The processor time of all members, in milliseconds. */
   get cpuMs(): number {
     return sum(this.#children.map(({ pid }) => cpuMsOf(pid)));
+  }
+
+  /** The processor time of each member's main thread, in milliseconds. */
+  get mainThreadsMs(): readonly number[] {
+    return this.#children.map(({ pid }) => mainThreadMsOf(pid));
   }
 
   /** The mean resident memory of a member, in bytes. */

@@ -7,6 +7,8 @@ import type { Round } from './store-round.ts';
 export interface MeasuredRound extends Round {
   /** Of all members. */
   readonly cpuMs: number;
+  /** The part of each member's main thread. */
+  readonly mainThreadsMs: readonly number[];
   /** Of one member, after the round. */
   readonly memoryBytes: number;
 }
@@ -16,6 +18,8 @@ export interface Figures {
   readonly perSecond: number;
   /** Of all members, for one operation. */
   readonly cpuMicros: number;
+  /** Of the busiest main thread, for one operation. */
+  readonly mainThreadMicros: number;
   readonly medianMs: number;
   readonly p99Ms: number;
   readonly longestMs: number;
@@ -46,6 +50,11 @@ export function summarize(rounds: readonly MeasuredRound[]): Figures {
   return {
     perSecond: median(rounds.map(({ waitsMs, elapsedMs }) => (1000 * waitsMs.length) / elapsedMs)),
     cpuMicros: median(rounds.map(({ waitsMs, cpuMs }) => (1000 * cpuMs) / waitsMs.length)),
+    mainThreadMicros: median(
+      rounds.map(
+        ({ waitsMs, mainThreadsMs }) => (1000 * Math.max(...mainThreadsMs)) / waitsMs.length,
+      ),
+    ),
     medianMs: median(rounds.map((round) => percentile(round, 0.5))),
     p99Ms: median(rounds.map((round) => percentile(round, 0.99))),
     longestMs: Math.max(...rounds.map((round) => percentile(round, 1))),
@@ -121,3 +130,14 @@ export function resultTable(
     '\n\n',
   );
 }
+
+/** What the busiest main thread of this project's store does for one operation, and the rate at which it is full. */
+export const mainThreadTable = (results: readonly Result[]): string =>
+  table([
+    ['workload', 'time for an operation, µs', 'operations in a second of it'],
+    ...results.map(({ name, own: { mainThreadMicros } }) => [
+      name,
+      figure(mainThreadMicros),
+      figure(1e6 / mainThreadMicros),
+    ]),
+  ]);

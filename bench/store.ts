@@ -14,6 +14,7 @@ import { settle } from './settle.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
 import {
   type MeasuredRound,
+  mainThreadTable,
   type Result,
   rateColumns,
   resultTable,
@@ -119,11 +120,12 @@ async function takeTurns(
   for (let count = 0; count < rounds; count++) {
     for (const { side, measured } of turns) {
       const { cluster } = side.store;
-      const startCpuMs = cluster.cpuMs;
+      const { cpuMs: startCpuMs, mainThreadsMs: before } = cluster;
       const round = await workload.run(side.store, roundMs);
       const { memoryBytes } = cluster;
       const cpuMs = (await settle(cluster)) - startCpuMs;
-      measured.push({ cpuMs, memoryBytes, ...round });
+      const mainThreadsMs = cluster.mainThreadsMs.map((ms, at) => ms - (before[at] as number));
+      measured.push({ cpuMs, mainThreadsMs, memoryBytes, ...round });
       const done = `${round.waitsMs.length} in ${figure(round.elapsedMs)} ms, ${cpuMs} ms of processor time`;
       print(
         [`${workload.name}: ${side.program.name}: ${done}`, ...new Set(round.failures)].join('; '),
@@ -223,6 +225,13 @@ ${peer}
 ${resultTable(plain.results)}
 
 The clients' own work limits the ratio of speed, so processor time is the better guide.
+
+### The main thread
+
+A member does nearly all its work in one thread. So the busiest such thread, usually the leader's, bounds the rate of
+members that have machines to themselves. At a higher rate more operations share a batch, and each takes less time.
+
+${mainThreadTable(plain.results)}
 
 ### With TLS and users
 

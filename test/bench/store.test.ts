@@ -5,10 +5,24 @@ import { excerpt, table } from '../../bench/benchmark.ts';
 import { withRun, withSection } from '../../bench/page.ts';
 import { settle } from '../../bench/settle.ts';
 import { StoreData } from '../../bench/store-data.ts';
-import { type Figures, resultTable, summarize } from '../../bench/store-figures.ts';
+import {
+  type Figures,
+  mainThreadTable,
+  resultTable,
+  summarize,
+} from '../../bench/store-figures.ts';
 
 const figures = (waitsMs: readonly number[], cpuMs: number, failures: string[] = []): Figures =>
-  summarize([{ waitsMs, cpuMs, failures, elapsedMs: 1000, memoryBytes: 1e6 }]);
+  summarize([
+    {
+      waitsMs,
+      cpuMs,
+      mainThreadsMs: [cpuMs / 8, cpuMs / 2],
+      failures,
+      elapsedMs: 1000,
+      memoryBytes: 1e6,
+    },
+  ]);
 
 test('a ratio is above 1 where the store is better, and a paced workload counts by its waits', () => {
   const text = resultTable([
@@ -33,6 +47,12 @@ test('without etcd, the table has no ratios', () => {
     { name: 'busy', isPaced: false, own: figures([2], 1), peer: undefined },
   ]);
   assert.equal(text.split('\n').at(-1), '| busy | 1 | 1,000 | 2.0 | 2 | 2 | 1 |');
+});
+
+test('the busiest main thread bounds the rate', () => {
+  const own = figures([1, 1], 1);
+  const text = mainThreadTable([{ name: 'busy', isPaced: false, own, peer: undefined }]);
+  assert.equal(text.split('\n').at(-1), '| busy | 250 | 4,000 |');
 });
 
 test('work after a round counts until the members are idle', async () => {

@@ -13,6 +13,7 @@
  * ```
  */
 
+export type { HealableFiles } from '../machine/machine.ts';
 export type { Disk, DiskFile, ReadableFile } from '../storage/disk.ts';
 export type { FileDamage, ScrubStep } from '../storage/file-damage.ts';
 export { type DiskObserver, type NodeDiskOptions, nodeDisk } from '../storage/node-disk.ts';

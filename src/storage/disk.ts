@@ -12,6 +12,7 @@
 
 import type { FileDamage } from './file-damage.ts';
 
+/** One flat directory, in which a file store or an engine keeps its files. `nodeDisk` gives a real one. */
 export interface Disk {
   /** The path of the directory, for messages. */
   readonly path: string;

@@ -241,6 +241,7 @@ export class StoreClient<Value> {
    *
    * @param by default: 1
    * @param options.ttlSeconds the counter expires after this time, unless it has an end already
+   * @throws TypeError when `by` is no integer
    */
   increment(key: string, by?: number, options?: { readonly ttlSeconds?: number }): Promise<number>;
   async increment(key: string, by = 1): Promise<number> {
@@ -260,6 +261,8 @@ export class StoreClient<Value> {
   /**
    * Discards the history before a revision, to free its space. Reads and watches of earlier revisions fail afterwards.
    * It does nothing if that history is discarded already.
+   *
+   * @throws StoreError when the store has not reached that revision
    */
   async compact(revision: number): Promise<void> {
     lastArgument(forms.compact, arguments, 0);

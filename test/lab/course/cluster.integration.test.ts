@@ -91,7 +91,7 @@ const names: readonly (readonly [RegExp, (...parts: string[]) => string])[] = [
   [/the answer to the \w+ of (c\d+)/g, (client) => `→ ${client} `],
   [/(?:for|the last, of) (c\d+)/g, (client) => `${client} → `],
   [
-    /(?:It returned|have held|,| or) (\d+)[;.,]/g,
+    /(?:It returned|have held|(?<!false),| or) (\d+)[;.,]/g,
     (value) => `write .*value=${value}$|to=${value}$`,
   ],
   [/sent leaderCommit (\d+)/g, (index) => `leaderCommit=${index}\\b`],

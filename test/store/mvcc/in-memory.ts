@@ -6,9 +6,16 @@ import type { Bytes } from '../../../src/store/mvcc/requests.ts';
 import type { ChangeRecord, Version, Versions } from '../../../src/store/mvcc/versions.ts';
 import type { Thresholds } from '../../../src/store/tuning/thresholds.ts';
 
+/** Like the engine, it keeps only the fields of the record. The keyspace passes more, for live watches. */
+class Changes extends MemoryMap<ChangeRecord> {
+  override set(at: string, { key, replaced, isDeletion, hidden }: ChangeRecord): void {
+    super.set(at, { key, replaced, isDeletion, ...(hidden && { hidden }) });
+  }
+}
+
 export function versionsInMemory(): Versions {
   const [live, old] = [new MemoryMap<Version>(), new MemoryMap<Version>()];
-  const [changes, values] = [new MemoryMap<ChangeRecord>(), new MemoryMap<Bytes>()];
+  const [changes, values] = [new Changes(), new MemoryMap<Bytes>()];
   const view: Versions['view'] = () => ({
     live: live.view(),
     old: old.view(),

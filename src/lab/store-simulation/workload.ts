@@ -185,14 +185,22 @@ export class Workload {
     }
   }
 
-  /** Some clients renew their lease just when it ends. */
-  async #grant({ dice, requests, client }: Means): Promise<void> {
+  /** Some clients renew their lease just when it ends. Others do so early, and then the leader changes. */
+  async #grant(means: Means): Promise<void> {
+    const { dice, requests, client, root } = means;
+    const { world } = this.#scene;
     const id = dice.chance(0.3) ? 0n : requests.leaseId();
     const ttl = dice.one([1, 2, 2, 3, 4, 600]);
     await this.leases.grant(client, id, ttl);
-    if (id === 0n || ttl > 4 || dice.chance(0.4)) return;
+    if (id === 0n || ttl > 4) return;
     const renew = (): void => void (client.connection.isOpen && this.leases.renew(client, id));
-    this.#scene.world.clock.after(1000 * ttl + dice.below(250), renew);
+    if (!dice.chance(0.4)) return void world.clock.after(1000 * ttl + dice.below(250), renew);
+    if (ttl < 3) return;
+    // The log does not get so early a renewal of a long lease.
+    world.clock.after(900, renew);
+    world.clock.after(1000, () => {
+      if (root.connection.isOpen && !world.isCalm) void this.#moveLeader(means);
+    });
   }
 
   async #logIn(client: Client, user: string): Promise<void> {

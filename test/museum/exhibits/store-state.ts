@@ -79,11 +79,11 @@ export const storeState: readonly Exhibit[] = [
   {
     number: 207,
     title: 'the hashes of learners count towards a majority',
-    note: 'A damaged learner gets the only voter blamed. This was a defect of the store.',
+    note: 'One voter and a damaged learner have no majority, so nobody is blamed.',
     file: 'store/server/maintenance/corruption-check.ts',
-    find: 'voters.flatMap((voter) => hashes.get(voter) ?? [])',
-    replace: '[...hashes.values()]',
-    caughtBy: { 'simulated store': '500' },
+    find: 'differingFrom(this.#hashes, voters)',
+    replace: 'differingFrom(this.#hashes, [...new Set([...voters, ...this.#hashes.keys()])])',
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 208,

@@ -19,7 +19,7 @@ test('the store answers as the model does, through the faults of a seed', async 
 });
 
 /** These shorten the search, and nothing else depends on them. */
-const seedsOfRareModes = [30, 32, 35, 51, 66, 332, 602];
+const seedsOfRareModes = [30, 32, 35, 51, 66, 192, 332, 602];
 
 integrationTest('every answer is that of the model, and every mode is reached', async () => {
   const missed = new Set(allModes);

@@ -131,10 +131,10 @@ export function resultTable(
   );
 }
 
-/** What the busiest main thread of this project's store does for one operation, and the rate at which it is full. */
+/** The time of the busiest main thread for one operation, and the highest rate that this allows. */
 export const mainThreadTable = (results: readonly Result[]): string =>
   table([
-    ['workload', 'time for an operation, µs', 'operations in a second of it'],
+    ['workload', 'time for an operation, µs', 'bound, operations a second'],
     ...results.map(({ name, own: { mainThreadMicros } }) => [
       name,
       figure(mainThreadMicros),

@@ -228,7 +228,7 @@ The clients' own work limits the ratio of speed, so processor time is the better
 
 ### The main thread
 
-A member does nearly all its work in one thread. So the busiest such thread, usually the leader's, bounds the rate of
+A member does nearly all its work in one thread. So the busiest such thread bounds the rate of
 members that have machines to themselves. At a higher rate more operations share a batch, and each takes less time.
 
 ${mainThreadTable(plain.results)}

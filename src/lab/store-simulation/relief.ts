@@ -13,7 +13,7 @@ const patienceMs = 5000;
 
 const statusOf = ({ life }: Machine) => life?.member?.replica.status();
 
-/** Those whose reserve is smaller than a snapshot of any member. Beside the names of tables, that has only results. */
+/** The machines whose reserve is smaller than any member's snapshot file. Only results make that file so large. */
 function tooSmallForResults(machines: readonly Machine[]): Machine[] {
   const snapshots = machines
     .flatMap(({ volume }) => [...volume.log.files])

@@ -196,7 +196,7 @@ export class Workload {
     const renew = (): void => void (client.connection.isOpen && this.leases.renew(client, id));
     if (!dice.chance(0.4)) return void world.clock.after(1000 * ttl + dice.below(250), renew);
     if (ttl < 3) return;
-    // The log does not get so early a renewal of a long lease.
+    // The leader does not log this renewal of a long lease, because it comes soon after the grant.
     world.clock.after(900, renew);
     world.clock.after(1000, () => {
       if (root.connection.isOpen && !world.isCalm) void this.#moveLeader(means);

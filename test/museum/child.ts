@@ -1,6 +1,6 @@
 /** Runs programs of a build in separate processes. */
 
-import { type ChildProcess, execFile } from 'node:child_process';
+import { type ChildProcess, type ExecFileException, execFile } from 'node:child_process';
 import type { Build } from './net.ts';
 
 export interface Ended {
@@ -23,7 +23,7 @@ export interface ChildOptions {
 /** A program in which a defect has made something grow without end must not take the machine. */
 const heapMiB = 1024;
 
-/** What waits for so long, and uses no processor time, waits for ever. */
+/** What takes so much longer than its processor time waits for ever. */
 const patienceMs = 30 * 60_000;
 
 const running = new Set<ChildProcess>();
@@ -37,7 +37,7 @@ process.once('exit', () => {
   for (const child of running) child.kill('SIGKILL');
 });
 
-/** Runs a file of the build with Node.js. */
+/** Runs a file of the build with Node.js. Rejects if another program kills it, because that shows no defect. */
 export function runNode(
   { directory }: Build,
   args: readonly string[],
@@ -49,24 +49,29 @@ export function runNode(
     cwd: directory,
     env: { ...inherited, ...env },
     maxBuffer: 64 * 1024 * 1024,
-    timeout: patienceMs,
+    timeout: processorSeconds * 1000 + patienceMs,
     killSignal: 'SIGKILL',
   } as const;
-  const limited = `ulimit -t ${processorSeconds}; exec "$0" "$@"`;
+  // At a soft limit the kernel sends SIGXCPU, which would write a core file.
+  const limited = `ulimit -c 0; ulimit -S -t ${processorSeconds}; exec "$0" "$@"`;
   // Node.js 20 sometimes waits for ever for its own threads when a process is done.
   const flags = [`--max-old-space-size=${heapMiB}`, '--single-threaded'];
   const all = ['-c', limited, process.execPath, ...flags, ...args];
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
     const child = execFile('/bin/sh', all, options, (error, stdout, stderr) => {
-      resolve({ isSuccess: error === null, stdout, stderr, end: endOf(error) });
+      if (isKilledFromOutside(error)) reject(new Error(`${error?.signal} ended ${args.join(' ')}`));
+      else resolve({ isSuccess: error === null, stdout, stderr, end: endOf(error) });
     });
     endWithThisProcess(child);
   });
 }
 
-function endOf(error: { readonly signal?: string | null | undefined } | null): string | null {
+function isKilledFromOutside(error: ExecFileException | null): boolean {
+  return error?.killed === false && ['SIGKILL', 'SIGTERM', 'SIGINT'].includes(error.signal ?? '');
+}
+
+function endOf(error: ExecFileException | null): string | null {
   const signal = error?.signal ?? null;
-  // The kernel ends it so when its processor time is over.
   if (signal === 'SIGKILL' || signal === 'SIGXCPU') return 'it never ends';
   return signal === null ? null : `ended by ${signal}`;
 }

@@ -3,8 +3,9 @@
 import { runNode } from '../child.ts';
 import { type Build, type Catch, isOfIdentity, isOfServer, type Net, type Task } from '../net.ts';
 
-/** A seed takes about 0.05 s, and ten times as long with --identity or --store. */
+/** A search that runs out of time counts as a catch, so each is at least ten times what a seed takes. */
 const secondsPerSeed = 5;
+const secondsPerStoreSeed = 50;
 
 async function simulate(
   build: Build,
@@ -14,8 +15,9 @@ async function simulate(
   // An exhibit says within how many seeds; which of them it is changes with every draw of chance.
   const count = isQuick && known !== null ? Number(known) : seeds;
   const args = ['simulate', '--seeds', `1..${count}`, '--max-failures', '1', '--json'];
+  const seconds = flags.includes('--store') ? secondsPerStoreSeed : secondsPerSeed;
   const { stdout, end } = await runNode(build, ['bin/raftwright', ...args, ...flags], {
-    processorSeconds: 60 + count * secondsPerSeed,
+    processorSeconds: 60 + count * seconds,
   });
   if (end !== null) return { by: end };
   const [failure] = (JSON.parse(stdout) as Summary).failures;

@@ -4,12 +4,12 @@
  */
 
 import type { Disk } from '../storage/disk.ts';
-import { damageOf, type FileDamage, type ScrubStep } from '../storage/file-damage.ts';
+import { damageOf, type FileDamage, missingText, type ScrubStep } from '../storage/file-damage.ts';
 import { differenceOf, scrubLock } from '../storage/small-file.ts';
 import type { BlockCache } from './cache.ts';
 import { checkTable } from './checking.ts';
 import { removeTables } from './compaction.ts';
-import type { EngineFault } from './fault.ts';
+import { EngineFault, placeIn } from './fault.ts';
 import { bytesOf, Levels, type Tables } from './levels.ts';
 import {
   encodeManifest,
@@ -211,13 +211,20 @@ export class DurableLevels {
       const adopted: TableInfo[] = [];
       for (const info of tables) {
         const number = this.createNumber();
-        await this.#disk.rename(parts[at++] as string, tableName(number));
+        await this.#renamePart(parts[at++] as string, tableName(number));
         adopted.push({ ...info, number });
       }
       levels.push(adopted);
     }
     await this.#disk.syncNames();
     return { ...manifest, levels };
+  }
+
+  async #renamePart(part: string, name: string): Promise<void> {
+    await this.#disk.rename(part, name).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOENT') throw error;
+      throw new EngineFault('missing', placeIn(this.#disk.path, part), missingText);
+    });
   }
 
   /**

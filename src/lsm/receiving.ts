@@ -87,7 +87,7 @@ export class SnapshotReceiver implements Receiving {
       const name = partName(part.info);
       const wasLeft = left.delete(name);
       if (!wasLeft && !(await receiving.#linkOwn(part.info))) continue;
-      if (checked.has(name) || (await isComplete(disk, part.info))) {
+      if (checked.has(name) || (await faultOf(disk, part.info, name)) === null) {
         part.received = part.info.bytes;
         part.isOwn = !wasLeft;
         engine.earlier.checked.add(name);
@@ -136,12 +136,14 @@ export class SnapshotReceiver implements Receiving {
     if (part.received < info.bytes) return;
     await part.file.sync();
     await this.#closePart(part);
-    if (await isComplete(this.#disk, info)) {
+    const fault = await faultOf(this.#disk, info, partName(info));
+    if (fault === null) {
       this.#engine.earlier.checked.add(partName(info));
       return;
     }
-    await this.#disk.remove(partName(info));
     part.received = 0;
+    if (fault.problem === 'missing') throw fault;
+    await this.#disk.remove(partName(info));
     const where = placeIn(this.#disk.path, partName(info));
     throw new EngineFault('damaged', where, 'the file has not arrived as it was sent');
   }
@@ -177,11 +179,6 @@ export class SnapshotReceiver implements Receiving {
   async close(): Promise<void> {
     for (const part of this.#parts.values()) await this.#closePart(part);
   }
-}
-
-/** Whether every byte of a received table is as it was written. */
-async function isComplete(disk: Disk, info: TableInfo): Promise<boolean> {
-  return (await faultOf(disk, info, partName(info))) === null;
 }
 
 /** The checksum covers the index, which has the checksum of each block. */

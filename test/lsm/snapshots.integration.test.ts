@@ -148,6 +148,26 @@ test('a file that has changed on its way is needed again', async () => {
   await leader.close();
 });
 
+for (const [when, sentBytes] of [
+  ['while it arrives', 1],
+  ['after it has arrived', Number.POSITIVE_INFINITY],
+] as const) {
+  test(`a file that is removed ${when} is named as damaged`, async () => {
+    const leader = await Engine.open(new MemoryDisk(), options);
+    await fill(leader, new PlainEngine(), 1, 200);
+    const snapshot = await leader.snapshot();
+    const disk = new MemoryDisk();
+    const follower = await Engine.open(disk, options);
+    const receiving = await follower.receive(snapshot.manifest);
+    await send(snapshot, receiving, sentBytes);
+    await disk.remove((await disk.list()).find((name) => name.endsWith('.part')) ?? '');
+    const rest = send(snapshot, receiving, Number.POSITIVE_INFINITY).then(() => receiving.keep());
+    await assert.rejects(rest, /\.part is damaged: the file is missing/);
+    await follower.close();
+    await leader.close();
+  });
+}
+
 test('a snapshot has what was there at the call, and the engine opens there again', async () => {
   const disk = new MemoryDisk();
   let engine = await Engine.open(disk, options);

@@ -41,8 +41,10 @@ import type { LinkMeasures } from './transport.ts';
 /** After a slow message has arrived, other nodes may still need this long for it, in milliseconds. */
 const slowGraceMs = 5000;
 
-/** An uncommitted entry of this size counts as a message that moves slowly, for this many milliseconds. */
-const spreadingBytes = 64 * 1024;
+/** Until it is committed, a large entry counts as a message that moves slowly. */
+const isSpreading = ({ bytes }: { readonly bytes: number }): boolean => bytes >= 64 * 1024;
+
+/** How often a request that waits for such an entry looks again, in milliseconds. */
 const spreadingLookMs = 1000;
 
 /**
@@ -154,8 +156,7 @@ export class Replica<Command, Query, Result> {
     const { log, commitIndex } = this.#core.view;
     // The leader's links to other nodes may be slow. It would step down if it heard no quorum.
     const waiting = this.leader === null ? [] : log.entries.slice(commitIndex - log.baseIndex);
-    const isSpreading = waiting.some(({ bytes }) => bytes >= spreadingBytes);
-    const byLeaderMs = isSpreading ? this.#options.clock.now() + spreadingLookMs : 0;
+    const byLeaderMs = waiting.some(isSpreading) ? this.#options.clock.now() + spreadingLookMs : 0;
     return Math.max(this.#slowAtMs + slowGraceMs, byLeaderMs);
   }
 
@@ -457,6 +458,8 @@ export class Replica<Command, Query, Result> {
     let bytes = 0;
     for (const entry of entries) bytes += entry.bytes;
     this.#applyingBytes += bytes;
+    // The entries behind a large one have waited for it, and still need their own round trips.
+    if (entries.some(isSpreading)) this.#slowAtMs = this.#options.clock.now();
     this.#applier.apply(
       entries,
       (entry, result) => {

@@ -58,6 +58,24 @@ test('a request waits beyond its timeout while a large entry has not reached a q
   assert.deepEqual([resultOf(large()), follower.replica.leader], [3, leader.id]);
 });
 
+test('a request behind a large entry waits for its own commit, too', async () => {
+  const world = await withLeader(5);
+  const { leader, follower } = leaderAndFollower(world);
+  world.lose = ({ kind, to }) => kind === 'appendRequest' && to !== follower.id;
+  void leader.replica.submit(add(1), 60_000, 900_000);
+  await world.clock.advance(100);
+  const largeIndex = leader.replica.status().lastIndex;
+  world.lose = ({ kind }) => kind === 'appendRequest' || kind === 'forwardRequest';
+  const small = watch(follower.replica.submit(add(2), 1000, 8, 60_000));
+  await world.clock.advance(5000);
+  world.lose = ({ kind }) => kind === 'forwardRequest';
+  await world.clock.advance(3000);
+  assert.equal(follower.replica.status().commitIndex, largeIndex);
+  world.lose = () => false;
+  await world.clock.advance(2000);
+  assert.equal(resultOf(small()), 3);
+});
+
 test('without measures, the patience for any node is the election timeout', async () => {
   const { leader, follower } = leaderAndFollower(await withLeader(3));
   for (const { replica } of [leader, follower]) {

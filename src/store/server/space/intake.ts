@@ -101,9 +101,12 @@ export class Intake {
     this.#snapshotIndex = snapshot.index;
     if (offset === 0) this.#snapshotBytes = dataBytesIn(data) ?? 0;
     const { missingBytes } = this.#state;
-    const lacking = missingBytes + this.#snapshotBytes - this.tableRoomBytes;
-    const isSmall = this.#snapshotBytes <= this.#space.data.margins.floorBytes;
-    return (missingBytes === 0 && (isSmall || lacking <= 0)) || this.#decide('tables', lacking);
+    const { margins, isAtFloor } = this.#space.data;
+    const bytes = missingBytes + this.#snapshotBytes;
+    // An earlier snapshot may have taken all room. That of an emptied leader must still fit, because it frees space.
+    if (bytes <= margins.floorBytes && (missingBytes === 0 || !isAtFloor)) return true;
+    const lacking = bytes - this.tableRoomBytes;
+    return (missingBytes === 0 && lacking <= 0) || this.#decide('tables', lacking);
   }
 
   #lackForEntries({ entries, commitIndex }: AppendRequest<unknown>): number {

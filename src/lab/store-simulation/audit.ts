@@ -358,6 +358,11 @@ export class Audit {
     if (member === undefined || world.violation !== null) return;
     const { voters } = member.replica.status().membership;
     if (2 * voters.filter((voter) => voter !== member.node).length <= voters.length) return;
+    // A write that it has acknowledged but not applied yet could replace the damage.
+    await this.#demand(
+      () => member.hasAcknowledged,
+      () => `${machine.name} does not apply its writes`,
+    );
     machine.health.noteOtherKeys();
     // A damaged leader hands over.
     this.#cluster.troubleAll();

@@ -11,8 +11,8 @@ const largeBytes = 10_000;
 
 export class Copies {
   readonly #world: World;
-  /** The names of the large parts that each connection has carried. */
-  readonly #carried = new WeakMap<object, Set<string>>();
+  /** The names of the large parts that each connection has carried, and how many messages had found no space then. */
+  readonly #carried = new WeakMap<object, Map<string, number>>();
   /** A command that was refused must be forwarded again. */
   #refusals = 0;
 
@@ -29,13 +29,15 @@ export class Copies {
     const { type, outcome } = packet.payload;
     if (type === 'forwardResponse' && (outcome as Fields)['kind'] === 'refused') this.#refusals++;
     const origin = packet.kind === 'relayed' ? packet.origin : from;
-    const carried = this.#carried.get(connection) ?? new Set();
+    const carried = this.#carried.get(connection) ?? new Map<string, number>();
     this.#carried.set(connection, carried);
+    // A member ignores what it has no room for, so that must be sent again.
+    const ignored = this.#world.reached.get('a message finds no space') ?? 0;
     for (const part of largePartsOf(packet.payload, this.#refusals)) {
       const name = `${part} of ${origin}`;
-      if (carried.has(name))
+      if (carried.get(name) === ignored)
         this.#world.break('nothing large is sent twice', `${from} sends ${name} to ${to} again`);
-      carried.add(name);
+      carried.set(name, ignored);
     }
   }
 }

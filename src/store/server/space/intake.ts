@@ -9,7 +9,7 @@ import { dataBytesIn } from '../../../replica/files-format.ts';
 import type { Clock, ReplicaMessage } from '../../../replica/index.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { MemberState } from '../state/member-state.ts';
-import { type MemberSpace, tableFactor } from './member-space.ts';
+import { type MemberSpace, manifestCopies, tableFactor } from './member-space.ts';
 
 /** What does not fit. */
 export interface Lack {
@@ -21,7 +21,12 @@ export interface Lack {
 
 type State = Pick<
   MemberState,
-  'copyBytes' | 'diskBytes' | 'missingBytes' | 'forgetReceiving' | 'unwrittenBytes'
+  | 'arrivingManifestBytes'
+  | 'copyBytes'
+  | 'diskBytes'
+  | 'missingBytes'
+  | 'forgetReceiving'
+  | 'unwrittenBytes'
 >;
 
 /** A compaction, and the entry that a snapshot needs, have at most this size. They always get to the leader's log. */
@@ -100,12 +105,13 @@ export class Intake {
     if (snapshot.index !== this.#snapshotIndex) this.#state.forgetReceiving();
     this.#snapshotIndex = snapshot.index;
     if (offset === 0) this.#snapshotBytes = dataBytesIn(data) ?? 0;
-    const { missingBytes } = this.#state;
+    const { missingBytes, arrivingManifestBytes } = this.#state;
     const { margins, isAtFloor } = this.#space.data;
     const bytes = missingBytes + this.#snapshotBytes;
     // An earlier snapshot may have taken all room. That of an emptied leader must still fit, because it frees space.
     if (bytes <= margins.floorBytes && (missingBytes === 0 || !isAtFloor)) return true;
-    const lacking = bytes - this.tableRoomBytes;
+    // The engine keeps the manifest. Without room for its copies, the member could never remove garbage.
+    const lacking = bytes + (1 + manifestCopies) * arrivingManifestBytes - this.tableRoomBytes;
     return (missingBytes === 0 && lacking <= 0) || this.#decide('tables', lacking);
   }
 

@@ -26,6 +26,9 @@ export interface SpaceUsers {
 /** A command needs up to this many times its size in the tables, apart from tiny ones. */
 export const tableFactor = 2;
 
+/** A flush and a merge may each prepare a manifest, and a snapshot has a copy. */
+export const manifestCopies = 3;
+
 export class MemberSpace {
   readonly data: SpaceAccount;
   /** The same as `data`, unless the log is on another file system. */
@@ -86,8 +89,7 @@ export class MemberSpace {
       ownBytes: state.diskBytes + data.replacedBytes() + (log === data ? logBytes() : 0),
       dataBytes: state.diskBytes + this.#snapshotBytes,
       stepBytes: state.tables?.largestTableBytes ?? 0,
-      // A flush and a merge may each prepare a manifest, and a snapshot has a copy.
-      renewedBytes: this.#snapshotBytes + 3 * (state.tables?.manifestBytes ?? 0),
+      renewedBytes: this.#snapshotBytes + manifestCopies * (state.tables?.manifestBytes ?? 0),
       leasedBytes: state.leasedBytes,
     });
     data.replacedBytes = () => state.tables?.replacedBytes ?? 0;

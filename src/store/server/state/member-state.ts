@@ -63,6 +63,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   #versions: EngineVersions;
   /** The tables that are arriving from the leader. */
   #receiving: Receiving | null = null;
+  #arrivingManifestBytes = 0;
   #isOpening = false;
   #isClosed = false;
   /** Null before it is open. */
@@ -168,6 +169,11 @@ export class MemberState implements KeyStorage, MachineFiles {
     return missing.reduce((sum, { bytes, from }) => sum + bytes - from, 0);
   }
 
+  /** The size of the manifest of these tables. */
+  get arrivingManifestBytes(): number {
+    return this.#receiving === null ? 0 : this.#arrivingManifestBytes;
+  }
+
   /** Another snapshot begins to arrive. */
   forgetReceiving(): void {
     this.#receiving = null;
@@ -225,6 +231,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     // It has removed what was left of other snapshots.
     await this.#space.look();
     this.#receiving = receiving;
+    this.#arrivingManifestBytes = manifest.length;
     return receiving;
   }
 

@@ -20,7 +20,7 @@ const bulkTypes: ReadonlySet<string> = new Set([
  * A node that has just started is often reached over a detour first. Its direct link opens within this many
  * times the patience of that link, or of the detour's first one.
  */
-const patiencesToConnect = 4;
+export const patiencesToConnect = 4;
 
 /** The same on a fast network, in milliseconds. */
 const leastToConnectMs = 250;

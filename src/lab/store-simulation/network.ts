@@ -1,5 +1,6 @@
 /** The links that a seed draws, and the time limits that follow from them. */
 
+import { patiencesToConnect } from '../../transport/lanes.ts';
 import { slowPatienceMs } from '../../transport/link-meter.ts';
 import { maxRetryMs, silenceMs } from '../../transport/tcp/options.ts';
 import {
@@ -71,6 +72,10 @@ export const answerMs = (network: Network): number =>
 /** The limit for sending this many bytes over one link, without the round trips. */
 export const transferMs = (network: Network, bytes: number): number =>
   worst(network, (link) => sendingMs(link, 1.2 * bytes));
+
+/** After a lost packet, a survey may choose a detour. A new one carries no long message for this long. */
+export const detourMs = (network: Network): number =>
+  worst(network, (link) => (link.loss > 0 ? patiencesToConnect * slowPatienceMs : 0));
 
 /**
  * The limit for the first write after a leader is lost. etcd waits for up to twice its election timeout. Without the flag,

@@ -10,7 +10,14 @@ import type { Cluster } from './cluster.ts';
 import { Dice } from './dice.ts';
 import type { LeaseCalls } from './lease-calls.ts';
 import { type Machine, peerUrlOf } from './machine.ts';
-import { aftermathMs, answerMs, failoverMs, type Network, transferMs } from './network.ts';
+import {
+  aftermathMs,
+  answerMs,
+  detourMs,
+  failoverMs,
+  type Network,
+  transferMs,
+} from './network.ts';
 import { put } from './operations.ts';
 import { plainCall } from './other-calls.ts';
 import { SteadyClients } from './steady-clients.ts';
@@ -91,7 +98,7 @@ export class Trial {
     const hadBytes = ledger.loggedBytes;
     follower.kill(false);
     // A value goes to the leader, and from there to the followers.
-    const loadMs = 2 * transferMs(this.#network, plan.largeValueBytes);
+    const loadMs = 2 * transferMs(this.#network, plan.largeValueBytes) + detourMs(this.#network);
     // A small put may wait for one value, and then share its batch with the next.
     await this.#withClients(others, 2 * loadMs, async (clients) => {
       for (let count = 0; count < missedValues; count++) {

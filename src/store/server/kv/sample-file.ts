@@ -32,7 +32,7 @@ export class SampleFile {
     this.#cluster = cluster;
   }
 
-  /** None if the file is missing or damaged. */
+  /** None if the file is missing or damaged. A damaged one is written again. */
   load(): readonly Sample[] {
     try {
       const text = this.#files.read(this.#path);
@@ -41,7 +41,10 @@ export class SampleFile {
       return isUsable && samples.every(isSample) ? samples : [];
     } catch (error) {
       const damage = damageOf(error);
-      if (damage !== null) this.#onDamage(damage);
+      if (damage === null) return [];
+      this.#onDamage(damage);
+      // If the disk refuses that, the next sample tries again.
+      this.save([]).catch(() => {});
       return [];
     }
   }

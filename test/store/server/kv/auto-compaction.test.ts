@@ -8,6 +8,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import type { Retention } from '../../../../src/store/server/config/tuning-flags.ts';
+import type { TextFiles } from '../../../../src/store/server/directory/text-files.ts';
 import { compactRegularly } from '../../../../src/store/server/kv/auto-compaction.ts';
 import { type Sample, SampleFile } from '../../../../src/store/server/kv/sample-file.ts';
 
@@ -121,6 +122,27 @@ test('samples of another cluster, and damaged ones, are not used', async (contex
     writeFileSync(join(directory, 'compaction.json'), text);
     assert.deepEqual(file.load(), [], text);
   }
+});
+
+test('a damaged file of samples is written again at once, so it is reported once', () => {
+  let text = '{"cluster":"ours","sam';
+  const replace = (_: string, next: string): void => {
+    text = next;
+  };
+  const files: TextFiles = {
+    read: () => text,
+    replace,
+    replaceSoon: async (path, next) => replace(path, next),
+    async createDirectory() {},
+  };
+  let reports = 0;
+  const file = new SampleFile(
+    'data',
+    () => 'ours',
+    files,
+    () => reports++,
+  );
+  assert.deepEqual([file.load(), file.load(), reports], [[], [], 1]);
 });
 
 test('a compaction is not proposed again while it is under way', async () => {

@@ -78,7 +78,7 @@ export interface ReadableFile {
    * `into`, which has room for them.
    */
   read(offset: number, length: number, into?: Uint8Array): Promise<Uint8Array>;
-  /** Reads all bytes into `into` without waiting, or returns null. Then `read` must do it. Optional. */
+  /** Reads all bytes into `into` without waiting, or returns null. Then `read` must do it, and report a failure. Optional. */
   readAtOnce?(offset: number, length: number, into: Uint8Array): Uint8Array | null;
   /** Closes the file. */
   close(): Promise<void>;

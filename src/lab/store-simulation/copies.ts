@@ -24,10 +24,10 @@ export class Copies {
     const packet = decodePacket(message);
     // A relayed message may be lost on a later connection.
     if (packet.kind === 'survey' || (packet.kind === 'relayed' && packet.path.length > 0)) return;
-    // A new detour drops long messages. The short ones behind them are refused, and sent again.
-    if (packet.kind === 'relayed' && message.length <= longBytes) return;
     const { type, outcome } = packet.payload;
     if (type === 'forwardResponse' && (outcome as Fields)['kind'] === 'refused') this.#refusals++;
+    // A new detour drops long messages. The short ones behind them are refused, and sent again.
+    if (packet.kind === 'relayed' && message.length <= longBytes) return;
     const origin = packet.kind === 'relayed' ? packet.origin : from;
     const carried = this.#carried.get(connection) ?? new Map<string, number>();
     this.#carried.set(connection, carried);

@@ -48,7 +48,7 @@ export function mountTableDisk(
         return bytes;
       },
       readAtOnce: (...read) =>
-        faults.chance === 0 && dice.chance(cachedChance) ? readNow(...read) : null,
+        faults.chance === 0 && dice.chance(cachedChance) && !isClosed ? readNow(...read) : null,
       async close() {
         isClosed = true;
       },

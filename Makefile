@@ -143,7 +143,7 @@ course-comparison: build ## how many mistakes of the course a minute of the benc
 course-mutants: build ## which small changes of the course's solutions the grader misses; ARGS='--solution raft.ts --lines 114..144'
 	node dist/test/lab/course/mutants/run.js $(ARGS)
 
-bench: build ## measure everything, half an hour, and write docs/benchmarks.md; ARGS='core loop' for only these sections
+bench: build ## measure everything, in up to an hour, and write docs/benchmarks.md; ARGS='core loop' for only these sections
 	node dist/bench/run.js $(ARGS)
 
 profile: build ## where a loaded cluster spends its time; ARGS='dist/bench/core-child.js core 64' for a script

@@ -23,7 +23,7 @@ export interface ChildOptions {
 /** A program in which a defect has made something grow without end must not take the machine. */
 const heapMiB = 1024;
 
-/** What takes so much longer than its processor time waits for ever. */
+/** A program counts as hung if it still runs this long after its limit of processor time, in milliseconds. */
 const patienceMs = 30 * 60_000;
 
 const running = new Set<ChildProcess>();

@@ -108,7 +108,7 @@ export class Intake {
     const { missingBytes, arrivingManifestBytes } = this.#state;
     const { margins, isAtFloor } = this.#space.data;
     const bytes = missingBytes + this.#snapshotBytes;
-    // An earlier snapshot may have taken all room. That of an emptied leader must still fit, because it frees space.
+    // An earlier snapshot may have filled the disk. A tiny one must still fit, because it replaces those tables.
     if (bytes <= margins.floorBytes && (missingBytes === 0 || !isAtFloor)) return true;
     // The engine keeps the manifest. Without room for its copies, the member could never remove garbage.
     const lacking = bytes + (1 + manifestCopies) * arrivingManifestBytes - this.tableRoomBytes;

@@ -124,10 +124,6 @@ function byLoad(
   });
 }
 
-/**
- * Keys are on the disk, and a start applies only the log after the last snapshot.
- * So memory and the time of a start grow little with the keys.
- */
 function byKeys(print: Print): Promise<string> {
   return withCluster(1, async (cluster) => {
     const rows: string[][] = [];
@@ -174,7 +170,8 @@ Three members, and clients with a connection each:
 
 ${await byLoad(print, 'clients', ofClients)}
 
-One member, with 100 bytes in each key and its value. After the puts it is killed and restarted:
+One member, with 100 bytes in each key and its value. After the puts it is killed and restarted. It then applies the
+log since its last snapshot, which holds up to 300,000 of these keys. That decides the time of the start:
 
 ${await byKeys(print)}`;
   },

@@ -171,7 +171,7 @@ Three members, and clients with a connection each:
 ${await byLoad(print, 'clients', ofClients)}
 
 One member, with 100 bytes in each key and its value. After the puts it is killed and restarted. It then applies the
-log since its last snapshot, which holds up to 300,000 of these keys. That decides the time of the start:
+log since its last snapshot. That log holds up to about 300,000 of these keys, so the time of a start varies widely:
 
 ${await byKeys(print)}`;
   },

@@ -54,6 +54,8 @@ export class Lanes {
     if (packet.kind === 'direct' || packet.origin !== this.#options.id) return lane;
     const receiver = packet.path.at(-1);
     if (!this.#isPremature(to, receiver) || lane === 'main') return lane;
+    // Nobody repeats an answer. Without it, the command would be forwarded and logged again.
+    if (type === 'forwardResponse' && receiver !== undefined) return lane;
     // A short one would overtake what is still on the direct link.
     const directBytes = receiver === undefined ? 0 : this.#options.measures(receiver)?.waitingBytes;
     return isLong || (directBytes ?? 0) > longBytes ? null : lane;

@@ -22,13 +22,14 @@ function setUp() {
   });
   const direct = (type: string, bytes = 100) =>
     lanes.choose('b', { kind: 'direct', payload: { type } }, bytes);
-  const relayed = (origin: string, path: readonly string[], bytes: number) => {
+  const relayed = (
+    origin: string,
+    path: readonly string[],
+    bytes: number,
+    type = 'appendRequest',
+  ) => {
     const route = { origin: asNodeId(origin), number: 1, path: path.map(asNodeId) };
-    return lanes.choose(
-      'c',
-      { kind: 'relayed', ...route, payload: { type: 'appendRequest' } },
-      bytes,
-    );
+    return lanes.choose('c', { kind: 'relayed', ...route, payload: { type } }, bytes);
   };
   return { time, link, lanes, direct, relayed };
 }
@@ -71,6 +72,12 @@ test('a long message takes a detour only when that has lasted, and is never copi
   assert.deepEqual([relayed('a', ['b'], 100_000), relayed('a', [], 100_000)], ['bulk', null]);
   direct('heartbeatRequest');
   assert.equal(relayed('a', ['b'], 100_000), null);
+});
+
+test('a long result takes a new detour, because nobody repeats it, but it is not copied', () => {
+  const { relayed } = setUp();
+  assert.equal(relayed('a', ['b'], 100_000, 'forwardResponse'), 'bulk');
+  assert.equal(relayed('a', [], 100_000, 'forwardResponse'), null);
 });
 
 test('a node whose direct link has never been open may be far', () => {

@@ -15,6 +15,7 @@ import {
 } from '../../store/api/maintenance.ts';
 import { watchCreateRequest } from '../../store/api/watch.ts';
 import { everything } from '../../store/mvcc/ordered-map.ts';
+import { commandKinds } from '../../store/server/machine/commands.ts';
 import { EngineVersions } from '../../store/server/state/engine-versions.ts';
 import { Client, type Scene } from './client.ts';
 import type { Cluster } from './cluster.ts';
@@ -382,6 +383,9 @@ export class Audit {
     if (`${[...ledger.blamed]}` === member.node) world.reach('a damaged member is found');
     else world.break('no intact member is blamed', `${[...ledger.blamed]}, for ${machine.name}`);
     if (this.#scene.plan.victims === 'none') return;
+    // A member that was added and has never started keeps the level too low for this healing.
+    if (!member.supports(commandKinds.renewal) && !machines.includes(spare))
+      this.#cluster.startSpare();
     await this.#awaitHealing();
     await this.#checkMembers();
     world.reach('a member with other keys heals');

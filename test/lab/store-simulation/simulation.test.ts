@@ -36,6 +36,12 @@ integrationTest('every answer is that of the model, and every mode is reached', 
   assert.deepEqual([...missed], []);
 });
 
+integrationTest('a member with other keys heals when the last member has started', async () => {
+  const { violation, story } = await simulateStore(4914);
+  assert.equal(violation, null);
+  assert.match(story.join('\n'), /a key of n3 is damaged.* n4 starts.* n3 is whole/s);
+});
+
 integrationTest('a seed repeats exactly, also in another process', async () => {
   for (const seed of [2, 3]) {
     const { story } = await simulateStore(seed);

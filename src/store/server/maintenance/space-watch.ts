@@ -5,6 +5,7 @@ import type { Clock } from '../../../replica/index.ts';
 import type { Quota } from '../kv/quota.ts';
 import { compactedShare } from '../kv/space-compaction.ts';
 import type { Problem, Problems } from '../log/problems.ts';
+import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
 
 export interface SpaceWatchOptions {
@@ -58,13 +59,18 @@ export function watchSpace({ member, quota, clock, problems }: SpaceWatchOptions
   });
 }
 
-function corruption({ machine: { roster } }: Member): Problem | null {
+function corruption(member: Member): Problem | null {
+  const { roster } = member.machine;
   if (roster.corrupt.size === 0) return null;
   const peer = Array.from(roster.corrupt, (node) => roster.get(node)?.name || node).join(', ');
+  // Only a renewal ends this alarm.
+  const when = member.supports(commandKinds.renewal)
+    ? ''
+    : ', as soon as all members and learners have started with 0.3.0 or newer';
   return {
     what: 'alarm CORRUPT: the keys of a member differ from those of the majority',
     peer,
     cause: `the hash of the keys of ${peer} differs, so it serves no clients`,
-    remedy: `check the disk and the memory of ${peer}, and restart it with --rejoin, unless it has that flag. It then replaces itself`,
+    remedy: `check the disk and the memory of ${peer}, and restart it with --rejoin, unless it has that flag. It then replaces itself${when}`,
   };
 }

@@ -156,8 +156,8 @@ class StoreTest {
     const watching = this.#watchers.map((watcher) => watcher.until(last ?? 0));
     await this.#rest(Promise.all(watching), 'some watches get nothing more');
     if (!this.#over.aborted) {
-      const listed = this.#upkeep.untilListed(this.#members.names);
-      await this.#rest(listed, 'a member does not list all members');
+      const areListed = (): Promise<boolean> => this.#upkeep.areListed(this.#members.names);
+      await this.#demand(areListed, 'a member does not list all members');
       await this.#rest(this.#nemesis.untilHealthy(), 'a member does not catch up and vote');
       if (this.#options.bin === null) await this.#demandWhole();
     }
@@ -226,25 +226,27 @@ class StoreTest {
     return null;
   }
 
+  /** Asks until something holds. It must stop asking when it gives up, or this process would never end. */
+  async #demand(holds: () => Promise<boolean>, fault: string): Promise<void> {
+    let isOver = false;
+    const asking = until(this.#options.clock, holds, () => isOver);
+    await this.#rest(asking, fault);
+    isOver = true;
+  }
+
   /** All members must be ready, list no alarm, and have the same keys. */
   async #demandWhole(): Promise<void> {
-    let isOver = false;
-    const demand = (holds: () => Promise<boolean>, fault: string): Promise<unknown> =>
-      this.#rest(
-        until(this.#options.clock, holds, () => isOver),
-        fault,
-      );
     const readiness = this.#members.names.map((name) =>
-      demand(
+      this.#demand(
         () => isReadyVoter(this.#members.endpointOf(name)),
         `${name} is not ready, or lists an alarm`,
       ),
     );
-    await Promise.all([
-      ...readiness,
-      demand(() => this.#agreement.compare(), 'the members do not tell one hash of their keys'),
-    ]);
-    isOver = true;
+    const agreement = this.#demand(
+      () => this.#agreement.compare(),
+      'the members do not tell one hash of their keys',
+    );
+    await Promise.all([...readiness, agreement]);
   }
 
   /** The watcher that has seen the most. */

@@ -2,21 +2,18 @@
 
 import { rmSync, writeFileSync } from 'node:fs';
 import { createRandom, nextInteger } from '../../raft/index.ts';
-import type { Clock } from '../../replica/index.ts';
 import type { KeyValue } from '../../store/mvcc/requests.ts';
 import { type Backup as BackupFile, readBackup } from '../../store/server/backup/read-backup.ts';
 import { kept } from './ballast.ts';
 import { backUp, compact, listMembers } from './gateway.ts';
 import type { Backup } from './judge.ts';
 import { rotated } from './load.ts';
-import { sleep } from './sleep.ts';
 import type { TimeLimit } from './time-limit.ts';
 import type { StoreEvent } from './timeline.ts';
 import type { UserTest } from './users.ts';
 
 export interface UpkeepOptions {
   readonly endpoints: readonly string[];
-  readonly clock: Clock;
   readonly seed: number;
   /** Where a backup may be written. */
   readonly file: string;
@@ -27,9 +24,6 @@ export interface UpkeepOptions {
 
 /** The longest time between two operations of a kind, in milliseconds. */
 const maxPauseMs = 3000;
-
-/** When to ask again for the members, in milliseconds. */
-const retryMs = 100;
 
 export class Upkeep {
   readonly #options: UpkeepOptions;
@@ -97,16 +91,12 @@ export class Upkeep {
     await this.#compact(this.#options.endpoints, 0.5);
   }
 
-  /** Resolves when each member lists all members, with the addresses for clients. */
-  async untilListed(names: readonly string[]): Promise<void> {
+  /** Whether each member lists all members, with the addresses for clients. */
+  async areListed(names: readonly string[]): Promise<boolean> {
     const { endpoints } = this.#options;
     const right = names.map((name, at) => `${name} http://${endpoints[at]}`).sort();
-    for (const endpoint of endpoints) {
-      for (let told = ''; told !== right.join(); ) {
-        told = await listMembers(endpoint).then((all) => all.join(), String);
-        if (told !== right.join()) await sleep(this.#options.clock, retryMs);
-      }
-    }
+    const lists = await Promise.all(endpoints.map((one) => listMembers(one).catch(() => [])));
+    return lists.every((list) => list.join() === right.join());
   }
 
   /**

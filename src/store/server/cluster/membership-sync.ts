@@ -53,16 +53,25 @@ const isSame = (membership: Membership, { voters, learners }: Wanted): boolean =
 export function syncMembership(member: Member, guard: Pick<Guard, 'cluster'>, clock: Clock): void {
   const { replica, machine } = member;
   let isBusy = false;
-  clock.every(lookMs, () => {
-    if (isBusy || replica.leader !== member.node) return;
-    const next = nextMembers(replica.status(), machine.roster, guard.cluster);
-    if (next === null) return;
-    isBusy = true;
+  const done = (): void => {
+    isBusy = false;
+  };
+  const wanted = (): Wanted | null =>
+    replica.leader === member.node
+      ? nextMembers(replica.status(), machine.roster, guard.cluster)
+      : null;
+  const change = (): void => {
+    const next = wanted();
+    if (next === null) return done();
     // If the change is refused, for example after an election, the current leader retries.
     void replica
       .changeMembership(next.voters.map(asNodeId), next.learners.map(asNodeId))
-      .finally(() => {
-        isBusy = false;
-      });
+      .finally(done);
+  };
+  clock.every(lookMs, () => {
+    if (isBusy || wanted() === null) return;
+    isBusy = true;
+    // A new leader may not have applied a removal that Raft has completed. It would add that member again.
+    member.query(() => clock.defer(change), { timeoutMs: Number.POSITIVE_INFINITY, fail: done });
   });
 }

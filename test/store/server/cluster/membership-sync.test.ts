@@ -1,0 +1,42 @@
+/** The leader makes Raft's membership follow the roster. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { asNodeId, membershipOf } from '../../../../src/raft/index.ts';
+import { syncMembership } from '../../../../src/store/server/cluster/membership-sync.ts';
+import { Roster } from '../../../../src/store/server/machine/roster.ts';
+import type { Member } from '../../../../src/store/server/member/member.ts';
+
+/** The learners that a leader asks for, if its roster has "b" and Raft has not. */
+async function learnersAfter(catchUp: (roster: Roster) => void): Promise<string[]> {
+  const clock = new VirtualClock();
+  const roster = new Roster();
+  roster.change({ kind: 'add', node: 'b', peerURLs: ['http://b:1'], isLearner: true });
+  const asked: string[] = [];
+  const replica = {
+    leader: 'a',
+    status: () => ({ id: 'a', membership: membershipOf([asNodeId('a')]), peers: [] }),
+    changeMembership: (_voters: string[], learners: string[]) => {
+      asked.push(...learners);
+      return new Promise(() => {});
+    },
+  };
+  const query = (read: () => void): void => {
+    catchUp(roster);
+    read();
+  };
+  const member = { node: 'a', replica, machine: { roster }, query } as unknown as Member;
+  syncMembership(member, { cluster: null }, clock);
+  await clock.advance(1000);
+  return asked;
+}
+
+test('a member that the roster has is added', async () => {
+  assert.deepEqual(await learnersAfter(() => {}), ['b']);
+});
+
+test('a leader that has not applied a removal yet does not add that member again', async () => {
+  const remove = (roster: Roster): void => roster.change({ kind: 'remove', node: 'b' });
+  assert.deepEqual(await learnersAfter(remove), []);
+});

@@ -4,8 +4,10 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { happens } from '../../../src/lab/store/sleep.ts';
-import { realClock } from '../../../src/replica/index.ts';
+import { runStoreTest } from '../../../src/lab/store/run.ts';
+import { happens, sleep } from '../../../src/lab/store/sleep.ts';
+import { Upkeep } from '../../../src/lab/store/upkeep.ts';
+import { type Clock, realClock } from '../../../src/replica/index.ts';
 import { repositoryFile, run } from '../../process.ts';
 import { isDeep } from '../../tiers.ts';
 
@@ -34,6 +36,42 @@ test('a program that cannot run the store ends the test at once, and says why', 
     stderr,
     /n\d has ended by itself \(3\): see n\d\.log in store.*\n.*: no such cluster/,
   );
+});
+
+test('members that never list their addresses are a fault, and the test stops asking them', async (t) => {
+  const store = mkdtempSync(join(tmpdir(), 'raftwright-store-test-'));
+  t.after(() => rmSync(store, { recursive: true }));
+  const bin = join(store, 'program');
+  const serve = `"${repositoryFile('bin/raftwright')}" serve "$@"`;
+  writeFileSync(bin, `#!/bin/sh\nexec ${serve} --advertise-client-urls http://wrong:1\n`, {
+    mode: 0o755,
+  });
+  // The patience is counted in timers of a second. They run fast while the members are asked for their lists.
+  const asking = t.mock.method(Upkeep.prototype, 'areListed');
+  let hurried = 0;
+  const after: Clock['after'] = (ms, action) => {
+    const isHurried = ms === 1000 && asking.mock.callCount() > 0 && hurried++ < 120;
+    return realClock.after(isHurried ? 1 : ms, action);
+  };
+  const { faults } = await runStoreTest({
+    names: ['n1'],
+    bin,
+    clients: 1,
+    rate: 10,
+    timeLimitSeconds: 0.1,
+    faults: [],
+    nemesisIntervalSeconds: 1,
+    seed: 1,
+    store,
+    startedAt: new Date(),
+    clock: { ...realClock, after },
+    print: () => {},
+    interrupt: new AbortController().signal,
+  });
+  assert.deepEqual(faults, ['a member does not list all members, although all faults are over']);
+  const asked = asking.mock.callCount();
+  await sleep(realClock, 300);
+  assert.equal(asking.mock.callCount(), asked);
 });
 
 test('minutes in which the machine stands still are not counted', async () => {

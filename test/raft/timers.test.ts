@@ -119,6 +119,27 @@ test('every node uses the timeout that the leader measures, and it falls again',
   }
 });
 
+test('a leader whose timeout falls at once asks its quiet followers before it steps down', () => {
+  const network = new SlowNetwork(three, () => 0);
+  network.run(1000);
+  const [leader] = network.leaders;
+  assert.ok(leader !== undefined);
+  const { term } = network;
+  // With this timeout, the leader had no reason to ask for so long.
+  const state = leader.raft.save();
+  assert.ok(state.role.kind === 'leader');
+  state.electionTicks = 100;
+  state.role.ticksSinceAdapted = 100;
+  for (const progress of state.role.progress) {
+    progress.ticksSinceContact = 120;
+    progress.ticksSinceAsked = 120;
+  }
+  Object.assign(leader.raft.view, state);
+  network.run(200);
+  assert.ok(leader.raft.status().electionTicks <= idleTicks);
+  assert.deepEqual([leader.role, network.term], ['leader', term]);
+});
+
 test('a leader whose process was held up wants a longer timeout, and forgets that in a minute', () => {
   const network = new SlowNetwork(three, () => 0);
   network.run(1000);

@@ -27,7 +27,13 @@ import { defaultSettings } from '../settings.ts';
 import type { Leader, RaftState } from '../state.ts';
 import type { NodeId } from '../types.ts';
 import { crowdingOf } from './backoff.ts';
-import { allowance, heartbeatInterval, silenceLimit } from './heartbeats.ts';
+import {
+  allowance,
+  excuseUnasked,
+  heartbeatInterval,
+  quietTime,
+  silenceLimit,
+} from './heartbeats.ts';
 import { linkTicks } from './links.ts';
 import { preVoteStart, quorumRoundTrip } from './round-trips.ts';
 
@@ -97,7 +103,9 @@ export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void 
   const forStalls = Math.max(allowance(state), stallMargin * state.stallTicks);
   const wanted = Math.max(byNetwork, leader.intervalTicks + forStalls, state.alarmTicks);
   const most = growthPerRound * state.electionTicks;
+  const quietBefore = quietTime(state);
   state.electionTicks = clampElectionTicks(state, Math.min(wanted, most));
+  if (quietTime(state) < quietBefore) excuseUnasked(state, leader);
 }
 
 /**

@@ -142,6 +142,17 @@ export function silenceLimit(state: RaftState<unknown>, peer: NodeId): number {
   return state.settings.quietTicks === 0 ? patience : 2 * patience + quietTime(state);
 }
 
+/**
+ * The quiet time has shrunk. A follower that was not asked during the longer one must not reach the
+ * new silence limit before it can answer.
+ */
+export function excuseUnasked(state: RaftState<unknown>, leader: Leader): void {
+  for (const progress of leader.progress) {
+    if (progress.ticksSinceAsked < progress.ticksSinceContact) continue;
+    progress.ticksSinceContact = Math.min(progress.ticksSinceContact, quietTime(state));
+  }
+}
+
 /** The least time by which a follower's election timeout exceeds its leader's interval. */
 export function allowance({ settings }: RaftState<unknown>): number {
   return settings.electionTimeoutTicks.min - settings.heartbeatTicks;

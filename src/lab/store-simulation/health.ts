@@ -9,6 +9,8 @@ const healingsPerDay = 3;
 export class Health {
   /** False until the member has joined, and from each damage or loss until it is back in its role. */
   isWhole = false;
+  /** Whether it has been whole at some time. */
+  hasJoined = false;
   /** When the member has first called itself damaged since it was whole. */
   reportedMs: number | null = null;
   readonly #name: string;
@@ -67,6 +69,7 @@ export class Health {
   noteWhole(): void {
     this.#world.tell(`${this.#name} is whole`);
     this.isWhole = true;
+    this.hasJoined = true;
     this.reportedMs = null;
   }
 

@@ -249,10 +249,20 @@ export class Machine {
     if (/member is damaged|damaged file is/.test(message))
       this.#noteReport(`${message}: ${fields?.['cause']}`);
     if (/damaged.*written again/.test(message)) world.reach('a member writes a damaged file again');
+    if (/do not show that it belongs/.test(`${fields?.['cause']}`) && !this.health.hasJoined)
+      world.clock.defer(() => this.#startAfresh(life));
     if (level !== 'info' || /elected|the keys/.test(message))
       world.tell(
         `  ${name} logs: ${message} ${level === 'info' ? show(fields ?? {}) : (fields?.['cause'] ?? fields?.['reason'] ?? '')}`,
       );
+  }
+
+  /** What a person does for a new member that is damaged before the cluster knows its directory. */
+  #startAfresh(life: Life): void {
+    if (this.life !== life) return;
+    this.#options.world.tell(`a person moves the directory of ${this.name} away`);
+    this.wipe();
+    this.start();
   }
 
   #noteFull(): void {

@@ -73,9 +73,12 @@ export const answerMs = (network: Network): number =>
 export const transferMs = (network: Network, bytes: number): number =>
   worst(network, (link) => sendingMs(link, 1.2 * bytes));
 
-/** After a lost packet, a survey may choose a detour. A new one carries no long message for this long. */
+/** A lost packet, or the first large value on a thin link, can make a survey choose a detour. */
+const mayBeAvoided = ({ loss, bitsPerSecond }: Link): boolean => loss > 0 || bitsPerSecond <= 4e6;
+
+/** A new detour carries no long message for this long. */
 export const detourMs = (network: Network): number =>
-  worst(network, (link) => (link.loss > 0 ? patiencesToConnect * slowPatienceMs : 0));
+  worst(network, (link) => (mayBeAvoided(link) ? patiencesToConnect * slowPatienceMs : 0));
 
 /**
  * The limit for the first write after a leader is lost. etcd waits for up to twice its election timeout. Without the flag,

@@ -42,6 +42,12 @@ integrationTest('a member with other keys heals when the last member has started
   assert.match(story.join('\n'), /a key of n3 is damaged.* n4 starts.* n3 is whole/s);
 });
 
+integrationTest('a new member that is damaged at once joins with an empty directory', async () => {
+  const { violation, story } = await simulateStore(2433);
+  assert.equal(violation, null);
+  assert.match(story.join('\n'), /moves the directory of n4 away.* n4 is whole/s);
+});
+
 integrationTest('a seed repeats exactly, also in another process', async () => {
   for (const seed of [2, 3]) {
     const { story } = await simulateStore(seed);

@@ -10,7 +10,7 @@ test('the quota and alarms are reported while they last', async () => {
   const world = told();
   const keyspace = { databaseBytes: 0, deferred: { isPostponed: false } };
   const machine = { keyspace, roster: new Roster() };
-  const member = { hasCaughtUp: true, machine } as unknown as Member;
+  const member = { hasCaughtUp: true, machine, supports: () => false } as unknown as Member;
   const quota = new Quota(member, 100, world.clock);
   watchSpace({ ...world, member, quota });
   const openAt = async (bytes: number): Promise<string> => {
@@ -27,4 +27,5 @@ test('the quota and alarms are reported while they last', async () => {
   assert.equal(await openAt(74), '');
   machine.roster = new Roster({ members: [], removed: [], corrupt: ['b'] });
   assert.equal(await openAt(0), 'alarm:CORRUPT');
+  assert.match(world.problems.open[0]?.remedy ?? '', /as soon as all members and learners/);
 });

@@ -18,8 +18,8 @@ test('the store answers as the model does, through the faults of a seed', async 
   assert.equal((await simulateStore(1)).violation, null);
 });
 
-/** These shorten the search, and nothing else depends on them. */
-const seedsOfRareModes = [30, 32, 35, 51, 66, 192, 332, 602];
+/** If the test misses a mode, add a seed that reaches it. Some come in one seed of 200. */
+const seedsOfRareModes = [30, 32, 35, 51, 66, 602, 2916];
 
 integrationTest('every answer is that of the model, and every mode is reached', async () => {
   const missed = new Set(allModes);
@@ -31,8 +31,8 @@ integrationTest('every answer is that of the model, and every mode is reached', 
   const usual = isDeep ? 300 : 20;
   for (let seed = 1; seed <= usual; seed++) await check(seed);
   for (const seed of seedsOfRareModes) await check(seed);
-  // A change of the store may change what a seed reaches. Then the search goes on until each mode has come.
-  for (let seed = usual + 1; missed.size > 0 && seed <= 1000; seed++) await check(seed);
+  // A change of the store may change what a seed reaches. A longer search would look like a hang.
+  for (let seed = usual + 1; missed.size > 0 && seed <= usual + 100; seed++) await check(seed);
   assert.deepEqual([...missed], []);
 });
 

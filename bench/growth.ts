@@ -10,6 +10,9 @@ import { ownStore, StoreCluster } from './store-cluster.ts';
 /** Both the time to get warm, and that of the measurement. */
 const roundMs = 2000;
 
+/** A new member is many times slower until V8 has compiled its code, which it does after a number of calls. */
+const warmUpPuts = 30_000;
+
 interface Load {
   readonly clients: number;
   /** All clients share as many, or each has its own. */
@@ -20,6 +23,7 @@ interface Load {
 const usual: Load = { clients: 32, connections: 8, valueBytes: 256 };
 
 interface Cost {
+  readonly count: number;
   readonly perSecond: number;
   /** The processor time of all members for a put, in microseconds. */
   readonly micros: number;
@@ -45,6 +49,7 @@ async function puts(cluster: StoreCluster, load: Partial<Load> = {}): Promise<Co
     };
     await Promise.all(Array.from({ length: clients }, (_, at) => client(at)));
     return {
+      count: times.length,
       perSecond: (1000 * times.length) / (performance.now() - startMs),
       micros: (1000 * (cluster.cpuMs - startCpuMs)) / times.length,
       medianMs: median(times),
@@ -54,6 +59,11 @@ async function puts(cluster: StoreCluster, load: Partial<Load> = {}): Promise<Co
   const cost = await round();
   for (const connection of all) connection.close();
   return cost;
+}
+
+async function warmUp(cluster: StoreCluster): Promise<void> {
+  let count = 0;
+  while (count < warmUpPuts) count += (await puts(cluster)).count;
 }
 
 /** Adds keys with 100 bytes each, 128 in a transaction. */
@@ -100,7 +110,11 @@ async function withCluster<Result>(
 async function byMembers(print: Print): Promise<string> {
   const rows: string[][] = [];
   for (const size of [1, 3, 5, 9]) {
-    const row = [`${size}`, ...costRow(await withCluster(size, (cluster) => puts(cluster)))];
+    const cost = await withCluster(size, async (cluster) => {
+      await warmUp(cluster);
+      return puts(cluster);
+    });
+    const row = [`${size}`, ...costRow(cost)];
     print(`members: ${row.join('  ')}`);
     rows.push(row);
   }
@@ -114,6 +128,7 @@ function byLoad(
   loads: readonly (readonly [name: string, load: Partial<Load>])[],
 ): Promise<string> {
   return withCluster(3, async (cluster) => {
+    await warmUp(cluster);
     const rows: string[][] = [];
     for (const [name, load] of loads) {
       const row = [name, ...costRow(await puts(cluster, load))];
@@ -133,6 +148,7 @@ function byKeys(print: Print): Promise<string> {
       await fill(client, filled, keys);
       client.close();
       filled = keys;
+      await warmUp(cluster);
       const cost = await puts(cluster);
       await cluster.stop();
       const startMs = performance.now();
@@ -158,7 +174,7 @@ export const growth: Benchmark = {
       (valueBytes) => [figure(valueBytes), { valueBytes }] as const,
     );
     return `${usual.clients} clients on ${usual.connections} connections put ${usual.valueBytes} bytes, which a majority syncs to disk. Processor time is that of all members
-for one put. Each cluster is a few seconds old, so V8 is still compiling its code.
+for one put. Each cluster first takes at least ${figure(warmUpPuts)} puts, so that V8 compiles its code.
 
 ${await byMembers(print)}
 

@@ -21,7 +21,7 @@ import {
   sorted,
 } from './picking.ts';
 import { RunCursor } from './run.ts';
-import { type EngineSpace, endlessSpace, freeClaim, type SpaceClaim } from './space.ts';
+import { type EngineSpace, endlessSpace, type SpaceClaim } from './space.ts';
 import type { Table } from './table.ts';
 import type { TableInfo } from './table-format.ts';
 import { levelsAfterThinning, newerThan, survey, Thinning } from './thinning.ts';
@@ -179,7 +179,10 @@ export class Compactor {
     claimFor: (bytes: number) => SpaceClaim | null,
   ): Promise<void> | null {
     const { inputs, overlapped, isMove } = compaction;
-    const claim = isMove ? freeClaim : claimFor(bytesOf([...inputs, ...overlapped]));
+    // A move writes no table, but a manifest.
+    const claim = isMove
+      ? this.#options.space.claimUrgently(0)
+      : claimFor(bytesOf([...inputs, ...overlapped]));
     return claim && this.#compact(compaction, claim).finally(() => claim.end());
   }
 

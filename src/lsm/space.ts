@@ -18,7 +18,7 @@ export interface EngineSpace {
   claimUrgently(bytes: number): SpaceClaim | null;
 }
 
-export const freeClaim: SpaceClaim = { use() {}, end() {} };
+const freeClaim: SpaceClaim = { use() {}, end() {} };
 
 export const endlessSpace: EngineSpace = {
   fileBytes: Number.POSITIVE_INFINITY,

@@ -71,6 +71,23 @@ test('a table that is all garbage needs no space, and the others wait until ther
   assert.equal(engine.diskBytes, 0);
 });
 
+test('tables change their level only if there is space for the manifest', async () => {
+  const { disk, engine, limits } = await tightEngine();
+  limits.urgentBytes = -1;
+  for (const at of [4, 3, 2, 1]) {
+    engine.write([[keyOf(at), Buffer.alloc(100)]]);
+    await engine.flush();
+  }
+  disk.onChange = (what) => assert.fail(what);
+  await engine.compacted();
+  assert.ok(engine.waitsForSpace);
+
+  disk.onChange = () => {};
+  limits.urgentBytes = 0;
+  await engine.compacted();
+  assert.equal(engine.waitsForSpace, false);
+});
+
 test('a snapshot keeps the tables that thinning has replaced, until it is released', async () => {
   const { engine, fill } = await tightEngine();
   await fill(100);

@@ -151,6 +151,8 @@ export class SpaceAccount implements StateSpace {
   /** Only one step at a time takes the space of deletions: the next waits until the replaced tables are gone. */
   claimUrgently(bytes: number): SpaceClaim | null {
     if (this.rival.isThere) return null;
+    // Such a step writes only a manifest, which is among the debts.
+    if (bytes === 0) return this.availableBytes >= 0 ? this.#promise(0) : null;
     const leftBytes =
       this.replacedBytes() > 0 ? this.margins.deletionFloorBytes + this.#usage.leasedBytes : 0;
     const fits = this.availableBytes - bytes >= Math.max(leftBytes, 2 * this.margins.floorBytes);

@@ -252,7 +252,10 @@ export class SpaceKeeper {
     const { space, clock, state } = this.#options;
     const isSettled = !state.tables?.isThinning && clock.now() - this.#workedMs >= removalMs;
     if (this.#goOnCollecting === null || !isSettled || this.#isCollectorStuck) return;
-    this.#collectorFloorBytes = space.data.availableBytes / 2;
+    const { availableBytes, margins } = space.data;
+    // A view keeps replaced tables. Thinning waits until they are gone, and then needs the space that is left.
+    if (availableBytes < margins.collectorFloorBytes && space.data.replacedBytes() > 0) return;
+    this.#collectorFloorBytes = availableBytes / 2;
     this.#goOnCollecting();
     this.#goOnCollecting = null;
   }

@@ -125,6 +125,16 @@ test('while replaced tables wait for a snapshot, further steps leave the space o
   assert.notEqual(account.claimUrgently(984_000), null);
 });
 
+test('a step that writes no table needs only the space of the debts', async () => {
+  const { account } = await new FileSystem().begin();
+  account.replacedBytes = () => 1;
+  account.unwrittenBytes = () => 1_000_000;
+  assert.equal(account.claimUrgently(1), null);
+  assert.notEqual(account.claimUrgently(0), null);
+  account.unwrittenBytes = () => 1_000_001;
+  assert.equal(account.claimUrgently(0), null);
+});
+
 test('on a disk without a free byte, a write takes what it needs from the reserve, also at a start', async () => {
   const system = new FileSystem();
   await (await system.begin()).account.close();

@@ -108,6 +108,24 @@ integrationTest(
   },
 );
 
+integrationTest('the collector leaves space for thinning while a view keeps tables', async () => {
+  const { cluster, small, load } = await found(1, 1);
+  await assert.rejects(async () => {
+    for (let at = 0; ; at = (at + 50) % 100) await load.put(at, 50);
+  }, noSpace);
+  const view = memberAt(small).machine.keyspace.versions.view();
+
+  await load.compact();
+  await cluster.pass(8000);
+
+  const files = [...small.volume.log.files.values(), ...small.volume.tables.files.values()];
+  const leftBytes = files.reduce((left, { length }) => left - length, smallBytes);
+  assert.ok(leftBytes > smallBytes / 12, `${leftBytes}`);
+  view.release();
+  await load.untilTaken();
+  await load.check();
+});
+
 integrationTest('a lease ends although its keys have filled the disk', async () => {
   const { load } = await found(1, 300);
   load.lease = 7n;

@@ -44,7 +44,10 @@ export async function keepRelieving(
       volume.capacityBytes *= 2;
     }
   };
+  const failedSnapshots = (): number =>
+    world.reached.get('results beyond the reserve fail a snapshot') ?? 0;
   for (;;) {
+    const failedBefore = failedSnapshots();
     await world.sleep(patienceMs);
     if (!machines.some(isStuck)) continue;
     world.reach('a member stays behind until keys are deleted');
@@ -53,8 +56,13 @@ export async function keepRelieving(
     if (other !== undefined) await clearAt(other);
     if (most('commitIndex') === committed && most('lastIndex') > committed)
       enlarge(machines.filter(isStuck), 'no majority has room');
-    else if (machines.some(isStuck))
-      enlarge(tooSmallForResults(machines), 'a snapshot keeps a large result');
+    else if (machines.some(isStuck)) {
+      const hasFailed = failedSnapshots() > failedBefore;
+      enlarge(
+        hasFailed ? machines : tooSmallForResults(machines),
+        'a snapshot keeps a large result',
+      );
+    }
   }
 }
 

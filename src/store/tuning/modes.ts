@@ -23,6 +23,7 @@ export const modes = [
   'a write finds no space',
   'a message finds no space',
   'a full follower gets a snapshot',
+  'results beyond the reserve fail a snapshot',
   // Writes.
   'a value is kept apart',
   'a transaction hides its own put',

@@ -19,7 +19,7 @@ test('the store answers as the model does, through the faults of a seed', async 
 });
 
 /** If the test misses a mode, add a seed that reaches it. Some come in one seed of 200. */
-const seedsOfRareModes = [30, 32, 35, 51, 66, 602, 2916];
+const seedsOfRareModes = [30, 32, 35, 51, 66, 602, 2916, 3756];
 
 integrationTest('every answer is that of the model, and every mode is reached', async () => {
   const missed = new Set(allModes);

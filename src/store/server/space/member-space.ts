@@ -5,6 +5,7 @@ import type { Clock } from '../../../replica/index.ts';
 import type { FileStore } from '../../../storage/index.ts';
 import type { Store } from '../../../storage/store.ts';
 import { withLoading } from '../../../storage/with-loading.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { reserveDirectory } from '../directory/state-directory.ts';
 import type { Host } from '../host.ts';
@@ -41,17 +42,20 @@ export class MemberSpace {
   #snapshotBytes = 0;
   readonly #statfs: Host['statfs'];
   readonly #devices: readonly (number | undefined)[];
+  readonly #thresholds: Thresholds;
 
   private constructor(
-    [data, log = data]: readonly [SpaceAccount, SpaceAccount?],
+    [data, log]: readonly [SpaceAccount, SpaceAccount],
     devices: readonly (number | undefined)[],
     statfs: Host['statfs'],
+    thresholds: Thresholds,
   ) {
     this.data = data;
     this.log = log;
     this.accounts = [...new Set([data, log])];
     this.#devices = devices;
     this.#statfs = statfs;
+    this.#thresholds = thresholds;
   }
 
   static async open(flags: SpaceFlags, host: Host, clock: Clock): Promise<MemberSpace> {
@@ -73,7 +77,8 @@ export class MemberSpace {
     const devices = [await deviceOf(dataDir), await deviceOf(walDir ?? dataDir)];
     const isApart = walDir !== null && devices[0] !== devices[1];
     const data = await open(dataDir);
-    return new MemberSpace(isApart ? [data, await open(walDir)] : [data], devices, host.statfs);
+    const log = isApart ? await open(walDir) : data;
+    return new MemberSpace([data, log], devices, host.statfs, thresholds);
   }
 
   /** What the entries may write that are not applied yet. A command may also copy the versions that it replaces. */
@@ -126,8 +131,11 @@ export class MemberSpace {
     const { availableBytes, margins } = this.data;
     let mostBytes = Math.max(2 * margins.floorBytes, (availableBytes + this.#snapshotBytes) / 2);
     for (const part of parts) {
-      if (part.length > mostBytes)
+      if (part.length > mostBytes) {
+        if (part.length > margins.reserveBytes)
+          this.#thresholds.onMode?.('results beyond the reserve fail a snapshot');
         throw new Error('the disk has no room for the results in the snapshot');
+      }
       mostBytes = Number.POSITIVE_INFINITY;
       yield part;
     }

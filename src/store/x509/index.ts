@@ -1,6 +1,7 @@
 /** Judges certificates as etcd does. Node.js does the handshake, and checks single signatures. */
 
 export { type Certificate, isSame, quoted, readCertificate, titleOf } from './certificate.ts';
+export { hostsOf, judgeServer } from './judge.ts';
 export { isFor, type Names } from './names.ts';
 export { certificatesIn, readPem } from './pem.ts';
 export { revokedIn } from './revoked.ts';

@@ -27,7 +27,7 @@ export interface Demands {
 
 export interface Fault {
   /** `purpose` is only for the first certificate. */
-  readonly kind: 'untrusted' | 'dates' | 'purpose' | 'other';
+  readonly kind: 'untrusted' | 'dates' | 'purpose' | 'host' | 'other';
   /** The end of a sentence about the first certificate. */
   readonly text: string;
 }

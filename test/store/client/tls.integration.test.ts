@@ -60,10 +60,13 @@ testWithEach('an error names what is wrong with the certificate of a server', as
   const old = await start({ tls: [authority.issue('old', { days: -1 }), authority] });
   assert.match((await errorOf(good)).message, /not issued by a CA in tls\.ca/);
   assert.match((await errorOf(good, { ca: new Authority().cert })).message, /not issued by a CA/);
-  assert.match((await errorOf(good, { ca })).message, /127\.0\.0\.1 is not in the cert's list/);
+  assert.match(
+    (await errorOf(good, { ca })).message,
+    /not for the host 127\.0\.0\.1, but for DNS:store/,
+  );
   assert.match((await errorOf(old, { ca })).message, /has expired/);
   const { message } = await errorOf(`${old},${good}`, { ca });
-  for (const one of [/has expired/, /in the cert's list/]) assert.match(message, one);
+  for (const one of [/has expired/, /not for the host/]) assert.match(message, one);
 
   const store = connect({ endpoints: [good], tls: { ca, servername: 'store.test' } });
   assert.equal(await store.get('a'), undefined);

@@ -3,6 +3,7 @@
 import {
   allows,
   type Certificate,
+  hostsOf,
   isFor,
   isSame,
   titleOf,
@@ -11,7 +12,7 @@ import {
 } from '../../x509/index.ts';
 import type { Problem } from '../log/problems.ts';
 import type { CertificateUse } from './certificate-uses.ts';
-import { hostsOf, nameFault, revocationFault } from './checks.ts';
+import { nameFault, revocationFault } from './checks.ts';
 
 /** The worst comes first. A host that does not match may be tolerated for years, so it must not hide another problem. */
 const ranks = { invalid: 0, refused: 1, soon: 2, doubtful: 3, clientHost: 4, peerHost: 5 } as const;

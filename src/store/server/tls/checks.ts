@@ -6,6 +6,7 @@ import type { Verifier } from '../../../transport/index.ts';
 import {
   type Certificate,
   type Chain,
+  hostsOf,
   isFor,
   isSame,
   missing,
@@ -64,12 +65,6 @@ export function verifierOf(
     },
   };
 }
-
-/** The most characters of a certificate's hosts in a message. */
-const maxShown = 200;
-
-export const hostsOf = ({ x509 }: Certificate): string =>
-  x509.subjectAltName?.slice(0, maxShown) ?? 'no host';
 
 export function nameFault(own: Certificate, { commonNames, hosts }: Rules): string | null {
   if (commonNames.length > 0 && !commonNames.includes(own.commonName)) {

@@ -3,7 +3,7 @@
 export { type Certificate, isSame, quoted, readCertificate, titleOf } from './certificate.ts';
 export { hostsOf, judgeServer } from './judge.ts';
 export { isFor, type Names } from './names.ts';
-export { certificatesIn, readPem } from './pem.ts';
+export { certificatesIn, pemOf, readPem } from './pem.ts';
 export { revokedIn } from './revoked.ts';
 export { missing, shownChains } from './shown-chains.ts';
 export { allows, type Chain, type Purpose, untrusted, type Verdict, verify } from './verify.ts';

@@ -22,3 +22,17 @@ export function readPem(text: string): Certificate {
   }
   return readCertificate(x509);
 }
+
+export function pemOf(label: string, bytes: Buffer): string {
+  const lines = bytes.toString('base64').match(/.{1,64}/g) ?? [];
+  return [`-----BEGIN ${label}-----`, ...lines, `-----END ${label}-----\n`].join('\n');
+}
+
+/**
+ * Node.js must not get the bytes themselves. It would look for PEM in them first, and so read another certificate that
+ * this one has in an extension.
+ *
+ * @throws Error when this is no certificate
+ */
+export const x509Of = (der: Buffer): X509Certificate =>
+  new X509Certificate(pemOf('CERTIFICATE', der));

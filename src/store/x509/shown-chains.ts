@@ -10,10 +10,11 @@
  * verify, and finally not at all. Valid chains that need it are kept.
  */
 
-import { X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
 import { type Certificate, readCertificate } from './certificate.ts';
+import { x509Of } from './pem.ts';
 import type { Chain } from './verify.ts';
 
 /** Returns what is wrong with a chain, as the end of a sentence about its first certificate, or null. */
@@ -75,7 +76,7 @@ function onePathOf(socket: TLSSocket): X509Certificate[] {
   for (; next?.raw !== undefined && !path.has(next); next = next.issuerCertificate) path.add(next);
   // Node.js adds the trusted root, whose serial number must not be looked up in a revocation list.
   const shown = [...path].filter((it, at) => at === 0 || it.issuerCertificate !== it);
-  return shown.slice(0, maxPathLength).map(({ raw }) => new X509Certificate(raw));
+  return shown.slice(0, maxPathLength).map(({ raw }) => x509Of(raw));
 }
 
 function judged(shown: readonly X509Certificate[], judge: Judge): string | null {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
 import { type Chain, readPem, verify } from '../../../src/store/x509/index.ts';
 import { ShownChains } from '../../../src/store/x509/shown-chains.ts';
-import { authority, type Issued, leaf } from './issuing.ts';
+import { authority, der, type Issued, leaf } from './issuing.ts';
 
 const root = authority(null);
 const between = authority(root);
@@ -60,4 +60,15 @@ test('callers cannot make Node.js lose more and more memory', () => {
 test('a Node.js that loses nothing always gives the whole chain', () => {
   const { call } = world(false);
   for (let round = 0; round < 30; round++) assert.equal(call([leaf(between), between], 1), null);
+});
+
+test("a certificate that has another one's text in an extension does not pass for that one", () => {
+  const { call } = world(true);
+  const extensions = [{ id: '1.2.3.4', value: der(0x04, `\n${leaf(root).cert}`) }];
+  const forged = leaf(null, { extensions });
+  // The way in which chains are read changes with the memory that is lost.
+  for (let round = 0; round < 30; round++) {
+    assert.notEqual(call([forged]), null);
+    call([leaf(between), between]);
+  }
 });

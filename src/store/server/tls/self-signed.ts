@@ -5,6 +5,7 @@
 
 import { generateKeyPairSync, randomBytes, sign } from 'node:crypto';
 import { isIPv4 } from 'node:net';
+import { pemOf } from '../../x509/index.ts';
 
 function der(tag: number, ...contents: readonly Uint8Array[]): Buffer {
   const body = Buffer.concat(contents);
@@ -21,11 +22,6 @@ const integer = (bytes: Uint8Array): Buffer => der(0x02, bytes);
 const octets = (bytes: Uint8Array): Buffer => der(0x04, bytes);
 const text = (value: string): Buffer => der(0x0c, Buffer.from(value));
 const identifier = (hex: string): Buffer => der(0x06, Buffer.from(hex, 'hex'));
-
-function pem(label: string, contents: Buffer): string {
-  const lines = contents.toString('base64').match(/.{1,64}/g) ?? [];
-  return [`-----BEGIN ${label}-----`, ...lines, `-----END ${label}-----\n`].join('\n');
-}
 
 /** 1.2.840.10045.4.3.2 */
 const ecdsaWithSha256 = sequence(identifier('2a8648ce3d040302'));
@@ -87,7 +83,7 @@ export function selfSigned({ hosts, fromMs, toMs }: SelfSignedOptions): {
   // A bit string begins with the number of unused bits at its end.
   const bits = der(0x03, Buffer.of(0), signature);
   return {
-    cert: pem('CERTIFICATE', sequence(contents, ecdsaWithSha256, bits)),
+    cert: pemOf('CERTIFICATE', sequence(contents, ecdsaWithSha256, bits)),
     key: String(privateKey.export({ type: 'pkcs8', format: 'pem' })),
   };
 }

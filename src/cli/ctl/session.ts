@@ -21,6 +21,8 @@ export interface SessionFlags {
   readonly isStrict: boolean;
 }
 
+const tlsFlags = { ca: '--cacert', cert: '--cert', key: '--key' };
+
 export class Session {
   readonly endpoints: readonly string[];
   readonly store: StoreClient<Uint8Array>;
@@ -45,7 +47,7 @@ export class Session {
   }
 
   #open(endpoints: readonly string[]): Channel {
-    const parsed = parseEndpoints(endpoints, this.#tls);
+    const parsed = parseEndpoints(endpoints, this.#tls, tlsFlags);
     return new Channel(parsed, this.timeoutMs, this.#auth, this.#isStrict);
   }
 
@@ -94,10 +96,7 @@ export class Session {
 
 /** The text of an error. The client library names its options, which are flags here. */
 export const explanationOf = (error: unknown): string =>
-  messageOf(error)
-    .replace('tls.cert', '--cert')
-    .replace('tls.ca', '--cacert')
-    .replace('in the option auth of connect', 'with --user');
+  messageOf(error).replace('in the option auth of connect', 'with --user');
 
 function tlsOf({ cacert, cert, key }: SessionFlags): ConnectionOptions | undefined {
   if (cacert === '' && cert === '' && key === '') return undefined;

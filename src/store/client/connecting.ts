@@ -1,6 +1,6 @@
 /** Opens connections to servers, and says why one cannot be opened. */
 
-import { connect as connectTcp, isIP } from 'node:net';
+import { connect as connectTcp } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { messageOf } from '../../common/message-of.ts';
 import { addressText } from '../../common/socket-address.ts';
@@ -10,7 +10,8 @@ import { frames } from '../../rpc/http2/protocol.ts';
 import { after } from '../../rpc/timers.ts';
 import type { Endpoint } from './endpoints.ts';
 import { keepAlive } from './keepalive.ts';
-import { connectSecurely } from './trusting.ts';
+import type { Tls } from './tls-options.ts';
+import { connectSecurely, Distrust, unknownIssuer } from './trusting.ts';
 
 /** How long a server may take for each step of a new connection (TCP, TLS, HTTP/2), in milliseconds. */
 const answerMs = 5000;
@@ -60,18 +61,12 @@ export function connectToAny(
 }
 
 /** Resolves when the server has answered: a process that is stopped still accepts connections. */
-function connectTo({ tls, ...address }: Endpoint, closed: AbortSignal): Promise<GrpcClient> {
-  const { host, path } = address;
+async function connectTo(endpoint: Endpoint, closed: AbortSignal): Promise<GrpcClient> {
+  const { tls, ...address } = endpoint;
+  const { path } = address;
   const name = addressText(address);
   return new Promise((resolve, reject) => {
-    const socket = tls
-      ? connectSecurely({
-          ...(isIP(host) ? {} : { servername: host }),
-          ...tls,
-          ...address,
-          ALPNProtocols: ['h2'],
-        })
-      : connectTcp(address);
+    const socket = tls ? connectSecurely(address, tls) : connectTcp(address);
     addAbortSignal(closed, socket);
     const fail = (code: number, text: string): void => {
       cancelTimer();
@@ -86,7 +81,7 @@ function connectTo({ tls, ...address }: Endpoint, closed: AbortSignal): Promise<
     };
     socket.once('connect', nextStep).once('secureConnect', nextStep);
     socket.on('error', (error: Error & { readonly code?: string }) => {
-      const cause = lastingCauseOf(error);
+      const cause = tls && lastingCauseOf(error, tls);
       if (cause !== null) fail(codes.failedPrecondition, cause);
       else if (error.code !== 'ECONNRESET') fail(codes.unavailable, messageOf(error));
     });
@@ -115,15 +110,14 @@ function connectTo({ tls, ...address }: Endpoint, closed: AbortSignal): Promise<
 const isUnknownIssuer = /^(UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_)/;
 
 /** Why a connection cannot be encrypted; null if this is not the reason. */
-function lastingCauseOf(error: Error & { readonly code?: string }): string | null {
+function lastingCauseOf(error: Error & { readonly code?: string }, tls: Tls): string | null {
   const { code = '', message } = error;
+  if (error instanceof Distrust) return message;
   if (code === 'ERR_SSL_WRONG_VERSION_NUMBER') return 'the server does not use TLS. Write http://';
   if (code === 'CERT_HAS_EXPIRED') return 'the certificate of the server has expired';
-  if (isUnknownIssuer.test(code)) {
-    return 'the certificate of the server was not issued by a CA in tls.ca';
-  }
+  if (isUnknownIssuer.test(code)) return unknownIssuer(tls);
   if (/^ERR_SSL_.*(CERT|UNKNOWN_CA)/.test(code)) {
-    return `the server wants another client certificate in tls.cert (${code})`;
+    return `the server wants another client certificate in ${tls.names.cert} (${code})`;
   }
   if (/^(ERR_SSL|ERR_OSSL)_/.test(code)) return `TLS has failed (${code})`;
   return /^(ERR_TLS|CERT)_/.test(code) ? message : null;

@@ -1,56 +1,35 @@
 /** The addresses of servers. */
 
-import { type ConnectionOptions, createSecureContext } from 'node:tls';
-import { isPromise } from '../../common/options.ts';
+import type { ConnectionOptions } from 'node:tls';
 import { type SocketAddress, unixAddress } from '../../common/socket-address.ts';
-import { checkHints, misuse, notA } from './arguments.ts';
+import { notA } from './arguments.ts';
 import { forms } from './forms.ts';
+import { readTls, type Tls, type TlsNames } from './tls-options.ts';
 
 export interface Endpoint extends SocketAddress {
   /** How to encrypt the connection; null: not at all. */
-  readonly tls: ConnectionOptions | null;
+  readonly tls: Tls | null;
 }
 
 /** @throws TypeError when an address cannot be used */
 export function parseEndpoints(
   endpoints: readonly string[],
   tls: ConnectionOptions | undefined,
+  names?: TlsNames,
 ): readonly Endpoint[] {
   if (!endpoints?.length) throw new TypeError('endpoints: name at least one server');
-  const options = tls && prepared(tls);
-  return endpoints.map((endpoint) => parse(endpoint, options));
+  const options = tls && readTls(tls, names);
+  return endpoints.map((endpoint) => parse(endpoint, options, names));
 }
 
-/**
- * Reads certificates once, and not for each connection. As in etcd's clients, the authorities in `ca` need
- * not be roots.
- */
-function prepared(tls: ConnectionOptions): ConnectionOptions {
-  if (isPromise(tls)) throw notA(forms.connect, 'tls', 'an object', tls);
-  checkHints(forms.tls, tls);
-  // Node.js ignores such an authority.
-  if (
-    [tls.ca ?? []]
-      .flat()
-      .some((ca) => typeof ca === 'string' && /^.+$/.test(ca) && !ca.includes('-----'))
-  ) {
-    throw misuse(forms.tls, 'ca must be a certificate, and not its path: write readFileSync(path)');
-  }
-  try {
-    const allowPartialTrustChain = tls.ca !== undefined;
-    return { secureContext: createSecureContext({ allowPartialTrustChain, ...tls }), ...tls };
-  } catch (error) {
-    throw new TypeError(`tls: a certificate or a key cannot be read: ${(error as Error).message}`);
-  }
-}
-
-function parse(endpoint: string, tls: ConnectionOptions | undefined): Endpoint {
+function parse(endpoint: string, tls: Tls | undefined, names?: TlsNames): Endpoint {
   if (typeof endpoint !== 'string')
     throw notA(forms.connect, 'each endpoint', 'a string', endpoint);
   // `unix:2379` is a host and its port.
   const unix = /^unixs?:\d+$/.test(endpoint) ? null : unixAddress(endpoint);
   // As in etcd's clients, the option tls also counts for unix://.
-  if (unix !== null) return { ...unix, tls: tls ?? (/^unixs/i.test(endpoint) ? {} : null) };
+  if (unix !== null)
+    return { ...unix, tls: tls ?? (/^unixs/i.test(endpoint) ? readTls({}, names) : null) };
   if (endpoint.includes('@')) {
     throw new TypeError('endpoints: names and passwords belong to the option auth');
   }
@@ -70,6 +49,6 @@ function parse(endpoint: string, tls: ConnectionOptions | undefined): Endpoint {
   return {
     host: hostname.replace(/^\[|\]$/g, ''),
     port: Number(port || 2379),
-    tls: scheme === 'https' ? (tls ?? {}) : null,
+    tls: scheme === 'https' ? (tls ?? readTls({}, names)) : null,
   };
 }

@@ -63,7 +63,7 @@ export interface ConnectOptions<Value> {
   readonly endpoints: readonly string[];
   /**
    * Options of `node:tls`, such as `ca` for the authority that has issued the certificates of the
-   * servers, and `cert` and `key` for a certificate of this client.
+   * servers, and `cert` and `key` for a certificate of this client. Servers are judged by etcd's rules.
    */
   readonly tls?: ConnectionOptions;
   /** The user, if the store wants one. */

@@ -2,53 +2,103 @@
 
 import { isIP } from 'node:net';
 import {
-  type ConnectionOptions,
+  checkServerIdentity,
   connect,
   type DetailedPeerCertificate,
   type TLSSocket,
 } from 'node:tls';
+import type { SocketAddress } from '../../common/socket-address.ts';
 import { timeOfDayMs } from '../../common/time-of-day.ts';
 import {
   type Certificate,
   type Chain,
-  certificatesIn,
+  type Fault,
+  judged,
   judgeServer,
-  readPem,
+  pathOf,
   shownChains,
-  untrusted,
+  type Verdict,
 } from '../x509/index.ts';
+import type { Tls } from './tls-options.ts';
+
+/** The error of a socket whose server the client does not trust. */
+export class Distrust extends Error {}
 
 /** A socket whose server is refused is destroyed before others hear of `secureConnect`. */
-export function connectSecurely(options: ConnectionOptions & { readonly host: string }): TLSSocket {
-  const { ca, crl, session, checkServerIdentity: checkHost } = options;
+export function connectSecurely(address: SocketAddress, tls: Tls): TLSSocket {
+  const { authorities } = tls;
+  const { servername = address.host } = tls.options;
+  const host = servername || address.host;
+  const options = {
+    ...tls.options,
+    ...address,
+    // RFC 6066 allows no address, and no final dot. Go's servers refuse one.
+    servername: isIP(servername) === 0 ? servername.replace(/\.$/, '') : '',
+    ALPNProtocols: ['h2'],
+  };
   const { rejectUnauthorized = process.env['NODE_TLS_REJECT_UNAUTHORIZED'] !== '0' } = options;
-  // Only Node.js can apply the other options.
-  if (!ca || crl || session || rejectUnauthorized === false) return connect(options);
-  const host = options.servername || options.host;
-  const texts = [ca].flat().flatMap((file) => certificatesIn(Buffer.from(file).toString()));
-  const authorities = texts.flatMap(readable);
+  if (rejectUnauthorized === false) return connect(options);
+  if (authorities === null) {
+    return connect({
+      ...options,
+      checkServerIdentity: (_, own) => afterNode(own as DetailedPeerCertificate, host, tls),
+    });
+  }
   const unchecked = { rejectUnauthorized: false, checkServerIdentity: () => undefined };
   const socket = connect({ ...options, ...unchecked });
   return socket.once('secureConnect', () => {
-    let path: readonly Certificate[] = [];
-    const fault = shownChains.faultOf(socket, ([own, ...rest]) => {
-      const shown: Chain = [checkHost ? withCommonNames(own) : own, ...rest];
-      const verdict = judgeServer(
-        shown,
-        { authorities, nowMs: timeOfDayMs() },
-        checkHost ? null : host,
-      );
-      path = verdict.path;
-      return verdict.fault?.text ?? null;
-    });
-    const error = fault === null ? checkHost?.(host, linked(path)) : refusalOf(fault);
+    const error = alone(socket, authorities.usable, host, tls);
     if (error) socket.destroy(error);
   });
 }
 
-function refusalOf(fault: string): Error {
-  const code = fault.startsWith(untrusted.text) ? 'UNABLE_TO_GET_ISSUER_CERT' : 'CERT_REJECTED';
-  return Object.assign(new Error(`the certificate of the server ${fault}`), { code });
+/** With `ca`, the verdict of Node.js does not count. */
+function alone(
+  socket: TLSSocket,
+  authorities: readonly Certificate[],
+  host: string,
+  tls: Tls,
+): Error | undefined {
+  let path: readonly Certificate[] = [];
+  const fault = shownChains.faultOf(socket, (shown) => {
+    const verdict = judge(shown, authorities, host, tls);
+    path = verdict.path;
+    return verdict.fault;
+  });
+  if (fault !== null) return distrustOf(fault, tls);
+  return tls.options.checkServerIdentity?.(host, linked(path));
+}
+
+/** Without `ca`, only Node.js can find the authority. So its whole verdict counts, too. */
+function afterNode(own: DetailedPeerCertificate, host: string, tls: Tls): Error | undefined {
+  const fault = judged(pathOf(own), (path) => judge(path, path.slice(-1), host, tls).fault);
+  if (fault !== null) return distrustOf(fault, tls);
+  return (tls.options.checkServerIdentity ?? checkServerIdentity)(host, own);
+}
+
+/** A program's own `checkServerIdentity` takes the place of the rule for the host. */
+function judge(
+  shown: Chain,
+  authorities: readonly Certificate[],
+  host: string,
+  { options, revoked }: Tls,
+): Verdict {
+  const trust = { authorities, revoked, nowMs: timeOfDayMs() };
+  if (!options.checkServerIdentity) return judgeServer(shown, trust, host);
+  const [own, ...rest] = shown;
+  return judgeServer([withCommonNames(own), ...rest], trust, null);
+}
+
+function distrustOf({ kind, text }: Fault, tls: Tls): Distrust {
+  return new Distrust(
+    kind === 'untrusted' ? unknownIssuer(tls) : `the certificate of the server ${text}`,
+  );
+}
+
+export function unknownIssuer({ authorities, names }: Tls): string {
+  const [fault] = authorities?.faults ?? [];
+  const text = `the certificate of the server was not issued by a CA in ${names.ca}`;
+  return fault === undefined ? text : `${text} (${fault})`;
 }
 
 /**
@@ -68,12 +118,4 @@ function linked(path: readonly Certificate[]): DetailedPeerCertificate {
   for (const [at, one] of all.entries())
     Object.assign(one, { issuerCertificate: all[at + 1] ?? one });
   return all[0] as DetailedPeerCertificate;
-}
-
-function readable(text: string): Certificate[] {
-  try {
-    return [readPem(text)];
-  } catch {
-    return [];
-  }
 }

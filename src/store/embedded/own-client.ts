@@ -1,8 +1,8 @@
 /** The client that comes with a store or cluster, and the setup of its user `root`. */
 
 import { readFileSync } from 'node:fs';
-import type { ConnectionOptions } from 'node:tls';
-import { codes } from '../../rpc/grpc/status.ts';
+import { messageOf } from '../../common/message-of.ts';
+import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import {
   authStatusResponse,
   roleRequest,
@@ -13,6 +13,7 @@ import { Channel } from '../client/channel.ts';
 import { type Endpoint, parseEndpoints } from '../client/endpoints.ts';
 import { StoreClient, StoreError } from '../client/index.ts';
 import { settingsOf } from '../client/settings.ts';
+import { readTls, type Tls } from '../client/tls-options.ts';
 import type { MemberThread } from './member-thread.ts';
 import type { Access } from './messages.ts';
 import type { ClusterOptions } from './options.ts';
@@ -38,13 +39,17 @@ function endpointOf({ endpoints, tls }: Access): Endpoint {
   if (tls === null) return endpoint;
   return {
     ...endpoint,
-    get tls(): ConnectionOptions {
-      const cert = readFileSync(tls.cert);
-      const ca = tls.ca === null ? cert : readFileSync(tls.ca);
-      // The member in this process listens here, and its certificate need not name the loopback.
-      const checkServerIdentity = (): undefined => undefined;
-      const key = readFileSync(tls.key);
-      return { cert, key, ca, allowPartialTrustChain: true, checkServerIdentity };
+    get tls(): Tls {
+      try {
+        const [cert, key, ca] = [tls.cert, tls.key, tls.ca ?? tls.cert].map((it) =>
+          readFileSync(it),
+        );
+        // The member in this process listens here, and its certificate need not name the loopback.
+        return readTls({ cert, key, ca, checkServerIdentity: () => undefined });
+      } catch (error) {
+        // The files are not replaced at the same moment.
+        throw new GrpcError(codes.unavailable, messageOf(error));
+      }
     },
   };
 }

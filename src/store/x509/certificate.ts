@@ -1,10 +1,11 @@
 /** Reads a certificate (RFC 5280, section 4.1) as strictly as Go does. Node.js shows too little of it. */
 
-import type { X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import { messageOf } from '../../common/message-of.ts';
 import { type Key, keyOf, signatureFaultOf } from './algorithms.ts';
 import { bitsOf, demand, hexOf, integerOf, optional, partsOf, timeOf, valueIn } from './der.ts';
 import { type Extensions, extensionsOf } from './extensions.ts';
+import { pemOf } from './pem.ts';
 import { commonNameOf } from './subjects.ts';
 
 export interface Certificate extends Extensions {
@@ -38,6 +39,15 @@ export const quoted = (name: string): string => JSON.stringify(name.slice(0, max
 /** The subject of a certificate, for messages. */
 export const titleOf = ({ subject = '' }: X509Certificate): string =>
   quoted(subject.replaceAll('\n', ', '));
+
+/**
+ * Node.js must not get the bytes themselves. It would look for PEM in them first, and so read another certificate that
+ * this one has in an extension.
+ *
+ * @throws Error when this is no certificate
+ */
+export const x509Of = (der: Buffer): X509Certificate =>
+  new X509Certificate(pemOf('CERTIFICATE', der));
 
 /** @throws Error naming the certificate, and why Go cannot read it */
 export function readCertificate(x509: X509Certificate): Certificate {

@@ -1,9 +1,11 @@
 /** Judges certificates as etcd does. Node.js does the handshake, and checks single signatures. */
 
-export { type Certificate, isSame, quoted, readCertificate, titleOf } from './certificate.ts';
-export { hostsOf, judgeServer } from './judge.ts';
+export { type Certificate, isSame, quoted, titleOf } from './certificate.ts';
+export { certificateBlocksIn, certificateOf, certificatesIn, keyIn, lackOf } from './files.ts';
+export { hostsOf, judgeCaller, judgeServer, revocationFault, type Trust } from './judge.ts';
 export { isFor, type Names } from './names.ts';
-export { certificatesIn, pemOf, readPem } from './pem.ts';
-export { revokedIn } from './revoked.ts';
-export { missing, shownChains } from './shown-chains.ts';
-export { allows, type Chain, type Purpose, untrusted, type Verdict, verify } from './verify.ts';
+export { caOption, certOption, withLevel } from './openssl.ts';
+export { type Block, isCutOff, pemOf } from './pem.ts';
+export { type Revoked, revokedIn } from './revoked.ts';
+export { judged, pathOf, shownChains } from './shown-chains.ts';
+export { allows, type Chain, type Fault, type Purpose, type Verdict, verify } from './verify.ts';

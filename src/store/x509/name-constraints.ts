@@ -105,7 +105,10 @@ function isInRange(address: Buffer, range: Buffer): boolean {
   const { length } = address;
   const differs = (byte: number, at: number): boolean =>
     ((byte ^ range.readUint8(at)) & range.readUint8(length + at)) !== 0;
-  // To Go, an address of IPv4 that is written as IPv6 is in no range of IPv6.
-  const isDisguised = length === 16 && isIP(addressText(address)) === 4;
-  return range.length === 2 * length && !isDisguised && !address.some(differs);
+  // To Go, an address of IPv4 that is written as IPv6 is only in ranges that begin with such an address.
+  return (
+    range.length === 2 * length &&
+    isIP(addressText(address)) === isIP(addressText(range.subarray(0, length))) &&
+    !address.some(differs)
+  );
 }

@@ -1,38 +1,66 @@
-/** PEM, the text in which files hold certificates. */
+/** PEM, the text in which files hold certificates, keys and revocation lists (RFC 7468). It is read as Go reads it. */
 
-import { X509Certificate } from 'node:crypto';
-import { type Certificate, readCertificate, titleOf } from './certificate.ts';
-
-/** The certificates in a file, each as PEM. */
-export const certificatesIn = (contents: string): readonly string[] =>
-  contents.split(/(?=-----BEGIN )/).filter((part) => /^-----BEGIN .*CERTIFICATE-----/.test(part));
-
-/** @throws Error when it cannot be read */
-export function readPem(text: string): Certificate {
-  const x509 = new X509Certificate(text);
-  const [, , base64 = ''] = text.split('-----');
-  // They may say that it is not trusted.
-  if (
-    text.startsWith('-----BEGIN TRUSTED') &&
-    Buffer.from(base64, 'base64').length > x509.raw.length
-  ) {
-    throw new Error(
-      `the certificate ${titleOf(x509)} has trust settings of OpenSSL, which "openssl x509" removes`,
-    );
-  }
-  return readCertificate(x509);
-}
-
-export function pemOf(label: string, bytes: Buffer): string {
-  const lines = bytes.toString('base64').match(/.{1,64}/g) ?? [];
-  return [`-----BEGIN ${label}-----`, ...lines, `-----END ${label}-----\n`].join('\n');
+export interface Block {
+  /** Such as `CERTIFICATE`. */
+  readonly label: string;
+  /** The lines before the bytes, such as `Proc-Type: 4,ENCRYPTED`. */
+  readonly headers: readonly string[];
+  readonly bytes: Buffer;
 }
 
 /**
- * Node.js must not get the bytes themselves. It would look for PEM in them first, and so read another certificate that
- * this one has in an extension.
- *
- * @throws Error when this is no certificate
+ * A block begins and ends with a line of its own. All other text is skipped, also a block that is malformed. So a `#`
+ * before any of its lines turns a block off.
  */
-export const x509Of = (der: Buffer): X509Certificate =>
-  new X509Certificate(pemOf('CERTIFICATE', der));
+export function blocksIn(contents: string): Block[] {
+  const blocks: Block[] = [];
+  let label: string | undefined;
+  let body: string[] = [];
+  for (const line of linesOf(contents)) {
+    if (line.includes('-----BEGIN ')) {
+      label = /^-----BEGIN (.*)-----$/.exec(line)?.[1];
+      body = [];
+    } else if (line.startsWith('-----END ')) {
+      if (label !== undefined && line === `-----END ${label}-----`) {
+        blocks.push(...blockOf(label, body));
+      }
+      label = undefined;
+    } else body.push(line);
+  }
+  return blocks;
+}
+
+/** Editors begin a file with a byte order mark, and such files are joined. Go would skip the block after a mark. */
+const linesOf = (contents: string): string[] =>
+  contents.replaceAll('\ufeff', '').split(/[ \t]*\r?\n|[ \t]+$/);
+
+/** None if its base64 is malformed. */
+function blockOf(label: string, body: readonly string[]): Block[] {
+  const count = [...body, ''].findIndex((line) => !line.includes(':'));
+  const base64 = body
+    .slice(count)
+    .join('')
+    .replace(/[ \t\r]/g, '');
+  if (base64.length % 4 !== 0 || !/^[A-Za-z\d+/]*={0,2}$/.test(base64)) return [];
+  return [{ label, headers: body.slice(0, count), bytes: Buffer.from(base64, 'base64') }];
+}
+
+/** Whether the text has a malformed block that no `#` has turned off. */
+export function hasMalformedBlock(contents: string): boolean {
+  const begun = linesOf(contents).flatMap(
+    (line) => line.replace(/#.*/, '').match(/-----BEGIN /g) ?? [],
+  );
+  return begun.length > blocksIn(contents).length;
+}
+
+/** Whether the text ends within a block, as a file does while it is written. */
+export function isCutOff(contents: string): boolean {
+  const last = linesOf(contents).findLast((line) => /-----(BEGIN |END .*-----)/.test(line));
+  return last?.startsWith('-----BEGIN ') ?? false;
+}
+
+export function pemOf(label: string, bytes: Buffer, headers: readonly string[] = []): string {
+  const head = headers.length > 0 ? [...headers, ''] : [];
+  const lines = bytes.toString('base64').match(/.{1,64}/g) ?? [];
+  return [`-----BEGIN ${label}-----`, ...head, ...lines, `-----END ${label}-----\n`].join('\n');
+}

@@ -13,15 +13,13 @@
 import type { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
-import { type Certificate, readCertificate } from './certificate.ts';
-import { x509Of } from './pem.ts';
-import type { Chain } from './verify.ts';
+import { type Certificate, readCertificate, x509Of } from './certificate.ts';
+import type { Chain, Fault } from './verify.ts';
 
-/** Returns what is wrong with a chain, as the end of a sentence about its first certificate, or null. */
-type Judge = (chain: Chain) => string | null;
+/** Returns what is wrong with a chain, or null. */
+type Judge = (chain: Chain) => Fault | null;
 
-/** The fault of a side that has shown nothing. */
-export const missing = 'is missing';
+const missing: Fault = { kind: 'missing', text: 'is missing' };
 
 const caveat =
   '. If it has intermediate authorities, this version of Node.js may have missed one: put them in order, or restart';
@@ -38,17 +36,17 @@ export class ShownChains {
   }
 
   /** What `judge` says about the chain. Call it once for a socket, when its handshake ends. */
-  faultOf(socket: TLSSocket, judge: Judge): string | null {
+  faultOf(socket: TLSSocket, judge: Judge): Fault | null {
     if (this.#lostBytes < this.#maxLostBytes / 4) return this.#faultOfAll(socket, judge);
     const path = onePathOf(socket);
     const fault = judged(path, judge);
     if (fault === null || path[0] === undefined) return fault;
     if (judged(this.#unusual.get(path[0].fingerprint256) ?? [], judge) === null) return null;
-    if (this.#lostBytes >= this.#maxLostBytes) return `${fault}${caveat}`;
+    if (this.#lostBytes >= this.#maxLostBytes) return { ...fault, text: `${fault.text}${caveat}` };
     return this.#faultOfAll(socket, judge);
   }
 
-  #faultOfAll(socket: TLSSocket, judge: Judge): string | null {
+  #faultOfAll(socket: TLSSocket, judge: Judge): Fault | null {
     const all: X509Certificate[] = [];
     for (let it = socket.getPeerX509Certificate(); it; it = it.issuerCertificate) all.push(it);
     const fault = judged(all, judge);
@@ -69,21 +67,25 @@ export const shownChains: ShownChains = new ShownChains(32 * 2 ** 20);
 /** Reading a certificate takes time, and `verify` follows no longer path. */
 const maxPathLength = 21;
 
-function onePathOf(socket: TLSSocket): X509Certificate[] {
+/** The path that Node.js has found, including the trusted authority. */
+export function pathOf(own: DetailedPeerCertificate): X509Certificate[] {
   const path = new Set<DetailedPeerCertificate>();
-  let next = socket.getPeerCertificate(true);
+  let next = own;
   // A root is its own issuer.
   for (; next?.raw !== undefined && !path.has(next); next = next.issuerCertificate) path.add(next);
-  // Node.js adds the trusted root, whose serial number must not be looked up in a revocation list.
-  const shown = [...path].filter((it, at) => at === 0 || it.issuerCertificate !== it);
-  return shown.slice(0, maxPathLength).map(({ raw }) => x509Of(raw));
+  return [...path].slice(0, maxPathLength).map(({ raw }) => x509Of(raw));
 }
 
-function judged(shown: readonly X509Certificate[], judge: Judge): string | null {
+/** Node.js adds the trusted root, whose serial number must not be looked up in a revocation list. */
+const onePathOf = (socket: TLSSocket): X509Certificate[] =>
+  pathOf(socket.getPeerCertificate(true)).filter((it, at) => at === 0 || !it.checkIssued(it));
+
+/** What `judge` says about these certificates, if Go can read them. */
+export function judged(shown: readonly X509Certificate[], judge: Judge): Fault | null {
   try {
     const [own, ...rest]: Certificate[] = shown.map(readCertificate);
     return own === undefined ? missing : judge([own, ...rest]);
   } catch (error) {
-    return `is not acceptable: ${messageOf(error)}`;
+    return { kind: 'other', text: `is not acceptable: ${messageOf(error)}` };
   }
 }

@@ -26,8 +26,17 @@ export interface Demands {
 }
 
 export interface Fault {
-  /** `purpose` is only for the first certificate. */
-  readonly kind: 'untrusted' | 'dates' | 'purpose' | 'host' | 'other';
+  /** `purpose` is only for the first certificate. `list` is a revocation list that cannot be used. */
+  readonly kind:
+    | 'missing'
+    | 'untrusted'
+    | 'dates'
+    | 'purpose'
+    | 'revoked'
+    | 'list'
+    | 'host'
+    | 'name'
+    | 'other';
   /** The end of a sentence about the first certificate. */
   readonly text: string;
 }
@@ -47,7 +56,7 @@ const maxRsaBits = 8192;
  */
 const tries = { max: 100, ofTrusted: 1, ofShown: 5 } as const;
 
-export const untrusted: Fault = {
+const untrusted: Fault = {
   kind: 'untrusted',
   text: 'is signed by an authority that is not trusted',
 };

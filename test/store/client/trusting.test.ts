@@ -5,9 +5,11 @@ import { test } from 'node:test';
 import {
   type ConnectionOptions,
   checkServerIdentity,
+  createSecureContext,
   createServer,
   type DetailedPeerCertificate,
 } from 'node:tls';
+import { readTls } from '../../../src/store/client/tls-options.ts';
 import { connectSecurely } from '../../../src/store/client/trusting.ts';
 import { parseAddress } from '../../../src/transport/index.ts';
 import { addressOf, listening } from '../../transport/tcp-world.ts';
@@ -18,8 +20,11 @@ import {
   host,
   type Issued,
   issue,
+  leaf,
   pemOf,
+  revoke,
   sequence,
+  small,
 } from '../x509/issuing.ts';
 
 const root = authority(null);
@@ -28,13 +33,17 @@ const team = authority(root, { extensions: [has.constraints([host('team.example'
 const named = (...names: readonly string[]): Issued =>
   issue(team, { subject: sequence(...names.map((name) => commonName(name))) });
 
-/** `accepted`, or why the client refuses a server that shows this certificate and the team's. */
-async function verdictOn(own: Issued, options: ConnectionOptions): Promise<string> {
-  const server = createServer({ cert: pemOf([own, team]), key: own.key }, (socket) => {
+/** `accepted`, or why the client refuses a server that shows this certificate. */
+async function verdictOn(
+  own: Issued,
+  options: ConnectionOptions,
+  further = [team],
+): Promise<string> {
+  const server = createServer({ cert: pemOf([own, ...further]), key: own.key }, (socket) => {
     socket.on('error', () => {}).end('accepted');
   });
   const { host, port } = parseAddress(addressOf(await listening(server)));
-  const socket = connectSecurely({ ca: root.cert, ...options, host, port });
+  const socket = connectSecurely({ host, port }, readTls({ ca: root.cert, ...options }));
   const verdict = await new Promise((resolve) => socket.on('data', resolve).on('error', resolve));
   server.close();
   return String(verdict);
@@ -74,4 +83,55 @@ test("a program's own check gets the path up to the trusted authority", async ()
   assert.equal(await verdictOn(named('db'), { checkServerIdentity: pin }), 'accepted');
   const derOf = ({ cert }: Issued) => Buffer.from(cert.replace(/-----.*/g, ''), 'base64');
   assert.deepEqual(issuers, [team, root, root].map(derOf));
+});
+
+test('no option leads back to the rules of Node.js alone', async () => {
+  const servername = 'db.team.example';
+  const proper = issue(team, { extensions: [has.names(host(servername))] });
+  const secureContext = createSecureContext({ ca: root.cert });
+  for (const options of [{ crl: revoke(root, []) }, { ca: undefined, secureContext }]) {
+    assert.equal(await verdictOn(proper, { servername, ...options }), 'accepted');
+    assert.match(await verdictOn(named(servername), { servername, ...options }), /does not count/);
+  }
+});
+
+test('a revoked authority is refused, even if it is trusted and not shown', async () => {
+  const own = leaf(team);
+  const ca = pemOf([root, team]);
+  assert.match(await verdictOn(own, { crl: revoke(team, [own]) }), /is revoked/);
+  assert.match(
+    await verdictOn(own, { crl: [revoke(team, []), revoke(root, [team])] }),
+    /is revoked/,
+  );
+  assert.match(await verdictOn(own, { ca, crl: revoke(root, [team]) }, []), /is revoked/);
+  const namesake = leaf(team, { serial: team.serial });
+  assert.equal(await verdictOn(own, { ca, crl: revoke(team, [namesake]) }), 'accepted');
+  assert.throws(() => readTls({ crl: 'no list' }), /^TypeError: .*tls\.crl.*not a complete/);
+});
+
+test('an authority that cannot be read is skipped, and named if it is missed', async () => {
+  const unreadable = authority(null, { serial: small(0x80) });
+  assert.equal(await verdictOn(leaf(team), { ca: pemOf([unreadable, root]) }), 'accepted');
+  assert.match(
+    await verdictOn(leaf(unreadable), { ca: unreadable.cert }, []),
+    /in tls\.ca .*negative serial/,
+  );
+  assert.match(
+    await verdictOn(leaf(team), { ca: `# ${root.cert}` }),
+    /in tls\.ca .*has no certificate/,
+  );
+});
+
+test('a key may need a password', () => {
+  const own = leaf(team);
+  for (const type of ['pkcs8', 'sec1'] as const) {
+    const key = own.keys.privateKey.export({
+      type,
+      format: 'pem',
+      cipher: 'aes-256-cbc',
+      passphrase: 'secret',
+    });
+    readTls({ cert: own.cert, key, passphrase: 'secret' });
+    assert.throws(() => readTls({ cert: own.cert, key, passphrase: 'wrong' }), /tls\.key/);
+  }
 });

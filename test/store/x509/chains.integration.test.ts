@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { connect, createServer, type SecureVersion, type TlsOptions } from 'node:tls';
 import { freePorts } from '../../../src/lab/testbed/free-ports.ts';
+import { readTls } from '../../../src/store/client/tls-options.ts';
 import { connectSecurely } from '../../../src/store/client/trusting.ts';
 import { SecureServer } from '../../../src/store/server/net/secure-server.ts';
 import { readCertificates } from '../../../src/store/server/tls/certificates.ts';
@@ -137,15 +138,13 @@ test('members connect that both have a chain that etcd accepts', async (t) => {
   });
 });
 
-test('the client library accepts the servers that etcd accepts', async (t) => {
+test('the client library accepts the servers that etcd accepts, and no others', async (t) => {
   const server = createServer((socket) => socket.on('error', () => {}).end('welcome'));
   t.after(() => server.close());
   const { host, port } = parseAddress(addressOf(await listening(server)));
-  const certain = /another root|forged|expired|only for/;
-  const chosen = cases.filter((it) => it.faultOf('serverAuth') === null || certain.test(it.name));
-  await compare(chosen, 'serverAuth', (each) => {
+  await compare(cases, 'serverAuth', (each) => {
     server.setSecureContext(showing(each));
-    const socket = connectSecurely({ host, port, ca: pemOf([root, ...each.trusted]) });
+    const socket = connectSecurely({ host, port }, readTls({ ca: pemOf([root, ...each.trusted]) }));
     return new Promise((resolve) => {
       socket.on('data', () => resolve(true)).on('error', () => resolve(false));
     });

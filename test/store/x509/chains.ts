@@ -82,6 +82,14 @@ function twoRoots(first: Order, second: (earlier: Issued) => Order): Certificate
 const loopback = address(127, 0, 0, 1);
 const limited = (constraints: Extension, ...names: readonly Buffer[]): Certificates =>
   line(of(constraints), {}, of(has.names(loopback, ...names)));
+const mapped = (...bytes: readonly number[]): number[] => [
+  ...Array<number>(10).fill(0),
+  255,
+  255,
+  ...bytes,
+];
+/** ::ffff:10.0.0.0/104 */
+const mappedRange = address(...mapped(10, 0, 0, 0), ...Array<number>(13).fill(255), 0, 0, 0);
 const onlyExample = has.constraints([host('example.org')]);
 const onlySubject = has.constraints([der(0xa4, sequence(commonName('other')))]);
 
@@ -163,6 +171,10 @@ const accepted: { readonly [name: string]: Certificates } = {
     email('a@b'),
   ),
   'a permitted range': limited(has.constraints([address(127, 0, 0, 0, 255, 0, 0, 0)])),
+  'a permitted range of IPv4 that is written as IPv6': limited(
+    has.constraints([address(127, 0, 0, 0, 255, 0, 0, 0), mappedRange]),
+    address(...mapped(10, 0, 0, 1)),
+  ),
   'a permitted domain of URIs': limited(has.constraints([uri('a.org')]), uri('spiffe://b.a.org/c')),
   'a common name outside the constraints': line(of(onlyExample), {
     subject: sequence(commonName('db.example.com')),
@@ -267,6 +279,10 @@ const refused: { readonly [name: string]: readonly [RegExp, Certificates] } = {
   'a range that is not permitted': [
     /forbid "127.0.0.1"/,
     limited(has.constraints([address(10, 0, 0, 0, 255, 0, 0, 0)])),
+  ],
+  'an excluded range of IPv4 that is written as IPv6': [
+    /forbid "10.0.0.1"/,
+    limited(has.constraints([], [mappedRange]), address(...mapped(10, 0, 0, 1))),
   ],
   'a wildcard for an excluded name': [
     /forbid "\*.a.org"/,

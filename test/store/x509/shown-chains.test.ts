@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import { type Chain, readPem, verify } from '../../../src/store/x509/index.ts';
+import { type Chain, certificatesIn, type Fault, verify } from '../../../src/store/x509/index.ts';
 import { ShownChains } from '../../../src/store/x509/shown-chains.ts';
 import { authority, der, type Issued, leaf } from './issuing.ts';
 
 const root = authority(null);
 const between = authority(root);
-const demands = { authorities: [readPem(root.cert)], purpose: 'clientAuth' } as const;
-const judge = (chain: Chain): string | null =>
-  verify(chain, { ...demands, nowMs: Date.now() }).fault?.kind ?? null;
+const demands = { authorities: certificatesIn(root.cert), purpose: 'clientAuth' } as const;
+const judge = (chain: Chain): Fault | null =>
+  verify(chain, { ...demands, nowMs: Date.now() }).fault;
 
 /** Sockets of a Node.js that loses intermediate authorities, or of one that does not. */
 function world(isLosing: boolean) {
@@ -33,7 +33,7 @@ function world(isLosing: boolean) {
         return chain;
       },
     };
-    return chains.faultOf(socket as unknown as TLSSocket, judge);
+    return chains.faultOf(socket as unknown as TLSSocket, judge)?.text ?? null;
   };
   return { call, counts };
 }
@@ -48,12 +48,12 @@ test('callers cannot make Node.js lose more and more memory', () => {
   for (let round = 0; round < 30; round++) assert.equal(call(late, 1), null);
   assert.ok(counts.lost < 10, 'callers that are accepted stop losing memory');
   for (let round = 0; round < 30; round++) {
-    assert.match(String(call([leaf(stranger), stranger])), /^untrusted/);
+    assert.match(String(call([leaf(stranger), stranger])), /is not trusted/);
   }
   assert.ok(counts.lost < 25, 'and so do others');
   assert.equal(call([leaf(between), between]), null);
   for (const known of [early, late]) assert.equal(call(known, 1), null);
-  assert.match(String(call(unusual(), 1)), /untrusted.*restart/);
+  assert.match(String(call(unusual(), 1)), /not trusted.*restart/);
   assert.equal(call([]), 'is missing');
 });
 

@@ -1,11 +1,11 @@
 /** Makes a member's report on itself, which the doctor joins with others. It needs no leader. */
 
-import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Guard } from '../../../identity/index.ts';
 import { asNodeId, type RaftStatus } from '../../../raft/index.ts';
 import { type Clock, defaultTickMs, type LinkMeasures } from '../../../replica/index.ts';
 import type { KnownMember, Link, Report, ReportedProblem } from '../../api/doctor.ts';
+import { certificatesIn } from '../../x509/index.ts';
 import type { BackupSchedule } from '../backup-schedule/schedule.ts';
 import { listedMembers, nodesOf } from '../cluster/cluster-service.ts';
 import type { Levels } from '../cluster/levels.ts';
@@ -211,7 +211,7 @@ function reported(open: readonly OpenProblem[]): ReportedProblem[] {
 function firstEnd(files: readonly string[]): number {
   const ends = files.flatMap((file) => {
     try {
-      return Date.parse(new X509Certificate(readFileSync(file)).validTo) / 1000;
+      return certificatesIn(readFileSync(file, 'utf8'))[0].toMs / 1000;
     } catch {
       // The member reports such a file as a problem.
       return [];

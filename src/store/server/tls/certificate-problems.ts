@@ -6,13 +6,14 @@ import {
   hostsOf,
   isFor,
   isSame,
+  revocationFault,
   titleOf,
   type Verdict,
   verify,
 } from '../../x509/index.ts';
 import type { Problem } from '../log/problems.ts';
 import type { CertificateUse } from './certificate-uses.ts';
-import { nameFault, revocationFault } from './checks.ts';
+import { nameFault } from './checks.ts';
 
 /** The worst comes first. A host that does not match may be tolerated for years, so it must not hide another problem. */
 const ranks = { invalid: 0, refused: 1, soon: 2, doubtful: 3, clientHost: 4, peerHost: 5 } as const;
@@ -161,16 +162,16 @@ function nameProblems({ side, files, cert, chain }: CertificateUse): Finding[] {
   const fault = side === 'peer' ? nameFault(chain[0], files.rules) : null;
   if (fault === null) return [];
   const flag = `--peer-cert-allowed-${files.rules.hosts.length > 0 ? 'hostname' : 'cn'}`;
-  return [doubt(cert, `${cert} ${fault}`, `add its name to ${flag} at all members`)];
+  return [doubt(cert, `${cert} ${fault.text}`, `add its name to ${flag} at all members`)];
 }
 
 function revocationProblems(use: CertificateUse): Finding[] {
   const { side, files, cert, chain, revocations } = use;
   // A list that cannot be used is a problem of its own.
   if (side === 'client' || !revocations || revocations.serials instanceof Error) return [];
-  const fault = revocationFault(chain, revocations);
+  const fault = revocationFault(chain, revocations.serials);
   const remedy = replace(use, cert, `one that ${files.crl} does not list`);
-  return fault === null ? [] : [refusal(cert, `${cert} ${fault}`, remedy)];
+  return fault === null ? [] : [refusal(cert, `${cert} ${fault.text}`, remedy)];
 }
 
 /** Go ignores the key usage. OpenSSL does not sign with such a key in TLS 1.2. */

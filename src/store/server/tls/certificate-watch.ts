@@ -91,7 +91,7 @@ class Side {
       const now = stateOf(files);
       this.#hasFailed = false;
       if (now === this.#seen) return null;
-      const certificates = readCertificates(files);
+      const certificates = readCertificates(files, true);
       if (JSON.stringify(certificates) !== JSON.stringify(this.#certificates)) {
         this.#use(certificates);
       }

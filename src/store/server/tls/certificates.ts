@@ -11,14 +11,18 @@ import type { Verifier } from '../../../transport/index.ts';
 import {
   type Certificate,
   type Chain,
+  caOption,
   certificatesIn,
-  readPem,
+  certOption,
+  isCutOff,
+  keyIn,
   titleOf,
+  withLevel,
 } from '../../x509/index.ts';
 import { type Rules, verifierOf } from './checks.ts';
 import { RevocationList } from './revocations.ts';
 import { selfSigned } from './self-signed.ts';
-import { orNone, readSystemAuthorities } from './system-authorities.ts';
+import { systemAuthorities } from './system-authorities.ts';
 
 /** A certificate and its key: their files, or their contents. */
 export interface KeyPair {
@@ -66,7 +70,6 @@ export interface OwnCertificate {
 /** The options for node:tls, and for the `tls` of a `TcpNetwork`. */
 export interface Certificates extends Partial<Identity>, Protocol {
   readonly asCaller?: Identity & { readonly ca: string[] };
-  /** OpenSSL names them to callers, and completes a certificate's chain with them. Its verdict does not count. */
   readonly ca: string[];
   readonly requestCert: boolean;
   /** Members cannot check certificates that they have made themselves. */
@@ -77,21 +80,26 @@ export interface Certificates extends Partial<Identity>, Protocol {
   readonly secureOptions: number;
 }
 
-/** @throws Error naming the file that cannot be used */
-export function readCertificates(files: CertificateFiles): Certificates {
+/**
+ * @param isRenewal whether the files have just changed. One that is cut off is refused, because it may still be written
+ * @throws Error naming the file that cannot be used
+ */
+export function readCertificates(files: CertificateFiles, isRenewal = false): Certificates {
   const { pair, callerPair, isDemanded, ca, crl, own } = files;
-  const authorities = ca !== null ? read(ca, chainIn) : files.trustsSystem ? ofSystem() : [];
+  const read = readerOf(isRenewal);
+  const authorities =
+    ca !== null ? read(ca, certificatesIn) : files.trustsSystem ? systemAuthorities() : [];
   const revocations = crl === null ? null : new RevocationList(crl);
   const ciphers = withLevel(files.protocol.ciphers ?? DEFAULT_CIPHERS);
-  const asCalled = pair && readPair(pair, ciphers);
-  const asCaller = callerPair ? readPair(callerPair, ciphers) : asCalled;
+  const asCalled = pair && readPair(pair, ciphers, read);
+  const asCaller = callerPair ? readPair(callerPair, ciphers, read) : asCalled;
   return {
     ...files.protocol,
     ciphers,
     ...asCalled,
     // Without authorities, OpenSSL shows only what the file has, as etcd does.
     ...(asCaller && { asCaller: { ...asCaller, ca: [] } }),
-    ca: withoutCircles(authorities.filter(canBeShown)).map(({ x509 }) => String(x509)),
+    ca: caOption(authorities),
     requestCert: isDemanded,
     rejectUnauthorized: own === null,
     verifier: verifierOf(authorities, revocations, files.rules),
@@ -103,27 +111,25 @@ export function readCertificates(files: CertificateFiles): Certificates {
   };
 }
 
-/**
- * As in Go, RSA may have 1024 bits. Whether OpenSSL allows that by default depends on the version of Node.js. The
- * level can only stand among suites of TLS 1.2, whose names do not begin with TLS.
- */
-const withLevel = (ciphers: string): string =>
-  ciphers.split(':').every((name) => name.startsWith('TLS_')) ? ciphers : `${ciphers}:@SECLEVEL=1`;
+/** Reads a file, and passes its text to `take`. */
+type Read = <Result>(file: string, take: (contents: string) => Result) => Result;
 
-function read<Result>(file: string, take: (contents: string) => Result): Result {
-  try {
-    // Editors begin a file with a byte order mark, and such files are joined.
-    return take(readFileSync(file, 'utf8').replaceAll('\ufeff', ''));
-  } catch (error) {
-    throw new Error(`cannot use ${file}: ${messageOf(error)}`);
-  }
-}
+const readerOf =
+  (isRenewal: boolean): Read =>
+  (file, take) => {
+    try {
+      const contents = readFileSync(file, 'utf8');
+      if (isRenewal && isCutOff(contents)) throw new Error('it ends within a block of PEM');
+      return take(contents);
+    } catch (error) {
+      throw new Error(`cannot use ${file}: ${messageOf(error)}`);
+    }
+  };
 
-function readPair(files: KeyPair, ciphers: string): Identity {
-  const chain = read(files.cert, chainIn);
-  const [own, ...rest] = chain;
-  const shown = [own, ...rest.filter(canBeShown)].map(({ x509 }) => x509);
-  const pair = { cert: shown.join(''), key: read(files.key, checkedKey) };
+function readPair(files: KeyPair, ciphers: string, read: Read): Identity {
+  const chain = read(files.cert, certificatesIn);
+  const [own] = chain;
+  const pair = { cert: certOption(chain), key: read(files.key, checkedKey) };
   // Node.js notices this only if both are of the same type.
   if (!own.x509.checkPrivateKey(createPrivateKey(pair.key))) {
     throw new Error(`the key in ${files.key} is not that of the certificate in ${files.cert}`);
@@ -141,51 +147,12 @@ function readPair(files: KeyPair, ciphers: string): Identity {
   return { ...pair, chain };
 }
 
-/**
- * OpenSSL fails instead of showing an authority with a weak key or signature. Nobody needs it: it only counts for
- * those who trust it, and they have it.
- */
-const canBeShown = ({ key, signatureFault, isSelfIssued }: Certificate): boolean =>
-  (key.kind !== 'RSA' || key.fault === null) &&
-  (isSelfIssued || !/SHA-1|MD5/.test(signatureFault ?? ''));
-
-/** Node.js follows authorities that sign each other until its memory is full. */
-function withoutCircles(authorities: readonly Certificate[]): Certificate[] {
-  const issuersOf = ({ x509 }: Certificate): Certificate[] =>
-    x509.checkIssued(x509) ? [] : authorities.filter((it) => x509.checkIssued(it.x509));
-  return authorities.filter((authority) => {
-    const above = new Set(issuersOf(authority));
-    for (const issuer of above) for (const next of issuersOf(issuer)) above.add(next);
-    return !above.has(authority);
-  });
-}
-
-/**
- * Files may be read while they are written.
- *
- * @throws Error when there is no certificate, or one cannot be read
- */
-function chainIn(contents: string): Chain {
-  const [first, ...rest] = certificatesIn(contents).map(readPem);
-  if (first === undefined) throw new Error('it has no certificate');
-  return [first, ...rest];
-}
-
-let systemAuthorities: Certificate[] | undefined;
-
-/** As in Go, they are read once. Most are in several files. */
-function ofSystem(): Certificate[] {
-  systemAuthorities ??= [...new Set(readSystemAuthorities().flatMap(certificatesIn))].flatMap(
-    (text) => orNone(() => [readPem(text)]),
-  );
-  return systemAuthorities;
-}
-
 /** @throws Error when the key cannot be used */
 function checkedKey(contents: string): string {
-  if (/\bENCRYPTED\b/.test(contents)) throw new Error('the key must not need a password');
-  createPrivateKey(contents);
-  return contents;
+  const key = keyIn(contents);
+  if (/[ ,]ENCRYPTED\b/.test(key)) throw new Error('the key must not need a password');
+  createPrivateKey(key);
+  return key;
 }
 
 /** Makes a certificate, unless there is one that is still valid. */

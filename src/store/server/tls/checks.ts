@@ -5,15 +5,14 @@ import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import type { Verifier } from '../../../transport/index.ts';
 import {
   type Certificate,
-  type Chain,
+  type Fault,
   hostsOf,
   isFor,
-  isSame,
-  missing,
-  type Purpose,
+  judgeCaller,
+  judgeServer,
   quoted,
   shownChains,
-  verify,
+  type Trust,
 } from '../../x509/index.ts';
 import { mayCallFrom } from './caller-address.ts';
 import type { RevocationList } from './revocations.ts';
@@ -34,49 +33,43 @@ export function verifierOf(
   list: RevocationList | null,
   rules: Rules,
 ): Verifier {
-  const faultOf = (shown: Chain, purpose: Purpose): string | null =>
-    verify(shown, { authorities, purpose, nowMs: timeOfDayMs() }).fault?.text ??
-    (list && revocationFault(shown, list)) ??
-    nameFault(shown[0], rules);
+  const trust = (): Trust => ({
+    authorities,
+    revoked: list?.serials ?? null,
+    nowMs: timeOfDayMs(),
+  });
   return {
     async ofCaller(socket) {
       let own: Certificate | undefined;
       const fault = shownChains.faultOf(socket, (shown) => {
         [own] = shown;
-        return faultOf(shown, 'clientAuth');
+        return judgeCaller(shown, trust()).fault ?? nameFault(own, rules);
       });
-      if (fault === missing) return 'the caller has no certificate';
-      if (fault !== null || own === undefined) return `the certificate of the caller ${fault}`;
+      if (fault?.kind === 'missing') return 'the caller has no certificate';
+      if (fault !== null || own === undefined)
+        return `the certificate of the caller ${fault?.text}`;
       const address = rules.checksCallerAddress ? remoteHostOf(socket) : undefined;
       if (address === undefined || (await mayCallFrom(own.names, address))) return null;
       return `the certificate of the caller is not for the address ${address}, but for ${hostsOf(own)}`;
     },
     ofCalled(socket, host) {
-      const fault = shownChains.faultOf(socket, ([own, ...rest]) => {
-        // OpenSSL adds the trusted authority to a member's chain. Its serial number is not from the list's issuer.
-        const below = rest.filter((it) => !authorities.some((other) => isSame(it, other)));
-        const fits = !rules.checksCalledHost || isFor(own.names, host);
-        return (
-          faultOf([own, ...below], 'serverAuth') ??
-          (fits ? null : `is not for the host ${host}, but for ${hostsOf(own)}`)
-        );
-      });
-      return fault === null ? null : `its certificate ${fault}`;
+      const called = rules.checksCalledHost ? host : null;
+      const fault = shownChains.faultOf(
+        socket,
+        (shown) => judgeServer(shown, trust(), called).fault ?? nameFault(shown[0], rules),
+      );
+      return fault === null ? null : `its certificate ${fault.text}`;
     },
   };
 }
 
-export function nameFault(own: Certificate, { commonNames, hosts }: Rules): string | null {
+export function nameFault(own: Certificate, { commonNames, hosts }: Rules): Fault | null {
   if (commonNames.length > 0 && !commonNames.includes(own.commonName)) {
-    return `has a common name that is not allowed: ${quoted(own.commonName)}`;
+    return {
+      kind: 'name',
+      text: `has a common name that is not allowed: ${quoted(own.commonName)}`,
+    };
   }
   if (hosts.length === 0 || hosts.some((host) => isFor(own.names, host))) return null;
-  return `is for no host that is allowed, but for ${hostsOf(own)}`;
-}
-
-/** As in etcd, each certificate that was shown counts, even one that is not needed. */
-export function revocationFault(shown: Chain, { serials }: RevocationList): string | null {
-  if (serials instanceof Error) return 'is refused, because the revocation list cannot be used';
-  const revoked = shown.find(({ serial }) => serials.has(serial));
-  return revoked ? `is revoked (serial number ${revoked.serial})` : null;
+  return { kind: 'host', text: `is for no host that is allowed, but for ${hostsOf(own)}` };
 }

@@ -2,6 +2,12 @@
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import {
+  type Block,
+  type Certificate,
+  certificateBlocksIn,
+  certificateOf,
+} from '../../x509/index.ts';
 
 const bundles = [
   '/etc/ssl/certs/ca-certificates.crt',
@@ -12,8 +18,26 @@ const bundles = [
   '/etc/ssl/cert.pem',
 ];
 
-/** The contents of their files. Those that cannot be read are left out. */
-export function readSystemAuthorities(): string[] {
+let known: readonly Certificate[] | undefined;
+
+/** As in Go, they are read once, and those that cannot be read are left out. */
+export function systemAuthorities(): readonly Certificate[] {
+  known ??= distinct(readFiles().flatMap(certificateBlocksIn).filter(isPlain)).flatMap((block) =>
+    orNone(() => [certificateOf(block)]),
+  );
+  return known;
+}
+
+/** Go is stricter with these files than etcd is with its own. */
+const isPlain = ({ label, headers }: Block): boolean =>
+  label === 'CERTIFICATE' && headers.length === 0;
+
+/** Most authorities are in several files. */
+const distinct = (blocks: readonly Block[]): Block[] => [
+  ...new Map(blocks.map((block) => [block.bytes.toString('latin1'), block])).values(),
+];
+
+function readFiles(): string[] {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: directories } = process.env;
   const listed = (directories || '/etc/ssl/certs:/etc/pki/tls/certs')
     .split(':')
@@ -24,7 +48,7 @@ export function readSystemAuthorities(): string[] {
 }
 
 /** The items that a function finds, or none if it throws. */
-export function orNone<Item>(find: () => Item[]): Item[] {
+function orNone<Item>(find: () => Item[]): Item[] {
   try {
     return find();
   } catch {

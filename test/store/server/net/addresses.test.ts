@@ -104,7 +104,7 @@ test('a client expects the name of the socket in its certificate, without a port
   await start({ path: fitting, tls });
   await start({ path: other, tls });
   assert.equal(await call(`unixs://${fitting}`, tls.cert), 'hello');
-  await assert.rejects(call(`unixs://${other}`, tls.cert), /other\. is not in the cert/);
+  await assert.rejects(call(`unixs://${other}`, tls.cert), /not for the host other,/);
 });
 
 test('a stale socket is replaced, but neither one in use nor another file', async () => {

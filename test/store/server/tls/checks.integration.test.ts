@@ -16,7 +16,7 @@ import {
 } from '../../../../src/store/server/tls/certificates.ts';
 import { RevocationList } from '../../../../src/store/server/tls/revocations.ts';
 import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
-import { isFor, type Names, readPem } from '../../../../src/store/x509/index.ts';
+import { certificatesIn, isFor, type Names } from '../../../../src/store/x509/index.ts';
 import { askNode, parseAddress } from '../../../../src/transport/index.ts';
 import {
   addressOf,
@@ -285,7 +285,7 @@ test('a member tells the name that it calls, and no address', async (t) => {
 });
 
 const certificateFor = (...hosts: readonly string[]): Names =>
-  readPem(selfSigned({ hosts, fromMs: 0, toMs: 1000 }).cert).names;
+  certificatesIn(selfSigned({ hosts, fromMs: 0, toMs: 1000 }).cert)[0].names;
 
 test('a wildcard stands for one label, and a comma in a name does not make two', () => {
   const certificate = certificateFor('*.Local', '[::1]', 'x, DNS:forged');
@@ -309,6 +309,6 @@ test('a caller fits its address by a name in either direction, without waiting f
     mayCallFrom(certificateFor(...hosts), address, resolver);
   assert.ok(await may('192.0.2.1', 'slow', 'a'));
   assert.ok(await may('192.0.2.2', '*.example'));
-  assert.ok(await mayCallFrom(readPem(String(root.cert)).names, '192.0.2.3', resolver));
+  assert.ok(await mayCallFrom(certificatesIn(String(root.cert))[0].names, '192.0.2.3', resolver));
   assert.equal(await may('192.0.2.3', '192.0.2.1', 'a', '*.example'), false);
 });

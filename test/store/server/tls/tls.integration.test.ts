@@ -71,7 +71,7 @@ test('members and clients are encrypted, and take new certificates while they ru
   assert.equal((await health(port, second)).status, 200);
 });
 
-test('a member does not use files that are empty, cut off, or do not belong together', (t) => {
+test('a running member does not use files that are empty, cut off, or do not belong together', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-tls-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const read = (contents: { readonly [file: string]: string }): unknown => {
@@ -83,6 +83,7 @@ test('a member does not use files that are empty, cut off, or do not belong toge
         'client',
         flagsOf('client', { certFile: file('cert'), keyFile: file('key') }, file('ca')),
       ),
+      true,
     );
   };
   read({});

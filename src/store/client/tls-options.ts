@@ -1,0 +1,99 @@
+/** Reads the option `tls` once, by the rules that members have for their files. */
+
+import { type ConnectionOptions, createSecureContext, DEFAULT_CIPHERS } from 'node:tls';
+import { messageOf } from '../../common/message-of.ts';
+import { isPromise } from '../../common/options.ts';
+import {
+  type Certificate,
+  caOption,
+  certificateBlocksIn,
+  certificateOf,
+  certificatesIn,
+  certOption,
+  keyIn,
+  lackOf,
+  type Revoked,
+  revokedIn,
+  withLevel,
+} from '../x509/index.ts';
+import { checkHints, misuse, notA } from './arguments.ts';
+import { forms } from './forms.ts';
+
+/** What messages call the settings. */
+export interface TlsNames {
+  readonly ca: string;
+  readonly cert: string;
+  readonly key: string;
+}
+
+export interface Tls {
+  /** For node:tls. */
+  readonly options: ConnectionOptions;
+  /** Null without `ca`. Then only Node.js knows them. */
+  readonly authorities: Authorities | null;
+  readonly revoked: Revoked;
+  readonly names: TlsNames;
+}
+
+interface Authorities {
+  readonly usable: readonly Certificate[];
+  /** Why some or all are missing. A bundle of public authorities may have some that Go cannot read. */
+  readonly faults: readonly string[];
+}
+
+const optionNames: TlsNames = { ca: 'tls.ca', cert: 'tls.cert', key: 'tls.key' };
+
+type File = string | Uint8Array;
+
+const isFile = (value: unknown): value is File =>
+  (typeof value === 'string' && value !== '') || value instanceof Uint8Array;
+
+const textOf = (file: File): string => Buffer.from(file).toString();
+
+/** @throws TypeError when an option cannot be used */
+export function readTls(tls: ConnectionOptions, names: TlsNames = optionNames): Tls {
+  if (isPromise(tls)) throw notA(forms.connect, 'tls', 'an object', tls);
+  checkHints(forms.tls, tls);
+  // A resumed session has no chain that could be judged.
+  const { ca, crl, cert, key, session: _, ...rest } = tls;
+  if (
+    [ca].flat().some((it) => typeof it === 'string' && /^.+$/.test(it) && !it.includes('-----'))
+  ) {
+    throw misuse(forms.tls, 'ca must be a certificate, and not its path: write readFileSync(path)');
+  }
+  const authorities = ca ? read(names.ca, () => authoritiesIn([ca].flat().map(textOf))) : null;
+  const lists = [crl || []].flat();
+  const options: ConnectionOptions = {
+    ciphers: withLevel(DEFAULT_CIPHERS),
+    ...rest,
+    ...(authorities && { ca: caOption(authorities.usable) }),
+    // An array has one item for each kind of key, which only OpenSSL can choose from.
+    cert: isFile(cert) ? read(names.cert, () => certOption(certificatesIn(textOf(cert)))) : cert,
+    key: isFile(key) ? read(names.key, () => keyIn(textOf(key))) : key,
+  };
+  const secureContext = read(`${names.cert} and ${names.key}`, () => createSecureContext(options));
+  const revoked = read('tls.crl', () => revokedIn(...lists.map((list) => Buffer.from(list))));
+  return { options: { secureContext, ...options }, authorities, revoked, names };
+}
+
+function read<Result>(name: string, take: () => Result): Result {
+  try {
+    return take();
+  } catch (error) {
+    throw new TypeError(`tls: cannot use ${name}: ${messageOf(error)}`);
+  }
+}
+
+function authoritiesIn(files: readonly string[]): Authorities {
+  const blocks = files.flatMap(certificateBlocksIn);
+  const usable: Certificate[] = [];
+  const faults = blocks.length > 0 ? [] : [lackOf('certificate', files.join('\n')).message];
+  for (const block of blocks) {
+    try {
+      usable.push(certificateOf(block));
+    } catch (error) {
+      faults.push(messageOf(error));
+    }
+  }
+  return { usable, faults };
+}

@@ -1,0 +1,53 @@
+/** Finds certificates and keys in files. OpenSSL has other rules for PEM, so it only gets what was found here. */
+
+import { type Certificate, readCertificate, titleOf, x509Of } from './certificate.ts';
+import { type Block, blocksIn, hasMalformedBlock, pemOf } from './pem.ts';
+import type { Chain } from './verify.ts';
+
+/** OpenSSL also writes `TRUSTED CERTIFICATE`. Other blocks, such as keys, are skipped. */
+export const certificateBlocksIn = (contents: string): Block[] =>
+  blocksIn(contents).filter(({ label }) => label.endsWith('CERTIFICATE'));
+
+/** @throws Error when it cannot be read */
+export function certificateOf({ bytes }: Block): Certificate {
+  const x509 = x509Of(bytes);
+  // They may say that it is not trusted.
+  if (bytes.length > x509.raw.length) {
+    throw new Error(
+      `the certificate ${titleOf(x509)} has trust settings of OpenSSL, which "openssl x509" removes`,
+    );
+  }
+  return readCertificate(x509);
+}
+
+/** @throws Error when there is no certificate, or one cannot be read */
+export function certificatesIn(contents: string): Chain {
+  const [first, ...rest] = certificateBlocksIn(contents).map(certificateOf);
+  if (first === undefined) throw lackOf('certificate', contents);
+  return [first, ...rest];
+}
+
+/**
+ * The first private key, as PEM.
+ *
+ * @throws Error when there is none
+ */
+export function keyIn(contents: string): string {
+  const key = blocksIn(contents).find(({ label }) => /(^| )PRIVATE KEY$/.test(label));
+  if (key === undefined) throw lackOf('private key', contents);
+  // OpenSSL fails at other headers than those of a password.
+  const headers = key.headers.filter((line) => /^(Proc-Type|DEK-Info):/.test(line));
+  return pemOf(key.label, key.bytes, headers);
+}
+
+/** The error for a file in which nothing was found. */
+export function lackOf(wanted: 'certificate' | 'private key', contents: string): Error {
+  const lack = `it has no ${wanted}`;
+  if (contents.includes('\0')) {
+    return new Error(`${lack}: it is DER or UTF-16, and must be PEM in UTF-8`);
+  }
+  if (!hasMalformedBlock(contents)) return new Error(lack);
+  return new Error(
+    `${lack}: a block of PEM needs BEGIN and END at the start of lines of their own, and only base64 between them`,
+  );
+}

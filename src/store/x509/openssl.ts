@@ -1,0 +1,38 @@
+/** OpenSSL does the handshake. Its verdict does not count, but it fails at some things that Go accepts. */
+
+import type { Certificate } from './certificate.ts';
+import type { Chain } from './verify.ts';
+
+/**
+ * As in Go, RSA may have 1024 bits. Whether OpenSSL allows that by default depends on the version of Node.js. The
+ * level can only stand among suites of TLS 1.2, whose names do not begin with TLS.
+ */
+export const withLevel = (ciphers: string): string =>
+  ciphers.split(':').every((name) => name.startsWith('TLS_')) ? ciphers : `${ciphers}:@SECLEVEL=1`;
+
+/** The option `cert` of node:tls. */
+export const certOption = ([own, ...rest]: Chain): string =>
+  [own, ...rest.filter(canBeShown)].map(({ x509 }) => x509).join('');
+
+/** The option `ca`. OpenSSL names these authorities to callers, and completes a certificate's chain with them. */
+export const caOption = (authorities: readonly Certificate[]): string[] =>
+  withoutCircles(authorities.filter(canBeShown)).map(({ x509 }) => String(x509));
+
+/**
+ * OpenSSL fails instead of showing an authority with a weak key or signature. Nobody needs it: it only counts for
+ * those who trust it, and they have it.
+ */
+const canBeShown = ({ key, signatureFault, isSelfIssued }: Certificate): boolean =>
+  (key.kind !== 'RSA' || key.fault === null) &&
+  (isSelfIssued || !/SHA-1|MD5/.test(signatureFault ?? ''));
+
+/** Node.js follows authorities that sign each other until its memory is full. */
+function withoutCircles(authorities: readonly Certificate[]): Certificate[] {
+  const issuersOf = ({ x509 }: Certificate): Certificate[] =>
+    x509.checkIssued(x509) ? [] : authorities.filter((it) => x509.checkIssued(it.x509));
+  return authorities.filter((authority) => {
+    const above = new Set(issuersOf(authority));
+    for (const issuer of above) for (const next of issuersOf(issuer)) above.add(next);
+    return !above.has(authority);
+  });
+}

@@ -1,0 +1,79 @@
+/** Files as people save them. handshakes.integration.test.ts compares many more edits with etcd. */
+
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { test } from 'node:test';
+import {
+  certificatesIn,
+  isCutOff,
+  keyIn,
+  pemOf,
+  revokedIn,
+} from '../../../src/store/x509/index.ts';
+import { authority, leaf, revoke } from './issuing.ts';
+
+const [old, current] = [authority(null), authority(null)];
+
+const found = (contents: string): string[] =>
+  certificatesIn(contents).map(({ x509 }) => String(x509));
+const commented = (text: string): string => text.replace(/^(?=.)/gm, '# ');
+
+test('a # before any line turns a certificate off, and leaves the others alone', () => {
+  const lines = old.cert.trimEnd().split('\n');
+  const edited = lines.map((_, at) => `${lines.with(at, `#${lines[at]}`).join('\n')}\n`);
+  for (const off of [...edited, commented(old.cert)]) {
+    assert.deepEqual(found(off + current.cert + off), [current.cert]);
+    assert.equal(isCutOff(current.cert + off), false);
+  }
+});
+
+test('the first key counts that is not turned off', () => {
+  const secret = old.keys.privateKey.export({
+    type: 'pkcs8',
+    format: 'pem',
+    cipher: 'aes-256-cbc',
+    passphrase: 'secret',
+  });
+  assert.equal(
+    keyIn(commented(String(secret)) + current.cert + current.key + old.key),
+    current.key,
+  );
+});
+
+test('byte order marks and the line ends of Windows do not hide a certificate', () => {
+  const saved = [old, current].map(({ cert }) => `\ufeff${cert.replaceAll('\n', '\r\n')}`);
+  assert.deepEqual(found(saved.join('')), [old.cert, current.cert]);
+});
+
+test('a file without a certificate is refused with its cause', () => {
+  const causes = [
+    ['', /no certificate$/],
+    [commented(old.cert), /no certificate$/],
+    [String(new X509Certificate(old.cert).raw), /DER or UTF-16/],
+    [String(Buffer.from(old.cert, 'utf16le')), /DER or UTF-16/],
+    [old.cert.replace(/^/gm, '  '), /at the start of lines/],
+    [old.cert.trimEnd() + current.cert, /at the start of lines/],
+    [old.cert.replaceAll('\n', '\\n'), /at the start of lines/],
+  ] as const;
+  for (const [contents, cause] of causes) assert.throws(() => certificatesIn(contents), cause);
+});
+
+test('a file that is still being written is cut off', () => {
+  const whole = old.cert + current.cert.trimEnd();
+  for (let end = old.cert.length + '-----BEGIN '.length + 1; end < whole.length; end++) {
+    assert.ok(isCutOff(whole.slice(0, end)), `${end}`);
+  }
+  assert.equal(isCutOff(whole), false);
+});
+
+test('a # turns a revocation list off, and no other edit makes it vanish', () => {
+  const [first = '', second = ''] = [old, current].map((it) =>
+    pemOf('X509 CRL', revoke(it, [leaf(it)])),
+  );
+  const countIn = (contents: string): number => revokedIn(Buffer.from(contents)).size;
+  assert.equal(countIn(first + second), 2);
+  for (const off of [`# ${first}`, commented(first)]) assert.equal(countIn(off + second), 1);
+  for (const broken of [` ${first}`, first.slice(0, -60), first.replace('\n', '\n?')]) {
+    assert.throws(() => countIn(second + broken), /not a complete revocation list/);
+  }
+});

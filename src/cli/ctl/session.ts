@@ -3,9 +3,11 @@
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
+import { apiError } from '../../store/api/errors.ts';
 import { type Member, memberListRequest, memberListResponse } from '../../store/api/maintenance.ts';
 import { Channel } from '../../store/client/channel.ts';
 import { parseEndpoints } from '../../store/client/endpoints.ts';
+import { UserMissing } from '../../store/client/errors.ts';
 import { bytes, type Credentials, StoreClient } from '../../store/client/index.ts';
 import { UsageError } from '../exit-status.ts';
 
@@ -96,7 +98,9 @@ export class Session {
 
 /** The text of an error. The client library names its options, which are flags here. */
 export const explanationOf = (error: unknown): string =>
-  messageOf(error).replace('in the option auth of connect', 'with --user');
+  error instanceof UserMissing
+    ? `${apiError('userEmpty').message}: name a user with --user`
+    : messageOf(error);
 
 function tlsOf({ cacert, cert, key }: SessionFlags): ConnectionOptions | undefined {
   if (cacert === '' && cert === '' && key === '') return undefined;

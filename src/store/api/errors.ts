@@ -12,6 +12,7 @@ const texts = {
     duplicateKey: 'etcdserver: duplicate key given in txn request',
     invalidSortOption: 'etcdserver: invalid sort option',
     requestTooLarge: 'etcdserver: request is too large',
+    oldAuthRevision: 'etcdserver: revision of auth store is old',
     userEmpty: 'etcdserver: user name is empty',
     roleEmpty: 'etcdserver: role name is empty',
     permissionNotGiven: 'etcdserver: permission not given',
@@ -48,6 +49,7 @@ const texts = {
     notEnoughStarted: 'etcdserver: re-configuration failed due to not enough started members',
     notLeader: 'etcdserver: not leader',
     badTransferee: 'etcdserver: bad leader transferee',
+    atLearner: 'etcdserver: rpc not supported for learner',
     notCapable: 'etcdserver: not capable',
   },
   resourceExhausted: {
@@ -61,6 +63,7 @@ const texts = {
     timedOut: 'etcdserver: request timed out',
     unhealthy: 'etcdserver: unhealthy cluster',
   },
+  unknown: { proposalDropped: 'raft proposal dropped' },
   permissionDenied: { permissionDenied: 'etcdserver: permission denied' },
   dataLoss: { corrupt: 'etcdserver: corrupt cluster' },
   unauthenticated: { invalidToken: 'etcdserver: invalid auth token' },
@@ -78,3 +81,12 @@ export function apiError(name: ApiErrorName): GrpcError {
   const [code, text] = errors.get(name) ?? [codes.unknown, name];
   return new GrpcError(code, text);
 }
+
+/**
+ * Whether a server has sent one of these errors. Only its text tells which one it is, because errors share their codes,
+ * and versions of etcd differ in them. The reason for the end of a watch has the code before the text.
+ */
+export const isApiError = (
+  { message }: { readonly message: string },
+  ...names: readonly ApiErrorName[]
+): boolean => names.some((name) => message.endsWith(errors.get(name)?.[1] ?? name));

@@ -218,7 +218,7 @@ export class Call {
     const isPatient = timeoutMs >= (this.#options.firstAttemptMs ?? firstAttemptMs);
     // Another server may have a leader, or may just answer.
     if (isLost || (isLate && isPatient)) sending.client?.retire();
-    const isRefused = isNotBegun(error) || login?.isOutdated(sending.metadata, error.message);
+    const isRefused = isNotBegun(error) || login?.isOutdated(sending.metadata, error);
     const hasBegun = sending.stream !== null && !isRefused;
     this.#isUnclear ||= this.#isChange && hasBegun && !isRefusal(error);
     const isPassing = isLost || isLate;

@@ -88,7 +88,7 @@ export class Channel {
   }
 
   /** Returns whether a call that was refused may succeed with new metadata. */
-  isOutdated(metadata: Headers, refusal: string): boolean {
+  isOutdated(metadata: Headers, refusal: Error): boolean {
     return this.#login?.isOutdated(metadata, refusal) ?? false;
   }
 

@@ -2,6 +2,7 @@
 
 import { CallNotBegun } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
+import { apiError, isApiError } from '../api/errors.ts';
 
 /** A request that has no answer, or a refusal. */
 export class StoreError extends Error {
@@ -24,6 +25,14 @@ export class StoreError extends Error {
   }
 }
 
+/** The store has users, and the client has named none. */
+export class UserMissing extends StoreError {
+  constructor(mayHaveHappened: boolean) {
+    const { code, message } = apiError('userEmpty');
+    super(code, `${message}: name a user in the option auth of connect`, mayHaveHappened);
+  }
+}
+
 /** With these codes, a server has refused a request, and would do so again. */
 const refusals: readonly number[] = [
   codes.invalidArgument,
@@ -40,9 +49,7 @@ const refusals: readonly number[] = [
 /** The server has not begun with a request, and another one, or the same one later, may take it. */
 export const isNotBegun = (error: Error): boolean =>
   error instanceof CallNotBegun ||
-  /^etcdserver: (no leader|too many requests|unhealthy cluster)$|^raft proposal dropped$/.test(
-    error.message,
-  );
+  isApiError(error, 'noLeader', 'tooManyRequests', 'unhealthy', 'proposalDropped');
 
 /** Whether a request fails as often as it is sent. */
 export const isLasting = (error: GrpcError | StoreError): boolean =>
@@ -73,14 +80,9 @@ export const isRefusal = (error: GrpcError): boolean =>
 /** The error for a caller. */
 export function storeErrorOf(error: unknown, mayHaveHappened: boolean): StoreError {
   if (error instanceof StoreError && !mayHaveHappened) return error;
-  if (error instanceof StoreError || error instanceof GrpcError) {
-    return new StoreError(error.code, explained(error.message), mayHaveHappened);
+  if (!(error instanceof StoreError || error instanceof GrpcError)) {
+    return new StoreError(codes.unknown, String(error), mayHaveHappened);
   }
-  return new StoreError(codes.unknown, String(error), mayHaveHappened);
+  if (isApiError(error, 'userEmpty')) return new UserMissing(mayHaveHappened);
+  return new StoreError(error.code, error.message, mayHaveHappened);
 }
-
-/** Adds what a program can do about an error. */
-const explained = (message: string): string =>
-  message.includes('user name is empty')
-    ? `${message}: name a user in the option auth of connect`
-    : message;

@@ -12,6 +12,7 @@
  */
 
 import { timeOfDayMs } from '../../common/time-of-day.ts';
+import { isApiError } from '../api/errors.ts';
 import { type Compare, type RequestOp, txnRequest } from '../api/kv.ts';
 import { leaseGrantRequest, leaseGrantResponse } from '../api/lease.ts';
 import { type Fields, type Form, has, notA, numberOf } from './arguments.ts';
@@ -116,4 +117,4 @@ const ageMsOf = ({ askedMs, askedDateMs }: SharedLease): number =>
   Math.max(performance.now() - askedMs, timeOfDayMs() - askedDateMs);
 
 const isLeaseMissing = (error: unknown): boolean =>
-  error instanceof StoreError && !error.mayHaveHappened && /lease not found/.test(error.message);
+  error instanceof StoreError && !error.mayHaveHappened && isApiError(error, 'leaseNotFound');

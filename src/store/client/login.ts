@@ -2,15 +2,13 @@
 
 import type { Headers } from '../../rpc/http2/header-table.ts';
 import { authenticateRequest, authenticateResponse } from '../api/auth.ts';
+import { isApiError } from '../api/errors.ts';
 
 /** A user of the store. */
 export interface Credentials {
   readonly name: string;
   readonly password: string;
 }
-
-/** Refusals after which a new token helps. Nothing was done. */
-const outdated = /invalid auth token|user name is empty|revision of auth store is old/;
 
 export class Login {
   readonly #request: Buffer;
@@ -42,16 +40,16 @@ export class Login {
       (answer) => ['token', authenticateResponse.decode(answer).token],
       (error: Error) => {
         // The same program also runs where everybody may do everything.
-        if (/authentication is not enabled/.test(error.message)) return [];
+        if (isApiError(error, 'authNotEnabled')) return [];
         throw error;
       },
     );
     return this.#metadata;
   }
 
-  /** Returns whether a call was refused because its metadata are old. The next ones are new. */
-  isOutdated(metadata: Headers, refusal: string): boolean {
-    if (!outdated.test(refusal)) return false;
+  /** Returns whether a call was refused because its metadata are old. Nothing was done, and the next ones are new. */
+  isOutdated(metadata: Headers, refusal: Error): boolean {
+    if (!isApiError(refusal, 'invalidToken', 'userEmpty', 'oldAuthRevision')) return false;
     if (this.#metadata === metadata) this.#metadata = null;
     return true;
   }

@@ -2,8 +2,8 @@
 
 // biome-ignore-all lint/complexity/noArguments: it shows extra arguments, which the types do not allow
 
-import { messageOf } from '../../common/message-of.ts';
 import { onAbort } from '../../common/on-abort.ts';
+import { isApiError } from '../api/errors.ts';
 import {
   compactionRequest,
   compare,
@@ -45,6 +45,7 @@ import {
 } from './commit.ts';
 import { Counters } from './counters.ts';
 import { type Entry, fromStored, toEntry, toStored } from './entries.ts';
+import { StoreError } from './errors.ts';
 import { Watch } from './events.ts';
 import { Expiry, ttlOf } from './expiry.ts';
 import { follow } from './following.ts';
@@ -275,7 +276,7 @@ export class StoreClient<Value> {
         options,
       );
     } catch (error) {
-      if (!/has been compacted/.test(messageOf(error))) throw error;
+      if (!(error instanceof StoreError && isApiError(error, 'compacted'))) throw error;
     }
   }
 

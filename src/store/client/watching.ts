@@ -7,10 +7,11 @@ import type { ClientStream, GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import type { Headers } from '../../rpc/http2/header-table.ts';
 import { after } from '../../rpc/timers.ts';
+import { isApiError } from '../api/errors.ts';
 import { rangeRequest, rangeResponse } from '../api/kv.ts';
 import { type Event, watchCreateRequest, watchRequest, watchResponse } from '../api/watch.ts';
 import { type Channel, closedError } from './channel.ts';
-import { isLasting, StoreError, storeErrorOf } from './errors.ts';
+import { isLasting, type StoreError, storeErrorOf } from './errors.ts';
 import { pause } from './pause.ts';
 import { replacedError } from './same-store.ts';
 
@@ -177,14 +178,15 @@ export class Watching {
       subscription.deliver(events);
     }
     if (!canceled) return;
-    if (this.#channel.isOutdated(metadata, cancelReason)) {
+    const refusal = refusalOf(cancelReason, compactRevision);
+    if (this.#channel.isOutdated(metadata, refusal)) {
       // A stream keeps the metadata that it began with.
       this.#leave();
       this.#failures++;
       return void this.#open();
     }
     this.#subscriptions.delete(watchId);
-    subscription.fail(refusalOf(cancelReason, compactRevision));
+    subscription.fail(storeErrorOf(refusal, false));
   }
 
   /**
@@ -221,12 +223,11 @@ export class Watching {
 }
 
 /** Why a server has ended a watch. It gives no code. */
-function refusalOf(reason: string, compactRevision: number): StoreError {
-  if (compactRevision > 0 || /compacted/.test(reason)) {
-    const text = reason || `the store has compacted what was before revision ${compactRevision}`;
-    return new StoreError(codes.outOfRange, text, false);
+function refusalOf(message: string, compactRevision: number): GrpcError {
+  if (compactRevision > 0 || isApiError({ message }, 'compacted')) {
+    const text = message || `the store has compacted what was before revision ${compactRevision}`;
+    return new GrpcError(codes.outOfRange, text);
   }
-  const isForbidden = /permission denied/.test(reason);
-  const code = isForbidden ? codes.permissionDenied : codes.invalidArgument;
-  return storeErrorOf(new GrpcError(code, reason), false);
+  const isForbidden = isApiError({ message }, 'permissionDenied');
+  return new GrpcError(isForbidden ? codes.permissionDenied : codes.invalidArgument, message);
 }

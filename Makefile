@@ -55,7 +55,7 @@ check: build ## run the linter, and check the format and the types of pages
 	$(BIN)/tsc -p tsconfig.browser.json
 	$(BIN)/biome ci .
 
-$(ETCD_TOOLS): test/etcd/build.sh test/etcd/go.mod test/etcd/go.sum
+$(ETCD_TOOLS): test/etcd/build.sh test/etcd/go.mod test/etcd/go.sum test/etcd/handshake/main.go
 	sh test/etcd/build.sh
 	@touch $@
 

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Builds etcd, etcdutl and bbolt into test/etcd/bin, in the versions of go.mod. Tests compare the
-# store with them. Debian 12 has only etcd 3.4, which has no etcdutl.
+# Builds etcd, etcdutl, bbolt and ./handshake into test/etcd/bin, in the versions of go.mod. Tests
+# compare the store with them. Debian 12 has only etcd 3.4, which has no etcdutl.
 #
 # The programs are not optimized, because that builds faster. Do not use them for benchmarks.
 set -eu
@@ -17,3 +17,4 @@ build() {
 build etcd go.etcd.io/etcd/server/v3
 build etcdutl go.etcd.io/etcd/etcdutl/v3
 build bbolt go.etcd.io/bbolt/cmd/bbolt
+build handshake ./handshake

@@ -1,0 +1,115 @@
+/** Whole handshakes, from the files on. In each role, members and the client must come to the result of etcd's code. */
+
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import type { Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { after, test } from 'node:test';
+import { inspect } from 'node:util';
+import { Dice } from '../../../src/lab/store-simulation/dice.ts';
+import { readTls } from '../../../src/store/client/tls-options.ts';
+import { connectSecurely } from '../../../src/store/client/trusting.ts';
+import { SecureServer } from '../../../src/store/server/net/secure-server.ts';
+import { readCertificates } from '../../../src/store/server/tls/certificates.ts';
+import { connectTo } from '../../../src/transport/tcp/hello.ts';
+import { isDeep } from '../../tiers.ts';
+import { needsEtcd } from '../client/stores.ts';
+import { filesOf, flagsOf, type Side } from '../server/tls/settings.ts';
+import { drawHandshake, type Files, type Handshake } from './drawn-handshakes.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'raftwright-tls-'));
+after(() => rmSync(directory, { recursive: true }));
+
+const paths = { go: join(directory, 'go'), member: join(directory, 'member') };
+
+/** Writes the files of a side, and returns their paths. */
+function written(side: string, files: Files): { readonly [file: string]: string } {
+  const pathOf = (file: string): string => join(directory, `${side}.${file}`);
+  for (const [file, contents] of Object.entries(files)) writeFileSync(pathOf(file), contents);
+  return Object.fromEntries(Object.keys(files).map((file) => [file, pathOf(file)]));
+}
+
+function settingsOf(side: Side, { cert = '', key = '', ca, crl = '' }: ReturnType<typeof written>) {
+  const flags = flagsOf(side, { certFile: cert, keyFile: key }, ca);
+  const checks = [`--${side}-crl-file=${crl}`, '--peer-skip-client-san-verification=false'];
+  return readCertificates(filesOf(side, [...flags, ...checks]));
+}
+
+/** `ok`, or what has failed. */
+function greeting(socket: Socket): Promise<string> {
+  return new Promise((resolve) => {
+    socket.once('data', () => resolve('ok')).once('close', () => resolve('closed'));
+    socket.on('error', (error) => resolve(String(error)));
+  });
+}
+
+/** test/etcd/handshake. */
+function startGo(): (order: object) => Promise<string> {
+  const child = spawn('handshake', { stdio: ['pipe', 'pipe', 'inherit'] });
+  after(() => child.stdin.end());
+  const answers = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  return async (order) => {
+    child.stdin.write(`${JSON.stringify(order)}\n`);
+    const { done, value } = await answers.next();
+    assert.ok(!done);
+    return value;
+  };
+}
+
+/** The outcome of each pair of a caller and a server. */
+async function outcomesOf(go: ReturnType<typeof startGo>, { host, ...files }: Handshake) {
+  const [server, client] = [written('server', files.server), written('client', files.client)];
+  let port: SecureServer | undefined;
+  const startMember = async (): Promise<string> => {
+    const greet = (socket: Socket) => socket.on('error', () => {}).end('welcome');
+    port = new SecureServer(settingsOf('client', server), undefined, greet);
+    await once(port.listen(paths.member), 'listening');
+    return 'ok';
+  };
+  const starts = {
+    go: await go({ verb: 'listen', path: paths.go, ...server }),
+    member: await startMember().catch(String),
+  };
+  const callers = {
+    go: (path: string) => go({ verb: 'call', path, host, ...client }),
+    client: async (path: string) =>
+      greeting(connectSecurely({ host, port: 0, path }, readTls(files.client))),
+    async member(path: string) {
+      const address = { host, port: 0, path, isPlain: false };
+      return greeting(connectTo(address, settingsOf('peer', client), () => {}));
+    },
+  };
+  const outcomes: { [pair: string]: string } = {};
+  for (const called of ['go', 'member'] as const) {
+    for (const [caller, call] of Object.entries(callers)) {
+      const start = starts[called];
+      outcomes[`${caller} calls ${called}`] =
+        start === 'ok' ? await call(paths[called]).catch(String) : start;
+    }
+  }
+  if (port) await once(port.close(), 'close');
+  return outcomes;
+}
+
+const first = Number(process.env['HANDSHAKE_SEED'] ?? 1);
+const count = isDeep ? 400 : 150;
+
+for (const drawn of ['server', 'client'] as const) {
+  test(`drawn files of a ${drawn} lead to the same result as in etcd`, needsEtcd, async () => {
+    const go = startGo();
+    let accepted = 0;
+    for (let seed = first; seed < first + count; seed++) {
+      const handshake = drawHandshake(new Dice(seed), drawn);
+      const outcomes = await outcomesOf(go, handshake);
+      const good = Object.values(outcomes).filter((it) => it === 'ok').length;
+      const details = inspect({ seed, host: handshake.host, outcomes });
+      assert.ok(good === 0 || good === Object.keys(outcomes).length, details);
+      if (good > 0) accepted++;
+    }
+    assert.ok(accepted > count / 5 && accepted < (count * 4) / 5, `${accepted} were accepted`);
+  });
+}

@@ -5,8 +5,10 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { apiError } from '../../src/store/api/errors.ts';
 import { connect } from '../../src/store/client/index.ts';
 import { Child, repositoryFile, run } from '../process.ts';
+import { serve } from '../store/client/scripted.ts';
 import { Members, post } from '../store/server/members.ts';
 
 const program = repositoryFile('bin/raftwright');
@@ -119,4 +121,29 @@ test('texts of the store stay text on a terminal, and keep their bytes in a pipe
   const watch = new Child(process.execPath, [...terminal, 'watch', raw, '--rev', '2', ...flags]);
   await watch.until(({ stdout }) => stdout === `PUT\n${shown}\n${lines}\n`);
   watch.process.kill();
+});
+
+test('a backup goes on at another member if the first fails before it has sent anything', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-ctl-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const port = await serve(t, {
+    'Maintenance/Snapshot': {
+      kind: 'stream',
+      handle: (call) => ({ onMessage: () => call.fail(apiError('stopped')), onEnd() {} }),
+    },
+  });
+  const { endpoints } = await Members.start(1);
+  // It begins at any endpoint.
+  const all = [...Array<string>(7).fill(`127.0.0.1:${port}`), endpoints].join();
+  const { status, stderr } = await run(program, [
+    'ctl',
+    'snapshot',
+    'save',
+    join(directory, 'backup'),
+    '--endpoints',
+    all,
+    ...patience,
+  ]);
+  assert.equal(status, 0, stderr);
+  assert.deepEqual(readdirSync(directory), ['backup']);
 });

@@ -5,8 +5,11 @@ import { writeFileSync } from 'node:fs';
 import { open, rename, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { sizeText } from '../../common/size-text.ts';
+import type { GrpcError } from '../../rpc/grpc/status.ts';
 import { nodeDisk } from '../../storage/index.ts';
 import { snapshotResponse } from '../../store/api/maintenance.ts';
+import type { Channel } from '../../store/client/channel.ts';
+import { isPassing } from '../../store/client/errors.ts';
 import { type Backup, readBackup } from '../../store/server/backup/read-backup.ts';
 import type { OnProgress } from '../../store/server/backup/restoring.ts';
 import { checkedBytes, checkRoom } from '../../store/server/backup/room.ts';
@@ -98,19 +101,31 @@ async function save(
   }
 }
 
+type Take = (blob: Buffer, remainingBytes: number) => void;
+
 /** Calls `take` for each blob. An exception in it, or the signal, ends the call. */
-function receive(
-  session: Session,
-  signal: AbortSignal,
-  take: (blob: Buffer, remainingBytes: number) => void,
-): Promise<void> {
+async function receive(session: Session, signal: AbortSignal, take: Take): Promise<void> {
   const channel = session.channel();
+  let hasBegun = false;
+  // As in etcd's client, a member that fails before it has sent anything is left for the next one.
+  for (let triesLeft = session.endpoints.length; ; triesLeft--) {
+    const error = await receiveOnce(channel, signal, (blob, remainingBytes) => {
+      hasBegun = true;
+      take(blob, remainingBytes);
+    });
+    if (error === null) return;
+    if (hasBegun || triesLeft === 0 || !isPassing(error)) throw error;
+  }
+}
+
+/** Resolves to the error with which the member has ended the call, or null. */
+function receiveOnce(channel: Channel, signal: AbortSignal, take: Take): Promise<GrpcError | null> {
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
     signal.addEventListener('abort', () => reject(signal.reason));
     const call = async (): Promise<void> => {
-      const client = await channel.connected();
       const metadata = await channel.metadata();
+      const client = await channel.connected();
       const receiver = {
         onMessage(bytes: Buffer) {
           try {
@@ -121,7 +136,10 @@ function receive(
             stream.cancel();
           }
         },
-        onEnd: (error: Error | null) => (error === null ? resolve() : reject(error)),
+        onEnd(error: GrpcError | null) {
+          client.retire();
+          resolve(error);
+        },
       };
       const stream = client.stream('/etcdserverpb.Maintenance/Snapshot', { metadata }, receiver);
       stream.send(Buffer.alloc(0));

@@ -11,7 +11,15 @@ import type { ClientStream, GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import type { Headers } from '../../rpc/http2/header-table.ts';
 import { after } from '../../rpc/timers.ts';
-import { isNotBegun, isRefusal, type StoreError, storeErrorOf } from './errors.ts';
+import {
+  isFaultOfServer,
+  isLasting,
+  isNotBegun,
+  isPassing,
+  isRefusal,
+  type StoreError,
+  storeErrorOf,
+} from './errors.ts';
 import type { Lane } from './lane.ts';
 import type { Login } from './login.ts';
 import { pause } from './pause.ts';
@@ -20,6 +28,8 @@ import type { SameStore } from './same-store.ts';
 export interface CallOptions {
   /** Whether the request may be carried out twice. If not, it is repeated only if it never began. */
   readonly isRepeatable: boolean;
+  /** Whether a repeatable request is also repeated after an internal or unknown error of a server. */
+  readonly isInsistent?: boolean;
   /** Whether the request changes the store, for `mayHaveHappened`. Default: if it is not repeatable. */
   readonly isChange?: boolean;
   /** Whether it uses the connection for leases, where it waits behind no long message. */
@@ -209,20 +219,21 @@ export class Call {
     this.#resolve({ bytes, sentMs: sending.sentMs });
   }
 
-  #failed(sending: Sending, error: unknown): void {
+  #failed(sending: Sending, cause: unknown): void {
     if (!this.#open.delete(sending)) return;
-    if (!(error instanceof GrpcError)) return this.#fail(error);
-    const isLost = error.code === codes.unavailable;
-    const isLate = error.code === codes.deadlineExceeded;
-    const { timeoutMs, login } = this.#route;
+    if (!(cause instanceof GrpcError)) return this.#fail(cause);
+    const { timeoutMs, login, lane } = this.#route;
+    const { isRepeatable, isInsistent } = this.#options;
+    const error = lane.interpret(cause);
     const isPatient = timeoutMs >= (this.#options.firstAttemptMs ?? firstAttemptMs);
     // Another server may have a leader, or may just answer.
-    if (isLost || (isLate && isPatient)) sending.client?.retire();
+    if (error.code === codes.deadlineExceeded ? isPatient : isFaultOfServer(error))
+      sending.client?.retire();
     const isRefused = isNotBegun(error) || login?.isOutdated(sending.metadata, error);
     const hasBegun = sending.stream !== null && !isRefused;
     this.#isUnclear ||= this.#isChange && hasBegun && !isRefusal(error);
-    const isPassing = isLost || isLate;
-    const mayRepeat = hasBegun ? this.#options.isRepeatable && isPassing : isRefused || isPassing;
+    const mayPass = isInsistent ? !isLasting(error) : isPassing(error);
+    const mayRepeat = isRefused || (mayPass && (isRepeatable || !hasBegun));
     if (!mayRepeat) return this.#fail(error);
     this.#lastFailure = error;
     if (this.#newest === sending) void this.#repeatSoon(sending);

@@ -5,7 +5,7 @@
 
 import { randomInt } from 'node:crypto';
 import type { GrpcClient } from '../../rpc/grpc/client.ts';
-import { codes } from '../../rpc/grpc/status.ts';
+import { codes, type GrpcError } from '../../rpc/grpc/status.ts';
 import type { Headers } from '../../rpc/http2/header-table.ts';
 import { type Answer, Call, type CallOptions } from './call.ts';
 import type { Endpoint } from './endpoints.ts';
@@ -76,6 +76,11 @@ export class Channel {
    */
   connected(): Promise<GrpcClient> {
     return this.#main.connected();
+  }
+
+  /** What the error of a stream means: see `Lane`. */
+  interpret(error: GrpcError): GrpcError {
+    return this.#main.interpret(error);
   }
 
   /**

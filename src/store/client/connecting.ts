@@ -17,7 +17,13 @@ import { connectSecurely, Distrust, unknownIssuer } from './trusting.ts';
 const answerMs = 5000;
 
 /** When a server has not answered after this time, the next one is tried, too, in milliseconds. */
-const headStartMs = 300;
+const leastHeadStartMs = 300;
+
+/** How long the last connection to a server took. Without it, a near server would always win, even if it is of no use. */
+const connectedAfterMs = new WeakMap<Endpoint, number>();
+
+const headStartMsOf = (endpoint: Endpoint): number =>
+  Math.max(leastHeadStartMs, 2 * (connectedAfterMs.get(endpoint) ?? 0));
 
 /**
  * Connects to the server that answers first. Earlier ones have a head start.
@@ -38,15 +44,18 @@ export function connectToAny(
       cancelTimer();
       const endpoint = waiting.shift();
       if (endpoint === undefined || isDone) return;
-      cancelTimer = after(headStartMs, tryNext);
+      cancelTimer = after(headStartMsOf(endpoint), tryNext);
+      const startMs = performance.now();
       connectTo(endpoint, closed).then(
         (client) => {
+          connectedAfterMs.set(endpoint, performance.now() - startMs);
           if (isDone) return client.close();
           isDone = true;
           cancelTimer();
           resolve(client);
         },
         (fault: GrpcError) => {
+          connectedAfterMs.delete(endpoint);
           faults.push(fault);
           if (faults.length < endpoints.length) return tryNext();
           cancelTimer();

@@ -55,6 +55,17 @@ export const isNotBegun = (error: Error): boolean =>
 export const isLasting = (error: GrpcError | StoreError): boolean =>
   refusals.includes(error.code) && !isNotBegun(error);
 
+/** Whether an attempt has ended for a reason that passes. A server also cancels what it works on when it stops. */
+export const isPassing = ({ code }: GrpcError): boolean =>
+  code === codes.unavailable || code === codes.deadlineExceeded || code === codes.cancelled;
+
+/**
+ * Whether the next request should go to another server. etcd's client sends each one to another. Under overload, new
+ * connections would only add to the load.
+ */
+export const isFaultOfServer = (error: GrpcError): boolean =>
+  !isLasting(error) && !isApiError(error, 'tooManyRequests');
+
 /** Whether the store has compacted the revision that was asked for, or is another store by now. */
 export const isCompacted = (error: unknown): boolean =>
   error instanceof StoreError && error.code === codes.outOfRange;
@@ -73,6 +84,7 @@ const earlyLimits = /^grpc: received message |^too many leases|^the answer needs
 /** Whether a server has refused a request before it changed anything. */
 export const isRefusal = (error: GrpcError): boolean =>
   isNotBegun(error) ||
+  isApiError(error, 'atLearner') ||
   (error.code === codes.resourceExhausted
     ? earlyLimits.test(error.message)
     : refusals.includes(error.code));

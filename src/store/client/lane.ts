@@ -1,6 +1,8 @@
 /** A connection to one of several servers. When it fails or is in doubt, one to the next server takes its place. */
 
-import type { GrpcClient } from '../../rpc/grpc/client.ts';
+import { CallNotBegun, type GrpcClient } from '../../rpc/grpc/client.ts';
+import { codes, type GrpcError } from '../../rpc/grpc/status.ts';
+import { isApiError } from '../api/errors.ts';
 import { connectToAny } from './connecting.ts';
 import type { Endpoint } from './endpoints.ts';
 
@@ -57,6 +59,17 @@ export class Lane {
       this.#hasTried = true;
     });
     return this.#opening;
+  }
+
+  /**
+   * A learner of etcd refuses nearly every call before it begins. As in etcd's client, that only ends the call if
+   * there is no other server.
+   */
+  interpret(error: GrpcError): GrpcError {
+    const hasChoice = this.#options.endpoints.length > 1;
+    return hasChoice && isApiError(error, 'atLearner')
+      ? new CallNotBegun(codes.unavailable, error.message)
+      : error;
   }
 
   async #connect(): Promise<GrpcClient> {

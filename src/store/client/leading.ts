@@ -3,6 +3,7 @@
 import { once } from 'node:events';
 import { withAnySignal } from '../../common/on-abort.ts';
 import { codes } from '../../rpc/grpc/status.ts';
+import { isApiError } from '../api/errors.ts';
 import { StoreError } from './errors.ts';
 import type { Hold } from './lease.ts';
 import { pause } from './pause.ts';
@@ -26,6 +27,10 @@ const lastingCodes: readonly number[] = [
   codes.failedPrecondition,
   codes.unimplemented,
 ];
+
+/** A learner is promoted sooner or later. */
+const mayPass = (error: StoreError): boolean =>
+  !lastingCodes.includes(error.code) || isApiError(error, 'atLearner');
 
 /** The default of `onError`. The stack of a `StoreError` would say nothing. */
 export const printerFor =
@@ -58,7 +63,7 @@ async function leadOnce(
     leadership = await campaign(stopped);
   } catch (error) {
     if (stopped.aborted) return null;
-    if (error instanceof StoreError && !lastingCodes.includes(error.code)) return { error };
+    if (error instanceof StoreError && mayPass(error)) return { error };
     throw error;
   }
   return withAnySignal([stopped, leadership.signal], async (signal) => {

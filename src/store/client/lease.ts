@@ -89,6 +89,7 @@ export class Lease {
         leaseRequest.encode({ ID: this.id }),
         {
           ...urgent,
+          isInsistent: true,
           timeoutMs: 1000 * this.ttlSeconds,
           firstAttemptMs: Math.max(dueMs, 2 * this.#quickestMs),
           signal: this.signal,

@@ -127,7 +127,8 @@ export class Watching {
           if (this.#stream !== stream) return;
           client.retire();
           this.#leave();
-          this.#failed(storeErrorOf(error ?? new GrpcError(codes.unavailable, 'ended'), false));
+          if (error === null || this.#channel.isOutdated(metadata, error)) this.#failures++;
+          else this.#failed(storeErrorOf(this.#channel.interpret(error), false));
           void this.#open();
         },
       },

@@ -1,33 +1,22 @@
 /** What an error says about its write, and what a closed client leaves behind. */
 
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
 import process from 'node:process';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { type Method, serveCall } from '../../../src/rpc/grpc/server.ts';
+import type { Method } from '../../../src/rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../src/rpc/grpc/status.ts';
-import { Connection } from '../../../src/rpc/http2/connection.ts';
 import { apiError } from '../../../src/store/api/errors.ts';
 import { connect, StoreError } from '../../../src/store/client/index.ts';
 import { integrationTest } from '../../tiers.ts';
+import { serve } from './scripted.ts';
 import { needsEtcd, startEtcd } from './stores.ts';
 
 /** A server that fails each write and each grant of a lease. Returns its address. */
 async function startFailing(t: TestContext, error: () => GrpcError): Promise<string> {
   const method: Method = { kind: 'unary', handle: (_, call) => call.fail(error()) };
-  const paths = ['KV/Put', 'KV/Txn', 'Lease/LeaseGrant'];
-  const methods = new Map(paths.map((path) => [`/etcdserverpb.${path}`, method]));
-  const server = createServer((socket) => {
-    new Connection(socket, {
-      isServer: true,
-      onStream: (stream, headers) => serveCall(stream, headers, { methods, maxMessageBytes: 1e6 }),
-    });
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => server.close());
-  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const port = await serve(t, { 'KV/Put': method, 'KV/Txn': method, 'Lease/LeaseGrant': method });
+  return `127.0.0.1:${port}`;
 }
 
 // It counts the timers of the process, so it runs first: the servers of other tests have timers too.
@@ -81,6 +70,7 @@ test('a write may have happened, unless its error comes before any change', asyn
     [apiError('invalidToken'), false],
     [apiError('tooManyRequests'), false],
     [apiError('noLeader'), false],
+    [apiError('atLearner'), false],
   ] as const) {
     for (const write of writes) {
       errors = [error];

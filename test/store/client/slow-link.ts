@@ -1,11 +1,10 @@
 /** A slow link to a scripted server, in virtual time. The sockets are real, and on the loopback. */
 
-import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { serveCall, type UnaryMethod } from '../../../src/rpc/grpc/server.ts';
-import { Connection } from '../../../src/rpc/http2/connection.ts';
+import type { UnaryMethod } from '../../../src/rpc/grpc/server.ts';
+import { listen, serve } from './scripted.ts';
 
 const stepMs = 50;
 
@@ -76,17 +75,11 @@ export class SlowLink {
     handlers: Record<string, UnaryMethod['handle']>,
   ): Promise<SlowLink> {
     const link = new SlowLink(t, shape);
-    const methods = new Map<string, UnaryMethod>();
-    for (const [name, handle] of Object.entries(handlers)) {
-      methods.set(`/etcdserverpb.${name}`, { kind: 'unary', handle });
-    }
-    const serverPort = await listen(t, (socket) => {
-      new Connection(socket, {
-        isServer: true,
-        onStream: (stream, headers) =>
-          serveCall(stream, headers, { methods, maxMessageBytes: 1e7 }),
-      });
-    });
+    const methods = Object.entries(handlers).map(([name, handle]) => [
+      name,
+      { kind: 'unary', handle },
+    ]);
+    const serverPort = await serve(t, Object.fromEntries(methods));
     const port = await listen(t, (socket) => {
       if (++link.opened > link.mostOpened) return void socket.destroy();
       const other = connect({ port: serverPort, host: '127.0.0.1' });
@@ -120,11 +113,4 @@ export class SlowLink {
   pass(ms: number): Promise<void> {
     return this.run(new Promise((resolve) => setTimeout(resolve, ms)));
   }
-}
-
-async function listen(t: TestContext, onSocket: (socket: Socket) => void): Promise<number> {
-  const server = createServer(onSocket);
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => server.close());
-  return (server.address() as AddressInfo).port;
 }

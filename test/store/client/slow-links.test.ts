@@ -3,9 +3,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { UnaryMethod } from '../../../src/rpc/grpc/server.ts';
-import { keyValue, putResponse, rangeRequest, rangeResponse } from '../../../src/store/api/kv.ts';
+import { codes, GrpcError } from '../../../src/rpc/grpc/status.ts';
+import { apiError } from '../../../src/store/api/errors.ts';
+import {
+  keyValue,
+  putResponse,
+  rangeRequest,
+  rangeResponse,
+  responseHeader,
+} from '../../../src/store/api/kv.ts';
 import { leaseGrantResponse, leaseKeepAliveResponse } from '../../../src/store/api/lease.ts';
 import { connect } from '../../../src/store/client/index.ts';
+import { serve } from './scripted.ts';
 import { SlowLink } from './slow-link.ts';
 
 type Handle = UnaryMethod['handle'];
@@ -194,3 +203,36 @@ for (const [what, valueBytes, delayMs, expected] of [
     assert.deepEqual(limits, expected);
   });
 }
+
+test('a lease is renewed in time, whatever fault some servers have', async (t) => {
+  const faults = [apiError('corrupt'), new GrpcError(codes.internal, 'transport: broken')];
+  faults.push(...faults);
+  const link = await SlowLink.start(t, near, {
+    'Lease/LeaseGrant': (_, call) => call.reply(leaseGrantResponse.encode({ ID: 1n, TTL: 9 })),
+    'Lease/LeaseKeepAlive'(_, call) {
+      const fault = faults.shift();
+      if (fault) call.fail(fault);
+      else call.reply(leaseKeepAliveResponse.encode({ TTL: 9 }));
+    },
+  });
+  using store = connect({ endpoints: [link.endpoint] });
+  const lease = await link.run(store.lease(9));
+  await link.pass(12_000);
+  assert.deepEqual([lease.signal.aborted, faults], [false, []]);
+});
+
+test('a far server gets its turn, although a near learner always connects first', async (t) => {
+  const learner = await serve(t, {
+    'KV/Put': { kind: 'unary', handle: (_, call) => call.fail(apiError('atLearner')) },
+  });
+  const voter = await SlowLink.start(
+    t,
+    { ...near, roundTripMs: 1500 },
+    {
+      'KV/Put': (_, call) =>
+        call.reply(putResponse.encode({ header: responseHeader.create({ revision: 7 }) })),
+    },
+  );
+  using store = connect({ endpoints: [`127.0.0.1:${learner}`, voter.endpoint] });
+  assert.equal(await voter.run(store.put('k', 'v')), 7);
+});

@@ -1,0 +1,83 @@
+/** After which errors the client moves to another server. etcd's rules are in client/v3/retry_interceptor.go. */
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import type { Method, UnaryCall } from '../../../src/rpc/grpc/server.ts';
+import { codes, GrpcError } from '../../../src/rpc/grpc/status.ts';
+import { apiError } from '../../../src/store/api/errors.ts';
+import { putResponse, rangeResponse } from '../../../src/store/api/kv.ts';
+import { watchResponse } from '../../../src/store/api/watch.ts';
+import { connect } from '../../../src/store/client/index.ts';
+import { hangMs } from '../../process.ts';
+import { serve } from './scripted.ts';
+
+const unary = (handle: (call: UnaryCall) => void): Method => ({
+  kind: 'unary',
+  handle: (_, call) => handle(call),
+});
+
+/** Two servers. The one that gets the first call fails all calls. */
+async function startPair(t: TestContext, error: GrpcError) {
+  let faulty: string | undefined;
+  const start = async (name: string): Promise<string> => {
+    const answer = (call: UnaryCall, send: () => void): void => {
+      faulty ??= name;
+      if (faulty === name) call.fail(error);
+      else send();
+    };
+    const port = await serve(t, {
+      'KV/Range': unary((call) => answer(call, () => call.reply(rangeResponse.encode({})))),
+      'KV/Put': unary((call) => answer(call, () => call.reply(putResponse.encode({})))),
+      'Watch/Watch': {
+        kind: 'stream',
+        handle: (call) => ({
+          onMessage: () => answer(call, () => call.send(watchResponse.encode({ created: true }))),
+          onEnd() {},
+        }),
+      },
+    });
+    return `127.0.0.1:${port}`;
+  };
+  return connect({ endpoints: [await start('a'), await start('b')], timeoutMs: hangMs });
+}
+
+type Moving = 'a write' | 'a read' | 'the next call' | 'nothing';
+
+/** What moves on after each error. Each kind includes those after it. */
+const rules: readonly (readonly [GrpcError, Moving])[] = [
+  [apiError('atLearner'), 'a write'],
+  // As etcd 3.4 sends it.
+  [new GrpcError(codes.unavailable, apiError('atLearner').message), 'a write'],
+  [apiError('noLeader'), 'a write'],
+  [apiError('unhealthy'), 'a write'],
+  [apiError('proposalDropped'), 'a write'],
+  [apiError('leaderChanged'), 'a read'],
+  [apiError('stopped'), 'a read'],
+  [apiError('timedOut'), 'a read'],
+  // etcd's client also repeats a write after these two, although it may have happened.
+  [new GrpcError(codes.cancelled, 'context canceled'), 'a read'],
+  [new GrpcError(codes.deadlineExceeded, 'context deadline exceeded'), 'a read'],
+  [apiError('corrupt'), 'the next call'],
+  [new GrpcError(codes.internal, 'transport: broken'), 'the next call'],
+  [new GrpcError(codes.unknown, 'context deadline exceeded'), 'the next call'],
+  [apiError('permissionDenied'), 'nothing'],
+  [apiError('requestTooLarge'), 'nothing'],
+];
+
+const succeeds = (call: Promise<unknown>): Promise<boolean> =>
+  call.then(
+    () => true,
+    () => false,
+  );
+
+for (const [error, moving] of rules) {
+  test(`${moving} moves on after "${error.message}" with code ${error.code}`, async (t) => {
+    using writer = await startPair(t, error);
+    assert.equal(await succeeds(writer.put('k', 'v')), moving === 'a write');
+    assert.equal(await succeeds(writer.put('k', 'v')), moving !== 'nothing');
+    using reader = await startPair(t, error);
+    assert.equal(await succeeds(reader.get('k')), moving === 'a write' || moving === 'a read');
+    using watcher = await startPair(t, error);
+    assert.equal(await succeeds(watcher.watch('k').ready), moving !== 'nothing');
+  });
+}

@@ -52,7 +52,10 @@ export function authService(options: LoginOptions): Entry[] {
     service + name,
     unary((bytes, call) => {
       const request = Buffer.from(bytes);
-      member.query(() => call.reply(member.header(), answer(request, call)), call);
+      member.query(
+        ({ keyspace }) => call.reply(member.header(keyspace.revision), answer(request, call)),
+        call,
+      );
     }),
   ];
   return [

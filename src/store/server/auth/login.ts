@@ -58,6 +58,7 @@ async function logInWithMajority(
   if (!access.isEnabled) throw apiError('authNotEnabled');
   // Users may change while the password is checked.
   const { revision } = access;
+  const header = member.header(member.machine.keyspace.revision);
   const known = access.find(user);
   if (known?.password === '') {
     const text = 'auth: authentication failed, password was given for no password user';
@@ -66,7 +67,7 @@ async function logInWithMajority(
   if (!(await hasPassword(known?.password ?? ''))) throw apiError('authenticationFailed');
   if (signedTokens !== null) {
     const token = signedTokens.create({ username: user, revision });
-    return call.reply(member.header(), authenticateResponse.encode({ token }));
+    return call.reply(header, authenticateResponse.encode({ token }));
   }
   const { secret, digest } = newSecret(host.randomBytes);
   const note = tokenNote.encode({ user, since: known?.since ?? 0, digest });
@@ -92,10 +93,11 @@ async function logInAlone(
   // This code makes other clients retry, because the majority may come back.
   if (!hasOwnCopy(member)) throw new GrpcError(codes.unavailable, noOwnCopy);
   const { isEnabled, revision } = access;
+  const header = member.header(member.machine.keyspace.revision);
   const known = access.find(user);
   if (!isEnabled || known === undefined || !(await hasPassword(known.password))) return;
   const token =
     signedTokens?.create({ username: user, revision }) ??
     tokens.addLocal({ user, since: known.since }, revision, newSecret(host.randomBytes));
-  call.reply(member.header(), authenticateResponse.encode({ token }));
+  call.reply(header, authenticateResponse.encode({ token }));
 }

@@ -122,7 +122,10 @@ export class Doctor {
       attempt(call, () => {
         const isRoot = call.identity && member.machine.access.isRoot(call.identity.user);
         const shown = hasUsers && !isRoot ? all.map(withoutDetails) : all;
-        call.reply(member.header(), diagnosis.encode(diagnose(shown)));
+        call.reply(
+          member.header(member.machine.keyspace.revision),
+          diagnosis.encode(diagnose(shown)),
+        );
       });
     }
   }

@@ -99,12 +99,13 @@ export class LeaseAnswers {
 
   #read({ number, isRenewal, ids }: LeaseNote): LeaseNote {
     const { member, leaseClock } = this.#options;
-    const { leases } = member.machine.keyspace;
+    const { leases, revision } = member.machine.keyspace;
     if (isRenewal) this.renewedCount += ids.length;
     return leaseNote.create({
       number,
       isAnswer: true,
       term: leaseClock.term,
+      revision,
       times: ids.map((id) => (isRenewal ? leaseClock.renew(id) : leaseClock.remaining(id))),
       ttls: isRenewal ? [] : ids.map((id) => leases.get(id)?.ttl ?? 0),
     });

@@ -15,6 +15,8 @@ export interface LeaseNote {
   readonly term: number;
   /** The granted time of each lease, in seconds. Answers to renewals have none, nor have those of earlier versions. */
   readonly ttls: readonly number[];
+  /** In an answer, the revision of the state that the leader has read. Versions before 0.5.0 send none. */
+  readonly revision: number;
 }
 
 export const leaseNote: MessageType<LeaseNote> = new MessageType({
@@ -25,4 +27,5 @@ export const leaseNote: MessageType<LeaseNote> = new MessageType({
   times: repeated(int(5)),
   term: int(6),
   ttls: repeated(int(7)),
+  revision: int(8),
 });

@@ -78,20 +78,24 @@ export function leaseService(
       '/etcdserverpb.Lease/LeaseTimeToLive',
       unary((bytes, call) => {
         const { ID, keys } = leaseTimeToLiveRequest.decode(bytes);
-        const reply = (seconds: number, lease: Pick<Lease, 'ttl' | 'keys'> | undefined): void => {
+        const reply = (
+          seconds: number,
+          lease: Pick<Lease, 'ttl' | 'keys'> | undefined,
+          revision: number,
+        ): void => {
           const isThere = lease !== undefined && seconds >= 0;
           const known = isThere && { grantedTTL: lease.ttl, keys: keys ? [...lease.keys] : [] };
           const response = { ID, TTL: isThere ? seconds : -1, ...known };
-          replyIfRoom(member, call, leaseTimeToLiveResponse.encode(response));
+          replyIfRoom(member, call, revision, leaseTimeToLiveResponse.encode(response));
         };
-        const read = ({ seconds, ttl }: LeaseTime): void => {
+        const read = ({ seconds, ttl, revision }: LeaseTime): void => {
           // This member may be far behind, so it uses its own copy only if the leader's answer is not enough.
-          if (!keys && ttl !== undefined) {
-            return attempt(call, () => reply(seconds, { ttl, keys: new Set() }));
+          if (ttl !== undefined && (!keys || seconds < 0)) {
+            return attempt(call, () => reply(seconds, { ttl, keys: new Set() }, revision));
           }
-          member.query(() => {
+          member.query(({ keyspace }) => {
             if (keys) member.rightsOf(call)?.readLease(ID);
-            reply(seconds, member.machine.keyspace.leases.get(ID));
+            reply(seconds, keyspace.leases.get(ID), keyspace.revision);
           }, call);
         };
         times.ask(false, ID, read, (error) => call.fail(error));
@@ -100,11 +104,11 @@ export function leaseService(
     [
       '/etcdserverpb.Lease/LeaseLeases',
       unary((_, call) =>
-        member.query(() => {
+        member.query(({ keyspace }) => {
           const rights = member.rightsOf(call);
-          const leases = [...member.machine.keyspace.leases.all()].map(({ id }) => ({ ID: id }));
+          const leases = [...keyspace.leases.all()].map(({ id }) => ({ ID: id }));
           for (const { ID } of leases) rights?.readLease(ID);
-          replyIfRoom(member, call, leaseLeasesResponse.encode({ leases }));
+          replyIfRoom(member, call, keyspace.revision, leaseLeasesResponse.encode({ leases }));
         }, call),
       ),
     ],
@@ -112,10 +116,10 @@ export function leaseService(
 }
 
 /** For lists, which may be long. */
-function replyIfRoom(member: Member, call: UnaryCall, body: Uint8Array): void {
+function replyIfRoom(member: Member, call: UnaryCall, revision: number, body: Uint8Array): void {
   const { account } = call;
   if (!mayHold(account, body.length, body.length, member.thresholds)) throw account.refuse();
-  call.reply(member.header(), body);
+  call.reply(member.header(revision), body);
 }
 
 /** Answers renewals in the order in which they came. */
@@ -123,7 +127,7 @@ class KeepAlives implements MessageReceiver {
   readonly #member: Member;
   readonly #times: LeaseTimes;
   readonly #call: StreamCall;
-  readonly #open: { readonly id: bigint; ttl: number | null }[] = [];
+  readonly #open: { readonly id: bigint; time: LeaseTime | null }[] = [];
   #hasEnded = false;
 
   constructor(member: Member, times: LeaseTimes, call: StreamCall) {
@@ -137,10 +141,10 @@ class KeepAlives implements MessageReceiver {
     attempt(this.#call, () => this.#member.rightsOf(this.#call)?.writeLease(id));
     if (this.#call.isOver) return;
     if (this.#open.length >= maxOpenRenewals) throw apiError('tooManyRequests');
-    const renewal = { id, ttl: null as number | null };
+    const renewal = { id, time: null as LeaseTime | null };
     this.#open.push(renewal);
-    const answer = ({ seconds }: LeaseTime): void => {
-      renewal.ttl = seconds;
+    const answer = (time: LeaseTime): void => {
+      renewal.time = time;
       this.#reply();
     };
     this.#times.ask(true, id, answer, (error) => this.#call.fail(error));
@@ -148,10 +152,11 @@ class KeepAlives implements MessageReceiver {
 
   #reply(): void {
     let answered = 0;
-    for (const { id, ttl } of this.#open) {
-      if (ttl === null) break;
+    for (const { id, time } of this.#open) {
+      if (time === null) break;
       answered++;
-      this.#call.send(this.#member.header(), leaseKeepAliveResponse.encode({ ID: id, TTL: ttl }));
+      const body = leaseKeepAliveResponse.encode({ ID: id, TTL: time.seconds });
+      this.#call.send(this.#member.header(time.revision), body);
     }
     this.#open.splice(0, answered);
     if (this.#hasEnded && this.#open.length === 0) this.#call.end();

@@ -21,6 +21,8 @@ export interface LeaseTime {
   readonly term: number;
   /** The granted time, if the leader has sent it. */
   readonly ttl: number | undefined;
+  /** Of the state that the leader has read. */
+  readonly revision: number;
 }
 
 interface Question {
@@ -120,6 +122,8 @@ export class LeaseTimes {
     const ids = questions.map(({ id }) => id);
     const number = this.#nextNumber++;
     const untilMs = clock.now() + member.timeoutMs;
+    // For a leader that sends no revision. As in etcd, a lease that is alive has outlasted this one.
+    const { revision: known } = member;
     let last = { term: 0, againMs: 0 };
     const look = (): void => {
       const { leader, currentTerm: term } = member.replica.status();
@@ -139,12 +143,12 @@ export class LeaseTimes {
       cancel();
       this.#asked.delete(number);
     };
-    this.#asked.set(number, ({ times, ttls, term }) => {
+    this.#asked.set(number, ({ times, ttls, term, revision }) => {
       // A deposed leader may answer after a long stall.
       if (term !== 0 && term < member.raftTerm) return;
       end();
       for (const [at, { answer }] of questions.entries()) {
-        answer({ seconds: times[at] ?? 0, term, ttl: ttls[at] });
+        answer({ seconds: times[at] ?? 0, term, ttl: ttls[at], revision: revision || known });
       }
     });
     look();

@@ -24,15 +24,15 @@ export function concurrencyServices(member: Member, all: Locks): [path: string, 
       '/v3lockpb.Lock/Lock',
       waiting(all, async (bytes, locks, signal) => {
         const { name, lease } = lockRequest.decode(bytes);
-        const { key } = await locks.win(name, lease, '', signal);
-        return [member.header(), lockResponse.encode({ key })];
+        const { key, wonAt } = await locks.win(name, lease, '', signal);
+        return [member.header(wonAt), lockResponse.encode({ key })];
       }),
     ],
     [
       '/v3lockpb.Lock/Unlock',
       waiting(all, async (bytes, locks) => {
-        await locks.delete(unlockRequest.decode(bytes).key);
-        return [member.header()];
+        const revision = await locks.delete(unlockRequest.decode(bytes).key);
+        return [member.header(revision)];
       }),
     ],
     [
@@ -41,30 +41,31 @@ export function concurrencyServices(member: Member, all: Locks): [path: string, 
         const { name, lease, value } = campaignRequest.decode(bytes);
         const won = await locks.win(name, lease, value, signal);
         const leader = { name, key: won.key, rev: won.revision, lease: won.lease };
-        return [member.header(), campaignResponse.encode({ leader })];
+        // As in etcd, it is the revision of the write, however long the call has waited.
+        return [member.header(won.enteredAt), campaignResponse.encode({ leader })];
       }),
     ],
     [
       '/v3electionpb.Election/Proclaim',
       waiting(all, async (bytes, locks) => {
         const { leader, value } = proclaimRequest.decode(bytes);
-        await locks.proclaim(candidacyOf(leader), value);
-        return [member.header()];
+        const revision = await locks.proclaim(candidacyOf(leader), value);
+        return [member.header(revision)];
       }),
     ],
     [
       '/v3electionpb.Election/Resign',
       waiting(all, async (bytes, locks) => {
-        await locks.resign(candidacyOf(proclaimRequest.decode(bytes).leader));
-        return [member.header()];
+        const revision = await locks.resign(candidacyOf(proclaimRequest.decode(bytes).leader));
+        return [member.header(revision)];
       }),
     ],
     [
       '/v3electionpb.Election/Leader',
       waiting(all, async (bytes, locks) => {
-        const { kv } = await locks.first(leaderRequest.decode(bytes).name);
+        const { kv, revision } = await locks.first(leaderRequest.decode(bytes).name);
         if (kv === undefined) throw fault('election: no leader');
-        return [member.header(), leaderResponse.encode({ kv })];
+        return [member.header(revision), leaderResponse.encode({ kv })];
       }),
     ],
     [

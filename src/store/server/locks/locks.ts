@@ -56,6 +56,14 @@ export interface Candidacy {
   readonly revision: number;
 }
 
+/** A candidacy that has come first. */
+export interface Victory extends Candidacy {
+  /** The revision of the call's last write. */
+  readonly enteredAt: number;
+  /** A revision at which its key is the first. */
+  readonly wonAt: number;
+}
+
 /** The TTL of the lease that the server grants when the client gives none, in seconds. */
 const ownTtl = 60;
 
@@ -75,14 +83,13 @@ export class Locks {
    * Creates a key, or takes the one that the lease already has, and waits until it is the first. If the
    * signal is aborted, the key is deleted again, and so is a lease that this call has granted.
    */
-  async win(name: string, lease: bigint, value: string, signal: AbortSignal): Promise<Candidacy> {
+  async win(name: string, lease: bigint, value: string, signal: AbortSignal): Promise<Victory> {
     const granted = lease === 0n ? await this.#grant() : lease;
     const stopRenewing = lease === 0n ? this.#keepAlive(granted) : () => {};
-    let candidacy: Candidacy | null = null;
+    let candidacy: Omit<Victory, 'wonAt'> | null = null;
     try {
       candidacy = await this.#enter(name, granted, value);
-      await this.#waitUntilFirst(name, candidacy, signal);
-      return candidacy;
+      return { wonAt: await this.#waitUntilFirst(name, candidacy, signal), ...candidacy };
     } catch (error) {
       if (lease === 0n) this.#revoke(granted).catch(() => {});
       // Another call with the same lease may have recreated the key, so delete it only at this revision.
@@ -93,7 +100,7 @@ export class Locks {
     }
   }
 
-  async #enter(name: string, lease: bigint, value: string): Promise<Candidacy> {
+  async #enter(name: string, lease: bigint, value: string): Promise<Omit<Victory, 'wonAt'>> {
     const key = `${name}/${BigInt.asUintN(64, lease).toString(16)}`;
     const { succeeded, revision, found } = await this.#ifCreatedAt(
       key,
@@ -101,17 +108,18 @@ export class Locks {
       { requestPut: putRequest.create({ key, value, lease }) },
       { requestRange: rangeRequest.create({ key }) },
     );
-    if (succeeded) return { key, lease, revision };
+    if (succeeded) return { key, lease, revision, enteredAt: revision };
     const candidacy = { key, lease, revision: found?.createRevision ?? 0 };
-    if (found !== undefined && found.value !== value) await this.proclaim(candidacy, value);
-    return candidacy;
+    const isOther = found !== undefined && found.value !== value;
+    return { enteredAt: isOther ? await this.proclaim(candidacy, value) : revision, ...candidacy };
   }
 
+  /** Returns a revision at which the key is the first. */
   async #waitUntilFirst(
     name: string,
     { key, revision }: Candidacy,
     signal: AbortSignal,
-  ): Promise<void> {
+  ): Promise<number> {
     for (;;) {
       const [before, own] = await Promise.all([
         this.#read(name, {
@@ -125,13 +133,15 @@ export class Locks {
       // This client's key must still exist after the earlier ones are gone.
       if (own.revision < before.revision) continue;
       const [last] = before.kvs;
-      if (last === undefined) break;
+      if (last === undefined) {
+        signal.throwIfAborted();
+        return own.revision;
+      }
       await this.#untilDeleted([last.key, key], before.revision + 1, signal);
     }
-    signal.throwIfAborted();
   }
 
-  /** The key of the owner, or undefined. */
+  /** The key of the owner, or undefined, and the revision that was read. */
   async first(name: string): Promise<{ readonly kv: KeyValue | undefined; revision: number }> {
     const { kvs, revision } = await this.#read(name, {
       sortOrder: sortOrders.ascend,
@@ -140,21 +150,23 @@ export class Locks {
     return { kv: kvs[0], revision };
   }
 
-  /** Changes the value of the leader. */
-  async proclaim({ key, lease, revision }: Candidacy, value: string): Promise<void> {
+  /** Changes the value of the leader. Returns the revision of that write. */
+  async proclaim({ key, lease, revision }: Candidacy, value: string): Promise<number> {
     const requestPut = putRequest.create({ key, value, lease });
-    const { succeeded } = await this.#ifCreatedAt(key, revision, { requestPut });
-    if (!succeeded) throw fault('election: not leader');
+    const result = await this.#ifCreatedAt(key, revision, { requestPut });
+    if (!result.succeeded) throw fault('election: not leader');
+    return result.revision;
   }
 
-  /** Has no effect if the key was deleted or recreated. */
-  async resign({ key, revision }: Candidacy): Promise<void> {
+  /** Has no effect if the key was deleted or recreated. Returns the revision afterwards. */
+  async resign({ key, revision }: Candidacy): Promise<number> {
     const requestDeleteRange = deleteRangeRequest.create({ key });
-    await this.#ifCreatedAt(key, revision, { requestDeleteRange });
+    return (await this.#ifCreatedAt(key, revision, { requestDeleteRange })).revision;
   }
 
-  async delete(key: string): Promise<void> {
-    await this.#command(commandKinds.delete, deleteRangeRequest.encode({ key }));
+  /** Returns the revision afterwards. */
+  async delete(key: string): Promise<number> {
+    return (await this.#command(commandKinds.delete, deleteRangeRequest.encode({ key }))).revision;
   }
 
   /** Resolves at the first change of the name's keys from a revision on. */

@@ -51,9 +51,9 @@ export function alarmMethod(member: Member, { quota, compareKeys }: AlarmOptions
   return unary((bytes, call) => {
     const { action, memberID, alarm: type } = alarmRequest.decode(bytes);
     const { timeoutMs } = call;
-    const reply = (found: readonly Alarm[]): void => {
+    const reply = (found: readonly Alarm[], revision = machine.keyspace.revision): void => {
       const alarms = found.map(({ memberID, name }) => ({ memberID, alarm: alarmTypes[name] }));
-      call.reply(member.header(), alarmResponse.encode({ alarms }));
+      call.reply(member.header(revision), alarmResponse.encode({ alarms }));
     };
     // Scripts make room and then disarm, and expect the alarm in the answer. So it is listed a little longer.
     const listed = (): readonly Alarm[] =>
@@ -88,10 +88,15 @@ export function alarmMethod(member: Member, { quota, compareKeys }: AlarmOptions
       const renewal: Renewal = { node, peerURLs: null, isReplaced, disarmed: name };
       // It is not a command of a client, so it must not have a user.
       const own = { timeoutMs, fail: call.fail.bind(call) };
-      member.command(commandKinds.renewal, Buffer.from(JSON.stringify(renewal)), own, () => {
-        if (isReplaced) compareKeys();
-        reply([{ node, memberID, name }]);
-      });
+      member.command(
+        commandKinds.renewal,
+        Buffer.from(JSON.stringify(renewal)),
+        own,
+        (_, revision) => {
+          if (isReplaced) compareKeys();
+          reply([{ node, memberID, name }], revision);
+        },
+      );
     };
     member.query(disarm, call);
   });

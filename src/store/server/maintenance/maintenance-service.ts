@@ -59,7 +59,9 @@ export function maintenanceServices(
     [
       '/etcdserverpb.Maintenance/Status',
       unary((_, call) =>
-        options.quota.whenExact(call, () => call.reply(member.header(), statusOf(member, options))),
+        options.quota.whenExact(call, () =>
+          call.reply(member.header(machine.keyspace.revision), statusOf(member, options)),
+        ),
       ),
     ],
     ['/etcdserverpb.Maintenance/Alarm', alarmMethod(member, options)],
@@ -74,8 +76,9 @@ export function maintenanceServices(
     [
       '/etcdserverpb.Maintenance/Hash',
       unary((_, call) => {
-        hashAt(0, call).then(
-          (hash) => call.reply(member.header(), hashResponse.encode({ hash })),
+        const { revision } = machine.keyspace;
+        hashAt(revision, call).then(
+          (hash) => call.reply(member.header(revision), hashResponse.encode({ hash })),
           (error) => call.fail(grpcErrorOf(error)),
         );
       }),
@@ -88,7 +91,7 @@ export function maintenanceServices(
         hashAt(hashRevision, call).then(
           (hash) => {
             const response = { hash, compactRevision: compactRevision || -1, hashRevision };
-            call.reply(member.header(), hashKvResponse.encode(response));
+            call.reply(member.header(revision), hashKvResponse.encode(response));
           },
           (error) => call.fail(grpcErrorOf(error)),
         );
@@ -121,7 +124,8 @@ export function maintenanceServices(
             /^\d+\.\d+(?:\.\d.*)?$/.test(version) ? 'downgradeTarget' : 'downgradeFormat',
           );
         }
-        call.reply(downgradeResponse.encode({ version: apiVersion.replace(/\.\d+$/, '') }));
+        const body = downgradeResponse.encode({ version: apiVersion.replace(/\.\d+$/, '') });
+        call.reply(member.header(machine.keyspace.revision), body);
       }),
     ],
     [

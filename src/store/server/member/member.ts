@@ -193,8 +193,12 @@ export class Member {
     return Math.max(this.machine.keyspace.revision, this.#acknowledgedRevision);
   }
 
-  /** The first field of an answer. The other fields follow it. */
-  header(revision: number = this.machine.keyspace.revision): Uint8Array {
+  /**
+   * The first field of an answer. The other fields follow it.
+   *
+   * @param revision of the call's own write, or of the state that it has read. This member's copy may be older or newer
+   */
+  header(revision: number): Uint8Array {
     return encodeHeader(this.#ids, revision, this.raftTerm);
   }
 

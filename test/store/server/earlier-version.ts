@@ -12,6 +12,7 @@ import { repositoryFile } from '../../process.ts';
 export const releases = {
   '0.2.0': '17dfbf5cee97d69f67fd17069ca7d0252be91ac5',
   '0.3.0': '421ad34d9bab901d00cbfadd6de141ab6c6132fa',
+  '0.4.0': '8dd90042dc024f04de4f9fb634125c2ce662385e',
 } as const;
 
 /** `ownLevel` of 0.2.0, which is lower than that of this version. */

@@ -24,7 +24,7 @@ import { Dice } from './dice.ts';
 import type { Machine } from './machine.ts';
 import { aftermathMs, transferMs } from './network.ts';
 import { type Answer, compaction, type Operation, put, range, transaction } from './operations.ts';
-import { askStatus, plainCall } from './other-calls.ts';
+import { askStatus, disarm, plainCall } from './other-calls.ts';
 import { hasNetwork } from './plan.ts';
 import { clear, clearAndPut, clearWithLeases, keepRelieving } from './relief.ts';
 import { Trial } from './trial.ts';
@@ -68,6 +68,7 @@ export class Audit {
       const clearAt = (machine: Machine) => this.#attempt(machine, 'the relief', clearAndPut);
       keepRelieving(world, this.#cluster, clearAt).catch((error) => world.noteThrown(error));
     }
+    this.#releaseLocks().catch((error) => world.noteThrown(error));
     await this.#demand(
       () => openCalls.size === 0,
       () => `no answer to ${[...openCalls][0]?.text}`,
@@ -92,6 +93,19 @@ export class Audit {
     if (hasNetwork(plan)) await this.#tryNetwork();
     if (ledger.blamed.size > 0) world.break('no intact member is blamed', `${[...ledger.blamed]}`);
     if (plan.comparesHashes) await this.#damage();
+  }
+
+  /** Deletes the keys of owners, for as long as a call waits. No call may be left that is first in its queue. */
+  async #releaseLocks(): Promise<void> {
+    const { world } = this.#scene;
+    const { locks } = this.#workload;
+    const dice = new Dice(this.#scene.plan.seed + 3);
+    while (locks.isWaiting) {
+      await this.#attempt(dice.one(this.#cluster.machines), 'the release of locks', (root) =>
+        locks.release(root),
+      );
+      await world.sleep(100);
+    }
   }
 
   async #demand(isOver: () => boolean, what: () => string): Promise<void> {
@@ -288,15 +302,10 @@ export class Audit {
     await this.#at(this.#dice.one(machines), 'making room', clearWithLeases);
     for (const machine of machines) {
       await this.#at(machine, 'making room', async (root) => {
-        const disarming = alarmRequest.encode({
-          action: 2,
-          alarm: 1,
-          memberID: root.connection.offer.member.id,
-        });
         const replies = [
           await root.read(range(rangeRequest.create(all))),
           await root.call(defragmentation),
-          await root.call(plainCall('Maintenance/Alarm', disarming, alarmResponse)),
+          await disarm(root),
         ];
         if (replies.some(({ error }) => error)) return false;
         await askStatus(root);

@@ -3,7 +3,7 @@
  *
  * A write must have the outcome that the model has at its place in the log. A read must have the answer of some moment
  * in its *window*. That begins with the newest committed write if the read is linearizable, and otherwise with the state
- * of its member. It ends when the answer comes.
+ * of its member. It ends when the answer comes. The header of each answer must have the revision of that moment.
  */
 
 import { codes } from '../../rpc/grpc/status.ts';
@@ -27,11 +27,17 @@ export interface Ended<Response> {
   readonly reply: Reply<Response>;
   /** The states that a linearizable answer may be of. */
   readonly since: readonly State[];
+  /** The writes that were applied during the call. */
+  readonly logged: readonly Moment[];
   /** The states that the member may have had. */
   readonly local: readonly State[];
   /** Whether the call has taken so long that the member may have stopped waiting for its size. */
   readonly hasWaited: boolean;
 }
+
+/** The states that a linearizable answer may be of, by its header. None after an error. */
+export const statesRead = ({ reply, since }: Ended<Answer>): State[] =>
+  since.filter(({ revision }) => revision === reply.answer?.header?.revision);
 
 export interface Scene {
   readonly world: World;
@@ -45,7 +51,10 @@ export interface Scene {
 const timeoutOf = ({ network, largeValueBytes }: Plan): number =>
   10_000 + 3 * answerMs(network) + 2 * transferMs(network, largeValueBytes);
 
-const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
+/** The calls whose answers have no revision in etcd. */
+const lacksRevision = /^Cluster\/|^Maintenance\/(Defragment|MoveLeader)$/;
+
+export const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
   message === apiError(name).message;
 
 export class Client {
@@ -107,17 +116,31 @@ export class Client {
           world.clock.now() - startMs > sizeWaitMs - 1 || this.connection.life.isTroubled();
         const [since, local] = [this.statesFrom(first), this.statesFrom(firstLocal)];
         try {
-          judge({ reply, since, local, hasWaited });
+          if (reply.answer) this.judgeHeader(operation, reply.answer, local);
+          judge({ reply, since, local, logged: ledger.moments.slice(first + 1), hasWaited });
         } catch (thrown) {
           world.noteThrown(thrown);
         }
       };
       const { caller } = this;
-      const timeoutMs = timeoutOf(this.scene.plan);
+      const { method, timeoutMs = timeoutOf(this.scene.plan) } = operation;
       const onMessage = (message: Buffer): void => void messages.push(message);
-      const path = `/etcdserverpb.${operation.method}`;
+      const path = method.includes('.') ? `/${method}` : `/etcdserverpb.${method}`;
       this.connection.call(path, { caller, timeoutMs, onMessage, onEnd }).send(request, true);
     });
+  }
+
+  /** The revision of an answer must lie among these states. One expiry of leases may make several revisions. */
+  judgeHeader(
+    { method, text }: Pick<Operation, 'method' | 'text'>,
+    { header }: Answer,
+    states: readonly State[],
+  ): void {
+    const revision = header?.revision ?? 0;
+    const [least = 0, most = 0] = [states[0]?.revision, states.at(-1)?.revision];
+    if (revision === 0 ? lacksRevision.test(method) : revision >= least && revision <= most) return;
+    const detail = `${this.name} was told revision ${revision}, but the store was at ${least} to ${most}. It has called ${text}`;
+    this.scene.world.break('each header is true', detail);
   }
 
   #isUnknown(text: string, { code, message }: CallError): boolean {
@@ -147,13 +170,12 @@ export class Client {
   write<Response extends Answer>(write: Write<Response>): Promise<Reply<Response>> {
     const { ledger, plan } = this.scene;
     const tag = ledger.expect(write, this.caller?.user ?? null);
-    const first = ledger.now;
     // A member takes puts while it measures its size.
     const isMeasured = !plan.steps.some(({ kind }) => kind === 'forgetSize');
     const judge = (ended: Ended<Response>): void => {
       const { reply, local } = ended;
       const name = write.name ?? `write ${tag}`;
-      const logged = ledger.moments.slice(first + 1).filter((moment) => moment.name === name);
+      const logged = ended.logged.filter((moment) => moment.name === name);
       const isRight = ({ state, outcome }: Moment): boolean =>
         outcome !== undefined &&
         agrees(write, reply, outcome) &&

@@ -34,6 +34,11 @@ export interface Sender {
 
 const broken: CallError = { code: codes.unavailable, message: 'the connection is closed' };
 
+export const late: CallError = {
+  code: codes.deadlineExceeded,
+  message: 'context deadline exceeded',
+};
+
 export class Connection implements ClientSocket {
   readonly remoteAddress = 'client';
   readonly bytesRead = 0;
@@ -150,6 +155,11 @@ class Call implements StreamCall {
   }
 
   accept(): void {}
+
+  limitTime(): void {
+    if (this.timeoutMs === Number.POSITIVE_INFINITY) return;
+    this.#connection.life.clock.after(this.timeoutMs, () => this.abort(late));
+  }
 
   send(...parts: readonly Uint8Array[]): void {
     if (this.isOver) return;

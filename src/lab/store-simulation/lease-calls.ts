@@ -1,7 +1,7 @@
 /** Grants, renews and reads leases, and checks that none ends before the time that its client was promised. */
 
 import * as api from '../../store/api/lease.ts';
-import type { Client, Reply, Scene } from './client.ts';
+import { type Client, type Reply, type Scene, statesRead } from './client.ts';
 import type { State } from './model.ts';
 import { byLease, grant, type Operation } from './operations.ts';
 import { show } from './world.ts';
@@ -75,7 +75,9 @@ export class LeaseCalls {
       const leastLongTtl = Math.floor(client.connection.life.thresholds.longLeaseMs / 1000);
       const isGranted = ({ leases }: State): boolean =>
         ttl === leastLongTtl ? (leases.get(id) ?? 0) >= ttl : leases.get(id) === ttl;
-      const isRight = ttl === 0 ? wasGone || !isAssured : since.some(isGranted);
+      const read = statesRead(ended);
+      const isRight =
+        ttl === 0 ? read.some(({ leases }) => !leases.has(id) || !isAssured) : read.some(isGranted);
       if (!isRight) this.#wrong(client, operation, reply);
       else if (ttl && !wasGone) this.#assure({ id, moment, untilMs: startMs + 1000 * ttl });
       else if (ttl) this.#judgeLateRenewal(id, moment, startMs + 1000 * ttl, since);
@@ -88,25 +90,25 @@ export class LeaseCalls {
     if (has.lastIndexOf(true) < has.indexOf(false)) this.#assure({ id, moment, untilMs });
   }
 
-  timeToLive(client: Client, id: bigint): Promise<unknown> {
+  timeToLive(client: Client, id: bigint, hasKeys = true): Promise<unknown> {
     const { model } = this.#scene.ledger;
     const operation: Operation<api.LeaseTimeToLiveResponse> = {
       method: 'Lease/LeaseTimeToLive',
-      request: api.leaseTimeToLiveRequest.encode({ ID: id, keys: true }),
-      text: `Lease/LeaseTimeToLive ${id}`,
+      request: api.leaseTimeToLiveRequest.encode({ ID: id, keys: hasKeys }),
+      text: `Lease/LeaseTimeToLive ${id}${hasKeys ? ' with its keys' : ''}`,
       response: api.leaseTimeToLiveResponse,
       isPermitted: byLease(id, false),
     };
     return client.call(operation, (ended) => {
-      const { reply, since } = ended;
+      const { reply } = ended;
       if (client.isRefusedEarly(operation, ended)) return;
       const { TTL, grantedTTL, keys = [] } = reply.answer ?? {};
       const isRight = (state: State): boolean =>
         TTL === -1
           ? !state.leases.has(id)
           : state.leases.get(id) === grantedTTL &&
-            `${keys.toSorted()}` === `${model.keysOf(id, state)}`;
-      if (reply.error || !since.some(isRight)) this.#wrong(client, operation, reply);
+            `${keys.toSorted()}` === `${hasKeys ? model.keysOf(id, state) : []}`;
+      if (!statesRead(ended).some(isRight)) this.#wrong(client, operation, reply);
     });
   }
 
@@ -123,7 +125,7 @@ export class LeaseCalls {
       if (client.isRefusedEarly(operation, ended)) return;
       const ids = ended.reply.answer?.leases.map(({ ID }) => ID).sort();
       const isRight = ({ leases }: State): boolean => `${[...leases.keys()].sort()}` === `${ids}`;
-      if (!ended.since.some(isRight)) this.#wrong(client, operation, ended.reply);
+      if (!statesRead(ended).some(isRight)) this.#wrong(client, operation, ended.reply);
     });
   }
 

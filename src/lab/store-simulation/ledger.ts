@@ -14,6 +14,7 @@ import { commandsIn } from '../../store/server/machine/batch.ts';
 import { commandKinds } from '../../store/server/machine/commands.ts';
 import { leaseExpiry } from '../../store/server/machine/lease-expiry.ts';
 import { decodeUserCommand, type UserCommand } from '../../store/server/machine/user-command.ts';
+import { lockWriteIn } from './locks-model.ts';
 import { Model, Refused, type State } from './model.ts';
 import { type Answer, grant, tagField, usersChange, type Write } from './operations.ts';
 import { SessionsModel } from './sessions-model.ts';
@@ -139,8 +140,10 @@ export class Ledger {
       case commandKinds.delete:
       case commandKinds.txn:
       case commandKinds.compact:
-      case commandKinds.leaseRevoke:
-        return this.#tagged(command.subarray(1), user);
+      case commandKinds.leaseRevoke: {
+        const ofLock = tagField.decode(command, 1).tag === 0 && lockWriteIn(command);
+        return ofLock ? named(ofLock) : this.#tagged(command.subarray(1), user);
+      }
       default:
         return null;
     }

@@ -15,7 +15,7 @@ export interface Answer {
 }
 
 export interface Operation<Response extends Answer = Answer> {
-  /** Without the package `etcdserverpb`. */
+  /** The package `etcdserverpb` is left out. */
   readonly method: string;
   readonly request: Uint8Array;
   /** For the story. */
@@ -26,6 +26,8 @@ export interface Operation<Response extends Answer = Answer> {
   };
   /** Makes parts of one response from the messages of a stream. */
   readonly join?: (messages: readonly Buffer[]) => readonly Uint8Array[];
+  /** Default: longer than a member takes to give a request up. */
+  readonly timeoutMs?: number;
   /** The errors that it deserves in any state. */
   readonly faults?: readonly ApiErrorName[];
   isPermitted(model: Model, state: State, user: string): boolean;

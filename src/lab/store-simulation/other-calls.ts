@@ -3,7 +3,7 @@
 import { authenticateRequest, authenticateResponse } from '../../store/api/auth.ts';
 import * as kv from '../../store/api/kv.ts';
 import * as api from '../../store/api/maintenance.ts';
-import type { Client } from './client.ts';
+import type { Client, Reply } from './client.ts';
 import { type State, sizeOf } from './model.ts';
 import { type Answer, type Operation, password, type Read, range } from './operations.ts';
 
@@ -31,6 +31,35 @@ export async function askStatus(client: Client): Promise<api.StatusResponse | un
   return answer;
 }
 
+/** The hash of the newest state must be that of the revision in its header. */
+export async function askHash(client: Client, method: 'Hash' | 'HashKV'): Promise<void> {
+  const ask = (method: string, revision: number) =>
+    client.call(
+      plainCall(
+        `Maintenance/${method}`,
+        api.hashKvRequest.encode({ revision }),
+        api.hashKvResponse,
+      ),
+    );
+  const { answer } = await ask(method, 0);
+  const revision = answer?.header?.revision ?? 0;
+  if (answer === undefined || !client.connection.isOpen) return;
+  const { answer: again } = await ask('HashKV', revision);
+  if (again === undefined || again.hash === answer.hash) return;
+  const detail = `${client.name} was told revision ${revision}, but the hash of another one`;
+  client.scene.world.break('each header is true', detail);
+}
+
+/** Ends the alarm NOSPACE, if there is one. */
+export function disarm(client: Client): Promise<Reply<unknown>> {
+  const memberID = client.connection.offer.member.id;
+  const request = api.alarmRequest.encode({ action: 2, alarm: 1, memberID });
+  const operation = plainCall('Maintenance/Alarm', request, api.alarmResponse);
+  return client.call(operation, ({ reply: { answer }, since }) => {
+    if (answer) client.judgeHeader(operation, answer, since);
+  });
+}
+
 /** A range whose answer comes in several messages. */
 export function streamedRange(request: kv.RangeRequest): Read<kv.RangeResponse> {
   const { key, rangeEnd, limit, revision, serializable, keysOnly, countOnly } = request;
@@ -55,7 +84,12 @@ export async function logIn(client: Client, name: string): Promise<string | unde
   const { answer } = await client.call(operation, ({ reply, local }) => {
     if (reply.answer === undefined) return;
     client.scene.world.reach('a user logs in');
-    if (!local.some(({ users }) => users.isEnabled && users.users.has(name)))
+    if (
+      !local.some(
+        ({ users, revision }) =>
+          revision === reply.answer.header?.revision && users.isEnabled && users.users.has(name),
+      )
+    )
       client.scene.world.break('only users log in', `${client.name} has a token of ${name}`);
   });
   return answer?.token;

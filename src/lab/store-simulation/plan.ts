@@ -43,7 +43,26 @@ const weights = {
   forgetSize: 0.4,
 } as const;
 
-export type StepKind = keyof typeof weights | 'grantLong' | 'setUpUsers' | 'corrupt' | 'flood';
+export type StepKind =
+  | keyof typeof weights
+  | 'grantLong'
+  | 'setUpUsers'
+  | 'corrupt'
+  | 'flood'
+  | SideKind;
+
+/** The kinds of steps that half of the runs take beside the others. */
+export const sideKinds = [
+  'lock',
+  'lock',
+  'lead',
+  'lead',
+  'askLeader',
+  'observe',
+  'inspect',
+] as const;
+
+type SideKind = (typeof sideKinds)[number];
 
 /** Whose files the steps `corrupt` damage. Except for `majority`, a minority at a time. */
 export type Victims = 'none' | 'any' | 'inTurn' | 'same' | 'majority';
@@ -236,12 +255,20 @@ function drawSteps(
   scatter('corrupt', corruptions);
   scatter('flood', floods);
   let atMs = 0;
-  return Array.from({ length }, (_, at): Step => {
+  const steps = Array.from({ length }, (_, at) => {
     // Steps at the same moment share batches.
     if (dice.chance(0.6)) atMs += dice.between(1, longestGapMs);
     const kind = fixed.get(at) ?? dice.one(urn);
-    return { number: at + 1, atMs, kind, seed: dice.seed() };
+    return { atMs, kind, seed: dice.seed() };
   });
+  const beside = dice.some(dice.one([0, 0, length / 10, length / 2]), () => ({
+    atMs: dice.one(steps).atMs,
+    kind: dice.one(sideKinds),
+    seed: dice.seed(),
+  }));
+  return [...steps, ...beside]
+    .sort((one, other) => one.atMs - other.atMs)
+    .map((step, at) => ({ number: at + 1, ...step }));
 }
 
 export function select(plan: Plan, { steps, thresholds, links }: Selection): Plan {

@@ -36,6 +36,8 @@ interface Watch {
   };
 }
 
+const watching = { method: 'Watch/Watch', text: 'Watch' };
+
 export class WatchStream {
   readonly client: Client;
   readonly #call: Sender;
@@ -85,6 +87,9 @@ export class WatchStream {
   #receive(response: WatchResponse): void {
     const { created, canceled, events, compactRevision } = response;
     const [id, revision] = [Number(response.watchId), response.header?.revision ?? 0];
+    // Events may come from an earlier state. As in etcd, the end of a watch that was compacted has no revision.
+    const states = this.client.statesFrom(created || canceled ? this.#firstMoment : 0);
+    if (compactRevision === 0) this.client.judgeHeader(watching, response, states);
     if (created) return this.#begin(id, revision, response);
     const watch = this.#watches.get(id);
     if (id === -1) for (const each of this.#watches.values()) this.#judge(each, revision);

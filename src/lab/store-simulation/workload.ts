@@ -7,10 +7,12 @@ import type { Cluster } from './cluster.ts';
 import { type Caller, Connection } from './connection.ts';
 import { Dice } from './dice.ts';
 import { LeaseCalls } from './lease-calls.ts';
+import { LockCalls } from './lock-calls.ts';
+import { lockNames } from './locks-model.ts';
 import { type Life, peerUrlOf } from './machine.ts';
 import { operationsIn } from './model.ts';
 import * as operations from './operations.ts';
-import { askStatus, logIn, plainCall, streamedRange } from './other-calls.ts';
+import { askHash, askStatus, disarm, logIn, plainCall, streamedRange } from './other-calls.ts';
 import type { Step, StepKind } from './plan.ts';
 import { Requests } from './requests.ts';
 import { WatchStream } from './watch-stream.ts';
@@ -40,10 +42,13 @@ interface Means {
   readonly client: Client;
   /** The same with all rights. */
   readonly root: Client;
+  /** The same client at any member. Null if none takes calls. */
+  readonly elsewhere: () => Client | null;
 }
 
 export class Workload {
   readonly leases: LeaseCalls;
+  readonly locks: LockCalls;
   streams: WatchStream[] = [];
   readonly #scene: Scene;
   readonly #cluster: Cluster;
@@ -56,6 +61,7 @@ export class Workload {
     this.#scene = scene;
     this.#cluster = cluster;
     this.leases = new LeaseCalls(scene);
+    this.locks = new LockCalls(scene);
   }
 
   take({ number, kind, seed }: Omit<Step, 'atMs'>): void {
@@ -76,10 +82,15 @@ export class Workload {
     const connection = this.#connect(dice);
     if (connection === null) return;
     const [scene, step] = [this.#scene, `step ${number}`];
+    const caller = this.#caller(dice);
     const means = {
       dice,
       requests: new Requests(dice, this.#scene.plan, scene.ledger.model),
-      client: new Client(scene, connection, this.#caller(dice), step),
+      client: new Client(scene, connection, caller, step),
+      elsewhere: () => {
+        const other = this.#connect(dice);
+        return other && new Client(scene, other, caller, step);
+      },
       root: new Client(scene, connection, this.#scene.plan.hasUsers ? asRoot : null, step),
     };
     this.#call(kind, means).catch((error: unknown) => scene.world.noteThrown(error));
@@ -171,6 +182,15 @@ export class Workload {
         return dice.chance(0.8)
           ? this.leases.timeToLive(client, requests.lease())
           : this.leases.list(client);
+      case 'lock':
+      case 'lead':
+        return this.#compete(kind, means);
+      case 'askLeader':
+        return this.locks.askLeader(client, dice.one(lockNames));
+      case 'observe':
+        return this.locks.observe(client, dice.one(lockNames));
+      case 'inspect':
+        return this.#inspect(means);
       case 'setUpUsers':
         return setUpUsers(root);
       case 'changeUsers':
@@ -201,6 +221,33 @@ export class Workload {
     world.clock.after(1000, () => {
       if (root.connection.isOpen && !world.isCalm) void this.#moveLeader(means);
     });
+  }
+
+  async #compete(
+    kind: 'lock' | 'lead',
+    { dice, requests, client, elsewhere }: Means,
+  ): Promise<void> {
+    const lease = dice.chance(0.15) ? 0n : requests.lease();
+    if (lease !== 0n && !this.#scene.ledger.model.state.leases.has(lease) && dice.chance(0.9))
+      await this.leases.grant(client, lease, dice.one([2, 600, 600]));
+    const wish = { name: dice.one(lockNames), lease, value: dice.one(['one', 'other']) };
+    if (!this.#scene.world.isCalm) await this.locks[kind](client, wish, dice, elsewhere);
+  }
+
+  /** Asks right after a write, which the member may not have applied yet. */
+  async #inspect({ dice, requests, root }: Means): Promise<unknown> {
+    const lease = requests.lease();
+    await root.write(
+      dice.chance(0.3) ? operations.revocation(lease) : operations.put(requests.put()),
+    );
+    if (this.#scene.world.isCalm) return;
+    return dice.one([
+      () => askHash(root, 'Hash'),
+      () => askHash(root, 'HashKV'),
+      () => disarm(root),
+      () => this.leases.renew(root, lease),
+      () => this.leases.timeToLive(root, lease, false),
+    ])();
   }
 
   async #logIn(client: Client, user: string): Promise<void> {

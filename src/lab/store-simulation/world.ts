@@ -16,6 +16,8 @@ const sights = [
   'a request is refused for memory',
   'a request is refused for its user',
   'a user logs in',
+  'a lock is handed over',
+  'a leader is observed',
   'a watch ends as compacted',
   'events come in fragments',
   'a damaged member is found',

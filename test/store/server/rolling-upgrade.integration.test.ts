@@ -1,4 +1,4 @@
-/** A cluster of 0.3.0 gets this version, one member at a time, while clients write. */
+/** A cluster of an earlier release gets this version, one member at a time, while clients write. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -69,4 +69,17 @@ test('no member diverges, and in the end all count the same size', async () => {
   await call(members.ports[0], 'kv/compaction', { revision: (header as Body)['revision'] });
   const size = String((100 * round - 1) * (6 + 40));
   assert.deepEqual(await ofEach(members, 'maintenance/status', 'dbSize'), [size, size, size]);
+});
+
+test('a leader of 0.4.0 sends no revision with the time of a lease, so a follower tells its own', async () => {
+  const earlier = await earlierVersion(releases['0.4.0']);
+  const members = await Members.start(3, [], [earlier, earlier, earlier]);
+  await members.kill(0);
+  const { ID } = await call(members.ports[1], 'lease/grant', { TTL: 600 });
+  members.program = program;
+  await members.restart(0);
+  const revisionOf = ({ header }: Body): unknown => (header as Body)['revision'];
+  const written = await call(members.ports[0], 'kv/put', { key: text('k'), lease: ID });
+  const time = await call(members.ports[0], 'lease/timetolive', { ID });
+  assert.deepEqual([time['grantedTTL'], revisionOf(time)], ['600', revisionOf(written)]);
 });

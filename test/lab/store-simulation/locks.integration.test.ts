@@ -1,0 +1,86 @@
+/** The rules for headers, locks and elections. Each must notice a defect that breaks it. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { drawPlan, hasNetwork, type StepKind } from '../../../src/lab/store-simulation/plan.ts';
+import { simulatePlan } from '../../../src/lab/store-simulation/run.ts';
+import { LeaseTimes } from '../../../src/store/server/leases/lease-times.ts';
+import { Locks } from '../../../src/store/server/locks/locks.ts';
+import { type Watch, WatchHub } from '../../../src/store/server/watches/watch-hub.ts';
+
+/** The first rule that three members break, if all steps are of these kinds. */
+async function brokenBy(...kinds: readonly StepKind[]): Promise<string> {
+  for (let seed = 1; seed <= 100; seed++) {
+    const plan = drawPlan(seed);
+    if (hasNetwork(plan) || plan.founders < 3 || plan.hasUsers) continue;
+    const steps = plan.steps.map((step, at) => ({
+      ...step,
+      kind: kinds[at % kinds.length] ?? step.kind,
+    }));
+    const { violation } = await simulatePlan({ ...plan, steps });
+    if (violation !== null) return `${violation.rule}: ${violation.detail}`;
+  }
+  return 'nothing';
+}
+
+const ofLocks = (method: string): RegExp =>
+  RegExp(`^locks and elections .* v3\\w+pb.\\w+/${method} `);
+
+for (const [write, kind, method] of [
+  ['delete', 'lock', 'Unlock'],
+  ['proclaim', 'lead', '(Proclaim|Campaign)'],
+  ['resign', 'lead', 'Resign'],
+] as const) {
+  test(`a revision from before the write is found: ${write}`, async (t) => {
+    const real = Locks.prototype[write] as (...all: unknown[]) => Promise<number>;
+    t.mock.method(Locks.prototype, write, async function (this: Locks, ...all: unknown[]) {
+      return (await real.apply(this, all)) - 1;
+    });
+    assert.match(await brokenBy(kind), ofLocks(method));
+  });
+}
+
+test('a leader with the revision of another state is found', async (t) => {
+  const { first } = Locks.prototype;
+  t.mock.method(Locks.prototype, 'first', async function (this: Locks, name: string) {
+    const { kv, revision } = await first.call(this, name);
+    return { kv, revision: kv ? kv.modRevision - 1 : revision };
+  });
+  assert.match(await brokenBy('lead', 'askLeader'), /^(locks|each header).*Election\/Leader /);
+  assert.match(await brokenBy('lead', 'observe'), /^locks and elections.* Observe /);
+});
+
+test('a lock that two clients hold is found', async (t) => {
+  const { win } = Locks.prototype;
+  const hasty: typeof win = async function (this: Locks, name, lease, value, signal) {
+    const owner = (await this.first(name)).kv;
+    if (owner === undefined || lease === 0n) return win.call(this, name, lease, value, signal);
+    const revision = owner.modRevision;
+    return {
+      key: owner.key,
+      lease,
+      revision,
+      enteredAt: revision,
+      wonAt: (await this.first(name)).revision,
+    };
+  };
+  t.mock.method(Locks.prototype, 'win', hasty);
+  assert.match(await brokenBy('lock'), ofLocks('Lock'));
+});
+
+test('a waiter that is not woken is found', async (t) => {
+  const { add } = WatchHub.prototype;
+  t.mock.method(WatchHub.prototype, 'add', function (this: WatchHub, watch: Watch) {
+    if (!watch.from.includes('/lock/')) add.call(this, watch);
+  });
+  assert.match(await brokenBy('lock'), /^the cluster comes to rest: no answer to .*Lock\/Lock/);
+});
+
+test("a lease's time with an earlier revision is found", async (t) => {
+  const { ask } = LeaseTimes.prototype;
+  const behind: typeof ask = function (this: LeaseTimes, isRenewal, id, answer, fail) {
+    ask.call(this, isRenewal, id, (time) => answer({ ...time, revision: time.revision - 1 }), fail);
+  };
+  t.mock.method(LeaseTimes.prototype, 'ask', behind);
+  assert.match(await brokenBy('inspect'), /^(leases are those|each header is true).* Lease\//);
+});

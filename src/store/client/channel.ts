@@ -97,6 +97,12 @@ export class Channel {
     return this.#login?.isOutdated(metadata, refusal) ?? false;
   }
 
+  /** The next metadata are newer than these. Returns false if the client has no user. */
+  logInAgain(metadata: Headers): boolean {
+    this.#login?.forget(metadata);
+    return this.#login !== null;
+  }
+
   /** @throws StoreError */
   async call(path: string, request: Uint8Array, options: CallOptions): Promise<Buffer> {
     return (await this.ask(path, request, options)).bytes;

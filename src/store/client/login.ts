@@ -50,7 +50,12 @@ export class Login {
   /** Returns whether a call was refused because its metadata are old. Nothing was done, and the next ones are new. */
   isOutdated(metadata: Headers, refusal: Error): boolean {
     if (!isApiError(refusal, 'invalidToken', 'userEmpty', 'oldAuthRevision')) return false;
-    if (this.#metadata === metadata) this.#metadata = null;
+    this.forget(metadata);
     return true;
+  }
+
+  /** The next metadata are newer than these. */
+  forget(metadata: Headers): void {
+    if (this.#metadata === metadata) this.#metadata = null;
   }
 }

@@ -24,6 +24,8 @@ export interface Subscription {
   store?: AbortSignal;
   /** That store has had this revision. `Watching` sets it. */
   seen?: number;
+  /** Whether it was refused for its rights since it was last in place. `Watching` sets it. */
+  wasDenied?: boolean;
   /** The watch is in place: it sees everything from this revision on. */
   ready(revision: number): void;
   deliver(events: readonly Event[]): void;
@@ -167,6 +169,7 @@ export class Watching {
     }
     if (created && !canceled) {
       this.#failures = 0;
+      subscription.wasDenied = false;
       subscription.store ??= this.#channel.sameStore.signal;
       if (revision < (subscription.seen ?? 0)) void this.#checkRevision(subscription);
       if (subscription.next === 0) subscription.next = revision + 1;
@@ -180,7 +183,7 @@ export class Watching {
     }
     if (!canceled) return;
     const refusal = refusalOf(cancelReason, compactRevision);
-    if (this.#channel.isOutdated(metadata, refusal)) {
+    if (this.#needsLogin(subscription, metadata, refusal)) {
       // A stream keeps the metadata that it began with.
       this.#leave();
       this.#failures++;
@@ -188,6 +191,14 @@ export class Watching {
     }
     this.#subscriptions.delete(watchId);
     subscription.fail(storeErrorOf(refusal, false));
+  }
+
+  /** etcd 3.4 calls an expired token a lack of permission. So that refusal counts only the second time. */
+  #needsLogin(subscription: Subscription, metadata: Headers, refusal: GrpcError): boolean {
+    if (this.#channel.isOutdated(metadata, refusal)) return true;
+    if (refusal.code !== codes.permissionDenied || subscription.wasDenied) return false;
+    subscription.wasDenied = true;
+    return this.#channel.logInAgain(metadata);
   }
 
   /**

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Method, UnaryCall } from '../../../src/rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../src/rpc/grpc/status.ts';
+import { authenticateResponse } from '../../../src/store/api/auth.ts';
 import { apiError } from '../../../src/store/api/errors.ts';
 import { putResponse, rangeResponse } from '../../../src/store/api/kv.ts';
 import { watchResponse } from '../../../src/store/api/watch.ts';
@@ -81,3 +82,31 @@ for (const [error, moving] of rules) {
     assert.equal(await succeeds(watcher.watch('k').ready), moving !== 'nothing');
   });
 }
+
+test('a watch that is denied logs in again, once, because etcd 3.4 denies an expired token', async (t) => {
+  const cancelReason = 'rpc error: code = PermissionDenied desc = etcdserver: permission denied';
+  const denial = { created: true, canceled: true, watchId: -1, cancelReason };
+  let [logins, valid] = [0, '2'];
+  const port = await serve(t, {
+    'Auth/Authenticate': unary((call) =>
+      call.reply(authenticateResponse.encode({ token: `${++logins}` })),
+    ),
+    'Watch/Watch': {
+      kind: 'stream',
+      handle: (call) => ({
+        onMessage: () =>
+          call.send(
+            watchResponse.encode(call.metadata('token') === valid ? { created: true } : denial),
+          ),
+        onEnd() {},
+      }),
+    },
+  });
+  const options = { endpoints: [`127.0.0.1:${port}`], auth: { name: 'ann', password: 'x' } };
+  using allowed = connect(options);
+  await allowed.watch('k').ready;
+  valid = 'none';
+  using denied = connect(options);
+  await assert.rejects(denied.watch('k').ready, { code: codes.permissionDenied });
+  assert.equal(logins, 4);
+});

@@ -103,17 +103,22 @@ export class DurableLevels {
     kept: Manifest | null,
     names: readonly string[],
   ): Promise<DurableLevels> {
-    const numbers = names.map((name) => (ownFile.test(name) ? Number(/\d+/.exec(name)) : 0));
-    const manifest = { ...(kept ?? emptyManifest), nextNumber: Math.max(0, ...numbers) + 1 };
-    const tables = await openTables(disk, cache, manifest.levels);
     let repaired: FileDamage | null = null;
     const present = await readManifest(disk, names).catch((error: unknown) => {
       repaired = damageOf(error);
       return null;
     });
+    const numbers = names.map((name) => (ownFile.test(name) ? Number(/\d+/.exec(name)) : 0));
+    const nextNumber = Math.max(present?.nextNumber ?? 1, Math.max(0, ...numbers) + 1);
+    const manifest = { ...(kept ?? emptyManifest), nextNumber };
+    const tables = await openTables(disk, cache, manifest.levels);
     // The disk may be full.
     const left = present === null ? names : await removeOthers(disk, names, manifest, present);
-    await installManifest(disk, await prepareManifest(disk, manifest));
+    const isPresent =
+      present !== null && Buffer.compare(encodeManifest(present), encodeManifest(manifest)) === 0;
+    // A manifest is synced before it gets its name, but a crash may have come before the sync of the name.
+    if (isPresent) await disk.syncNames();
+    else await installManifest(disk, await prepareManifest(disk, manifest));
     await removeOthers(disk, left, manifest);
     const levels = new DurableLevels(disk, cache, manifest, tables);
     levels.#repaired = repaired;

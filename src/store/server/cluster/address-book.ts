@@ -65,6 +65,7 @@ export interface AddressBookOptions {
   readonly log: Log;
   readonly problems: Problems;
   readonly status: () => RaftStatus | null;
+  readonly hasCaughtUp: () => boolean;
   readonly clock: Clock;
   /** The id of the cluster; null before it has one. */
   readonly identity: () => string | null;
@@ -164,19 +165,21 @@ export class AddressBook {
 
   /** Called when the roster may have changed. */
   changed(): void {
-    const { bootstrap, machine, log } = this.#options;
+    const { bootstrap, machine, log, hasCaughtUp } = this.#options;
     const { roster } = machine;
     let isNew = false;
     for (const { node, peerURLs } of roster.members) {
       if (this.#locate(node, peerURLs)) isNew = true;
     }
+    // A start repeats old changes from the log. The file has their result already.
+    if (isNew && hasCaughtUp()) this.#save();
+    else if (isNew) this.#isSaved = false;
     if (roster.level > this.#level) {
       const [from, to] = [clusterVersion(this.#level), clusterVersion(roster.level)];
       log('info', 'updated cluster version', { from, to });
       this.#level = roster.level;
-      isNew = true;
+      this.#save();
     }
-    if (isNew) this.#save();
     if (roster.removed.has(bootstrap.node)) this.#leave();
   }
 
@@ -259,10 +262,9 @@ export class AddressBook {
     return now.commitIndex >= this.#outAt;
   }
 
-  /** Closes the connections with removed members that are not needed any more. */
+  /** Closes the connections with removed members that are not needed any more, and saves what is not saved yet. */
   tidy(): void {
-    const { bootstrap, network, machine, status } = this.#options;
-    if (!this.#isSaved) this.#save();
+    const { bootstrap, network, machine, status, hasCaughtUp } = this.#options;
     const now = status();
     if (now === null) return;
     const out = [...machine.roster.removed].filter(
@@ -272,9 +274,11 @@ export class AddressBook {
       if (!this.#addresses.has(node) || !this.#isOver(node, now)) continue;
       network.removeNode(node);
       this.#addresses.delete(node);
-      this.#save();
+      this.#isSaved = false;
     }
     this.#leaving = new Map(out.map((node) => [node, this.#leaving.get(node) ?? now.lastIndex]));
+    const isSettled = hasCaughtUp() && !out.some((node) => this.#addresses.has(node));
+    if (!this.#isSaved && isSettled) this.#save();
   }
 
   /** Whether the removal of a member from Raft's membership is committed. */

@@ -132,6 +132,7 @@ export class Peers {
       files: host.files,
       problems: options.problems,
       status: () => this.#status,
+      hasCaughtUp: () => this.#member?.hasCaughtUp ?? false,
       identity: () => this.guard.cluster?.id ?? null,
     });
     this.#discovery = new PeerDiscovery({

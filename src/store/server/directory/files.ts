@@ -6,6 +6,7 @@ import {
   fsyncSync,
   openSync,
   readdirSync,
+  readFileSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -81,12 +82,28 @@ function syncFile(path: string): void {
   }
 }
 
-/** Writes a file. After a crash, it has either its old or its new contents. */
+function hasContents(path: string, contents: string | Uint8Array): boolean {
+  try {
+    return readFileSync(path).equals(Buffer.from(contents));
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Gives a file these contents, durably. After a crash, it has either its old or its new contents. A file that has
+ * them already is not written, because programs such as nodemon react to each write.
+ */
 export function replaceFile(path: string, contents: string | Uint8Array): void {
-  const draft = `${path}.tmp`;
-  writeFileSync(draft, contents);
-  syncFile(draft);
-  renameSync(draft, path);
+  if (hasContents(path, contents)) {
+    // Its writer may have ended before the sync.
+    syncFile(path);
+  } else {
+    const draft = `${path}.tmp`;
+    writeFileSync(draft, contents);
+    syncFile(draft);
+    renameSync(draft, path);
+  }
   // Without this sync, a power failure can undo the rename.
   sync(dirname(path));
 }

@@ -1,12 +1,16 @@
-/** Where a server listens: at a port, or at a Unix socket. */
+/** Reads, prints and listens at the address of a server: a port, or a Unix socket. */
 
 import { once } from 'node:events';
 import { lstatSync, rmSync } from 'node:fs';
-import { connect, type Server, type Socket } from 'node:net';
+import { connect, isIPv6, type Server, type Socket } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { isWindows } from './is-windows.ts';
 
 export interface SocketAddress {
-  /** For a listener, it may be `everyHost`. For a Unix socket, it is the name that TLS expects. */
+  /**
+   * An IPv6 address has no brackets, and may have a zone: `fe80::1%eth0`. For a listener, it may be `everyHost`. For a
+   * Unix socket, it is the name that TLS expects.
+   */
   readonly host: string;
   readonly port: number;
   /** The file of a Unix socket. With it, the port means nothing. */
@@ -41,9 +45,58 @@ export function unixAddress(url: string): (SocketAddress & { readonly path: stri
   return { host: path.replace(/^.*\/|:\d*$/g, ''), port: 0, path: file };
 }
 
-/** For people: the path, or host and port as in a URL. */
+/**
+ * Reads an IPv6 address from between its brackets. A URL writes the `%` before a zone as `%25` (RFC 6874), and other
+ * addresses may. Null if Node.js cannot use it.
+ */
+export function ipv6Host(text: string): string | null {
+  const host = text.replace(/%25(?=.)/, '%');
+  return isIPv6(host) ? host : null;
+}
+
+/** Ends the message about an address that cannot be read. Empty if it has no zone. */
+export const zoneHint = (address: string): string =>
+  /\[.*%/.test(address)
+    ? '. A zone is written as in [fe80::1%25eth0], and Node.js allows only letters, digits, "-" and "." in it'
+    : '';
+
+/** A zone names an interface of this machine, so certificates, DNS and the header Host do not have it. */
+export const withoutZone = (host: string): string => host.replace(/%.*/, '');
+
+/**
+ * Reads the host and the port of a URL. The port is null if the URL has none, or the usual one of its scheme. Unlike
+ * `new URL`, this knows zones. Null if the URL is malformed.
+ */
+export function urlAddress(
+  url: string,
+): { readonly host: string; readonly port: number | null } | null {
+  const [, zone = ''] = /^[^/]*\/\/\[[^%\]]*(%[^\]]*)]/.exec(url) ?? [];
+  const parsed = URL.parse(url.replace(zone, ''));
+  if (parsed === null) return null;
+  const { hostname, port } = parsed;
+  const host = hostname.startsWith('[') ? ipv6Host(hostname.slice(1, -1) + zone) : hostname;
+  return host ? { host, port: port === '' ? null : Number(port) } : null;
+}
+
+/** For people: the path, or host and port. */
 export const addressText = ({ host, port, path }: SocketAddress): string =>
   path ?? (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
+
+/** Host and port as in a URL. */
+export const authorityOf = ({ host, port }: SocketAddress): string =>
+  addressText({ host: host.replace('%', '%25'), port });
+
+/** The host for `listen` and `connect`. A zone may be the number of an interface, but only on Windows for Node.js. */
+export function systemHost(host: string): string {
+  if (isWindows()) return host;
+  return host.replace(/(?<=%)\d+$/, (zone) => {
+    const [name = zone] =
+      Object.entries(networkInterfaces()).find(([, addresses]) =>
+        addresses?.some(({ scopeid }) => scopeid === Number(zone)),
+      ) ?? [];
+    return name;
+  });
+}
 
 /** The host at the other end. Undefined for a Unix socket, and if the connection was lost before. */
 export const remoteHostOf = ({
@@ -62,7 +115,7 @@ export async function listenAt(server: Server, { host, port, path }: SocketAddre
     await listen({ path });
   } else if (host === everyHost) {
     await listen({ host: '::', port }).catch(() => listen({ host: '0.0.0.0', port }));
-  } else await listen({ host, port });
+  } else await listen({ host: systemHost(host), port });
 }
 
 /** A process that was killed leaves the file of its socket behind. */

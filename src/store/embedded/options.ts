@@ -214,7 +214,8 @@ export function directoryOf({ directory, peers }: StoreOptions<unknown>): string
  */
 export function addressFlags({ name, peers, listen, tls }: StoreOptions<unknown>): string[] {
   const urlOf = (option: string, address: string): string => {
-    const url = address.trim();
+    // A URL escapes the sign before a zone.
+    const url = address.trim().replace(/(?<=\[[\da-f:.]+)%(?!25[^\]])/i, '%25');
     if (tls && /^http:/i.test(url)) {
       throw new TypeError(`${option}: with the option tls, ${url} must begin with https://`);
     }

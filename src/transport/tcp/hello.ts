@@ -1,9 +1,15 @@
 /** The handshake, in which two nodes check that they belong together. */
 
 import { lookup as systemLookup } from 'node:dns';
-import { connect as connectTcp, isIP, type Socket } from 'node:net';
+import { connect as connectTcp, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { type SocketAddress, unixAddress } from '../../common/socket-address.ts';
+import {
+  ipv6Host,
+  type SocketAddress,
+  systemHost,
+  unixAddress,
+  zoneHint,
+} from '../../common/socket-address.ts';
 import { callOptions } from './call-options.ts';
 import type { TcpNetworkOptions } from './options.ts';
 import { sharedLookup } from './shared-lookup.ts';
@@ -51,7 +57,8 @@ export function connectTo(
   onOpen: () => void,
 ): Socket {
   const { isPlain, ...place } = address;
-  const options = { ...place, lookup, autoSelectFamilyAttemptTimeout: addressAttemptMs };
+  const host = systemHost(place.host);
+  const options = { ...place, host, lookup, autoSelectFamilyAttemptTimeout: addressAttemptMs };
   if (tls === undefined || isPlain) return connectTcp({ ...options, noDelay: true }, onOpen);
   const secure = { ...options, ...callOptions(tls, place.host) };
   const { verifier, rejectUnauthorized } = tls;
@@ -138,7 +145,7 @@ export interface Address extends SocketAddress {
 export const plainScheme = 'tcp://';
 
 /**
- * @param address as `host:port`; the host is a name or an IP address, with IPv6 in brackets.
+ * @param address as `host:port`; the host is a name or an IP address, with IPv6 and its zone in brackets.
  * It may begin with `tcp://`. A Unix socket is `unix://PATH`, or `unixs://PATH` with TLS
  * @param whose names the owner of the address in the error
  * @throws TypeError when the address is not valid
@@ -148,13 +155,13 @@ export function parseAddress(address: string, whose = 'this'): Address {
   if (unix !== null) return { ...unix, isPlain: address.startsWith('unix:') };
   const isPlain = `${address}`.startsWith(plainScheme);
   const place = isPlain ? address.slice(plainScheme.length) : address;
-  const match = /^(?:\[([^\]]+)\]|([^:[\]\s]+)):([0-9]{1,5})$/.exec(place);
-  const host = match?.[1] ?? match?.[2];
-  const port = Number(match?.[3]);
-  const isValid = host !== undefined && port <= 65_535 && (!match?.[1] || isIP(host) === 6);
-  if (!isValid || host === undefined) {
+  const [, inBrackets, name = null, digits] =
+    /^(?:\[([^\]]+)\]|([^:[\]\s]+)):([0-9]{1,5})$/.exec(place) ?? [];
+  const host = inBrackets === undefined ? name : ipv6Host(inBrackets);
+  const port = Number(digits);
+  if (host === null || port > 65_535) {
     throw new TypeError(
-      `an address is host:port, such as 10.0.0.1:7000 or [::1]:7000, and ${whose} is "${address}"`,
+      `an address is host:port, such as 10.0.0.1:7000 or [::1]:7000, and ${whose} is "${address}"${zoneHint(place)}`,
     );
   }
   return { host, port, isPlain };

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../../common/message-of.ts';
-import { unixAddress } from '../../../common/socket-address.ts';
+import { unixAddress, zoneHint } from '../../../common/socket-address.ts';
 import { defaultHost } from './default-host.ts';
 import { type Discovery, discoveryOf } from './discovery-flags.ts';
 import { defaults, type ValueName } from './flag-table.ts';
@@ -99,7 +99,7 @@ function checked(flag: ValueName, text: string): string {
     throw new FlagFault(`--${flag}: ${messageOf(error)}`);
   }
   throw new FlagFault(
-    `--${flag} has addresses such as http://127.0.0.1:2379 or unix:///run/etcd.sock, and not ${text}`,
+    `--${flag} has addresses such as http://127.0.0.1:2379 or unix:///run/etcd.sock, and not ${text}${zoneHint(text)}`,
   );
 }
 

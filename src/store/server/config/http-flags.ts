@@ -1,5 +1,6 @@
 /** The flags for what the addresses of clients serve over HTTP, and to whom. */
 
+import { withoutZone } from '../../../common/socket-address.ts';
 import { FlagFault } from './flag-values.ts';
 import type { Given } from './given.ts';
 
@@ -24,10 +25,10 @@ export function httpOf(given: Given): HttpFlags {
 const setOf = (list: readonly string[], spell: (text: string) => string): Set<string> | null =>
   list.length === 0 || list.includes('*') ? null : new Set(list.map(spell));
 
-/** A host in lower case, without its port, and without the brackets of IPv6. */
+/** A host in lower case, without its port, and without the brackets and the zone of IPv6. */
 export function hostNameOf(host: string): string {
   const [, inBrackets, name] = /^(?:\[(.*)\]|([^:]*))(?::\d*)?$/.exec(host) ?? [];
-  return (inBrackets ?? name ?? host).toLowerCase();
+  return (name ?? withoutZone(inBrackets ?? host)).toLowerCase();
 }
 
 /** etcd demands a port, but browsers leave out the default one. */

@@ -1,6 +1,7 @@
 /** The flags for certificates: those of clients, and those of members. */
 
 import { join } from 'node:path';
+import { withoutZone } from '../../../common/socket-address.ts';
 import type { Problem } from '../log/problems.ts';
 import type { CertificateFiles, KeyPair, Protocol } from '../tls/certificates.ts';
 import type { AddressFlags } from './address-flags.ts';
@@ -9,7 +10,7 @@ import { directoriesOf } from './directory-flags.ts';
 import type { FlagName, ValueName } from './flag-table.ts';
 import { FlagFault, unitsMs } from './flag-values.ts';
 import type { Given } from './given.ts';
-import { hostOf, isPeerUrl, isSecure } from './urls.ts';
+import { isPeerUrl, isSecure, socketAddressOf } from './urls.ts';
 
 export interface TlsFlags {
   /** Null: no address for clients or metrics has TLS. */
@@ -146,7 +147,7 @@ function hostsOf(urls: readonly string[]): string[] {
   const secure = urls.filter(isSecure);
   return [
     ...new Set(
-      (secure.length > 0 ? secure : urls).map((url) => hostOf(url).replace(/^.*\/|:\d+$/g, '')),
+      (secure.length > 0 ? secure : urls).map((url) => withoutZone(socketAddressOf(url).host)),
     ),
   ];
 }

@@ -2,9 +2,11 @@
 
 import {
   addressText,
+  authorityOf,
   everyHost,
   type SocketAddress,
   unixAddress,
+  urlAddress,
 } from '../../../common/socket-address.ts';
 import { plainScheme } from '../../../transport/index.ts';
 
@@ -23,12 +25,9 @@ export const tidy = (url: string): string =>
 export function socketAddressOf(url: string): SocketAddress {
   const unix = unixAddress(url);
   if (unix !== null) return unix;
-  const { hostname, port } = new URL(url);
-  // A URL leaves out the usual port of its scheme.
-  return {
-    host: hostname.replace(/^\[|\]$/g, ''),
-    port: Number(port || (isSecure(url) ? 443 : 80)),
-  };
+  const address = urlAddress(url);
+  if (address === null) throw new TypeError(`${url} is no address`);
+  return { host: address.host, port: address.port ?? (isSecure(url) ? 443 : 80) };
 }
 
 /** Whether the system chooses the port. */
@@ -40,7 +39,7 @@ export const withPort = (url: string, port: number): string =>
 
 /** The same text for an address with and without TLS: host:port, or unix://PATH. */
 export const hostOf = (url: string): string =>
-  isUnix(url) ? url.replace(/^\w+:(?:\/\/)?/, 'unix://') : addressText(socketAddressOf(url));
+  isUnix(url) ? url.replace(/^\w+:(?:\/\/)?/, 'unix://') : authorityOf(socketAddressOf(url));
 
 /** @param host as `hostOf` gives it */
 export function urlOf(host: string, hasTls: boolean): string {
@@ -95,7 +94,7 @@ export function bindingsOf(urls: readonly string[]): Binding[] {
 export function listened(urls: readonly string[]): string {
   const each = (hasTls: boolean): string[] =>
     bindingsOf(urls.filter((url) => isSecure(url) === hasTls)).map(({ url, address }) =>
-      isUnix(url) ? dialled(url) : `${hasTls ? '' : plainScheme}${addressText(address)}`,
+      isUnix(url) ? dialled(url) : `${hasTls ? '' : plainScheme}${authorityOf(address)}`,
     );
   return [...each(false), ...each(true)].join();
 }
@@ -103,7 +102,10 @@ export function listened(urls: readonly string[]): string {
 /** Whether this is an address such as http://10.0.0.1:2380 or unix://localhost:2380. */
 export function isPeerUrl(url: unknown): url is string {
   if (typeof url !== 'string') return false;
-  if (/^https?:\/\/[^/?#]+:\d+$/.test(url)) return URL.canParse(url);
+  if (/^https?:\/\/[^/?#]+:\d+$/.test(url)) {
+    // etcd's tools cannot read a URL whose zone lacks the escape.
+    return urlAddress(url) !== null && !/\[.*%(?!25[^\]])/.test(url);
+  }
   try {
     return unixAddress(url) !== null && !url.includes(',');
   } catch {

@@ -5,7 +5,7 @@ import { accessSync, constants, existsSync } from 'node:fs';
 import { createServer, isIP } from 'node:net';
 import { dirname } from 'node:path';
 import { messageOf } from '../../../common/message-of.ts';
-import { everyHost } from '../../../common/socket-address.ts';
+import { everyHost, systemHost } from '../../../common/socket-address.ts';
 import { SignedTokens } from '../auth/signed-tokens.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { bindingsOf, hostOf, isSecure, socketAddressOf } from '../config/urls.ts';
@@ -95,7 +95,7 @@ async function listeningFaults(flags: MemberFlags): Promise<string[]> {
     const { host } = address;
     if (isIP(host) === 0 || host === '::') continue;
     const server = createServer((socket) => socket.destroy());
-    await once(server.listen({ host, port: 0 }), 'listening').then(
+    await once(server.listen({ host: systemHost(host), port: 0 }), 'listening').then(
       () => server.close(),
       () => faults.push(`a member cannot listen at ${url}: name an address of this machine`),
     );

@@ -1,6 +1,7 @@
 /** Compares the names in a caller's certificate with its address, by etcd's rules. */
 
 import { lookup, lookupService } from 'node:dns/promises';
+import { withoutZone } from '../../../common/socket-address.ts';
 import { isFor, type Names } from '../../x509/index.ts';
 
 /** The system's names and addresses. Both functions reject if there are none. */
@@ -20,9 +21,10 @@ const system: Resolver = {
  */
 export async function mayCallFrom(
   certificate: Names,
-  address: string,
+  caller: string,
   resolver: Resolver = system,
 ): Promise<boolean> {
+  const address = withoutZone(caller);
   const names = certificate.hosts;
   if (isFor(certificate, address)) return true;
   if (names.length === 0) return certificate.addresses.length === 0;

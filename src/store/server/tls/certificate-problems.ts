@@ -1,5 +1,6 @@
 /** What is wrong with a member's own certificates, or will be soon. */
 
+import { urlAddress, withoutZone } from '../../../common/socket-address.ts';
 import {
   allows,
   type Certificate,
@@ -196,8 +197,9 @@ function hostProblems(use: CertificateUse): Finding[] {
   const { side, files, cert, chain, urls } = use;
   const [own] = chain;
   const hosts = urls
-    .map((url) => URL.parse(url))
-    .flatMap((url) => (url?.protocol === 'https:' ? url.hostname.replace(/^\[|\]$/g, '') : []))
+    .filter((url) => url.startsWith('https:'))
+    .flatMap((url) => urlAddress(url)?.host ?? [])
+    .map(withoutZone)
     .filter((host) => host !== '0.0.0.0' && host !== '::');
   const lacking = [...new Set(hosts)].filter((host) => !isFor(own.names, host)).join(', ');
   if (lacking === '') return [];

@@ -4,8 +4,8 @@
  */
 
 import { generateKeyPairSync, randomBytes, sign } from 'node:crypto';
-import { isIPv4 } from 'node:net';
 import { pemOf } from '../../x509/index.ts';
+import { isIPv4, isIPv6 } from 'node:net';
 
 function der(tag: number, ...contents: readonly Uint8Array[]): Buffer {
   const body = Buffer.concat(contents);
@@ -46,15 +46,15 @@ function ipv6Bytes(address: string): Buffer {
   return Buffer.from(groups.join(''), 'hex');
 }
 
-/** @param host as in a URL: a name, 10.0.0.1 or [::1] */
+/** @param host a name, 10.0.0.1 or ::1 */
 function alternativeName(host: string): Buffer {
-  if (host.startsWith('[')) return der(0x87, ipv6Bytes(host.slice(1, -1)));
+  if (isIPv6(host)) return der(0x87, ipv6Bytes(host));
   if (isIPv4(host)) return der(0x87, Buffer.from(host.split('.').map(Number)));
   return der(0x82, Buffer.from(host));
 }
 
 export interface SelfSignedOptions {
-  /** All names and addresses of the server, as in URLs. */
+  /** All names and addresses of the server, without brackets and zones. */
   readonly hosts: readonly string[];
   /** When the certificate becomes valid and when it expires, in milliseconds since 1970. */
   readonly fromMs: number;

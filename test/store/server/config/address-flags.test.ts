@@ -9,6 +9,7 @@ import {
 } from '../../../../src/store/server/cluster/publish.ts';
 import { defaultHost } from '../../../../src/store/server/config/default-host.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { hostNameOf } from '../../../../src/store/server/config/http-flags.ts';
 import {
   bindingsOf,
   dialled,
@@ -136,5 +137,26 @@ test('the URL of a member can be stored as a host and a switch, and dialled', ()
     assert.equal(urlOf(hostOf(url), isSecure(url)), url);
     const { isPlain, path } = parseAddress(dialled(url));
     assert.deepEqual([isPlain, path !== undefined], [!isSecure(url), url.startsWith('unix')]);
+  }
+});
+
+test('a zone keeps its spelling from the flag to the socket, and is no part of a certificate', () => {
+  for (const zone of ['eth0', 'Br-0.100', '25x', '3']) {
+    const url = `https://[FE80:0::1%25${zone}]:2380`;
+    const flags = parse(`--listen-peer-urls=${url}`, '--peer-auto-tls');
+    const address = { host: `fe80::1%${zone}`, port: 2380, isPlain: false };
+    assert.deepEqual(flags.advertisePeerUrls, [url]);
+    assert.equal(urlOf(hostOf(url), true), `https://[fe80::1%25${zone}]:2380`);
+    assert.deepEqual(parseAddress(dialled(url)), address);
+    assert.deepEqual(parseAddress(listened([url])), address);
+    assert.deepEqual(flags.peerTls?.own?.hosts, ['fe80::1']);
+  }
+  assert.equal(parseAddress('[fe80::1%eth0]:7000').host, 'fe80::1%eth0');
+  assert.equal(hostNameOf('[fe80::1%25eth0]:2379'), 'fe80::1');
+});
+
+test('a zone is refused without its escape, at another host, or if Node.js cannot use it', () => {
+  for (const host of ['[fe80::1%eth0]', '[fe80::1%25]', '[10.0.0.1%25a]', '[fe80::1%25br_0]']) {
+    assert.throws(() => parse(`--listen-peer-urls=http://${host}:1`), /A zone is written as in/);
   }
 });

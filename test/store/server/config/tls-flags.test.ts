@@ -18,7 +18,7 @@ test('certificates that a member makes are for all its addresses, and in its dat
   assert.equal(peerTls, null);
   assert.equal(clientTls?.pair?.key, '/data/fixtures/client/key.pem');
   assert.deepEqual(clientTls?.own, {
-    hosts: ['10.0.0.1', '[::1]', 'db'],
+    hosts: ['10.0.0.1', '::1', 'db'],
     validityMs: 2 * 365 * 86_400_000,
   });
 });

@@ -288,7 +288,7 @@ const certificateFor = (...hosts: readonly string[]): Names =>
   certificatesIn(selfSigned({ hosts, fromMs: 0, toMs: 1000 }).cert)[0].names;
 
 test('a wildcard stands for one label, and a comma in a name does not make two', () => {
-  const certificate = certificateFor('*.Local', '[::1]', 'x, DNS:forged');
+  const certificate = certificateFor('*.Local', '::1', 'x, DNS:forged');
   const hosts = ['a.local.', '[::1]', '0::1', 'a.b.local', 'local', 'forged', '127.0.0.1'];
   assert.deepEqual(
     hosts.filter((host) => isFor(certificate, host)),
@@ -301,7 +301,7 @@ test('a caller fits its address by a name in either direction, without waiting f
     addressesOf: (name: string) =>
       name === 'slow'
         ? new Promise<never>(() => {})
-        : Promise.resolve([name === 'a' ? '192.0.2.1' : '']),
+        : Promise.resolve([{ a: '192.0.2.1', near: 'fe80::1' }[name] ?? '']),
     nameOf: async (address: string) =>
       address === '192.0.2.2' ? 'b.pods.example' : Promise.reject(new Error('unknown')),
   };
@@ -310,5 +310,6 @@ test('a caller fits its address by a name in either direction, without waiting f
   assert.ok(await may('192.0.2.1', 'slow', 'a'));
   assert.ok(await may('192.0.2.2', '*.example'));
   assert.ok(await mayCallFrom(certificatesIn(String(root.cert))[0].names, '192.0.2.3', resolver));
+  assert.ok(await may('fe80::1%eth0', 'near'));
   assert.equal(await may('192.0.2.3', '192.0.2.1', 'a', '*.example'), false);
 });

@@ -6,14 +6,7 @@ import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
 const ms = (date: string): number => Date.parse(date);
 
 test('a certificate has its names, its time and a valid signature', () => {
-  const hosts = [
-    'localhost',
-    '10.0.0.1',
-    '[::1]',
-    '[2001:db8::5:0:1]',
-    '[::]',
-    '[1:2:3:4:5:6:7:8]',
-  ];
+  const hosts = ['localhost', '10.0.0.1', '::1', '2001:db8::5:0:1', '::', '1:2:3:4:5:6:7:8'];
   const range = { fromMs: ms('2049-12-31T23:59:59Z'), toMs: ms('2050-01-01T00:00:00Z') };
   const { cert, key } = selfSigned({ hosts, ...range });
   const found = new X509Certificate(cert);
@@ -23,8 +16,7 @@ test('a certificate has its names, its time and a valid signature', () => {
   assert.equal(found.checkHost('localhost'), 'localhost');
   assert.equal(found.checkHost('example.org'), undefined);
   for (const host of hosts.slice(1)) {
-    const address = host.replace(/[[\]]/g, '');
-    assert.equal(found.checkIP(address), address);
+    assert.equal(found.checkIP(host), host);
   }
   assert.equal(found.checkIP('10.0.0.2'), undefined);
 });

@@ -1,5 +1,6 @@
 /** Gets the reports of as many members as possible, quickly: from all endpoints, and then from the missing members. */
 
+import { addressText, urlAddress } from '../../common/socket-address.ts';
 import type { GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import type { Headers } from '../../rpc/http2/header-table.ts';
@@ -123,8 +124,12 @@ export async function consult(session: Session): Promise<Consultation> {
 export const farthestMs = ({ reports }: Pick<Answer, 'reports'>): number =>
   Math.max(0, ...reports.flatMap(({ links }) => links.map((link) => link.roundTripMicros / 1000)));
 
-/** An endpoint or a URL as `host:port`. */
-export const hostOf = (url: string): string => url.replace(/^\w+:\/\/|\/$/g, '');
+/** An endpoint or a URL as `host:port`, in one spelling. */
+export function hostOf(url: string): string {
+  const rest = url.replace(/^\w+:\/\/|\/$/g, '');
+  const { host, port } = urlAddress(`store://${rest}`) ?? {};
+  return host && port ? addressText({ host, port }) : rest;
+}
 
 /** A server that closes the connection is there, and usually wants TLS or another certificate. */
 const isSilence = (error: unknown): boolean =>

@@ -1,7 +1,13 @@
 /** The addresses of servers. */
 
 import type { ConnectionOptions } from 'node:tls';
-import { type SocketAddress, unixAddress } from '../../common/socket-address.ts';
+import {
+  type SocketAddress,
+  systemHost,
+  unixAddress,
+  urlAddress,
+  zoneHint,
+} from '../../common/socket-address.ts';
 import { notA } from './arguments.ts';
 import { forms } from './forms.ts';
 import { readTls, type Tls, type TlsNames } from './tls-options.ts';
@@ -38,17 +44,18 @@ function parse(endpoint: string, tls: Tls | undefined, names?: TlsNames): Endpoi
   }
   const [, scheme = tls ? 'https' : 'http', rest] = /^(?:(\w+):\/\/)?(.*)$/.exec(endpoint) ?? [];
   // With the scheme of HTTP, the usual port would be left out.
-  const text = `store://${rest}`;
-  const { hostname, port } = URL.canParse(text) ? new URL(text) : { hostname: '', port: '' };
-  if (!/^https?$/.test(scheme) || hostname === '') {
-    throw new TypeError(`endpoints: an address is like 127.0.0.1:2379, and not ${endpoint}`);
+  const address = urlAddress(`store://${rest}`);
+  if (!/^https?$/.test(scheme) || address === null) {
+    throw new TypeError(
+      `endpoints: an address is like 127.0.0.1:2379, and not ${endpoint}${zoneHint(endpoint)}`,
+    );
   }
   if (tls !== undefined && scheme === 'http') {
     throw new TypeError(`endpoints: with the option tls, ${endpoint} must begin with https://`);
   }
   return {
-    host: hostname.replace(/^\[|\]$/g, ''),
-    port: Number(port || 2379),
+    host: systemHost(address.host),
+    port: address.port ?? 2379,
     tls: scheme === 'https' ? (tls ?? readTls({}, names)) : null,
   };
 }

@@ -45,5 +45,7 @@ test('a restart replaces no file with the same contents, also after changes of m
   );
 
   await second.client.addMember(`${later}`);
-  assert.ok(Object.values(readBootstrap({ dataDir: directory })?.addresses ?? {}).includes(`${later}`));
+  assert.ok(
+    Object.values(readBootstrap({ dataDir: directory })?.addresses ?? {}).includes(`${later}`),
+  );
 });

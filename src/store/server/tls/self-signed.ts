@@ -4,8 +4,8 @@
  */
 
 import { generateKeyPairSync, randomBytes, sign } from 'node:crypto';
-import { pemOf } from '../../x509/index.ts';
 import { isIPv4, isIPv6 } from 'node:net';
+import { pemOf } from '../../x509/index.ts';
 
 function der(tag: number, ...contents: readonly Uint8Array[]): Buffer {
   const body = Buffer.concat(contents);

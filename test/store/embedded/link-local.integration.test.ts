@@ -1,0 +1,39 @@
+/** Members and clients at link-local IPv6 addresses, which need a zone. */
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { repositoryFile, run } from '../../process.ts';
+
+const zone = 'Ve-0.1';
+const network = `
+  ip link add ${zone} type veth peer name other
+  for link in lo other ${zone}; do ip link set $link up; done
+  for host in 1 2; do ip address add fe80::$host/64 dev ${zone} nodad; done
+  until ip link show ${zone} | grep -q 'state UP'; do :; done
+  exec "$@"`;
+const inNetwork = ['--map-root-user', '--net', 'sh', '-ec', network, 'sh'];
+const skip =
+  spawnSync('unshare', [...inNetwork, 'true']).status !== 0 &&
+  'it needs root or user namespaces, and ip';
+
+for (const scheme of ['http', 'https']) {
+  test(`members form a cluster over ${scheme}, with each spelling of a zone`, {
+    skip,
+  }, async (t) => {
+    const directory = mkdtempSync(join(tmpdir(), 'raftwright-link-local-'));
+    t.after(() => rmSync(directory, { recursive: true, force: true }));
+    const program = [process.execPath, repositoryFile('dist/test/store/embedded/link-local.js')];
+    const { status, stderr } = await run('unshare', [
+      ...inNetwork,
+      ...program,
+      directory,
+      zone,
+      scheme,
+    ]);
+    assert.deepEqual([status, stderr], [0, '']);
+  });
+}

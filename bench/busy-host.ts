@@ -42,7 +42,7 @@ async function host([place, work = '', ...flags]: readonly string[]): Promise<vo
   };
   const member =
     place === 'thread'
-      ? new MemberThread({ flags, cutFrom: [], onLog })
+      ? new MemberThread({ flags, embedding: null, cutFrom: [], onLog })
       : await serve(parseMemberFlags(flags, {}), (_, msg) => onLog(msg));
   await member.ready;
   process.send?.('ready');

@@ -96,7 +96,9 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
     // The advice in a failure of the disk is for a running member.
     const isOfDisk = error instanceof EngineFault && error.problem === 'failed';
     const cause = isOfDisk ? (error.cause ?? error) : error;
-    process.stderr.write(`raftwright restore: ${withRemedy(messageOf(cause))}\n`);
+    const text =
+      cause instanceof StoreRefusal ? cause.message : withRemedy(messageOf(cause), cause);
+    process.stderr.write(`raftwright restore: ${text}\n`);
     return exitStatus.invalid;
   }
 }

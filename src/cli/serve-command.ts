@@ -7,7 +7,7 @@ import { type MemberFlags, memberFlagsOf } from '../store/server/config/flags.ts
 import type { Given } from '../store/server/config/given.ts';
 import { readFlags } from '../store/server/config/read-flags.ts';
 import { apiVersion } from '../store/server/config/version.ts';
-import { withAdvice } from '../store/server/log/advice.ts';
+import { failureOf } from '../store/server/log/advice.ts';
 import { surviveSystemErrors } from '../store/server/log/failed-tasks.ts';
 import { type LogOutput, openLogOutputs } from '../store/server/log/log-outputs.ts';
 import { logAbove } from '../store/server/log/logger.ts';
@@ -137,7 +137,7 @@ async function run(flags: MemberFlags, given: Given, output: LogOutput): Promise
   compileEarly();
   const running = await serve({ socketMode, ...flags }, log).catch((error: unknown) => {
     const { dataDir } = flags;
-    const told = { error: withAdvice(error, dataDir), 'data-dir': dataDir };
+    const told = { error: failureOf(error, dataDir).text, 'data-dir': dataDir };
     log('fatal', 'the member cannot start', told);
     return null;
   });

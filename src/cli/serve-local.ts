@@ -41,6 +41,7 @@ export async function runLocal(
         ...(walDir === null ? [] : [`--wal-dir=${join(walDir, name)}`]),
         ...shared.map(([flag, value]) => `--${flag}=${value}`),
       ],
+      embedding: null,
       cutFrom: [],
       onLog: (line, level) => output.write(`${name} ${line}`, level),
     });

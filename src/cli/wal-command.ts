@@ -75,7 +75,7 @@ export async function walCommand(args: readonly string[]): Promise<number> {
     if (damage !== null) return sayUnreadable(damage, rest);
     const isOfFileSystem = (error as NodeJS.ErrnoException).code !== undefined;
     if (!isOfFileSystem) throw error;
-    throw new UsageError(withRemedy((error as Error).message));
+    throw new UsageError(String(withRemedy((error as Error).message, error)));
   }
 }
 

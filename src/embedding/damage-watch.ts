@@ -7,7 +7,7 @@
 import type { Consent, Guard } from '../identity/index.ts';
 import type { Cancel, Clock } from '../replica/index.ts';
 import { Scrub } from '../startup/scrub.ts';
-import { damageText, type FileDamage } from '../storage/file-damage.ts';
+import { damageOf, damageText, type FileDamage } from '../storage/file-damage.ts';
 import type { FileStore } from '../storage/index.ts';
 import type { TextReplica } from './current-replica.ts';
 import type { Company } from './damage-remedies.ts';
@@ -85,8 +85,9 @@ export class DamageWatch {
   }
 
   /** Whether damage is the reason why the replica has halted. */
-  explains(haltReason: string): boolean {
-    return [...this.#places].some((where) => haltReason.includes(where));
+  explains(cause: unknown): boolean {
+    const damage = damageOf(cause);
+    return damage !== null && this.#places.has(damage.where);
   }
 
   /** The cluster has admitted this directory, so it needs nothing of earlier ones. */

@@ -52,7 +52,7 @@ export interface IncarnationOptions<Query> extends Lasting<Query> {
   readonly backup: string | null;
   readonly observer: Observer;
   /** The replica cannot continue. The callee must stop it. */
-  readonly onHalted: (reason: string) => void;
+  readonly onHalted: (reason: string, cause?: unknown) => void;
   readonly onConsent: (consent: Consent) => void;
 }
 
@@ -129,7 +129,7 @@ export class Incarnation<Query> {
       observer: joinObservers(this.#options.observer, {
         onDrain: (effects) => ledger.expect(effects),
         onRoleChange: () => upkeep.checkSoon(),
-        onHalted: (reason) => this.#options.onHalted(reason),
+        onHalted: (reason, _, cause) => this.#options.onHalted(reason, cause),
       }),
       readConsistency: leaseReads ? 'linearizableByLease' : 'linearizable',
       ...(maxOpenRequests === undefined ? {} : { maxOpenRequests }),

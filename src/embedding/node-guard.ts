@@ -30,7 +30,7 @@ export function createGuard(
       if (standing.kind === 'admitted') onAdmitted();
       if (standing.kind === 'lost' && guard.leadsAlone) halt(standing.reason);
     },
-    onSaveFailed: (reason) => reason !== null && halt(reason),
+    onSaveFailed: (error) => error !== null && halt(error.message),
   });
   return guard;
 }

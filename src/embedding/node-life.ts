@@ -123,7 +123,7 @@ export class NodeLife<Query> {
       // The cluster has moved on since, and the file may be another one by now.
       backup: this.recovery.hasState ? (node.backup ?? null) : null,
       observer: this.#observer(),
-      onHalted: (reason) => this.#onHalted(incarnation, reason),
+      onHalted: (reason, cause) => this.#onHalted(incarnation, reason, cause),
       onConsent: (consent) => this.#retire({ kind: 'consent', consent }),
     });
     this.incarnation = incarnation;
@@ -170,7 +170,7 @@ export class NodeLife<Query> {
     };
   }
 
-  #onHalted({ watch }: Incarnation<Query>, reason: string): void {
+  #onHalted({ watch }: Incarnation<Query>, reason: string, cause: unknown): void {
     const { directory, reports } = this.#options;
     const { replica } = this.replica;
     if (this.#cause !== null) return;
@@ -180,7 +180,7 @@ export class NodeLife<Query> {
     if (prospect === 'heals') return this.#retire({ kind: 'damage', damage });
     const description = directory.describe(damage, prospect);
     reports.found(damage, description);
-    this.#halt(watch.explains(reason) ? description : reason);
+    this.#halt(watch.explains(cause) ? description : reason);
   }
 
   #halt(reason: string): void {

@@ -49,7 +49,7 @@ export interface GuardOptions {
   /** The standing has changed, or the names of the members. */
   readonly onChange: (standing: Standing) => void;
   /** The file cannot be saved; null when that is over. It is tried again. */
-  readonly onSaveFailed: (reason: string | null) => void;
+  readonly onSaveFailed: (error: Error | null) => void;
   /**
    * Reads all files of the node, because a damaged member asks whether they are sound. It calls `noteDamage` before it
    * resolves, if they are not. Default: the node has no files that could be damaged.

@@ -1,6 +1,5 @@
 /** The file in which a node keeps what it knows about its cluster. docs/internals/log-on-disk.md describes it. */
 
-import { messageOf } from '../common/message-of.ts';
 import { crc32c } from '../storage/crc32c.ts';
 import type { Disk } from '../storage/disk.ts';
 import type { ScrubStep } from '../storage/file-damage.ts';
@@ -66,12 +65,12 @@ export class StateSaver {
   /** The newest state on the disk. */
   saved: GuardState;
   readonly #disk: Disk;
-  readonly #onDone: (failure: string | null) => void;
+  readonly #onDone: (failure: Error | null) => void;
   #saving: Promise<void> | null = null;
   /** Whether the file may differ from `saved`. */
   #isStale = false;
 
-  constructor(disk: Disk, saved: GuardState, onDone: (failure: string | null) => void) {
+  constructor(disk: Disk, saved: GuardState, onDone: (failure: Error | null) => void) {
     this.#disk = disk;
     this.saved = saved;
     this.#onDone = onDone;
@@ -82,16 +81,13 @@ export class StateSaver {
     if (this.#saving !== null) return;
     if (!this.#isStale && JSON.stringify(state) === JSON.stringify(this.saved)) return;
     this.#isStale = true;
-    const done = (failure: string | null): void => {
+    const done = (failure: Error | null): void => {
       this.#saving = null;
       this.#isStale = failure !== null;
       if (failure === null) this.saved = state;
       this.#onDone(failure);
     };
-    this.#saving = writeState(this.#disk, state).then(
-      () => done(null),
-      (error) => done(messageOf(error)),
-    );
+    this.#saving = writeState(this.#disk, state).then(() => done(null), done);
   }
 
   /** Writes the file again if it is damaged. */

@@ -57,7 +57,7 @@ export interface Observer {
   onForwarded?(outcome: Outcome<unknown>): void;
   /**
    * The replica has stopped, because the store has failed or a rule of the protocol was broken.
-   * `during` is the input that the core was processing, or null.
+   * `during` is the input that the core was processing, or null. `cause` is the error, if there is one.
    */
-  onHalted?(reason: string, during: Input<unknown> | null): void;
+  onHalted?(reason: string, during: Input<unknown> | null, cause?: unknown): void;
 }

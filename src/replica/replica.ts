@@ -68,6 +68,8 @@ export class Replica<Command, Query, Result> {
   /** When a long message last moved slowly on a link. */
   #slowAtMs = Number.NEGATIVE_INFINITY;
   #isDrainDue = false;
+  /** The first failure of a write. The core gets only its message. */
+  #storeFailure: Error | undefined;
   #applyingBytes = 0;
   #isStopped = false;
   #stopReason: string | null = null;
@@ -79,7 +81,7 @@ export class Replica<Command, Query, Result> {
     const { id, clock, seed, sizeOf, isLargeResult, tickMs = defaultTickMs } = options;
     this.#options = options;
     this.#core = core;
-    this.#applier = new Applier(options, (error) => this.#halt(reasonOf(error)));
+    this.#applier = new Applier(options, (error) => this.#halt(reasonOf(error), error));
     this.#dispatcher = new Dispatcher({
       id,
       clock,
@@ -344,7 +346,7 @@ export class Replica<Command, Query, Result> {
       this.#options.observer?.onStep?.(input, this.#core.view);
     } catch (error) {
       // After a broken invariant, this replica must stop.
-      this.#halt(reasonOf(error), input);
+      this.#halt(reasonOf(error), error, input);
     }
     if (this.#isDrainDue) return;
     this.#isDrainDue = true;
@@ -364,15 +366,19 @@ export class Replica<Command, Query, Result> {
         for (const effect of effects) this.#carryOut(effect);
       }
     } catch (error) {
-      this.#halt(reasonOf(error));
+      this.#halt(reasonOf(error), error);
     }
     this.#isDrainDue = false;
     this.#setTimer();
   };
 
-  #halt(reason: string, during: Input<SessionCommand<Command>> | null = null): void {
+  #halt(
+    reason: string,
+    cause?: unknown,
+    during: Input<SessionCommand<Command>> | null = null,
+  ): void {
     try {
-      this.#options.observer?.onHalted?.(reason, during);
+      this.#options.observer?.onHalted?.(reason, during, cause);
     } finally {
       this.stop(reason); // also when an observer throws
     }
@@ -405,7 +411,7 @@ export class Replica<Command, Query, Result> {
       case 'drop':
         return this.#options.observer?.onDropped?.(effect.message, effect.from, effect.reason);
       case 'halt':
-        return this.#halt(effect.reason);
+        return this.#halt(effect.reason, this.#storeFailure);
     }
   }
 
@@ -416,6 +422,7 @@ export class Replica<Command, Query, Result> {
 
   #persist(effect: PersistEffect<SessionCommand<Command>>): void {
     this.#options.store.write(effect, (failure) => {
+      this.#storeFailure ??= failure ?? undefined;
       if (failure !== null) return this.#step({ kind: 'storageFailed', reason: failure.message });
       if (this.#isStopped) return;
       for (const message of effect.messages) this.#send(message);

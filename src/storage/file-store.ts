@@ -327,7 +327,7 @@ export class FileStore<Command> implements Store<Command> {
     this.#failure ??=
       failure instanceof StoreRefusal
         ? failure
-        : new StoreRefusal('failed', path, failure.message, path);
+        : new StoreRefusal('failed', path, failure.message, path, failure);
     return this.#failure;
   }
 }

@@ -1,5 +1,6 @@
 /** Why a store does not open or stops writing: what is wrong, where, and what to do about it. */
 
+import { either, joined, phrase, raftwright, rejoinSetting, type Text } from '../common/phrase.ts';
 import { systemRemedy } from '../common/system-remedy.ts';
 import { type DiskReading, pathIn } from './disk.ts';
 import { isUnreadable, problemText, readingOrDamage } from './file-damage.ts';
@@ -35,8 +36,18 @@ export class StoreRefusal extends Error {
   /** What is wrong, as a sentence without its full stop. */
   readonly what: string;
 
-  constructor(problem: StoreProblem, where: string, what: string, directory: string) {
-    super(`${problemText(problem, where, what)}. ${adviceFor(problem, what, directory)}`);
+  /** @param cause the error of the system, if there is one. The advice depends on its code */
+  constructor(
+    problem: StoreProblem,
+    where: string,
+    what: string,
+    directory: string,
+    cause?: unknown,
+  ) {
+    super(
+      String(refusalText(problem, where, what, directory, cause)),
+      cause === undefined ? {} : { cause },
+    );
     this.name = 'StoreRefusal';
     this.problem = problem;
     this.where = where;
@@ -79,16 +90,31 @@ export function orRefusal<Result>(
   );
 }
 
-function adviceFor(problem: StoreProblem, what: string, directory: string): string {
+/** The message of a `StoreRefusal`. */
+export function refusalText(
+  problem: StoreProblem,
+  where: string,
+  what: string,
+  directory: string,
+  cause: unknown,
+): Text {
+  return phrase`${problemText(problem, where, what)}. ${adviceFor(problem, directory, cause)}`;
+}
+
+function adviceFor(problem: StoreProblem, directory: string, cause: unknown): Text {
   switch (problem) {
     case 'damaged':
     case 'missing':
-      return (
-        'Nothing was changed. If other nodes have the data, start this one with `rejoinAs` (the store: ' +
-        '`--rejoin`), or remove it from the membership and add it again with an empty directory. An only ' +
-        `node needs a backup or a repair. \`raftwright wal verify ${directory}\` says what can be read ` +
-        'and done. See docs/library/troubleshooting.md#when-a-node-refuses-to-start.'
-      );
+      return joined([
+        'Nothing was changed. If other nodes have the data, start this one with',
+        either({
+          operator: '`rejoinAs` (the store: `--rejoin`),',
+          programmer: phrase`${rejoinSetting},`,
+        }),
+        'or remove it from the membership and add it again with an empty directory. An only node needs a backup or a repair.',
+        phrase`\`${raftwright} wal verify ${directory}\` says what can be read and done.`,
+        'See docs/library/troubleshooting.md#when-a-node-refuses-to-start.',
+      ]);
     case 'otherNode':
       return (
         'Nothing was changed. Give each node, and each machine, a directory of its own. (The first ' +
@@ -115,7 +141,7 @@ function adviceFor(problem: StoreProblem, what: string, directory: string): stri
     case 'failed':
       return (
         'Nothing more is written or acknowledged. What was acknowledged is on disk. To go on, ' +
-        `${systemRemedy(what) ?? 'check the disk'}. Then start the node again.`
+        `${systemRemedy(cause) ?? 'check the disk'}. Then start the node again.`
       );
   }
 }

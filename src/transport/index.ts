@@ -6,7 +6,7 @@ export type { Lane, Links, Network, NetworkPlace } from './network.ts';
 export type { BinaryFormat } from './packets.ts';
 export { isBinaryCommand, sessionFormat } from './session-format.ts';
 export { type AskOptions, askNode, type Reply } from './tcp/ask.ts';
-export { handshakeFault } from './tcp/faults.ts';
+export { ConnectionFault, type ConnectionFaultCode, handshakeFault } from './tcp/faults.ts';
 export { parseAddress, plainScheme } from './tcp/hello.ts';
 export { judgeCallers } from './tcp/judge-callers.ts';
 export type { TcpNetworkOptions, TcpObserver, Verifier } from './tcp/options.ts';

@@ -65,7 +65,7 @@ for (const program of ['python3', 'perl'] as const) {
 
 test('a failure names what was tried', needs, async () => {
   const [problem] = await notifyWith('perl', join(directory, 'missing'));
-  assert.match(problem?.cause ?? '', /python3: not found.*perl: No such file.*notify: not found/);
+  assert.match(`${problem?.cause}`, /python3: not found.*perl: No such file.*notify: not found/);
 });
 
 test('a link named etcd runs a member, which notifies when it is ready', needs, async (t) => {

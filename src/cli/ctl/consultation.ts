@@ -81,9 +81,14 @@ export async function consult(session: Session): Promise<Consultation> {
     // What holds if the time runs out.
     const expect = (kind: Failure['kind'], reason: string): void =>
       void failures.set(endpoint, { endpoint, kind, reason: `${endpoint}: ${reason}` });
+    let isConnecting = false;
     try {
       expect('silent', 'no answer in time');
-      const answer = await ask(session.channel(urls), () =>
+      const channel = session.channel(urls);
+      isConnecting = true;
+      const client = await channel.connected();
+      isConnecting = false;
+      const answer = await ask(channel, client, () =>
         expect('waiting', 'the member runs, but has not logged the user in'),
       );
       if (isOver) return;
@@ -95,12 +100,12 @@ export async function consult(session: Session): Promise<Consultation> {
       await Promise.all(missingIn(answers).map(visitOnce));
     } catch (error) {
       const reason = explanationOf(error);
-      const hasAddress = /^\S+:\d+: /.test(reason);
       const kind = isSilence(error) ? 'silent' : 'refused';
       failures.set(endpoint, {
         endpoint,
         kind,
-        reason: hasAddress ? reason : `${endpoint}: ${reason}`,
+        // The error of a connection names its address.
+        reason: isConnecting ? reason : `${endpoint}: ${reason}`,
       });
     }
   };
@@ -143,8 +148,11 @@ const isSilence = (error: unknown): boolean =>
  *
  * @param onLogin called when the answer depends on the login
  */
-async function ask(channel: Channel, onLogin: () => void): Promise<Omit<Answer, 'endpoint'>> {
-  const client = await channel.connected();
+async function ask(
+  channel: Channel,
+  client: GrpcClient,
+  onLogin: () => void,
+): Promise<Omit<Answer, 'endpoint'>> {
   const asUser = channel.metadata().then((metadata) => {
     if (metadata.length > 0) return askWith(client, metadata);
     return asNobody;

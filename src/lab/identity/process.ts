@@ -83,7 +83,7 @@ export class Process {
       isRestoreNew: false,
       rejoinsAs: mayRejoin ? 'voter' : null,
       onChange: onStanding,
-      onSaveFailed: (reason) => onHalted(`${reason}`),
+      onSaveFailed: (error) => onHalted(`${error?.message}`),
     });
     const store = new FileStore({
       disk,

@@ -1,7 +1,7 @@
 /** The members of a cluster for a test: each with its current thread, and the partition between them. */
 
 import type { LocalMember } from './local-members.ts';
-import { MemberThread } from './member-thread.ts';
+import { MemberThread, type MemberThreadOptions } from './member-thread.ts';
 
 /** A member of a cluster for a test. It keeps its data and its ports when it restarts. */
 export interface ClusterMember {
@@ -18,17 +18,20 @@ export interface ClusterMember {
   restart(): Promise<void>;
 }
 
+/** How a member with this name speaks to the program. */
+type ReportingOf = (name: string) => Pick<MemberThreadOptions, 'embedding' | 'onLog'>;
+
 export class ClusterMembers {
   readonly all: readonly ClusterMember[];
   readonly #threads = new Map<string, MemberThread>();
-  readonly #logOf: (name: string) => (line: string) => void;
+  readonly #reportingOf: ReportingOf;
   /** The names on one side of the partition. */
   #apart: readonly string[] = [];
   #hasEnded = false;
 
   /** Starts all members. */
-  constructor(members: readonly LocalMember[], logOf: (name: string) => (line: string) => void) {
-    this.#logOf = logOf;
+  constructor(members: readonly LocalMember[], reportingOf: ReportingOf) {
+    this.#reportingOf = reportingOf;
     this.all = members.map((member) => this.#handleOf(member));
     for (const member of members) this.#start(member);
   }
@@ -66,7 +69,7 @@ export class ClusterMembers {
     const thread = new MemberThread({
       flags,
       cutFrom: this.#cutFrom(name),
-      onLog: this.#logOf(name),
+      ...this.#reportingOf(name),
     });
     this.#threads.set(name, thread);
     return thread;

@@ -2,13 +2,20 @@
 
 import { randomInt, randomUUID } from 'node:crypto';
 import { shown } from '../../common/options.ts';
+import { systemCodeOf } from '../../common/system-remedy.ts';
 import type { StoreClient } from '../client/index.ts';
 import { type ClusterMember, ClusterMembers } from './cluster-members.ts';
 import { createTemporary, removeTemporary } from './directories.ts';
 import { localMembers } from './local-members.ts';
 import { logOf } from './log.ts';
 import type { MemberThread } from './member-thread.ts';
-import { type ClusterOptions, checkOptions, clusterOptionKinds, sharedFlags } from './options.ts';
+import {
+  type ClusterOptions,
+  checkOptions,
+  clusterOptionKinds,
+  embeddingOf,
+  sharedFlags,
+} from './options.ts';
 import { enableUsers, ownClient } from './own-client.ts';
 
 /** Several members in this process. `await using` stops them at the end of the block. */
@@ -66,7 +73,7 @@ export async function startCluster<Value = string>(
     try {
       return await startAt(randomInt(ports.from, ports.below - 2 * size), size, options);
     } catch (error) {
-      if (attempt === maxAttempts || !String(error).includes('EADDRINUSE')) throw error;
+      if (attempt === maxAttempts || systemCodeOf(error) !== 'EADDRINUSE') throw error;
     }
   }
 }
@@ -90,8 +97,7 @@ async function startAt<Value>(
   });
   const members = new ClusterMembers(
     layout.map((member) => ({ ...member, flags: [...shared, ...member.flags] })),
-    (name) =>
-      logOf(options, name, true, () => layout.find((it) => it.name === name)?.endpoint ?? null),
+    (name) => ({ embedding: embeddingOf(options), onLog: logOf(options, name, true) }),
   );
   let client: StoreClient<Value> | undefined;
   const stop = async (): Promise<void> => {

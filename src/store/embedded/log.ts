@@ -3,38 +3,19 @@
 import { messageOf } from '../../common/message-of.ts';
 import { timeOfDayMs } from '../../common/time-of-day.ts';
 import type { LogLine, StoreOptions } from './options.ts';
-import { adviceInOptions } from './wording.ts';
 
-/** The fields that may name flags and commands. `msg` stays as it is, because people search for it. */
-const adviceFields = ['cause', 'reason', 'remedy'];
-
-/**
- * Passes the lines of a member's log on, as the options say.
- *
- * @param endpoint where the member serves clients; null if it does not
- */
+/** Passes the lines of a member's log on, as the options say. */
 export function logOf(
-  options: StoreOptions<unknown>,
+  { log }: StoreOptions<unknown>,
   member: string,
   isTemporary: boolean,
-  endpoint: () => string | null,
 ): (line: string) => void {
-  const { log, listen } = options;
   let hasFailed = false;
   return async (text) => {
-    // The default address is for the member's own client, which does not check the host.
-    if (!listen && /does not match the advertised host.*--advertise-client-urls/.test(text)) return;
     if (!log && isTemporary) return;
-    const line = JSON.parse(text);
-    for (const field of adviceFields.filter((name) => typeof line[name] === 'string'))
-      line[field] = adviceInOptions(
-        line[field],
-        options,
-        line.level === 'fatal' ? null : endpoint(),
-      );
-    if (!log) return console.error('%s', JSON.stringify(line));
+    if (!log) return console.error('%s', text);
     try {
-      await log({ ...line, member } satisfies LogLine);
+      await log({ ...JSON.parse(text), member } satisfies LogLine);
     } catch (error) {
       // No caller could catch it, so it would end the program.
       if (!hasFailed) process.emitWarning(`log of ${member} has thrown: ${messageOf(error)}`);

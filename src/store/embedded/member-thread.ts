@@ -5,14 +5,19 @@
 
 import { Worker } from 'node:worker_threads';
 import { messageOf } from '../../common/message-of.ts';
+import { systemCodeOf } from '../../common/system-remedy.ts';
 import type { Access, LogLevel, Report, Request, ThreadData } from './messages.ts';
 
 export interface MemberThreadOptions extends ThreadData {
   readonly onLog: (line: string, level: LogLevel) => void;
 }
 
+/** An error for the program. docs/store/in-your-program.md lists the codes. */
+export const codedError = (code: string, message: string, options?: ErrorOptions): Error =>
+  Object.assign(new Error(message, options), { code });
+
 export class MemberThread {
-  /** Rejects if the member cannot start: with a TypeError if a flag is wrong. */
+  /** Rejects if the member cannot start: with a TypeError if a flag is wrong, otherwise with a `code`. */
   readonly listening: Promise<Access>;
   /** Resolves when the member has joined a cluster that has a majority. Rejects if it ends before. */
   readonly ready: Promise<void>;
@@ -35,8 +40,8 @@ export class MemberThread {
     on('log', ({ line, level }) => onLog(line, level));
     on('answer', ({ isTrue }) => this.#waiting.shift()?.(isTrue));
     on('wrongFlag', ({ message }) => (failure = new TypeError(message)));
-    on('failed', ({ reason }) => (failure = new Error(reason)));
-    worker.on('error', (error) => (failure = new Error(threadFault(error), { cause: error })));
+    on('failed', ({ code, message }) => (failure = codedError(code, message)));
+    worker.on('error', (error) => (failure = threadFault(error)));
     this.ended = new Promise((resolve) => {
       worker.on('exit', () => {
         this.#state = 'ended';
@@ -49,7 +54,9 @@ export class MemberThread {
     ): Promise<Value> => {
       const promise = new Promise<Value>((resolve, reject) => {
         wait(resolve);
-        void this.ended.then(() => reject(failure ?? new Error('the member has stopped')));
+        void this.ended.then(() =>
+          reject(failure ?? codedError('STOPPED', 'the member has stopped')),
+        );
       });
       // Nobody has to wait for it.
       promise.catch(() => {});
@@ -109,13 +116,12 @@ function memberCode(): URL {
   try {
     return new URL('../../../programs/member-thread.js', import.meta.url);
   } catch {
-    throw Object.assign(new Error(`${bundled} (a CommonJS bundle has no import.meta.url)`), {
-      code: 'BUNDLED',
-    });
+    throw codedError('BUNDLED', `${bundled} (a CommonJS bundle has no import.meta.url)`);
   }
 }
 
-function threadFault(error: NodeJS.ErrnoException): string {
-  if (!error.code?.endsWith('MODULE_NOT_FOUND')) return messageOf(error);
-  return `${bundled} (${messageOf(error)})`;
+function threadFault(cause: NodeJS.ErrnoException): Error {
+  return cause.code?.endsWith('MODULE_NOT_FOUND')
+    ? codedError('BUNDLED', `${bundled} (${messageOf(cause)})`, { cause })
+    : codedError(systemCodeOf(cause) ?? 'FAILED', messageOf(cause), { cause });
 }

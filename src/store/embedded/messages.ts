@@ -3,9 +3,21 @@
 /** The levels of the log, from the lowest. */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'panic' | 'fatal';
 
+/** What a member must know of the options, to give advice that their programmer can follow. */
+export interface Embedding {
+  /** The names of the flags in the option `flags`. */
+  readonly writtenFlags: readonly string[];
+  /** What `raftwright ctl` needs besides an endpoint. */
+  readonly ctlFlags: readonly string[];
+  /** Whether the option `listen` is set. */
+  readonly hasListen: boolean;
+}
+
 export interface ThreadData {
   /** As for `raftwright serve`. */
   readonly flags: readonly string[];
+  /** Null: an operator has started the member. */
+  readonly embedding: Embedding | null;
   /** The members from which a partition separates this one. */
   readonly cutFrom: readonly string[];
 }
@@ -29,4 +41,4 @@ export type Report =
   | { readonly kind: 'ready' }
   /** Requests are answered in their order. */
   | { readonly kind: 'answer'; readonly isTrue: boolean }
-  | { readonly kind: 'failed'; readonly reason: string };
+  | { readonly kind: 'failed'; readonly code: string; readonly message: string };

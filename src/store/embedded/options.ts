@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { memoryLimit } from '../../common/memory-limit.ts';
 import { checkOptionsOf, nearest, type OptionKinds, shown } from '../../common/options.ts';
 import type { Codec, Credentials } from '../client/index.ts';
-import type { LogLevel } from './messages.ts';
+import type { Embedding, LogLevel } from './messages.ts';
 
 /** A line of a member's log. docs/store/troubleshooting.md explains the warnings. */
 export interface LogLine {
@@ -150,11 +150,28 @@ export function sharedFlags(
   ];
 }
 
+/** Empty for a value that follows its flag. */
+const nameOfFlag = (flag: string): string => /^--?([a-z-]+)/.exec(flag)?.[1] ?? '';
+
+export const embeddingOf = ({
+  flags,
+  tls,
+  rootPassword,
+  listen,
+}: StoreOptions<unknown>): Embedding => ({
+  writtenFlags: (flags ?? []).map(nameOfFlag),
+  ctlFlags: [
+    ...(tls ? ['--cacert', tls.caFile, '--cert', tls.certFile, '--key', tls.keyFile] : []),
+    ...(rootPassword ? ['--user', 'root:PASSWORD'] : []),
+  ],
+  hasListen: Boolean(listen),
+});
+
 function checkFlag(flag: unknown): void {
   if (typeof flag !== 'string') {
     throw new TypeError(`flags has texts such as '--max-txn-ops=500', and not ${shown(flag)}`);
   }
-  const [, name = ''] = /^--?([a-z-]+)/.exec(flag) ?? [];
+  const name = nameOfFlag(flag);
   if (name === 'local') throw new TypeError('flags cannot have --local: use startCluster');
   const option = optionsByFlag.get(name);
   if (option) throw new TypeError(`flags cannot have --${name}: use the option ${option}`);

@@ -9,6 +9,7 @@ import {
   userAddRequest,
   userGrantRoleRequest,
 } from '../api/auth.ts';
+import { isApiError } from '../api/errors.ts';
 import { Channel } from '../client/channel.ts';
 import { type Endpoint, parseEndpoints } from '../client/endpoints.ts';
 import { StoreClient, StoreError } from '../client/index.ts';
@@ -73,7 +74,7 @@ export async function enableUsers(
       return await channel.call(`/etcdserverpb.Auth/${method}`, request, { isRepeatable: true });
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
-      if (/already exists/.test(error.message)) return Buffer.alloc(0);
+      if (isApiError(error, 'userExists', 'roleExists')) return Buffer.alloc(0);
       const isPassing = error.code === codes.unavailable || error.code === codes.deadlineExceeded;
       if (isPassing) return call(method, request);
       throw new StoreError(error.code, `rootPassword cannot be used: ${error.message}`, false);

@@ -5,20 +5,19 @@ import { signalOf } from '../client/arguments.ts';
 import type { StoreClient } from '../client/index.ts';
 import { createPrivate, createTemporary, isOfLoneStore, removeTemporary } from './directories.ts';
 import { logOf, warnOfUnset } from './log.ts';
-import { MemberThread } from './member-thread.ts';
+import { codedError, MemberThread } from './member-thread.ts';
 import {
   addressFlags,
   backupFlags,
   checkOptions,
   directoryOf,
+  embeddingOf,
   membersIn,
   type StoreOptions,
   sharedFlags,
   storeOptionKinds,
 } from './options.ts';
 import { enableUsers, ownClient } from './own-client.ts';
-import { startError } from './start-error.ts';
-import { adviceInOptions } from './wording.ts';
 
 /** A member that runs in this process. `await using` stops it at the end of the block. */
 export interface Store<Value = string> extends AsyncDisposable {
@@ -79,16 +78,16 @@ async function start<Value>(options: StoreOptions<Value>): Promise<Store<Value>>
   ];
   if (!isTemporary && peers && membersIn(peers).length > 1 && isOfLoneStore(kept)) {
     const message = `${kept} is the directory of a store without peers, which would lead alone beside the others. Give this member a new directory`;
-    throw startError(new Error(message), options);
+    throw codedError('DIRECTORY_MISMATCH', message);
   }
-  let endpoint: string | null = null;
-  const onLog = logOf(options, name || 'default', isTemporary, () => endpoint);
+  const onLog = logOf(options, name || 'default', isTemporary);
   warnOfUnset(options, onLog);
   if (!isTemporary) await createPrivate(kept);
   signal?.throwIfAborted();
   const directory = kept ?? createTemporary();
   const thread = new MemberThread({
     flags: [`--data-dir=${directory}`, ...flags],
+    embedding: embeddingOf(options),
     cutFrom: [],
     onLog,
   });
@@ -96,22 +95,18 @@ async function start<Value>(options: StoreOptions<Value>): Promise<Store<Value>>
   const ended = thread.ended.then((reason) => {
     client?.close();
     if (isTemporary) removeTemporary(directory);
-    return reason && adviceInOptions(reason, options, null);
+    return reason;
   });
   const stop = async (): Promise<void> => {
     client?.close();
     await thread.stop(stopWaitMs);
     await ended;
   };
-  const explain = (error: unknown): never => {
-    throw startError(error, options);
-  };
   const forget = signal && onAbort(signal, () => void stop());
   try {
-    const access = await thread.listening.catch(explain);
-    endpoint = access.endpoints[0] ?? null;
+    const access = await thread.listening;
     client = clientOf([access]);
-    const ready = thread.ready.catch(explain).then(() => enableUsers(thread, options));
+    const ready = thread.ready.then(() => enableUsers(thread, options));
     // The program need not wait for it.
     ready.catch(() => {});
     if (!peers) await ready;

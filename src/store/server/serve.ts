@@ -1,6 +1,5 @@
 /** Runs a member of the store in this process. */
 
-import { messageOf } from '../../common/message-of.ts';
 import { Registry, registerNodejsFamilies } from '../../observe/metrics/index.ts';
 import type { Network } from '../../transport/index.ts';
 import { findBootstrap } from './cluster/bootstrap.ts';
@@ -9,7 +8,7 @@ import { withDiscovered } from './cluster/discovery.ts';
 import { awaitOwnNames } from './cluster/own-names.ts';
 import type { MemberFlags } from './config/flags.ts';
 import { realHost as host } from './host.ts';
-import { withAdvice } from './log/advice.ts';
+import { type Failure, failureOf } from './log/advice.ts';
 import type { Log } from './log/logger.ts';
 import type { Problems } from './log/problems.ts';
 import { maxOpenFiles } from './net/descriptors.ts';
@@ -24,8 +23,8 @@ import { type Running, startMember } from './start/running.ts';
 export interface RunningMember {
   /** Resolves when the member has joined a cluster that has a quorum, and serves clients. */
   readonly ready: Promise<void>;
-  /** Resolves when the member has ended, with the reason if it was a failure. */
-  readonly ended: Promise<string | null>;
+  /** Resolves when the member has ended, with the failure if there was one. */
+  readonly ended: Promise<Failure | null>;
   readonly problems: Problems;
   /** The addresses at which it listens for clients, with the ports that the system has chosen. */
   readonly clientUrls: readonly string[];
@@ -85,13 +84,15 @@ export async function serve(
     onPetition: () => ports.choose().then(() => onPetition(ports.urls)),
     discard: (next) => discardStore(flags.dataDir, next),
   });
-  const ended = member.ended.catch((error: unknown) => {
-    log('fatal', 'the member has stopped', {
-      reason: withAdvice(error, flags.dataDir),
-      'data-dir': flags.dataDir,
-    });
-    return messageOf(error);
-  });
+  const ended = member.ended.then(
+    (reason) =>
+      reason === null ? null : (member.running.failure ?? failureOf(reason, flags.dataDir)),
+    (error: unknown) => {
+      const failure = failureOf(error, flags.dataDir);
+      log('fatal', 'the member has stopped', { reason: failure.text, 'data-dir': flags.dataDir });
+      return failure;
+    },
+  );
   return {
     ready,
     ended,

@@ -1,19 +1,22 @@
 /** A worker thread that runs one member. ../embedded/member-thread.ts starts it. */
 
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
-import { messageOf } from '../../common/message-of.ts';
+import { Phrase, type Text } from '../../common/phrase.ts';
+import { textOf } from '../../common/phrased-error.ts';
 import type { Access, Report, Request, ThreadData } from '../embedded/messages.ts';
 import { type MemberFlags, parseMemberFlags } from '../server/config/flags.ts';
 import { isSecure } from '../server/config/urls.ts';
-import { withAdvice } from '../server/log/advice.ts';
+import { type Failure, failureOf } from '../server/log/advice.ts';
 import { surviveSystemErrors } from '../server/log/failed-tasks.ts';
-import { logAbove } from '../server/log/logger.ts';
+import { type Log, logAbove } from '../server/log/logger.ts';
 import { type RunningMember, serve } from '../server/serve.ts';
 import { Partitions } from './partitions.ts';
+import { forProgrammer } from './wording.ts';
 
 /** How long a majority has to confirm a leader, in milliseconds. */
 const confirmationMs = 500;
 
+const data: ThreadData = workerData;
 const program = parentPort as MessagePort;
 const report = (message: Report): void => program.postMessage(message);
 
@@ -23,11 +26,19 @@ function end(last: Report | null): never {
   process.exit();
 }
 
+/** @param endpoint where the member serves clients; null if it does not */
+const worded = (text: Text, endpoint: string | null = null): string =>
+  data.embedding === null ? String(text) : forProgrammer(text, data.embedding, endpoint);
+
+function fail({ code, text }: Failure): never {
+  end({ kind: 'failed', code, message: worded(text) });
+}
+
 function flagsOf(args: readonly string[]): MemberFlags {
   try {
-    return parseMemberFlags(args, {});
+    return { isForOwnClient: data.embedding?.hasListen === false, ...parseMemberFlags(args, {}) };
   } catch (error) {
-    return end({ kind: 'wrongFlag', message: messageOf(error) });
+    return end({ kind: 'wrongFlag', message: worded(textOf(error)) });
   }
 }
 
@@ -42,13 +53,21 @@ function accessTo(clientUrls: readonly string[], { clientTls }: MemberFlags): Ac
   };
 }
 
-const data: ThreadData = workerData;
 const flags = flagsOf(data.flags);
-const log = logAbove(
+const write = logAbove(
   flags.logLevel,
   { write: (line, level) => report({ kind: 'log', line, level }) },
   flags.logFormat,
 );
+/** Null until the member listens. */
+let endpoint: string | null = null;
+const log: Log = (level, msg, fields = {}) => {
+  const entries = Object.entries(fields).map(([name, value]) => [
+    name,
+    value instanceof Phrase ? worded(value, level === 'fatal' ? null : endpoint) : value,
+  ]);
+  write(level, msg, Object.fromEntries(entries));
+};
 for (const { level, msg, fields } of flags.remarks) log(level, msg, fields);
 
 const partitions = new Partitions(data.cutFrom);
@@ -76,16 +95,20 @@ program.on('message', (request: Request) => {
 });
 
 // A damaged member needs the others in order to start, and the program may start those only after this one.
-const announce = (clientUrls: readonly string[]): void =>
-  report({ kind: 'listening', access: accessTo(clientUrls, flags) });
+function announce(clientUrls: readonly string[]): void {
+  const access = accessTo(clientUrls, flags);
+  endpoint = access.endpoints[0] ?? null;
+  report({ kind: 'listening', access });
+}
 member = await serve(flags, log, partitions.wrap, announce).catch((error: unknown) =>
-  end({ kind: 'failed', reason: withAdvice(error, flags.dataDir) }),
+  fail(failureOf(error, flags.dataDir)),
 );
 surviveSystemErrors(member, (reason) => {
   log('fatal', 'the member has stopped', { reason });
-  end({ kind: 'failed', reason });
+  fail({ code: 'FAILED', text: reason });
 });
 announce(member.clientUrls);
 void member.ready.then(() => report({ kind: 'ready' }));
-const reason = await member.ended;
-end(reason === null ? null : { kind: 'failed', reason: withAdvice(reason, flags.dataDir) });
+const failure = await member.ended;
+if (failure !== null) fail(failure);
+end(null);

@@ -1,5 +1,6 @@
 /** Asks a node of a cluster who its members are, before this node is one of them. */
 
+import { messageOf } from '../../common/message-of.ts';
 import type { Clock } from '../../replica/index.ts';
 import { callFault, timeoutOf } from './faults.ts';
 import { FrameReader, frame } from './frames.ts';
@@ -19,7 +20,7 @@ export interface AskOptions {
 /** The node's `introduction`, or why there is none. */
 export type Reply =
   | { readonly kind: 'answer'; readonly text: string }
-  | { readonly kind: 'refused' | 'unreachable'; readonly reason: string };
+  | { readonly kind: 'refused' | 'unreachable'; readonly reason: string; readonly cause?: Error };
 
 export function askNode(options: AskOptions): Promise<Reply> {
   const { address, cluster, from, tls, clock, timeoutMs } = options;
@@ -47,7 +48,8 @@ export function askNode(options: AskOptions): Promise<Reply> {
     });
     socket.on('close', () => {
       cancel();
-      resolve(reply ?? { kind: 'unreachable', reason: callFault(socket, failure) });
+      const cause = callFault(socket, failure);
+      resolve(reply ?? { kind: 'unreachable', reason: messageOf(cause), cause });
     });
   });
 }

@@ -153,7 +153,7 @@ export class Callers {
     const verdictOf = isChecked ? judgeCallers(server, () => this.#tls ?? tls) : null;
     server.on('tlsClientError', (error, socket) => {
       const fault = handshakeFault(error);
-      if (fault !== null) this.#noteTurnedAway(socket, fault, null);
+      if (fault !== null) this.#noteTurnedAway(socket, fault.message, null, { cause: fault });
       // Node.js leaves it open after the time limit of the handshake.
       socket.destroy();
     });
@@ -181,12 +181,20 @@ export class Callers {
     socket: Socket,
     reason: string,
     name: string | null,
-    { peer = null, about }: { peer?: string | null; about?: string | undefined } = {},
+    {
+      peer = null,
+      about,
+      cause,
+    }: { peer?: string | null; about?: string | undefined; cause?: Error } = {},
   ): void {
     const host = remoteHostOf(socket) ?? 'an unknown host';
     const port = socket.remotePort === undefined ? '' : ` port ${socket.remotePort}`;
     const told = `${shown(reason)} (a caller from ${host}${port})`;
-    this.#options.observer.onTurnedAway?.(peer, told, about, { host, name });
+    this.#options.observer.onTurnedAway?.(peer, told, about, {
+      host,
+      name,
+      ...(cause && { cause }),
+    });
   }
 
   /** Closes the connection of a node that is no peer any more. */

@@ -5,6 +5,30 @@ import { TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
 import { FrameFault } from './frames.ts';
 
+export type ConnectionFaultCode =
+  | 'portClosed'
+  | 'nameNotFound'
+  | 'unreachable'
+  | 'silent'
+  | 'hungUp'
+  | 'tlsHungUp'
+  | 'otherProtocol'
+  | 'portLacksTls'
+  | 'callerLacksTls'
+  | 'noCertificate'
+  | 'distrusted'
+  | 'handshake';
+
+/** A connection has failed, although neither node has refused the other. */
+export class ConnectionFault extends Error {
+  readonly fault: ConnectionFaultCode;
+
+  constructor(fault: ConnectionFaultCode, message: string) {
+    super(message);
+    this.fault = fault;
+  }
+}
+
 const unknownAuthority = 'is signed by an authority that is not trusted';
 
 /** By the codes of node:tls. Each also stands for the certificates of the authorities in the chain. */
@@ -49,45 +73,59 @@ const lacksTls = /wrong version number|packet length too long|http request/;
  *
  * @param error null if the other side has closed it
  */
-export function callFault(socket: Socket, error: NodeJS.ErrnoException | null): string {
+export function callFault(socket: Socket, error: NodeJS.ErrnoException | null): Error {
+  if (error === null) return hungUp(socket);
+  if (error instanceof FrameFault) {
+    return new ConnectionFault('otherProtocol', 'a program with another protocol answers there');
+  }
   const told = messageOf(error);
-  if (error instanceof FrameFault) return 'a program with another protocol answers there';
-  switch (error === null ? 'ECONNRESET' : error.code) {
+  switch (error.code) {
     case undefined:
-      return told;
+      return error;
     case 'ECONNREFUSED':
     case 'ENOENT':
-      return `the connection was refused (${told})`;
+      return new ConnectionFault('portClosed', `the connection was refused (${told})`);
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
-      return `the host name was not found (${told})`;
+      return new ConnectionFault('nameNotFound', `the host name was not found (${told})`);
     case 'EHOSTUNREACH':
     case 'ENETUNREACH':
-      return `there is no route to the host (${told})`;
+      return new ConnectionFault('unreachable', `there is no route to the host (${told})`);
     case 'ETIMEDOUT':
-      return `the attempt to connect timed out (${told})`;
+      return new ConnectionFault('unreachable', `the attempt to connect timed out (${told})`);
     case 'ECONNRESET':
     case 'EPIPE':
-      return socket instanceof TLSSocket
-        ? 'the TLS connection was closed without an answer'
-        : 'the connection was closed without an answer, as by a port that needs TLS';
+      return hungUp(socket);
   }
   // With `rejectUnauthorized: false`, a connection goes on after a check has failed.
-  if (socket instanceof TLSSocket && error?.code === String(socket.authorizationError)) {
-    return `its certificate ${certificateFault(socket, 'serverAuth')}`;
+  if (socket instanceof TLSSocket && error.code === String(socket.authorizationError)) {
+    return new Error(`its certificate ${certificateFault(socket, 'serverAuth')}`);
   }
-  if (error === null || !told.includes('SSL routines')) return told;
-  if (lacksTls.test(told)) return 'the port does not speak TLS';
-  return `the TLS handshake has failed: ${tlsFault(error)}`;
+  if (!told.includes('SSL routines')) return error;
+  if (lacksTls.test(told))
+    return new ConnectionFault('portLacksTls', 'the port does not speak TLS');
+  return failedHandshake(tlsFault(error));
 }
+
+const hungUp = (socket: Socket): ConnectionFault =>
+  socket instanceof TLSSocket
+    ? new ConnectionFault('tlsHungUp', 'the TLS connection was closed without an answer')
+    : new ConnectionFault(
+        'hungUp',
+        'the connection was closed without an answer, as by a port that needs TLS',
+      );
+
+const failedHandshake = (reason: string): ConnectionFault =>
+  new ConnectionFault('handshake', `the TLS handshake has failed: ${reason}`);
 
 /** The error for a node that has not answered within this time. */
 export const timeoutOf = (socket: Socket, ms: number): Error =>
-  new Error(
-    socket.connecting
-      ? `the attempt to connect timed out after ${ms} ms`
-      : `the port accepts connections, but is silent: no answer for ${ms} ms`,
-  );
+  socket.connecting
+    ? new ConnectionFault('unreachable', `the attempt to connect timed out after ${ms} ms`)
+    : new ConnectionFault(
+        'silent',
+        `the port accepts connections, but is silent: no answer for ${ms} ms`,
+      );
 
 /** Why a caller's first bytes are no frame, if they are of a known protocol. */
 export function foreignProtocol(first: Buffer): string | null {
@@ -103,13 +141,23 @@ export function foreignProtocol(first: Buffer): string | null {
  *
  * @param error of the server's event `tlsClientError`
  */
-export function handshakeFault(error: Error): string | null {
+export function handshakeFault(error: Error): ConnectionFault | null {
   if (!error.message.includes('SSL routines')) return null;
   const reason = tlsFault(error);
-  if (lacksTls.test(reason)) return 'the caller does not speak TLS, and this port needs it';
-  if (reason.includes('did not return a certificate')) return 'the caller has no certificate';
-  if (/alert.* (certificate|unknown ca)/.test(reason)) {
-    return `the caller does not accept the certificate of this port (${reason})`;
+  if (lacksTls.test(reason)) {
+    return new ConnectionFault(
+      'callerLacksTls',
+      'the caller does not speak TLS, and this port needs it',
+    );
   }
-  return `the TLS handshake has failed: ${reason}`;
+  if (reason.includes('did not return a certificate')) {
+    return new ConnectionFault('noCertificate', 'the caller has no certificate');
+  }
+  if (/alert.* (certificate|unknown ca)/.test(reason)) {
+    return new ConnectionFault(
+      'distrusted',
+      `the caller does not accept the certificate of this port (${reason})`,
+    );
+  }
+  return failedHandshake(reason);
 }

@@ -92,21 +92,21 @@ export interface Verifier {
 export interface TcpObserver {
   /** This node is connected to a peer. Messages to it arrive from now on. */
   onConnected?(peer: string): void;
-  /** The connection to a peer has ended or has failed. It is tried again. */
-  onDisconnected?(peer: string, reason: string): void;
+  /** The connection to a peer has ended or has failed. It is tried again. `cause` is the error behind the reason. */
+  onDisconnected?(peer: string, reason: string, cause?: Error): void;
   /** A peer has refused this node, for example because the cluster's name differs. */
   onRefused?(peer: string, reason: string): void;
   /**
    * A caller was refused, because it is not a peer or has broken the protocol. `peer` is null when
    * it is unknown. The reason includes its address. Also called when a stranger has answered at a
-   * peer's address. `about` is what a caller has told about itself. `caller` has its host, and the
-   * name that it has claimed, which nothing proves.
+   * peer's address. `about` is what a caller has told about itself. `caller` has its host, the
+   * name that it has claimed, which nothing proves, and the error if its TLS handshake has failed.
    */
   onTurnedAway?(
     peer: string | null,
     reason: string,
     about?: string,
-    caller?: { readonly host: string; readonly name: string | null },
+    caller?: { readonly host: string; readonly name: string | null; readonly cause?: Error },
   ): void;
   /** A peer has called this node, and was accepted. */
   onWelcomed?(peer: string, about?: string): void;

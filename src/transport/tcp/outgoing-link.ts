@@ -14,7 +14,7 @@ import type { Checkpoint, Gate } from '../gate.ts';
 import { GreetingChanges } from '../greeting-changes.ts';
 import type { LinkMeter } from '../link-meter.ts';
 import type { Lane } from '../network.ts';
-import { callFault, timeoutOf } from './faults.ts';
+import { ConnectionFault, callFault, timeoutOf } from './faults.ts';
 import { type Frame, FrameReader, headerBytes, parsePong } from './frames.ts';
 import { type Address, connectTo, helloBody, joinBody, maxHelloBytes, shown } from './hello.ts';
 import {
@@ -210,7 +210,7 @@ export class OutgoingLink {
     socket.on('close', () => {
       if (!isCurrent()) return;
       if (!this.#isWelcome) this.#ended(callFault(socket, failure));
-      else this.#ended(failure === null ? 'the connection was closed' : messageOf(failure));
+      else this.#ended(failure ?? new Error('the connection was closed'));
     });
     return lane;
   }
@@ -282,7 +282,10 @@ export class OutgoingLink {
     const bulkMs = bulk === null ? mainMs : bulk.silentLooks++ * pingIntervalMs;
     if (meter.isGone(mainMs, bulkMs))
       main.socket.destroy(
-        new Error(`no answer for ${mainMs >= meter.silenceMs ? mainMs : bulkMs} ms`),
+        new ConnectionFault(
+          'silent',
+          `no answer for ${mainMs >= meter.silenceMs ? mainMs : bulkMs} ms`,
+        ),
       );
     else {
       main.ping(clock.now());
@@ -298,7 +301,7 @@ export class OutgoingLink {
     this.#options.onLost();
   }
 
-  #ended(reason: string): void {
+  #ended(cause: Error): void {
     const { clock, random, observer, to, meter } = this.#options;
     for (const { socket } of this.#lanes) socket.destroy();
     this.#main = null;
@@ -308,7 +311,7 @@ export class OutgoingLink {
     this.#isWelcome = false;
     meter.restart();
     this.#cancelTimer();
-    observer.onDisconnected?.(to, reason);
+    observer.onDisconnected?.(to, messageOf(cause), cause);
     if (this.#isClosed) return;
     const waitMs = this.#retryMs * (0.5 + nextFraction(random) / 2);
     this.#retryMs = Math.min(2 * this.#retryMs, maxRetryMs);

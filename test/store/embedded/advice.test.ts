@@ -1,68 +1,175 @@
 /** The messages of an embedded member name what its programmer can write or run. */
 
 import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { StoreRefusal } from '../../../src/storage/index.ts';
-import { startError } from '../../../src/store/embedded/start-error.ts';
-import { adviceInOptions } from '../../../src/store/embedded/wording.ts';
 import {
-  adviceOf,
+  bareSetting,
+  ctl,
+  etcdctl,
+  phrase,
+  raftwright,
+  rejoinSetting,
+  setting,
+  type Text,
+} from '../../../src/common/phrase.ts';
+import { StoreRefusal } from '../../../src/storage/index.ts';
+import { embeddingOf, type StoreOptions } from '../../../src/store/embedded/options.ts';
+import { remedyOf } from '../../../src/store/server/cluster/damage-remedies.ts';
+import { linkProblem } from '../../../src/store/server/cluster/link-problems.ts';
+import {
   lostData,
   noAnswer,
   noMajority,
   notAdded,
+  notJoined,
+  wasRemoved,
 } from '../../../src/store/server/cluster/remedies.ts';
+import { defaults, switches } from '../../../src/store/server/config/flag-table.ts';
 import { parseMemberFlags } from '../../../src/store/server/config/flags.ts';
+import { failureOf } from '../../../src/store/server/log/advice.ts';
+import { makeRoom } from '../../../src/store/server/maintenance/space-watch.ts';
+import { forProgrammer } from '../../../src/store/thread/wording.ts';
+import { ConnectionFault } from '../../../src/transport/index.ts';
+import { repositoryFile } from '../../process.ts';
 
-const ctl = 'npx raftwright ctl --endpoints http://h:1';
+const command = 'npx raftwright ctl --endpoints http://h:1';
 
-test('flags become options, and commands begin with npx raftwright', () => {
-  for (const [message, advice] of [
-    ['correct --initial-cluster', 'correct the option peers'],
-    ['renew --peer-cert-file of b', 'renew the option tls.certFile of b'],
-    ['(the store: `--rejoin`)', "(the store: flags: ['--rejoin'])"],
-    ['raise --election-timeout.', "raise flags: ['--election-timeout=…']."],
-    ['with --initial-cluster-state existing', "with flags: ['--initial-cluster-state=existing']"],
-    ['"etcdctl member add d --peer-urls=u"', `"${ctl} member add d --peer-urls=u"`],
-    ['"etcdctl compact REVISION"', `"${ctl} compaction REVISION"`],
-    ['run `raftwright ctl doctor`', `run \`${ctl} doctor\``],
-    ['"raftwright wal verify /a--name"', '"npx raftwright wal verify /a--name"'],
-    ['/a--name is full, or run "etcdctl defrag" at this member', '/a--name is full'],
-    ['(etcdctl: --cert and --key)', '(npx raftwright ctl: --cert and --key)'],
+const worded = (
+  text: Text,
+  options: StoreOptions<unknown> = {},
+  endpoint: string | null = 'http://h:1',
+): string => forProgrammer(text, embeddingOf(options), endpoint);
+
+test('the operator reads flags and etcdctl, and the programmer options and npx raftwright', () => {
+  for (const [text, operator, programmer] of [
+    [setting('initial-cluster'), '--initial-cluster', 'the option peers'],
+    [
+      phrase`its ${bareSetting('peer-cert-file')}`,
+      'its --peer-cert-file',
+      'its option tls.certFile',
+    ],
+    [phrase`its ${bareSetting('wal-dir')}`, 'its --wal-dir', 'its --wal-dir'],
+    [rejoinSetting, '--rejoin', "flags: ['--rejoin']"],
+    [setting('election-timeout'), '--election-timeout', "flags: ['--election-timeout=…']"],
+    [setting('wal-dir', 'w'), '--wal-dir w', "flags: ['--wal-dir=w']"],
+    [phrase`${etcdctl} member list`, 'etcdctl member list', `${command} member list`],
+    [phrase`${ctl} doctor`, 'raftwright ctl doctor', `${command} doctor`],
+    [phrase`${raftwright} wal verify`, 'raftwright wal verify', 'npx raftwright wal verify'],
   ] as const) {
-    assert.equal(adviceInOptions(message, {}, 'http://h:1'), advice);
+    assert.deepEqual([`${text}`, worded(text)], [operator, programmer]);
   }
 });
 
 test('advice follows what the programmer has written', () => {
   const tls = { certFile: 'c', keyFile: 'k', caFile: 'a' };
   assert.equal(
-    adviceInOptions('"etcdctl member list"', { tls, rootPassword: 'secret' }, 'http://h:1'),
-    `"${ctl} --cacert a --cert c --key k --user root:PASSWORD member list"`,
+    worded(etcdctl, { tls, rootPassword: 'secret' }),
+    `${command} --cacert a --cert c --key k --user root:PASSWORD`,
   );
-  const flags = ['--cert-file=c'];
-  assert.equal(adviceInOptions('--cert-file', { flags }, null), "flags: ['--cert-file=…']");
-  assert.match(
-    adviceInOptions('"etcdctl member list"', {}, null),
-    /ENDPOINT is in store.endpoints/,
-  );
+  assert.equal(worded(setting('cert-file'), { flags: ['--cert-file=c'] }), '--cert-file');
+  assert.match(worded(etcdctl, {}, null), /--endpoints ENDPOINT\. ENDPOINT is in store.endpoints/);
 });
 
-test('each reason why a member does not start has a code', () => {
-  const flags = parseMemberFlags([], {});
-  for (const [message, code] of [
-    [new StoreRefusal('damaged', 'd/f', 'EIO: i/o error', 'd').message, 'DIRECTORY_DAMAGED'],
-    [new StoreRefusal('missing', 'd/f', 'the file is missing', 'd').message, 'DIRECTORY_DAMAGED'],
-    [lostData(flags), 'DIRECTORY_LOST'],
-    [adviceOf(notAdded(flags)), 'MEMBER_NOT_ADDED'],
-    [adviceOf(noAnswer), 'NO_MAJORITY'],
-    [adviceOf(noMajority), 'NO_MAJORITY'],
-    ['/ETC/d: ENOSPC: no space left on device, write', 'ENOSPC'],
-    ['getaddrinfo EAI_AGAIN a.example', 'EAI_AGAIN'],
-    ['something else', 'FAILED'],
-  ] as const) {
-    const error: NodeJS.ErrnoException = startError(new Error(message), {});
-    assert.equal(error.code, code);
-    assert.doesNotMatch(error.message, /etcdctl| --rejoin/);
+function* remedies(): Iterable<Text> {
+  const faults = [
+    ...(
+      [
+        'portClosed',
+        'nameNotFound',
+        'unreachable',
+        'hungUp',
+        'tlsHungUp',
+        'otherProtocol',
+        'portLacksTls',
+        'callerLacksTls',
+        'noCertificate',
+        'handshake',
+      ] as const
+    ).map((code) => ({ reason: code, cause: new ConnectionFault(code, code) })),
+    ...[
+      'its certificate has expired',
+      'its certificate is not valid yet',
+      'its certificate is revoked',
+      'its certificate cannot be verified',
+      'its certificate does not allow serverAuth',
+      'the certificate of the caller is not for the address ::1',
+      'the caller speaks HTTP, and this port is for nodes',
+      'this is the cluster "a", and not "b"',
+      'this is node a, and not b',
+    ].map((reason) => ({ reason })),
+  ];
+  for (const fault of faults) {
+    const other = { name: 'b', url: 'http://b:2380', id: 11n };
+    yield linkProblem({ kind: 'unreachable', ...fault }, other, true).remedy;
+  }
+  const flags = parseMemberFlags(['--data-dir=d'], {});
+  for (const prospect of ['noFlag', 'alone', 'noMajority', 'unknown'] as const) {
+    yield remedyOf(prospect, flags);
+  }
+  yield failureOf(new StoreRefusal('damaged', 'd/f', 'it has changed', 'd'), 'd').text;
+  yield failureOf(lostData('it is empty', flags), 'd').text;
+  yield makeRoom;
+}
+
+test('remedies are sentences for the programmer, too', () => {
+  const all = Array.from(remedies(), (remedy) => worded(remedy));
+  for (const remedy of all) {
+    assert.doesNotMatch(remedy, /\b(its|an?|the|same|another|this|no|own) (the option|flags:)/);
+    assert.doesNotMatch(remedy, /etcdctl|(?<!npx )raftwright|rejoinAs|^check the network/);
+    // Only the flags of ctl stand outside of `flags`.
+    assert.doesNotMatch(remedy, /(?<!\['|same )--(?!endpoints|peer-urls)/);
+  }
+  assert.match(all.join(), /compare the address with its option peers\./);
+  assert.match(all.join(), /"npx raftwright ctl \S+ \S+ compaction REVISION"/);
+});
+
+test('the phrases in the source name flags that exist, and none has two articles', () => {
+  const folder = repositoryFile('src/store/server');
+  const source = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.ts'))
+    .map((file) => readFileSync(join(folder, file), 'utf8'))
+    .join('\n');
+  const names = source.match(/(?<=\b(?:setting|bareSetting)\(')[^']*/g) ?? [];
+  assert.ok(names.length > 50);
+  assert.deepEqual(
+    names.filter((name) => !(name in defaults || name in switches)),
+    [],
+  );
+  assert.equal(source.match(/\b(its|an?|the|same|another|this|no|own|new) \$\{setting\(.*/g), null);
+});
+
+test("each reason why a member does not start has a code, and a user's words change neither", () => {
+  for (const words of [
+    'plain',
+    '--name',
+    'x is damaged: y',
+    'run "etcdctl a" b',
+    'a ENOSPC: it is in use by b',
+  ]) {
+    const flags = parseMemberFlags([`--data-dir=/${words}`, `--name=${words}`], {});
+    const refusal = (problem: StoreRefusal['problem'], cause?: Error): Error =>
+      new StoreRefusal(problem, `/${words}`, 'it is so', `/${words}`, cause);
+    const full = Object.assign(new Error(words), { code: 'EDQUOT' });
+    for (const [error, code] of [
+      [refusal('damaged'), 'DIRECTORY_DAMAGED'],
+      [refusal('missing'), 'DIRECTORY_DAMAGED'],
+      [refusal('inUse'), 'DIRECTORY_IN_USE'],
+      [refusal('otherNode'), 'DIRECTORY_MISMATCH'],
+      [refusal('newerFormat'), 'VERSION_TOO_OLD'],
+      [refusal('failed', full), 'EDQUOT'],
+      [lostData('it is empty', flags), 'DIRECTORY_LOST'],
+      [wasRemoved(flags), 'MEMBER_REMOVED'],
+      [notJoined(notAdded(flags), []), 'MEMBER_NOT_ADDED'],
+      [notJoined(noAnswer, [words]), 'NO_MAJORITY'],
+      [notJoined(noMajority, [words]), 'NO_MAJORITY'],
+      [new Error(words, { cause: full }), 'EDQUOT'],
+      [new Error(words), 'FAILED'],
+    ] as const) {
+      const failure = failureOf(error, flags.dataDir);
+      assert.equal(failure.code, code);
+      assert.ok(worded(failure.text).includes(flags.name), `${failure.text}`);
+    }
   }
 });

@@ -181,13 +181,13 @@ test('a wrong option throws a TypeError that names the right form', async (t) =>
     [{ Directory: 'data' }, /did you mean directory/],
     [{ directory: '' }, /directory must be a path/],
     [{ listen: 2379 }, /listen must be a text/],
-    [{ listen: 'localhost' }, /^listen has addresses such as/],
+    [{ listen: 'localhost' }, /^the option listen has addresses such as/],
     [{ name: 'a', peers: { a: '127.0.0.1:1' } }, /needs a directory/],
     [{ ...member, peers: ['127.0.0.1:1'] }, /each member's name and address/],
     [{ ...member, peers: '' }, /each member's name and address/],
     [{ ...member, peers: { a: undefined } }, /each member's name and address/],
     [{ ...member, peers: 'b=h:1, c=h:2' }, /name must be one of the peers \(b, c\), and not "a"/],
-    [{ ...member, peers: 'a=h' }, /^peers has addresses such as/],
+    [{ ...member, peers: 'a=h' }, /^the option peers has addresses such as/],
     [{ ...member, peers: 'a=h:1,b=h:1' }, /a and b have the same address/],
     [{ ...member, peers: 'a=http://h:1', tls: files }, /must begin with https/],
     [{ tls: { cert: own.cert } }, /its options are certFile, keyFile, caFile/],
@@ -301,4 +301,20 @@ test('a store stops without a majority, and although another client never hangs 
   );
   await store.stop();
   assert.equal(await store.ended, null);
+});
+
+test('the name of a directory changes neither the code of an error nor its place in the message', async (t) => {
+  for (const name of ['a --name b', 'x is damaged: y', 'run "etcdctl defrag"', 'ENOSPC: full']) {
+    const directory = join(scratch(t), name);
+    await using _holder = await startStore({ ...patient, directory });
+    const failing = async (options: StoreOptions<string>): Promise<unknown[]> => {
+      const { code, message } = await startStore({ ...patient, ...options }).catch(
+        (error) => error,
+      );
+      return [code, message.includes(directory)];
+    };
+    assert.deepEqual(await failing({ directory }), ['DIRECTORY_IN_USE', true]);
+    const flags = [`--audit-log=${join(directory, 'missing', 'audit')}`];
+    assert.deepEqual(await failing({ flags }), ['ENOENT', true]);
+  }
 });

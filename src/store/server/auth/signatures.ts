@@ -13,6 +13,8 @@ import {
 } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { messageOf } from '../../../common/message-of.ts';
+import { phrase, setting } from '../../../common/phrase.ts';
+import { PhrasedError } from '../../../common/phrased-error.ts';
 import type { SigningKeys } from '../config/auth-flags.ts';
 
 interface Method {
@@ -62,7 +64,9 @@ export function readSigner({ method: name, publicKeyFile, privateKeyFile }: Sign
   const method = methods.get(name);
   if (method === undefined) {
     const names = [...methods.keys()].join(', ');
-    throw new Error(`--auth-token needs a sign-method, which is one of ${names}`);
+    throw new PhrasedError(
+      phrase`${setting('auth-token')} needs a sign-method, which is one of ${names}`,
+    );
   }
   const read = (option: string, file: string, parse: (bytes: Buffer) => KeyObject): KeyObject => {
     try {
@@ -70,21 +74,29 @@ export function readSigner({ method: name, publicKeyFile, privateKeyFile }: Sign
       check(name, method, key);
       return key;
     } catch (error) {
-      throw new Error(`--auth-token cannot use ${option}=${file}: ${messageOf(error)}`);
+      throw new PhrasedError(
+        phrase`${setting('auth-token')} cannot use ${option}=${file}: ${messageOf(error)}`,
+        { cause: error },
+      );
     }
   };
   const isSecret = method.key === 'secret';
   if (isSecret && (privateKeyFile === null || publicKeyFile !== null)) {
-    throw new Error(`--auth-token needs priv-key and no pub-key for ${name}, which has one secret`);
+    throw new PhrasedError(
+      phrase`${setting('auth-token')} needs priv-key and no pub-key for ${name}, which has one secret`,
+    );
   }
   const parseOwn = isSecret ? createSecretKey : createPrivateKey;
   const own = privateKeyFile === null ? null : read('priv-key', privateKeyFile, parseOwn);
   if (own !== null && isSecret) return withSecret(method, own);
   const given = publicKeyFile === null ? null : read('pub-key', publicKeyFile, createPublicKey);
   const shared = own === null ? given : createPublicKey(own);
-  if (shared === null) throw new Error(`--auth-token needs pub-key or priv-key for ${name}`);
+  if (shared === null)
+    throw new PhrasedError(phrase`${setting('auth-token')} needs pub-key or priv-key for ${name}`);
   if (given?.equals(shared) === false) {
-    throw new Error('--auth-token has a pub-key and a priv-key that do not belong together');
+    throw new PhrasedError(
+      phrase`${setting('auth-token')} has a pub-key and a priv-key that do not belong together`,
+    );
   }
   return withKeys(method, own, shared);
 }

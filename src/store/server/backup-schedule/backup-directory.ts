@@ -7,9 +7,9 @@ import { createHash } from 'node:crypto';
 import { constants } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { systemCodeOf } from '../../../common/system-remedy.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { syncFlags, unlessDeclined } from '../../../storage/windows-files.ts';
-import { systemCodeOf } from '../log/failed-tasks.ts';
 
 /** A call of the file system has not returned in time. */
 export class Hanging extends Error {

@@ -2,10 +2,12 @@
 
 import { durationText } from '../../../common/duration-text.ts';
 import { messageOf } from '../../../common/message-of.ts';
+import { bareSetting, phrase, setting, type Text } from '../../../common/phrase.ts';
+import { systemCodeOf } from '../../../common/system-remedy.ts';
 import { damageOf } from '../../../storage/file-damage.ts';
 import { NoRoom } from '../backup/room.ts';
 import { ScratchFault } from '../backup/scratch.ts';
-import { remedyFor, systemCodeOf } from '../log/failed-tasks.ts';
+import { remedyFor } from '../log/failed-tasks.ts';
 import type { Problem } from '../log/problems.ts';
 import { Hanging } from './backup-directory.ts';
 
@@ -18,17 +20,17 @@ export function failure(error: unknown, directory: string): Problem {
   return {
     what: 'a scheduled backup has failed',
     cause: messageOf(error),
-    remedy: `${remedyOf(error, directory)}. The member tries again by itself`,
+    remedy: phrase`${remedyOf(error, directory)}. The member tries again by itself`,
   };
 }
 
-function remedyOf(error: unknown, directory: string): string {
+function remedyOf(error: unknown, directory: string): Text {
   const code = systemCodeOf(error);
   if (error instanceof ScratchFault) return 'make room on the disk of the data directory';
   if (error instanceof NoRoom || code === 'ENOSPC')
-    return `make room on the disk of ${directory}, or lower --backup-keep: it must hold one backup more than that`;
+    return phrase`make room on the disk of ${directory}, or lower ${setting('backup-keep')}: it must hold one backup more than that`;
   if (error instanceof Hanging || error instanceof Unverified)
-    return `check the disk or the file server of ${directory}, or choose another --backup-dir`;
+    return phrase`check the disk or the file server of ${directory}, or choose another ${bareSetting('backup-dir')}`;
   if (damageOf(error) !== null) return 'replace this member, whose own files are damaged';
   if (code === 'EROFS')
     return `make ${directory} writable: mount it for writing, or add it to ReadWritePaths in systemd`;
@@ -44,8 +46,7 @@ export function overdue(ageMs: number | null, intervalMs: number, hindrance: str
   return {
     what: 'a backup is overdue',
     cause: `${last}, and the interval is ${durationText(intervalMs)}: ${hindrance}`,
-    remedy:
-      'follow the other warnings of this member. If backups take longer than --backup-interval, raise it',
+    remedy: phrase`follow the other warnings of this member. If backups take longer than ${setting('backup-interval')}, raise it`,
   };
 }
 

@@ -6,7 +6,8 @@ export class BadBackup extends DataFault {
   readonly finding: string;
 
   constructor(finding: string, advice?: string) {
-    super(advice === undefined ? finding : `${finding}. ${advice}`);
+    // A start meets it in the directory of etcd that it takes over.
+    super(advice === undefined ? finding : `${finding}. ${advice}`, { code: 'DIRECTORY_DAMAGED' });
     this.finding = finding;
   }
 }

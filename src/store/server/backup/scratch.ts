@@ -76,6 +76,7 @@ export function memberScratch(directory: string, spare: Spare): Scratch {
       write(bytes, offset).catch((error: unknown) => {
         throw new ScratchFault(
           `no temporary file can be written in ${directory}: ${messageOf(error)}`,
+          { cause: error },
         );
       }),
     async read(offset, length) {

@@ -4,6 +4,8 @@
  */
 
 import { join } from 'node:path';
+import { joined, phrase } from '../../../common/phrase.ts';
+import { PhrasedError } from '../../../common/phrased-error.ts';
 import { type ClusterRecord, readState, stateFile } from '../../../identity/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import { type FileDamage, missingText } from '../../../storage/file-damage.ts';
@@ -29,13 +31,13 @@ import {
   selfIn,
 } from './introduction.ts';
 import {
-  addAgain,
-  adviceOf,
   lostData,
   noAnswer,
   noMajority,
   notAdded,
+  notJoined,
   replacement,
+  wasRemoved,
 } from './remedies.ts';
 import { Search } from './search.ts';
 
@@ -126,7 +128,8 @@ async function searchCluster(
     // An answer without a quorum is enough, unless this member is joining.
     const isSure = found?.isNewest === true || !isJoining;
     if (isSure && self?.hasStarted && !(flags.isRejoining && found?.identity)) {
-      throw new Error(lostData(flags));
+      const cause = `${flags.name} has been a member of this cluster, and its data directory is empty`;
+      throw lostData(cause, flags);
     }
     // No member knows the cluster yet, or it is being founded.
     const isFounding = found === null || (self?.node === name && !found.identity && !isJoining);
@@ -145,7 +148,7 @@ async function searchCluster(
     }
     const obstacle = found === null ? noAnswer : self === undefined ? notAdded(flags) : noMajority;
     if ((found?.isNewest === true && !isJoining) || search.isOver) {
-      throw new Error([adviceOf(obstacle), ...search.causes].join('. '));
+      throw notJoined(obstacle, search.causes);
     }
     if (asked === 1) log('info', 'waiting to join the cluster', { reason: obstacle.cause });
     search.noteObstacle(obstacle);
@@ -159,10 +162,9 @@ async function storedBootstrap(
   host: Host,
   log: Log,
 ): Promise<Bootstrap | null> {
-  const { name, dataDir, initialCluster } = flags;
+  const { dataDir, initialCluster } = flags;
   const stored = asRestored(readBootstrap(flags, host.files), statedAddresses(initialCluster));
-  if (stored?.isRemoved)
-    throw new Error(`${name} was removed from the cluster: ${addAgain(flags)}`);
+  if (stored?.isRemoved) throw wasRemoved(flags);
   if (stored !== null) {
     checkLevel(stored.level ?? 0);
     checkIsOwn(stored, flags);
@@ -248,10 +250,13 @@ function checkIsOwn({ node, addresses, published }: Bootstrap, flags: MemberFlag
   if (owner === undefined || hosts.includes(owner)) return;
   const here = Object.values(addresses).find((address) => hosts.includes(address));
   if (here === undefined) return;
-  throw new Error(
-    `${dataDir} belongs to the member at ${owner}, and ${name} is the one at ${here}: two ` +
-      `processes would vote as one member. Use the directory of ${name}. If that is lost, ` +
-      replacement(flags),
+  throw new PhrasedError(
+    joined([
+      `${dataDir} belongs to the member at ${owner}, and ${name} is the one at ${here}:`,
+      `two processes would vote as one member. Use the directory of ${name}.`,
+      phrase`If that is lost, ${replacement(flags)}`,
+    ]),
+    { code: 'DIRECTORY_MISMATCH' },
   );
 }
 

@@ -1,6 +1,7 @@
 /** Advice for the operator of a damaged member. */
 
 import { join } from 'node:path';
+import { phrase, raftwright, rejoinSetting, type Text } from '../../../common/phrase.ts';
 import { shellWord } from '../../../common/shell-word.ts';
 import { damagedFolder, healingsPerDay } from '../../../startup/damaged-files.ts';
 import type { MemberFlags } from '../config/flags.ts';
@@ -10,25 +11,25 @@ import { replacement } from './remedies.ts';
 /** Whether a damaged member heals itself, or why not. */
 export type Prospect = 'heals' | 'noFlag' | 'tooOften' | 'alone' | 'noMajority' | 'unknown';
 
-export function remedyOf(prospect: Prospect, flags: MemberFlags): string {
+export function remedyOf(prospect: Prospect, flags: MemberFlags): Text {
   const { dataDir } = flags;
-  const verify = `"raftwright wal verify ${shellWord(dataDir)}" says what can be read`;
+  const verify = phrase`"${raftwright} wal verify ${shellWord(dataDir)}" says what can be read`;
   switch (prospect) {
     case 'heals':
       return 'check its disk ("dmesg"). It heals itself as soon as an intact majority consents';
     case 'noFlag':
-      return `start it with --rejoin, so that it gets a new copy from the others. Check its disk ("dmesg"). ${verify}`;
+      return phrase`start it with ${rejoinSetting}, so that it gets a new copy from the others. Check its disk ("dmesg"). ${verify}`;
     case 'tooOften':
       return (
         `replace its disk, because it has healed ${healingsPerDay} times within 24 hours. ` +
         `To let it heal again sooner, delete ${shellWord(join(dataDir, damagedFolder))}`
       );
     case 'alone':
-      return `restore a backup, because no other member has a copy. ${verify}, and what a repair would lose`;
+      return phrase`restore a backup, because no other member has a copy. ${verify}, and what a repair would lose`;
     case 'noMajority':
-      return `--rejoin needs three voters. If another member is rejoining, wait for it. Otherwise ${replacement(flags)}`;
+      return phrase`${rejoinSetting} needs three voters. If another member is rejoining, wait for it. Otherwise ${replacement(flags)}`;
     case 'unknown':
-      return `move ${shellWord(dataDir)} away, and start it with --rejoin: too little is left to recognise its cluster. ${verify}`;
+      return phrase`move ${shellWord(dataDir)} away, and start it with ${rejoinSetting}: too little is left to recognise its cluster. ${verify}`;
   }
 }
 

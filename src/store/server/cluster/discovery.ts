@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { PhrasedError } from '../../../common/phrased-error.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import type { MemberFlags } from '../config/flags.ts';
@@ -23,7 +24,7 @@ export async function withDiscovered(
 ): Promise<MemberFlags> {
   const { discovery } = flags;
   if (discovery === null || existsSync(join(flags.dataDir, membersFile))) return flags;
-  if (discovery.kind === 'impossible') throw new Error(discovery.reason);
+  if (discovery.kind === 'impossible') throw new PhrasedError(discovery.reason);
   const timers = new TimerScope(clock);
   const finding =
     discovery.kind === 'dns'

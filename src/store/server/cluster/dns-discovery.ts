@@ -4,6 +4,8 @@ import type { SrvRecord } from 'node:dns';
 import dns from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { messageOf } from '../../../common/message-of.ts';
+import { joined, phrase, setting } from '../../../common/phrase.ts';
+import { PhrasedError } from '../../../common/phrased-error.ts';
 import type { AddressFlags } from '../config/address-flags.ts';
 import type { DnsDiscovery } from '../config/discovery-flags.ts';
 import { hostOf, isPeerUrl, isSecure, socketAddressOf, urlOf } from '../config/urls.ts';
@@ -37,13 +39,13 @@ export async function membersInDns(
 ): Promise<Pick<AddressFlags, 'initialCluster' | 'founder'>> {
   const settings = await names.settings();
   const members = new Map<string, string>();
-  const faults: string[] = [];
+  const faults: unknown[] = [];
   // If a host has both kinds of records, the one with this member's own scheme is used.
   for (const hasTls of advertised.some(isSecure) ? [false, true] : [true, false]) {
     const service = `_etcd-server${hasTls ? '-ssl' : ''}${suffix}._tcp.${domain}`;
     for (const name of searched(service, settings)) {
       const records = await names.resolveSrv(name).catch((error: unknown) => {
-        faults.push(messageOf(error));
+        faults.push(error);
         return [];
       });
       const urls = records.map(({ name: host, port }) => urlOf(`${host}:${port}`, hasTls));
@@ -52,7 +54,10 @@ export async function membersInDns(
     }
   }
   if (members.size === 0) {
-    throw new Error(`--discovery-srv finds no members in ${domain}: ${faults.join(', ')}`);
+    throw new PhrasedError(
+      phrase`${setting('discovery-srv')} finds no members in ${domain}: ${faults.map(messageOf).join(', ')}`,
+      { cause: faults[0] },
+    );
   }
   const founder = await ownOf([...members.values()], advertised, names);
   const nodes = [...members].sort(([a], [b]) => (a < b ? -1 : 1));
@@ -87,8 +92,10 @@ async function ownOf(
   const named = await matching(async (url) => [urlOf(hostOf(url), isSecure(url))]);
   const [own, ...more] = named.length > 0 ? named : await matching(resolved);
   if (own !== undefined && more.length === 0) return hostOf(own);
-  throw new Error(
-    `--discovery-srv finds ${urls.join()}, and ${own === undefined ? 'none' : 'more than one'} of them is this ` +
-      `member, which is at ${advertised.join()}: correct the SRV records or --initial-advertise-peer-urls`,
+  throw new PhrasedError(
+    joined([
+      phrase`${setting('discovery-srv')} finds ${urls.join()}, and ${own === undefined ? 'none' : 'more than one'} of them is this member,`,
+      phrase`which is at ${advertised.join()}: correct the SRV records or ${setting('initial-advertise-peer-urls')}`,
+    ]),
   );
 }

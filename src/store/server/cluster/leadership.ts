@@ -1,5 +1,6 @@
 /** Logs changes of the leader, and reports a long time without one, and frequent elections. */
 
+import { bareSetting, phrase, setting } from '../../../common/phrase.ts';
 import type { Guard } from '../../../identity/index.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
 import { majority } from '../../../raft/index.ts';
@@ -81,8 +82,7 @@ export class Leadership {
     problems.set('elections', {
       what: 'the leader changes often',
       cause: `${manyElections} elections within ${Math.ceil(spanMs / 1000)} s`,
-      remedy:
-        'look for members that restart, or lack processor time, and for slow disks and lost packets. On a slow network, raise --election-timeout',
+      remedy: phrase`look for members that restart, or lack processor time, and for slow disks and lost packets. On a slow network, raise ${setting('election-timeout')}`,
     });
   }
 
@@ -101,7 +101,7 @@ export class Leadership {
         return {
           ...outside,
           cause: `the cluster is not founded: ${count}`,
-          remedy: 'start a majority of the members, all with the same --initial-cluster',
+          remedy: phrase`start a majority of the members, all with the same ${bareSetting('initial-cluster')}`,
         };
       case 'waiting':
         return {

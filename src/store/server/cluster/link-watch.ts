@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Problems } from '../log/problems.ts';
+import type { Fault } from '../net/fault-codes.ts';
 import { callerProblem, type Failure, isLasting, isPassing, linkProblem } from './link-problems.ts';
 
 export interface LinkWatchOptions {
@@ -82,9 +83,9 @@ export class LinkWatch {
     this.#linkOf(node).verdict = verdict;
   }
 
-  noteDisconnected(node: string, reason: string): void {
+  noteDisconnected(node: string, fault: Fault): void {
     const link = this.#linkOf(node);
-    link.outgoing = link.verdict ?? { kind: 'unreachable', reason };
+    link.outgoing = link.verdict ?? { kind: 'unreachable', ...fault };
     link.verdict = null;
     link.failures++;
   }
@@ -102,28 +103,25 @@ export class LinkWatch {
   /**
    * A caller was refused. Any caller can claim a name, so the refusal is only used to explain why a member is missing.
    */
-  noteCaller(
-    caller: { readonly host: string; readonly name: string | null },
-    reason: string,
-  ): void {
+  noteCaller(caller: { readonly host: string; readonly name: string | null }, fault: Fault): void {
     const { clock, problems, peers, nameOf } = this.#options;
     const { host, name } = caller;
     const atMs = clock.now();
     const node = [...peers().keys()].find((peer) => peer === name || nameOf(peer) === name);
     const link = node === undefined ? null : this.#linkOf(node);
     if (link?.call === null) {
-      link.refusal = { failure: { kind: 'turnedAway', reason }, atMs };
+      link.refusal = { failure: { kind: 'turnedAway', ...fault }, atMs };
       // The problem of that member already reports this fault, or the same one in the other direction.
       if (link.outgoing === null || isLasting(link.outgoing)) return;
     }
     // A member may be just starting, and one of its attempts may end after a later one has succeeded.
-    const waitMs = isPassing(reason) ? patienceMs : link === null ? 0 : shortPatienceMs;
+    const waitMs = isPassing(fault) ? patienceMs : link === null ? 0 : shortPatienceMs;
     if (waitMs > 0) {
       const { firstMs, lastMs } = this.#passing;
       this.#passing = { firstMs: atMs - lastMs < patienceMs ? firstMs : atMs, lastMs: atMs };
       if (atMs - this.#passing.firstMs < waitMs) return;
     }
-    problems.note(`caller:${host}`, callerProblem(reason));
+    problems.note(`caller:${host}`, callerProblem(fault));
   }
 
   /** Called several times a second. */

@@ -24,7 +24,7 @@ import { Levels, urlIn } from './levels.ts';
 import { type LinkState, LinkWatch } from './link-watch.ts';
 import { PeerDiscovery } from './peer-discovery.ts';
 import { keepPublished } from './publish.ts';
-import { afterLoss } from './remedies.ts';
+import { lostData } from './remedies.ts';
 
 export interface PeersOptions extends Pick<DamageWatchOptions, 'damage' | 'heal'> {
   readonly bootstrap: Bootstrap;
@@ -46,7 +46,7 @@ export interface PeersOptions extends Pick<DamageWatchOptions, 'damage' | 'heal'
   /** Stops this member after its removal from the cluster. */
   readonly leave: () => void;
   /** Stops this member because it must not take part. */
-  readonly fail: (reason: string) => void;
+  readonly fail: (error: Error) => void;
   /** Stops this member, deletes its data, and bootstraps again, also asking at this address, or as `next` says. */
   readonly startOver: (url: string | null, next?: Bootstrap) => void;
 }
@@ -102,8 +102,7 @@ export class Peers {
       rejoinsAs: flags.isRejoining ? 'learner' : null,
       checkFiles: options.checkFiles,
       onChange: (standing) => this.#noteStanding(standing),
-      onSaveFailed: (reason) =>
-        problems.set('cluster-file', reason === null ? null : unsaved(reason)),
+      onSaveFailed: (error) => problems.set('cluster-file', error && unsaved(error)),
     });
     const urls = peerUrlsOf(bootstrap, flags);
     this.network = host.network({
@@ -250,7 +249,8 @@ export class Peers {
   #observer(): TcpObserver {
     return {
       onConnected: (peer) => this.#links.noteConnected(peer),
-      onDisconnected: (peer, reason) => this.#links.noteDisconnected(peer, reason),
+      onDisconnected: (peer, reason, cause) =>
+        this.#links.noteDisconnected(peer, { reason, cause }),
       onCallEnded: (peer) => this.#links.noteCallEnded(peer),
       onWelcomed: (peer, about) => {
         this.levels.admit(peer, about ?? null);
@@ -259,7 +259,7 @@ export class Peers {
         if (url !== null) this.#discovery.noteSighting(peer, url);
       },
       onTurnedAway: (peer, reason, about, caller) => {
-        if (caller !== undefined) this.#links.noteCaller(caller, reason);
+        if (caller !== undefined) this.#links.noteCaller(caller, { reason, cause: caller.cause });
         else if (peer !== null) this.#links.noteVerdict(peer, { kind: 'turnedAway', reason });
         this.#discovery.noteCaller(urlIn(about));
       },
@@ -312,7 +312,7 @@ export class Peers {
         return log('info', 'the cluster gets an identity when all members run 0.3.0 or newer');
       case 'lost':
         if (!flags.isRejoining || this.guard.leadsAlone) {
-          return fail(`${standing.reason}. ${afterLoss(flags)}`);
+          return fail(lostData(standing.reason, flags));
         }
         return log('info', 'this member asks the others to replace its previous incarnation', {
           reason: standing.reason,
@@ -321,8 +321,8 @@ export class Peers {
   }
 }
 
-const unsaved = (cause: string): Problem => ({
+const unsaved = (error: Error): Problem => ({
   what: 'the identity of the cluster cannot be saved',
-  cause,
-  remedy: systemRemedy(cause) ?? 'check the disk of the data directory',
+  cause: error.message,
+  remedy: systemRemedy(error) ?? 'check the disk of the data directory',
 });

@@ -1,6 +1,7 @@
 /** The petition of a member that is too damaged to run: see src/identity/consent.ts. */
 
 import { join } from 'node:path';
+import { phrase } from '../../../common/phrase.ts';
 import { version } from '../../../common/version.ts';
 import { type Consent, Petition, type Remains, readRemains } from '../../../identity/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
@@ -60,7 +61,8 @@ export class Petitioning {
       this.urls.set(member, url);
     const prospect = await this.#prospectOf(node, remains);
     const refusal = new DataFault(
-      `${damage}. Nothing was changed. To go on, ${remedyOf(prospect, flags)}`,
+      phrase`${damage}. Nothing was changed. To go on, ${remedyOf(prospect, flags)}`,
+      { code: 'DIRECTORY_DAMAGED' },
     );
     if (node === undefined || name === undefined || prospect === 'alone') throw refusal;
     const subject = { node, name, remains, damage };

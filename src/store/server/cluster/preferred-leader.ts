@@ -5,6 +5,7 @@
  * return leadership to a member that is drained, still applies its log, or has just handed it over.
  */
 
+import { bareSetting, etcdctl, phrase, setting } from '../../../common/phrase.ts';
 import { asNodeId } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Log } from '../log/logger.ts';
@@ -86,8 +87,8 @@ export class PreferredLeader {
       return problems.note('preferred-leaders', {
         what: 'two members are the preferred leader',
         peer,
-        cause: 'this member and the peer each name themselves in --preferred-leader',
-        remedy: 'give all members the same --preferred-leader',
+        cause: phrase`this member and the peer each name themselves in ${setting('preferred-leader')}`,
+        remedy: phrase`give all members the same ${bareSetting('preferred-leader')}`,
       });
     }
     log('info', 'leadership is handed over to the preferred leader', { peer });
@@ -143,11 +144,15 @@ export class PreferredLeader {
     const what = 'the preferred leader cannot lead';
     if (found === undefined) {
       const names = members.flatMap(({ name }) => name || []).join(', ');
-      const cause = `--preferred-leader is ${flags.preferredLeader}, and no member has this name`;
+      const cause = phrase`${setting('preferred-leader')} is ${flags.preferredLeader ?? ''}, and no member has this name`;
       return { what, cause, remedy: `name one of ${names}, or leave the flag out` };
     }
     if (!found.isLearner) return null;
-    const cause = `--preferred-leader is ${found.name}, which is a learner`;
-    return { what, cause, remedy: 'run `etcdctl member promote`, or name another member' };
+    const cause = phrase`${setting('preferred-leader')} is ${found.name}, which is a learner`;
+    return {
+      what,
+      cause,
+      remedy: phrase`run \`${etcdctl} member promote\`, or name another member`,
+    };
   }
 }

@@ -1,42 +1,68 @@
 /** Advice for the operator of a member that cannot join its cluster. */
 
+import {
+  etcdctl,
+  joined,
+  phrase,
+  rejoinSetting,
+  setting,
+  type Text,
+} from '../../../common/phrase.ts';
+import { type FailureCode, PhrasedError } from '../../../common/phrased-error.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem } from '../log/problems.ts';
 
-const add = ({ name, advertisePeerUrls }: MemberFlags): string =>
-  `etcdctl member add ${name} --peer-urls=${advertisePeerUrls.join()}`;
+const add = ({ name, advertisePeerUrls }: MemberFlags): Text =>
+  phrase`${etcdctl} member add ${name} --peer-urls=${advertisePeerUrls.join()}`;
 
 /** Why a member cannot join yet. */
-export type Obstacle = Pick<Problem, 'cause' | 'remedy'>;
-
-export const adviceOf = ({ cause, remedy }: Obstacle): string => `${cause}: ${remedy}`;
+export interface Obstacle extends Pick<Problem, 'cause' | 'remedy'> {
+  readonly code: FailureCode;
+}
 
 export const noAnswer: Obstacle = {
-  cause: 'no member of --initial-cluster answers',
+  code: 'NO_MAJORITY',
+  cause: phrase`no member of ${setting('initial-cluster')} answers`,
   remedy: 'start this one when the others run, and can be reached',
 };
 
 export const noMajority: Obstacle = {
+  code: 'NO_MAJORITY',
   cause: 'the members have no leader',
   remedy: 'start this one when a majority of them runs',
 };
 
 export const notAdded = (flags: MemberFlags): Obstacle => ({
+  code: 'MEMBER_NOT_ADDED',
   cause: `the cluster has no member at ${flags.advertisePeerUrls.join()}`,
-  remedy: `add it by "${add(flags)}"`,
+  remedy: phrase`add it by "${add(flags)}"`,
 });
 
-export const addAgain = (flags: MemberFlags): string =>
-  `to add it again, move ${flags.dataDir} aside, run "${add(flags)}", ` +
-  'and start it with --initial-cluster-state existing';
+/** @param causes why each address has not answered */
+export const notJoined = ({ code, cause, remedy }: Obstacle, causes: readonly Text[]): Error =>
+  new PhrasedError(joined([phrase`${cause}: ${remedy}`, ...causes], '. '), { code });
 
-export const replacement = (flags: MemberFlags): string =>
-  `remove ${flags.name} by "etcdctl member remove ID"; ${addAgain(flags)}`;
+const addAgain = (flags: MemberFlags): Text =>
+  joined([
+    phrase`to add it again, move ${flags.dataDir} aside, run "${add(flags)}",`,
+    phrase`and start it with ${setting('initial-cluster-state', 'existing')}`,
+  ]);
+
+export const wasRemoved = (flags: MemberFlags): Error =>
+  new PhrasedError(phrase`${flags.name} was removed from the cluster: ${addAgain(flags)}`, {
+    code: 'MEMBER_REMOVED',
+  });
+
+export const replacement = (flags: MemberFlags): Text =>
+  phrase`remove ${flags.name} by "${etcdctl} member remove ID"; ${addAgain(flags)}`;
 
 /** For a member that has lost its votes or log entries. */
-export const afterLoss = (flags: MemberFlags): string =>
-  'It could vote twice. Start it on its current data directory. If that is lost, start it with --rejoin ' +
-  `while a majority of the members runs. Or ${replacement(flags)}`;
-
-export const lostData = (flags: MemberFlags): string =>
-  `${flags.name} has been a member of this cluster, and its data directory is empty. ${afterLoss(flags)}`;
+export const lostData = (cause: string, flags: MemberFlags): Error =>
+  new PhrasedError(
+    joined([
+      `${cause}. It could vote twice. Start it on its current data directory.`,
+      phrase`If that is lost, start it with ${rejoinSetting} while a majority of the members runs.`,
+      phrase`Or ${replacement(flags)}`,
+    ]),
+    { code: 'DIRECTORY_LOST' },
+  );

@@ -1,5 +1,6 @@
 /** Reports why a member without data does not find its cluster. */
 
+import type { Text } from '../../../common/phrase.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem, Problems } from '../log/problems.ts';
@@ -38,7 +39,7 @@ export class Search {
   }
 
   /** Why each address has not answered. */
-  get causes(): string[] {
+  get causes(): Text[] {
     return [...this.#failures].map(([url, failure]) => this.#problemOf(url, failure).cause);
   }
 
@@ -52,13 +53,13 @@ export class Search {
   };
 
   /** Called after each round of questions that has not found the cluster. */
-  noteObstacle(obstacle: Obstacle): void {
+  noteObstacle({ cause, remedy }: Obstacle): void {
     const isLate = this.#clock.now() - this.#sinceMs >= patienceMs;
     for (const [url, failure] of this.#failures) {
       if (!isLate && !isLasting(failure)) continue;
       this.#problems.set(`peer:${url}`, this.#problemOf(url, failure));
     }
-    if (isLate) this.#problems.set('join', { what: 'this member cannot join yet', ...obstacle });
+    if (isLate) this.#problems.set('join', { what: 'this member cannot join yet', cause, remedy });
   }
 
   /** Called when the cluster is found. A member that is still missing is reported again later. */

@@ -6,6 +6,8 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
+import { bareSetting, phrase, setting } from '../../../common/phrase.ts';
+import { PhrasedError } from '../../../common/phrased-error.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { isLasting } from '../../client/errors.ts';
 import { connect, type Entry, type StoreClient, StoreError } from '../../client/index.ts';
@@ -45,7 +47,7 @@ export async function membersAtService(
       problems.set('discovery', {
         what: 'the members are not discovered yet',
         cause: found,
-        remedy: 'start all members with this --discovery-token, and check --discovery-endpoints',
+        remedy: phrase`start all members with this ${bareSetting('discovery-token')}, and check ${setting('discovery-endpoints')}`,
       });
       await wait(clock, pauseMs);
     }
@@ -90,8 +92,8 @@ async function register(
   const first = all.sort((a, b) => a.createRevision - b.createRevision).slice(0, size);
   if (first.length < size) return `${first.length} of ${size} members have registered`;
   if (!first.some((entry) => entry.key === key)) {
-    throw new Error(
-      `the cluster of this --discovery-token is full: it has ${size} members already`,
+    throw new PhrasedError(
+      phrase`the cluster of this ${bareSetting('discovery-token')} is full: it has ${size} members already`,
     );
   }
   const members = clusterOf(
@@ -99,7 +101,7 @@ async function register(
     false,
   );
   if (members.size === size) return members;
-  throw new Error(
-    'members have registered under the same --name: give each its own, and use a new --discovery-token',
+  throw new PhrasedError(
+    phrase`members have registered under the same ${bareSetting('name')}: give each its own, and use a new ${bareSetting('discovery-token')}`,
   );
 }

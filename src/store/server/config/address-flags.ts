@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../../common/message-of.ts';
+import { phrase, setting } from '../../../common/phrase.ts';
 import { unixAddress, zoneHint } from '../../../common/socket-address.ts';
 import { defaultHost } from './default-host.ts';
 import { type Discovery, discoveryOf } from './discovery-flags.ts';
@@ -41,7 +42,9 @@ export function addressesOf(given: Given, dataDir: string): AddressFlags {
   const clientUrls = urlsOf(given, 'listen-client-urls');
   const listenPeerUrls = urlsOf(given, 'listen-peer-urls');
   if (bindingsOf(listenPeerUrls).some(({ hasPlain, hasTls }) => hasPlain && hasTls)) {
-    throw new FlagFault('--listen-peer-urls needs a port for http and another for https');
+    throw new FlagFault(
+      phrase`${setting('listen-peer-urls')} needs a port for http and another for https`,
+    );
   }
   const isJoining = given.choice('initial-cluster-state', ['new', 'existing']) === 'existing';
   const isDefault = given.text('initial-cluster') === defaultCluster;
@@ -49,7 +52,7 @@ export function addressesOf(given: Given, dataDir: string): AddressFlags {
   const isStated = stated.size > 0 && !isDefault;
   let discovery = discoveryOf(given, isStated);
   if (isStated && !stated.has(name)) {
-    const reason = `--initial-cluster does not name this member, which is ${name}`;
+    const reason = phrase`${setting('initial-cluster')} does not name this member, which is ${name}`;
     if (!existsSync(join(dataDir, 'members.json'))) throw new FlagFault(reason);
     discovery = { kind: 'impossible', reason };
   }
@@ -96,10 +99,10 @@ function checked(flag: ValueName, text: string): string {
   try {
     if (unixAddress(url) !== null || isPeerUrl(url)) return url;
   } catch (error) {
-    throw new FlagFault(`--${flag}: ${messageOf(error)}`);
+    throw new FlagFault(phrase`${setting(flag)}: ${messageOf(error)}`);
   }
   throw new FlagFault(
-    `--${flag} has addresses such as http://127.0.0.1:2379 or unix:///run/etcd.sock, and not ${text}${zoneHint(text)}`,
+    phrase`${setting(flag)} has addresses such as http://127.0.0.1:2379 or unix:///run/etcd.sock, and not ${text}${zoneHint(text)}`,
   );
 }
 
@@ -123,7 +126,9 @@ export function clusterOf(parts: readonly string[], isJoining: boolean): Map<str
     if (isJoining && part.startsWith('=')) continue;
     const [, name, url] = /^([^=]+?)\s*=\s*(.+)$/.exec(part) ?? [];
     if (name === undefined || url === undefined) {
-      throw new FlagFault(`--initial-cluster is a list of NAME=URL, and not ${part}`);
+      throw new FlagFault(
+        phrase`${setting('initial-cluster')} is a list of NAME=URL, and not ${part}`,
+      );
     }
     found.set(name, unique([...(found.get(name) ?? []), checked('initial-cluster', url)]));
   }

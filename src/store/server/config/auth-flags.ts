@@ -1,5 +1,6 @@
 /** The flags for passwords and tokens. */
 
+import { phrase, setting } from '../../../common/phrase.ts';
 import { mostCost } from '../passwords/bcrypt.ts';
 import { defaults } from './flag-table.ts';
 import { duration, FlagFault } from './flag-values.ts';
@@ -45,14 +46,18 @@ function signingOf(text: string): SigningFlags | null {
   const [kind, ...options] = text.split(',');
   if (kind === 'simple') return null;
   if (kind !== 'jwt') {
-    throw new FlagFault(`--auth-token can only be simple or jwt,OPTIONS, and not ${text}`);
+    throw new FlagFault(
+      phrase`${setting('auth-token')} can only be simple or jwt,OPTIONS, and not ${text}`,
+    );
   }
   const given = new Map<string, string>();
   for (const option of options) {
     const [name = '', value] = option.split(/=(.*)/s);
     if (!signingOptions.includes(name) || !value || given.has(name)) {
       const names = signingOptions.join('=…, ');
-      throw new FlagFault(`--auth-token can have ${names}=…, each once, and not ${option}`);
+      throw new FlagFault(
+        phrase`${setting('auth-token')} can have ${names}=…, each once, and not ${option}`,
+      );
     }
     given.set(name, value);
   }

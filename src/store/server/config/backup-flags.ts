@@ -1,6 +1,7 @@
 /** The flags for backups by schedule. */
 
 import { join, resolve, sep } from 'node:path';
+import { phrase, setting } from '../../../common/phrase.ts';
 import type { DirectoryFlags } from './directory-flags.ts';
 import { FlagFault } from './flag-values.ts';
 import type { Given } from './given.ts';
@@ -26,17 +27,21 @@ export function backupsOf(given: Given, { dataDir, walDir }: DirectoryFlags): Ba
   if (named === '') {
     const lone = (['backup-interval', 'backup-keep'] as const).find((name) => given.has(name));
     if (lone === undefined) return null;
-    throw new FlagFault(`--${lone} needs --backup-dir, the directory for the backups`);
+    throw new FlagFault(
+      phrase`${setting(lone)} needs ${setting('backup-dir')}, the directory for the backups`,
+    );
   }
   if (/^[a-z][a-z\d+]*:\/\//i.test(named)) {
-    throw new FlagFault(`--backup-dir is a directory of this machine, and not the URL ${named}`);
+    throw new FlagFault(
+      phrase`${setting('backup-dir')} is a directory of this machine, and not the URL ${named}`,
+    );
   }
   const directory = resolve(named);
   const own = walDir === null ? [dataDir] : [dataDir, walDir];
   const isManaged = managed.some((name) => isWithin(directory, join(dataDir, name)));
   if (isManaged || own.some((path) => resolve(path) === directory)) {
     throw new FlagFault(
-      `--backup-dir needs a directory of its own, and ${named} is for the member's data`,
+      phrase`${setting('backup-dir')} needs a directory of its own, and ${named} is for the member's data`,
     );
   }
   if (own.some((path) => isWithin(directory, path))) {
@@ -45,7 +50,7 @@ export function backupsOf(given: Given, { dataDir, walDir }: DirectoryFlags): Ba
       msg: "the backups are inside the member's directory",
       fields: {
         cause: 'they are lost when that directory is lost or emptied',
-        remedy: 'put --backup-dir on another disk, or copy the backups to another machine',
+        remedy: phrase`put ${setting('backup-dir')} on another disk, or copy the backups to another machine`,
       },
     });
   }

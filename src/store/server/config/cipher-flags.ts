@@ -1,5 +1,6 @@
 /** The flags that choose the versions of TLS and its cipher suites, for clients and members alike. */
 
+import { phrase, setting } from '../../../common/phrase.ts';
 import type { Protocol } from '../tls/certificates.ts';
 import { FlagFault } from './flag-values.ts';
 import { type Given, withoutEffect } from './given.ts';
@@ -44,18 +45,23 @@ export function protocolOf(given: Given): Protocol {
     given.text(name) && given.choice(name, ['TLS1.2', 'TLS1.3']);
   const minVersion = versionOf('tls-min-version') === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2';
   const maxVersion = versionOf('tls-max-version') === 'TLS1.2' ? 'TLSv1.2' : 'TLSv1.3';
-  if (minVersion > maxVersion) throw new FlagFault('--tls-min-version is above --tls-max-version');
+  if (minVersion > maxVersion)
+    throw new FlagFault(
+      phrase`${setting('tls-min-version')} is above ${setting('tls-max-version')}`,
+    );
   const suites = given.list('cipher-suites').map((it) => it.replace(/POLY1305$/, '$&_SHA256'));
   if (suites.length === 0) return { minVersion, maxVersion };
   if (minVersion === 'TLSv1.3') {
-    throw new FlagFault('--cipher-suites is for TLS 1.2, which --tls-min-version=TLS1.3 turns off');
+    throw new FlagFault(
+      phrase`${setting('cipher-suites')} is for TLS 1.2, which --tls-min-version=TLS1.3 turns off`,
+    );
   }
   for (const suite of suites) {
     if (broken.includes(suite)) {
       given.remarks.push(withoutEffect(`--cipher-suites=${suite}`, 'Node.js lacks RC4 and 3DES'));
     } else if (!ofTls12.includes(suite) && !ofTls13.includes(suite)) {
       throw new FlagFault(
-        `--cipher-suites has Go's names, such as ${ofTls12[0]}, and not ${suite}`,
+        phrase`${setting('cipher-suites')} has Go's names, such as ${ofTls12[0] ?? ''}, and not ${suite}`,
       );
     }
   }
@@ -63,5 +69,7 @@ export function protocolOf(given: Given): Protocol {
   if (chosen.length > 0)
     return { minVersion, maxVersion, ciphers: [...ofTls13, ...chosen].join(':') };
   if (maxVersion === 'TLSv1.3') return { minVersion: maxVersion, maxVersion };
-  throw new FlagFault('--cipher-suites has no suite for --tls-max-version=TLS1.2');
+  throw new FlagFault(
+    phrase`${setting('cipher-suites')} has no suite for --tls-max-version=TLS1.2`,
+  );
 }

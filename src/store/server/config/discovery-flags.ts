@@ -1,5 +1,6 @@
 /** The flags that say how a member without data finds the others, if --initial-cluster does not name them. */
 
+import { phrase, setting, type Text } from '../../../common/phrase.ts';
 import { FlagFault } from './flag-values.ts';
 import type { Given } from './given.ts';
 
@@ -28,7 +29,7 @@ export interface ServiceDiscovery {
 /** Flags that cannot found a cluster. They do no harm on a member that has data. */
 interface NoDiscovery {
   readonly kind: 'impossible';
-  readonly reason: string;
+  readonly reason: Text;
 }
 
 export type Discovery = DnsDiscovery | ServiceDiscovery | NoDiscovery;
@@ -43,16 +44,19 @@ export function discoveryOf(given: Given, isStated: boolean): Discovery | null {
   const [way, other] = ways.filter((name) =>
     name === 'initial-cluster' ? isStated : given.list(name).length > 0,
   );
-  if (other !== undefined) {
-    throw new FlagFault(`--${way} and --${other} both define the members: use only one of them`);
+  if (way !== undefined && other !== undefined) {
+    throw new FlagFault(
+      phrase`${setting(way)} and ${setting(other)} both define the members: use only one of them`,
+    );
   }
   if (way === 'discovery-endpoints') return serviceOf(given);
   if (given.text('discovery-token') !== '') {
-    throw new FlagFault('--discovery-token needs --discovery-endpoints');
+    throw new FlagFault(
+      phrase`${setting('discovery-token')} needs ${setting('discovery-endpoints')}`,
+    );
   }
   if (way === 'discovery') {
-    const reason =
-      '--discovery needs the v2 API, which the store lacks: use --initial-cluster, --discovery-srv or --discovery-endpoints';
+    const reason = phrase`${setting('discovery')} needs the v2 API, which the store lacks: use ${setting('initial-cluster')}, ${setting('discovery-srv')} or ${setting('discovery-endpoints')}`;
     return { kind: 'impossible', reason };
   }
   if (way !== 'discovery-srv') return null;
@@ -62,7 +66,10 @@ export function discoveryOf(given: Given, isStated: boolean): Discovery | null {
 
 function serviceOf(given: Given): ServiceDiscovery {
   const token = given.text('discovery-token');
-  if (token === '') throw new FlagFault('--discovery-endpoints needs --discovery-token');
+  if (token === '')
+    throw new FlagFault(
+      phrase`${setting('discovery-endpoints')} needs ${setting('discovery-token')}`,
+    );
   const [user, secret] = [given.text('discovery-user'), given.text('discovery-password')];
   const [name = '', password = ''] = secret === '' ? user.split(/:(.*)/s) : [user, secret];
   const files = {

@@ -1,6 +1,9 @@
 /** Parsers for the kinds of values that several flags share. */
 
-export class FlagFault extends Error {
+import { phrase, setting } from '../../../common/phrase.ts';
+import { PhrasedError } from '../../../common/phrased-error.ts';
+
+export class FlagFault extends PhrasedError {
   override readonly name: string = 'FlagFault';
 }
 
@@ -17,7 +20,9 @@ export function duration(name: string, text: string, leastMs = 100): number {
   const isWhole = parts === '0' || (parts !== '' && parts.replace(part, '') === '');
   if (isWhole && ms >= leastMs) return ms;
   const least = leastMs > 0 ? ` of at least ${leastMs}ms` : '';
-  throw new FlagFault(`--${name} is a duration${least}, such as 10m or 720h, and not ${text}`);
+  throw new FlagFault(
+    phrase`${setting(name)} is a duration${least}, such as 10m or 720h, and not ${text}`,
+  );
 }
 
 /**
@@ -38,6 +43,6 @@ export function size(name: string, text: string, least: number, most: number): n
   const bytes = Math.floor(Number(count) * 1024 ** power);
   if (count?.trim() && bytes >= least && bytes <= most) return bytes;
   throw new FlagFault(
-    `--${name} is a size from ${least} to ${most} bytes, such as 512MiB, and not ${text}`,
+    phrase`${setting(name)} is a size from ${least} to ${most} bytes, such as 512MiB, and not ${text}`,
   );
 }

@@ -1,5 +1,6 @@
 /** The flags as they were given, whether on the command line, in variables or in a file. */
 
+import { phrase, setting, settingsIn, type Text } from '../../../common/phrase.ts';
 import type { LogLevel } from '../log/logger.ts';
 import {
   defaults,
@@ -14,7 +15,7 @@ import { duration, FlagFault, numberOf } from './flag-values.ts';
 export interface Remark {
   readonly level: LogLevel;
   readonly msg: string;
-  readonly fields: { readonly [name: string]: string };
+  readonly fields: { readonly [name: string]: Text };
 }
 
 export interface Setting {
@@ -63,10 +64,9 @@ export class Given {
     const text = this.text(name);
     const number = numberOf(text);
     if (Number.isInteger(number) && number >= least && number <= most) return number;
-    const [from, to] = [` from ${least}`, ` to ${most}`].map((end) =>
-      /Infinity/.test(end) ? '' : end,
-    );
-    throw new FlagFault(`--${name} is a whole number${from}${to}, and not ${text}`);
+    const from = Number.isFinite(least) ? ` from ${least}` : '';
+    const to = Number.isFinite(most) ? ` to ${most}` : '';
+    throw new FlagFault(phrase`${setting(name)} is a whole number${from}${to}, and not ${text}`);
   }
 
   /** In milliseconds. */
@@ -78,30 +78,29 @@ export class Given {
     const text = this.text(name);
     const found = choices.find((choice) => choice === text);
     if (found !== undefined) return found;
-    throw new FlagFault(`--${name} can only be ${choices.join(' or ')}, and not ${text}`);
+    throw new FlagFault(
+      phrase`${setting(name)} can only be ${choices.join(' or ')}, and not ${text}`,
+    );
   }
 
   /** Says in the log that this flag has no effect, if it was given. */
-  ignore(name: FlagName, reason: string): void {
+  ignore(name: FlagName, reason: Text): void {
     const source = this.#settings.get(name)?.source;
     if (source !== undefined) this.remarks.push(withoutEffect(source, reason));
   }
 
   /** Adds the source of the flag to a fault, unless it is the command line. */
   located(fault: FlagFault): FlagFault {
-    const names = fault.message.match(/(?<=--)[a-z][a-z0-9-]*/g) ?? [];
-    const source = names.map((name) => this.#settings.get(name)?.source).find(Boolean);
+    const source = settingsIn(fault.text)
+      .map((name) => this.#settings.get(name)?.source)
+      .find(Boolean);
     if (source === undefined || source.startsWith('-')) return fault;
-    return new FlagFault(`${source}: ${fault.message}`);
+    return new FlagFault(phrase`${source}: ${fault.text}`);
   }
 }
 
-export const withoutEffect = (
-  setting: string,
-  reason: string,
-  level: LogLevel = 'info',
-): Remark => ({
+export const withoutEffect = (source: string, reason: Text, level: LogLevel = 'info'): Remark => ({
   level,
   msg: 'this setting has no effect',
-  fields: { setting, reason },
+  fields: { setting: source, reason },
 });

@@ -1,5 +1,6 @@
 /** The flags for what the addresses of clients serve over HTTP, and to whom. */
 
+import { phrase, setting } from '../../../common/phrase.ts';
 import { withoutZone } from '../../../common/socket-address.ts';
 import { FlagFault } from './flag-values.ts';
 import type { Given } from './given.ts';
@@ -35,5 +36,7 @@ export function hostNameOf(host: string): string {
 function originOf(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : null;
   if (url?.host && url.pathname.length <= 1) return `${url.protocol}//${url.host}`;
-  throw new FlagFault(`--cors is * or origins such as https://example.com:8443, and not ${text}`);
+  throw new FlagFault(
+    phrase`${setting('cors')} is * or origins such as https://example.com:8443, and not ${text}`,
+  );
 }

@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { phrase, setting } from '../../../common/phrase.ts';
 import type { LogOutputOptions } from '../log/log-outputs.ts';
 import { type LogLevel, logLevels } from '../log/logger.ts';
 import type { Rotation } from '../log/rotation.ts';
@@ -15,7 +16,10 @@ export interface LogFlags extends LogOutputOptions {
 /** @throws FlagFault */
 export function logFlagsOf(given: Given): LogFlags {
   if (given.choice('logger', ['zap', 'capnslog']) === 'capnslog') {
-    given.ignore('logger', 'lines use the format of zap; --log-format console is easier to read');
+    given.ignore(
+      'logger',
+      phrase`lines use the format of zap; ${setting('log-format')} console is easier to read`,
+    );
   }
   const logOutputs = outputsOf(given);
   return {
@@ -64,7 +68,7 @@ function pathOf(name: string): string {
     return /^\w+:\/\//.test(name) ? fileURLToPath(name) : resolve(name);
   } catch {
     throw new FlagFault(
-      `--log-outputs has stdout, stderr, systemd/journal or files, and not ${name}`,
+      phrase`${setting('log-outputs')} has stdout, stderr, systemd/journal or files, and not ${name}`,
     );
   }
 }
@@ -72,16 +76,18 @@ function pathOf(name: string): string {
 function rotationOf(given: Given, outputs: readonly string[]): Rotation | null {
   const name = 'log-rotation-config-json';
   if (!given.isOn('enable-log-rotation')) {
-    given.ignore(name, '--enable-log-rotation is off');
+    given.ignore(name, phrase`${setting('enable-log-rotation')} is off`);
     return null;
   }
   if (outputs.every((output) => streams.has(output))) {
-    given.ignore('enable-log-rotation', '--log-outputs names no file');
+    given.ignore('enable-log-rotation', phrase`${setting('log-outputs')} names no file`);
     return null;
   }
   const settings = settingsOf(given.text(name));
   const fault = (key: string, kind: string): FlagFault =>
-    new FlagFault(`${key} in --${name} is ${kind}, and not ${JSON.stringify(settings.get(key))}`);
+    new FlagFault(
+      phrase`${key} in ${setting(name)} is ${kind}, and not ${JSON.stringify(settings.get(key))}`,
+    );
   /** As in etcd, 0 stands for the default. */
   const count = (key: string, otherwise: number): number => {
     const value = settings.get(key) ?? 0;
@@ -113,6 +119,6 @@ function settingsOf(json: string): ReadonlyMap<string, unknown> {
     // The error below has a better message.
   }
   throw new FlagFault(
-    `--log-rotation-config-json is JSON such as {"maxsize": 100}, and not ${json}`,
+    phrase`${setting('log-rotation-config-json')} is JSON such as {"maxsize": 100}, and not ${json}`,
   );
 }

@@ -1,6 +1,7 @@
 /** The flags for certificates: those of clients, and those of members. */
 
 import { join } from 'node:path';
+import { bareSetting, either, joined, phrase, setting, type Text } from '../../../common/phrase.ts';
 import { withoutZone } from '../../../common/socket-address.ts';
 import type { Problem } from '../log/problems.ts';
 import type { CertificateFiles, KeyPair, Protocol } from '../tls/certificates.ts';
@@ -57,7 +58,7 @@ export function tlsOf(given: Given, addresses: AddressFlags): TlsFlags {
 /** Config files name all settings, also those that are off. */
 const isSet = (given: Given, name: FlagName): boolean => !['', 'false'].includes(given.text(name));
 
-function ignore(given: Given, names: readonly FlagName[], reason: string): void {
+function ignore(given: Given, names: readonly FlagName[], reason: Text): void {
   for (const name of names) if (isSet(given, name)) given.ignore(name, reason);
 }
 
@@ -114,15 +115,20 @@ function filesOf(
 ): CertificateFiles {
   const names = namesOf(side);
   const pair = pairOf(given, names.cert, names.key);
-  if (pair !== null) ignore(given, [names.auto], `--${names.cert} is given`);
+  if (pair !== null) ignore(given, [names.auto], phrase`${setting(names.cert)} is given`);
   const isOwn = pair === null && given.isOn(names.auto);
   const secure = listenUrls.find(isSecure);
   if (secure !== undefined && pair === null && !isOwn) {
-    throw new FlagFault(`${secure} needs --${names.cert} and --${names.key}`);
+    const operator = phrase`${setting(names.cert)} and ${setting(names.key)}`;
+    throw new FlagFault(
+      phrase`${secure} needs ${either({ operator, programmer: 'the option tls' })}`,
+    );
   }
   const [commonNames, hosts] = [given.list(names.commonNames), given.list(names.hosts)];
   if (pair !== null && commonNames.length > 0 && hosts.length > 0) {
-    throw new FlagFault(`--${names.commonNames} and --${names.hosts} exclude each other`);
+    throw new FlagFault(
+      phrase`${setting(names.commonNames)} and ${setting(names.hosts)} exclude each other`,
+    );
   }
   const fixture = (name: string): string =>
     join(directoriesOf(given).dataDir, 'fixtures', side, name);
@@ -157,7 +163,7 @@ function pairOf(given: Given, certName: ValueName, keyName: ValueName): KeyPair 
   if (cert !== '' && key !== '') return { cert, key };
   if (cert === key) return null;
   const [has, lacks] = cert === '' ? [keyName, certName] : [certName, keyName];
-  throw new FlagFault(`--${has} needs --${lacks}`);
+  throw new FlagFault(phrase`${setting(has)} needs ${setting(lacks)}`);
 }
 
 function undoneCheck(
@@ -173,15 +179,24 @@ function undoneCheck(
   const isMoving = side === 'peer' && !isEncrypted && files?.pair;
   if (asked.length === 0 || isMoving || (isEncrypted && files?.isDemanded)) return null;
   const [reason, remedy] = !isEncrypted
-    ? [`no address in --listen-${side}-urls is https`, `use https, with --${cert} and --${key}`]
+    ? [
+        phrase`no address in ${setting(`listen-${side}-urls`)} is https`,
+        phrase`use https, with ${setting(cert)} and ${setting(key)}`,
+      ]
     : files?.own
-      ? [`--${auto} is on`, `use --${cert}, --${key} and --${ca} instead of --${auto}`]
-      : [`there is no --${ca}`, `give --${ca}`];
-  const flags = asked.map((name) => `--${name}`).join(', ');
+      ? [
+          phrase`${setting(auto)} is on`,
+          phrase`use ${setting(cert)}, ${setting(key)} and ${setting(ca)} instead of ${setting(auto)}`,
+        ]
+      : [phrase`there is no ${bareSetting(ca)}`, phrase`give ${setting(ca)}`];
+  const flags = joined(
+    asked.map((name) => setting(name)),
+    ', ',
+  );
   return {
     what: 'certificates are not checked, although flags ask for it',
-    cause: `everyone who reaches the ${side} port can connect in spite of ${flags}, because ${reason}`,
-    remedy: `${remedy}. If the port is meant to be open, leave out ${flags}`,
+    cause: phrase`everyone who reaches the ${side} port can connect in spite of ${flags}, because ${reason}`,
+    remedy: phrase`${remedy}. If the port is meant to be open, leave out ${flags}`,
   };
 }
 
@@ -190,16 +205,19 @@ function remarkOnOpenness(side: Side, given: Given, files: CertificateFiles): vo
   const { isDemanded, trustsSystem, rules } = files;
   const { ca } = namesOf(side);
   const hasNames = rules.commonNames.length + rules.hosts.length > 0;
-  const warn = (msg: string, cause: string): void => {
-    const remedy = `use certificates of an authority that signs only for this cluster, and name it in --${ca}`;
+  const warn = (msg: string, cause: Text): void => {
+    const remedy = phrase`use certificates of an authority that signs only for this cluster, and name it in ${setting(ca)}`;
     given.remarks.push({ level: 'warn', msg, fields: { cause, remedy } });
   };
   if (isDemanded && trustsSystem && !hasNames) {
-    warn('every authority of the system is trusted', `the ${side} port has no --${ca}`);
+    warn(
+      'every authority of the system is trusted',
+      phrase`the ${side} port has no ${bareSetting(ca)}`,
+    );
   } else if (!isDemanded && side === 'peer') {
     const cause = files.own
-      ? 'no member can check certificates of --peer-auto-tls'
-      : `there is no --${ca}`;
+      ? phrase`no member can check certificates of ${setting('peer-auto-tls')}`
+      : phrase`there is no ${bareSetting(ca)}`;
     warn('everyone who reaches the peer port can act as a member', cause);
   }
 }

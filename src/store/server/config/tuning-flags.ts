@@ -1,5 +1,6 @@
 /** The flags for sizes and times. As in etcd, 0 stands for the default of most of them. */
 
+import { bareSetting, phrase, setting } from '../../../common/phrase.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { defaults, type ValueName } from './flag-table.ts';
 import { duration, FlagFault, unitsMs } from './flag-values.ts';
@@ -84,7 +85,7 @@ function electionTimesOf(given: Given): ElectionTimes | null {
   const electionMs = given.count('election-timeout', 5, 50_000);
   if (electionMs < 5 * heartbeatMs) {
     throw new FlagFault(
-      `--election-timeout is at least five times --heartbeat-interval, and not ${electionMs} with ${heartbeatMs}`,
+      phrase`${setting('election-timeout')} is at least five times ${setting('heartbeat-interval')}, and not ${electionMs} with ${heartbeatMs}`,
     );
   }
   const isGiven = given.has('heartbeat-interval') || given.has('election-timeout');
@@ -100,7 +101,7 @@ function retentionOf(given: Given): Retention | null {
   if (/^0*$|^0+[a-z]+$/.test(text)) return null;
   if (mode === 'space')
     throw new FlagFault(
-      `--auto-compaction-mode space keeps all history that fits, and takes no --${name}`,
+      phrase`${setting('auto-compaction-mode')} space keeps all history that fits, and takes no ${bareSetting(name)}`,
     );
   const number = /^\d+$/.test(text) ? Number(text) : null;
   // A number without a unit means hours.

@@ -1,5 +1,6 @@
 /** The versions and levels of members: what they understand, and how messages name them. */
 
+import { PhrasedError } from '../../../common/phrased-error.ts';
 import { version } from '../../../common/version.ts';
 
 /** The version of etcd whose API the store speaks. Clients switch features on by it. */
@@ -35,8 +36,9 @@ export const trueVersion = (sent: { readonly version: string; readonly level: nu
 /** @throws Error when the cluster's level is higher than this version understands */
 export function checkLevel(level: number): void {
   if (level <= ownLevel) return;
-  throw new Error(
+  throw new PhrasedError(
     `this version (${version}, level ${ownLevel}) is too old for the cluster (level ${level}): ` +
       'start this member with the version of the others',
+    { code: 'VERSION_TOO_OLD' },
   );
 }

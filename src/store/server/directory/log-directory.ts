@@ -5,6 +5,8 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
+import { bareSetting, joined, phrase, rejoinSetting, setting } from '../../../common/phrase.ts';
+import { PhrasedError } from '../../../common/phrased-error.ts';
 import { shellWord } from '../../../common/shell-word.ts';
 import { openToRead } from '../../../storage/disk.ts';
 import { changedText, damageOf, type FileDamage } from '../../../storage/file-damage.ts';
@@ -99,9 +101,13 @@ function missingLog(dataDir: string, walDir: string): Error {
     );
   }
   return new DataFault(
-    `the log of ${dataDir} is not in ${walDir}. Mount its disk, or start the member with the ` +
-      `--wal-dir that has it, also if ${join(dataDir, logPointer)} is damaged. If the log is lost, start ` +
-      `the member with --rejoin after you have moved these files away: ${memberFiles(dataDir)}`,
+    joined([
+      `the log of ${dataDir} is not in ${walDir}.`,
+      phrase`Mount its disk, or start the member with the ${bareSetting('wal-dir')} that has it,`,
+      `also if ${join(dataDir, logPointer)} is damaged.`,
+      phrase`If the log is lost, start the member with ${rejoinSetting}`,
+      `after you have moved these files away: ${memberFiles(dataDir)}`,
+    ]),
   );
 }
 
@@ -172,23 +178,32 @@ export async function placeLog(dataDir: string, walDir: string | null): Promise<
   await whileLocked(dataDir, async () => {
     const owner = otherOwner(dataDir, to);
     if (owner !== null) {
-      throw new Error(
-        `${to} has a log that does not belong to ${dataDir}, but to ${owner}. A copy of a data ` +
-          `directory needs a copy of the log in its own --wal-dir. If it replaces ${owner}, move that away`,
+      throw new PhrasedError(
+        joined([
+          `${to} has a log that does not belong to ${dataDir}, but to ${owner}.`,
+          phrase`A copy of a data directory needs a copy of the log in its own ${bareSetting('wal-dir')}.`,
+          `If it replaces ${owner}, move that away`,
+        ]),
       );
     }
     const isThere = await hasLogOf(dataDir, to);
     const isLeft = !stays && !isHome(from) && otherOwner(dataDir, from) === null;
     if (isLeft && (await hasLogOf(dataDir, from))) {
-      throw new Error(
-        `the log of ${dataDir} is in ${from}. Start the member with --wal-dir ${shellWord(from)}, or ` +
-          `move the log: mkdir -p ${shellWord(to)} && mv ${shellWord(from)}/??????????.wal ${shellWord(to)}/`,
+      throw new PhrasedError(
+        joined([
+          `the log of ${dataDir} is in ${from}.`,
+          phrase`Start the member with ${setting('wal-dir', shellWord(from))}, or move the log:`,
+          `mkdir -p ${shellWord(to)} && mv ${shellWord(from)}/??????????.wal ${shellWord(to)}/`,
+        ]),
       );
     }
     if (!isThere && segmentsIn(to).length > 0) {
-      throw new Error(
-        `${to} has a log that does not belong to ${dataDir}. Correct --data-dir or --wal-dir. If ` +
-          `the data of that log is lost or replaced, move ${shellWord(to)}/??????????.wal away`,
+      throw new PhrasedError(
+        joined([
+          `${to} has a log that does not belong to ${dataDir}.`,
+          phrase`Correct ${setting('data-dir')} or ${setting('wal-dir')}.`,
+          `If the data of that log is lost or replaced, move ${shellWord(to)}/??????????.wal away`,
+        ]),
       );
     }
     const moving = isHome(from) ? segmentsIn(from) : [];

@@ -2,7 +2,7 @@
 
 import type { LinkMeasures } from '../../../replica/index.ts';
 import type { Link } from '../../api/doctor.ts';
-import type { Problem, Problems } from '../log/problems.ts';
+import type { OpenProblem, Problems } from '../log/problems.ts';
 
 /** The time between two looks at the links, in milliseconds. */
 export const lookMs = 250;
@@ -28,7 +28,7 @@ function rateText(bytesPerSecond: number): string {
 /** The cause and the remedy for a link that was full. */
 export function backlogReasons(
   link: Pick<Link, 'fullMs' | 'bytesPerSecond'>,
-): Pick<Problem, 'cause' | 'remedy'> {
+): Pick<OpenProblem, 'cause' | 'remedy'> {
   const { fullMs, bytesPerSecond } = link;
   const rate = bytesPerSecond === 0 ? '' : `, and carried about ${rateText(bytesPerSecond)}`;
   return {

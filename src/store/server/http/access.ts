@@ -1,5 +1,6 @@
 /** Which web pages may use the store: `--cors` and `--host-whitelist`. */
 
+import { phrase, setting } from '../../../common/phrase.ts';
 import { type HttpFlags, hostNameOf } from '../config/http-flags.ts';
 import type { Problems } from '../log/problems.ts';
 import { type Answer, type Fields, type HttpExchange, textAnswer } from '../net/http-exchange.ts';
@@ -33,8 +34,8 @@ export function refusalOfOrigin(
   if (origin === undefined || origins.has(origin) || isOwn(origin, exchange)) return null;
   problems.note('origin', {
     what: 'a request of a web page is refused',
-    cause: 'its origin is not in --cors',
-    remedy: 'add the origin to --cors, if this page should use the store',
+    cause: phrase`its origin is not in ${setting('cors')}`,
+    remedy: phrase`add the origin to ${setting('cors')}, if this page should use the store`,
     details: { origin: origin.slice(0, 200), address: exchange.address },
   });
   return textAnswer(403, 'the origin of this page is not in --cors\n');
@@ -61,8 +62,8 @@ export function refusalOfHost(
   if (hosts.has(host)) return null;
   problems.note('host', {
     what: 'a request for an unknown host is refused',
-    cause: 'its header Host is not in --host-whitelist',
-    remedy: 'add the host to --host-whitelist, if it is a name of this member',
+    cause: phrase`its header Host is not in ${setting('host-whitelist')}`,
+    remedy: phrase`add the host to ${setting('host-whitelist')}, if it is a name of this member`,
     details: { host: host.slice(0, 200), address: exchange.address },
   });
   return textAnswer(

@@ -1,19 +1,48 @@
-/** Adds the remedy to the reason why a member cannot start, or has stopped. */
+/** Why a member cannot start or has stopped: a code for programs, and a text with the remedy for people. */
 
-import { messageOf } from '../../../common/message-of.ts';
-import { systemRemedy, withRemedy } from '../../../common/system-remedy.ts';
+import type { Text } from '../../../common/phrase.ts';
+import { type FailureCode, PhrasedError, textOf } from '../../../common/phrased-error.ts';
+import { systemCodeOf, withRemedy } from '../../../common/system-remedy.ts';
 import { EngineFault } from '../../../lsm/index.ts';
-import { StoreRefusal } from '../../../storage/index.ts';
+import { type StoreProblem, StoreRefusal } from '../../../storage/index.ts';
+import { refusalText } from '../../../storage/refusal.ts';
+
+export interface Failure {
+  /** A `FailureCode`, the code of a failed system call, or `FAILED`. */
+  readonly code: string;
+  readonly text: Text;
+}
+
+const codes: { readonly [Problem in StoreProblem | 'closed']?: FailureCode } = {
+  damaged: 'DIRECTORY_DAMAGED',
+  missing: 'DIRECTORY_DAMAGED',
+  otherNode: 'DIRECTORY_MISMATCH',
+  newerFormat: 'VERSION_TOO_OLD',
+  inUse: 'DIRECTORY_IN_USE',
+};
+
+const isOfFiles = (error: unknown): error is StoreRefusal | EngineFault =>
+  error instanceof StoreRefusal || error instanceof EngineFault;
+
+function codeOf(error: unknown): string {
+  const ofFiles = isOfFiles(error) ? codes[error.problem] : null;
+  const own = error instanceof PhrasedError ? error.failureCode : ofFiles;
+  return own ?? systemCodeOf(error) ?? 'FAILED';
+}
 
 /** @param directory the data directory */
-export function withAdvice(error: unknown, directory: string): string {
+export function failureOf(error: unknown, directory: string): Failure {
+  const code = codeOf(error);
   // The operator needs the same advice for a damaged table as for a damaged log.
-  if (error instanceof EngineFault && error.problem !== 'closed') {
-    return new StoreRefusal(error.problem, error.where, error.what, directory).message;
+  if (isOfFiles(error) && error.problem !== 'closed') {
+    const { problem, where, what, cause } = error;
+    return { code, text: refusalText(problem, where, what, directory, cause) };
   }
-  const message = messageOf(error);
-  // If a fault has stopped a running member, only its text is available.
-  const isOfTable = systemRemedy(message) === null && /\d\.table\b/.test(message);
-  const verify = `"raftwright wal verify ${directory}" says whether the file is damaged, and what to do`;
-  return isOfTable ? `${message}. ${verify}` : withRemedy(message);
+  return { code, text: withRemedy(textOf(error), error) };
+}
+
+/** For a member that has run. The reason has the stack trace, which only an unknown error needs. */
+export function failureOfHalt(reason: string, cause: unknown, directory: string): Failure {
+  if (isOfFiles(cause) || cause instanceof PhrasedError) return failureOf(cause, directory);
+  return { code: codeOf(cause), text: withRemedy(reason, cause) };
 }

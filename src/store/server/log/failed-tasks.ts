@@ -5,7 +5,7 @@
  */
 
 import { messageOf } from '../../../common/message-of.ts';
-import { systemRemedy } from '../../../common/system-remedy.ts';
+import { systemCodeOf, systemRemedy } from '../../../common/system-remedy.ts';
 import { reasonOf } from '../../../replica/applier.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { damageOf } from '../../../storage/file-damage.ts';
@@ -63,17 +63,9 @@ export function noteFailedTask(problems: Pick<Problems, 'note'>, error: unknown)
   });
 }
 
-/** The code of a failed system call, such as `EMFILE`, also if that has caused the error; otherwise null. */
-export function systemCodeOf(error: unknown): string | null {
-  if (!(error instanceof Error)) return null;
-  const { code = '', syscall } = error as NodeJS.ErrnoException;
-  return syscall !== undefined || /^E[A-Z\d]+$/.test(code) ? code : systemCodeOf(error.cause);
-}
-
 /** What a person can do about an error. */
 export function remedyFor(error: unknown): string {
-  const code = systemCodeOf(error);
-  if (code === null)
+  if (systemCodeOf(error) === null)
     return 'if it happens again, restart the member, and report this line as a bug';
-  return systemRemedy(code) ?? 'check the file or address that the cause names';
+  return systemRemedy(error) ?? 'check the file or address that the cause names';
 }

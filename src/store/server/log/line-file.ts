@@ -5,7 +5,6 @@
 
 import { constants, type Stats, writeSync } from 'node:fs';
 import { type FileHandle, open, stat } from 'node:fs/promises';
-import { messageOf } from '../../../common/message-of.ts';
 import type { Clock } from '../../../replica/index.ts';
 
 /** An open file, and which one it is. */
@@ -26,7 +25,7 @@ export interface LineFileOptions {
   /** `every` ends with the member. `after` must still run while the file is closed. */
   readonly clock: Pick<Clock, 'now' | 'after' | 'every'>;
   /** Called each second with the reason why the file accepts no lines, or with null. */
-  readonly report: (cause: string | null) => void;
+  readonly report: (error: Error | null) => void;
   /** Called before a regular file grows to this size in bytes. It may rename the file. */
   readonly beforeGrowth?: ((bytes: number) => Promise<void>) | undefined;
 }
@@ -81,7 +80,7 @@ export class LineFile {
   #writing: Promise<void> | null = null;
   /** When the current write began, or last made progress. */
   #progressMs = 0;
-  #failure: string | null = null;
+  #failure: Error | null = null;
   #isSynced = true;
   #isSyncDue = false;
   #isClosed = false;
@@ -135,8 +134,7 @@ export class LineFile {
 
   #look(): void {
     const isStalled = this.#writing !== null && this.#clock.now() - this.#progressMs >= stallMs;
-    const cause = this.#failure ?? (isStalled ? 'the file does not accept data' : null);
-    this.#report(cause);
+    this.#report(this.#failure ?? (isStalled ? new Error('the file does not accept data') : null));
     this.#isSyncDue = !this.#isSynced;
     if (this.#isSyncDue || this.#failure !== null) void this.#write();
   }
@@ -158,7 +156,7 @@ export class LineFile {
         this.#failure = null;
       } while (this.#lines.length + this.#chunk.length > 0 && !this.#isClosed);
     } catch (error) {
-      this.#failure = messageOf(error);
+      this.#failure = error as Error;
     }
     this.#writing = null;
   }

@@ -115,8 +115,8 @@ async function toFile(
   const file = new LineFile({
     file: opened,
     clock: timers,
-    report(cause) {
-      fault = cause;
+    report(error) {
+      fault = error?.message ?? null;
       markLoss();
     },
     beforeGrowth: rotator?.beforeGrowth,

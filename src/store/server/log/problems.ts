@@ -3,15 +3,16 @@
  * and then, and when it ends.
  */
 
+import type { Text } from '../../../common/phrase.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Log } from './logger.ts';
 
 export interface Problem {
   /** A fixed sentence, by which people search their logs. */
   readonly what: string;
-  readonly cause: string;
+  readonly cause: Text;
   /** What a person can do about it. */
-  readonly remedy: string;
+  readonly remedy: Text;
   /** The message that etcd logs in this case, by which existing alerts search logs. */
   readonly inEtcd?: string;
   /** The name of the other member that it concerns. */
@@ -20,7 +21,10 @@ export interface Problem {
   readonly details?: { readonly [name: string]: unknown };
 }
 
+/** In the operator's words. */
 export interface OpenProblem extends Problem {
+  readonly cause: string;
+  readonly remedy: string;
   readonly key: string;
   /** For how long it has lasted, in milliseconds. */
   readonly ageMs: number;
@@ -70,6 +74,8 @@ export class Problems {
       key,
       ageMs: nowMs - sinceMs,
       ...problem,
+      cause: String(problem.cause),
+      remedy: String(problem.remedy),
     }));
   }
 
@@ -99,7 +105,7 @@ export class Problems {
   #update(entry: Entry, problem: Problem): void {
     const { logged, loggedMs } = entry;
     entry.problem = problem;
-    const isNew = problem.what !== logged.what || problem.remedy !== logged.remedy;
+    const isNew = problem.what !== logged.what || String(problem.remedy) !== String(logged.remedy);
     if (isNew && this.#clock.now() - loggedMs >= newCauseMs) this.#warn(entry);
   }
 

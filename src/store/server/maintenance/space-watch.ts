@@ -1,5 +1,6 @@
 /** Reports alarms, and a quota that is nearly used up. */
 
+import { phrase, rejoinSetting, setting, type Text } from '../../../common/phrase.ts';
 import { sizeText } from '../../../common/size-text.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Quota } from '../kv/quota.ts';
@@ -7,6 +8,7 @@ import { compactedShare } from '../kv/space-compaction.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
+import { compactCommand } from '../space/space-problems.ts';
 
 export interface SpaceWatchOptions {
   readonly member: Member;
@@ -23,15 +25,16 @@ const listedMs = 5000;
 /** The parts of the quota at which its warning begins and ends. They differ, so that it does not come and go. */
 export const quotaShares = { begin: 0.8, end: 0.75 } as const;
 
-export const makeRoom: string =
-  'compact the history ("etcdctl compact REVISION", or --auto-compaction-retention), delete keys, or raise --quota-backend-bytes';
+export const makeRoom: Text = phrase`compact the history ("${compactCommand}", or ${setting('auto-compaction-retention')}), delete keys, or raise ${setting('quota-backend-bytes')}`;
 
 /** A member that compacts for space warns only when that has not helped for this long, in milliseconds. */
 const compactingMs = 10_000;
 
 export function watchSpace({ member, quota, clock, problems }: SpaceWatchOptions): void {
   const quotaBytes = quota.bytes;
-  const remedy = quota.history ? 'delete keys, or raise --quota-backend-bytes' : makeRoom;
+  const remedy = quota.history
+    ? phrase`delete keys, or raise ${setting('quota-backend-bytes')}`
+    : makeRoom;
   let listedLooks = 0;
   let compactingLooks = 0;
   clock.every(lookMs, () => {
@@ -44,7 +47,7 @@ export function watchSpace({ member, quota, clock, problems }: SpaceWatchOptions
     const full = {
       what: 'alarm NOSPACE: the quota is used up, and puts are refused',
       cause,
-      remedy: `${remedy}. The alarm then ends by itself`,
+      remedy: phrase`${remedy}. The alarm then ends by itself`,
     };
     problems.set('alarm:NOSPACE', quota.isUsedUp ? full : null);
     compactingLooks = bytes > compactedShare * quotaBytes ? compactingLooks + 1 : 0;
@@ -71,6 +74,6 @@ function corruption(member: Member): Problem | null {
     what: 'alarm CORRUPT: the keys of a member differ from those of the majority',
     peer,
     cause: `the hash of the keys of ${peer} differs, so it serves no clients`,
-    remedy: `check the disk and the memory of ${peer}, and restart it with --rejoin, unless it has that flag. It then replaces itself${when}`,
+    remedy: phrase`check the disk and the memory of ${peer}, and restart it with ${rejoinSetting}, unless it has that flag. It then replaces itself${when}`,
   };
 }

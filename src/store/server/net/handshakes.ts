@@ -2,85 +2,86 @@
 
 import type { Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
+import { either, phrase, setting, type Text } from '../../../common/phrase.ts';
 import { remoteHostOf } from '../../../common/socket-address.ts';
 import { handshakeFault } from '../../../transport/index.ts';
 import type { Problems } from '../log/problems.ts';
 import { carrierOf } from './address.ts';
+import { codeOf, type Fault, type FaultCode } from './fault-codes.ts';
 
-/** Each kind of failure is one series of events, however many clients have it. The first kind that matches is used. */
-const kinds: readonly (readonly [kind: string, cause: RegExp, remedy: string])[] = [
+const tool = either({ operator: 'etcdctl', programmer: 'npx raftwright ctl' });
+
+/** Each kind of failure is one series of events, however many clients have it. */
+const kinds: readonly (readonly [kind: string, codes: readonly FaultCode[], remedy: Text])[] = [
   [
     'revoked',
-    /is revoked/,
-    'if the client is still trusted, give it a new certificate, which --client-crl-file does not list',
+    ['revoked'],
+    phrase`if the client is still trusted, give it a new certificate, which ${setting('client-crl-file')} does not list`,
   ],
-  ['revocation-list', /revocation list/, 'repair --client-crl-file'],
+  ['revocation-list', ['revocationList'], phrase`repair ${setting('client-crl-file')}`],
   [
     'common-name',
-    /common name that is not allowed/,
-    'give the client a certificate with a name in --client-cert-allowed-cn, or add its name there',
+    ['commonName'],
+    phrase`give the client a certificate with a name in ${setting('client-cert-allowed-cn')}, or add its name there`,
   ],
   [
     'host',
-    /no host that is allowed/,
-    'give the client a certificate for a host in --client-cert-allowed-hostname, or add its host there',
+    ['allowedHost'],
+    phrase`give the client a certificate for a host in ${setting('client-cert-allowed-hostname')}, or add its host there`,
   ],
-  ['plain', /does not speak TLS/, 'let the client use https'],
+  ['plain', ['callerLacksTls'], 'let the client use https'],
   [
     'no-certificate',
-    /has no certificate/,
-    'give the client a certificate of the authority in --trusted-ca-file (etcdctl: --cert and --key)',
+    ['noCertificate'],
+    phrase`give the client a certificate of the authority in ${setting('trusted-ca-file')} (${tool}: --cert and --key)`,
   ],
   [
     'dates',
-    /has expired|not valid yet/,
+    ['expired', 'notValidYet'],
     'renew the certificate of the client. If it is valid, check its authority, and the clock of this machine',
   ],
   [
     'chain',
-    /is not acceptable/,
+    ['unacceptable'],
     'issue the certificate or the authority that the cause names again, without this fault',
   ],
-  [
-    'purpose',
-    /clientAuth/,
-    'give the client a certificate whose extended key usage has clientAuth',
-  ],
+  ['purpose', ['purpose'], 'give the client a certificate whose extended key usage has clientAuth'],
   [
     'authority',
-    /not trusted|cannot be verified/,
-    'give the client a certificate of the authority in --trusted-ca-file, or add its authority to that file',
+    ['authority'],
+    phrase`give the client a certificate of the authority in ${setting('trusted-ca-file')}, or add its authority to that file`,
   ],
   [
     'distrust',
-    /does not accept/,
-    'give the client the authority of --cert-file (etcdctl: --cacert), and let it use a host that this certificate names. Check that it has not expired',
+    ['distrusted'],
+    phrase`give the client the authority of ${setting('cert-file')} (${tool}: --cacert), and let it use a host that this certificate names. Check that it has not expired`,
   ],
 ];
 
-const other = [
+const other: (typeof kinds)[number] = [
   'other',
-  null,
-  'compare the TLS settings of the client with --cipher-suites, --tls-min-version and --tls-max-version',
-] as const;
+  [],
+  phrase`compare the TLS settings of the client with ${setting('cipher-suites')}, ${setting('tls-min-version')} and ${setting('tls-max-version')}`,
+];
 
 export function watchHandshakes(server: Server, problems: Problems): void {
   // A socket only remembers its address if it was asked while it was open.
   server.on('connection', (socket: Socket) => void socket.remoteAddress);
   server.on('tlsClientError', (error, socket) => {
-    const fault = handshakeFault(error);
-    if (fault !== null) noteRefusal(problems, socket, fault);
+    const cause = handshakeFault(error);
+    if (cause !== null) noteRefusal(problems, socket, { reason: cause.message, cause });
     // Node.js leaves it open after the time limit of the handshake.
     socket.destroy();
   });
 }
 
-export function noteRefusal(problems: Problems, socket: TLSSocket, fault: string): void {
-  const [kind, , remedy] = kinds.find(([, cause]) => cause.test(fault)) ?? other;
+export function noteRefusal(problems: Problems, socket: TLSSocket, fault: Fault): void {
+  const code = codeOf(fault);
+  const [kind, , remedy] = kinds.find(([, codes]) => codes.some((it) => it === code)) ?? other;
   problems.note(`client-tls:${kind}`, {
     what: 'the TLS handshake of a client has failed',
     inEtcd: 'rejected connection on client endpoint',
-    cause: `${fault} (a caller from ${hostOf(socket)})`,
+    cause: `${fault.reason} (a caller from ${hostOf(socket)})`,
     remedy,
   });
 }

@@ -34,7 +34,7 @@ export class SecureServer extends Server {
       socket.on('error', () => {});
       const fault = await verdictOf(socket);
       if (fault === null) return onAccepted(socket);
-      if (problems) noteRefusal(problems, socket, fault);
+      if (problems) noteRefusal(problems, socket, { reason: fault });
       socket.destroy();
     });
   }

@@ -1,6 +1,9 @@
 /** The file of the audit log. */
 
 import { messageOf } from '../../../common/message-of.ts';
+import { phrase, setting } from '../../../common/phrase.ts';
+import { PhrasedError } from '../../../common/phrased-error.ts';
+import { systemCodeOf } from '../../../common/system-remedy.ts';
 import {
   LineFile,
   type LineFileOptions,
@@ -19,25 +22,28 @@ export function openAuditFile(path: string): Promise<OpenFile> {
   return openFile(path, 0o600).catch((error: unknown) => {
     const remedy =
       'name a file that this user may write, in a directory that exists, or a pipe that has a reader';
-    throw new Error(`--audit-log cannot be opened (${messageOf(error)}): ${remedy}`);
+    throw new PhrasedError(
+      phrase`${setting('audit-log')} cannot be opened (${messageOf(error)}): ${remedy}`,
+      { cause: error },
+    );
   });
 }
 
 export class AuditFile extends LineFile {
   constructor({ file, clock, problems }: AuditFileOptions) {
-    const report = (cause: string | null): void =>
-      problems.set('audit-log', cause === null ? null : problemOf(cause, file.path));
+    const report = (error: Error | null): void =>
+      problems.set('audit-log', error && problemOf(error, file.path));
     super({ file, clock, report });
   }
 }
 
-function problemOf(cause: string, file: string): Problem {
-  const remedy = /^(ENOSPC|EDQUOT|EFBIG)/.test(cause)
+function problemOf(error: Error, file: string): Problem {
+  const remedy = ['ENOSPC', 'EDQUOT', 'EFBIG'].includes(systemCodeOf(error) ?? '')
     ? 'make room on its disk, or rotate it'
     : 'check its directory, its permissions and its disk, or the program that reads it';
   return {
     what: 'the audit log cannot be written',
-    cause,
+    cause: error.message,
     remedy: `${remedy}. The member keeps serving, and buffers ${maxWaitingBytes >> 20} MiB of lines until then`,
     details: { file },
   };

@@ -8,7 +8,7 @@
 import { escapeControls } from '../../../common/escape-controls.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import { cancellation, type Method, type UnaryCall } from '../../../rpc/grpc/server.ts';
-import { apiError } from '../../api/errors.ts';
+import { isApiError } from '../../api/errors.ts';
 import { leaseRequest } from '../../api/lease.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import type { Log } from '../log/logger.ts';
@@ -130,7 +130,7 @@ export class AuditLog {
         if (hasCommand && (error === null || error === cancellation)) return;
         const isUnknown =
           !hasCommand &&
-          (error === cancellation || error?.message === apiError('timedOut').message);
+          (error === cancellation || (error !== null && isApiError(error, 'timedOut')));
         const outcome = error === null ? 'done' : isUnknown ? 'unknown' : 'refused';
         this.#write(request, { outcome, ...(error && { error: error.message }) }, request.subject);
       };

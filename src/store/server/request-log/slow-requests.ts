@@ -1,6 +1,7 @@
 /** Logs requests that took long, with their likely cause. */
 
 import { latin1 } from '../../../common/latin1.ts';
+import { ctl, phrase, setting } from '../../../common/phrase.ts';
 import { type NodeId, quorumValue } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Method } from '../../../rpc/grpc/server.ts';
@@ -52,7 +53,7 @@ const explainingRoundTrips = 3;
 const causes = {
   leader: {
     cause: 'the cluster had no leader, or its leader changed',
-    remedy: 'if this lasts or repeats, run `raftwright ctl doctor`',
+    remedy: phrase`if this lasts or repeats, run \`${ctl} doctor\``,
   },
   answer: {
     cause: 'its answer is large',
@@ -68,7 +69,7 @@ const causes = {
   },
   everything: {
     cause: 'it reads the whole history',
-    remedy: 'compact the history more often, for example by --auto-compaction-retention',
+    remedy: phrase`compact the history more often, for example by ${setting('auto-compaction-retention')}`,
   },
   load: {
     cause: 'many requests wait at this member',
@@ -76,7 +77,7 @@ const causes = {
   },
   distance: {
     cause: 'it waited for round trips to other members, which are far away',
-    remedy: 'raise --warning-unary-request-duration to three round trips or more',
+    remedy: phrase`raise ${setting('warning-unary-request-duration')} to three round trips or more`,
   },
   range: {
     cause: 'its range may have many keys. If not, a disk, the network or the processor was slow',
@@ -85,8 +86,7 @@ const causes = {
   },
   machine: {
     cause: 'it waited for a disk, the network, the processor, or a long request before it',
-    remedy:
-      'check the disks and the load of the members. If such times are normal here, raise --warning-unary-request-duration',
+    remedy: phrase`check the disks and the load of the members. If such times are normal here, raise ${setting('warning-unary-request-duration')}`,
   },
 } as const;
 

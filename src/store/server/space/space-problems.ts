@@ -1,5 +1,6 @@
 /** The problems that a lack of disk space causes, with their remedies. */
 
+import { ctl, either, phrase, rejoinSetting, type Text } from '../../../common/phrase.ts';
 import { sizeText } from '../../../common/size-text.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import type { SpaceAccount } from './account.ts';
@@ -14,8 +15,18 @@ const steadyReports = 5;
 const addSpace = (place: string): string =>
   `enlarge ${place}, or move files of other programs away from it`;
 
-const shrinkState =
-  'compact the history ("etcdctl compact REVISION"), or delete keys and then compact the history';
+export const compactCommand: Text = either({
+  operator: 'etcdctl compact REVISION',
+  programmer: phrase`${ctl} compaction REVISION`,
+});
+
+/** Only etcdctl has this command. The member also tries again by itself. */
+const orDefragment = either({
+  operator: ', or run "etcdctl defrag" at this member',
+  programmer: '',
+});
+
+const shrinkState = phrase`compact the history ("${compactCommand}"), or delete keys and then compact the history`;
 
 export interface Shortage {
   readonly accounts: readonly SpaceAccount[];
@@ -58,7 +69,7 @@ function nearlyFull({ path, totalBytes, freeBytes }: SpaceAccount): Problem {
   return {
     what: 'the file system is nearly full',
     cause: `${sizeText(freeBytes)} of ${sizeText(totalBytes)} are left for ${path}. When it is full, puts are refused`,
-    remedy: `${addSpace('it')}, or ${shrinkState}`,
+    remedy: phrase`${addSpace('it')}, or ${shrinkState}`,
   };
 }
 
@@ -76,7 +87,7 @@ function refusedPuts(account: SpaceAccount, { isShort, shortPeers }: Shortage): 
     return {
       what,
       cause: `${left} are left for ${path}, and the member keeps ${sizeText(margins.putFloorBytes)} for deletions and compactions`,
-      remedy: `${moreSpaceFor(account)}, or ${shrinkState}. ${end}`,
+      remedy: phrase`${moreSpaceFor(account)}, or ${shrinkState}. ${end}`,
     };
   }
   if (shortPeers.length === 0) return null;
@@ -85,7 +96,7 @@ function refusedPuts(account: SpaceAccount, { isShort, shortPeers }: Shortage): 
     what,
     peer,
     cause: `there is no space at ${peer}, and each write goes to all members`,
-    remedy: `give ${peer} more space, or stop ${peer} if the others are a majority, or ${shrinkState}. ${end}`,
+    remedy: phrase`give ${peer} more space, or stop ${peer} if the others are a majority, or ${shrinkState}. ${end}`,
   };
 }
 
@@ -103,7 +114,7 @@ function lostReserve(account: SpaceAccount): Problem | null {
   return {
     what: 'another program takes each byte that this member frees',
     cause: `${cause}, all in its reserve. The member refuses puts, and frees no more space`,
-    remedy: `stop that program. Then ${moreSpaceFor(account)}, or run "etcdctl defrag" at this member`,
+    remedy: phrase`stop that program. Then ${moreSpaceFor(account)}${orDefragment}`,
   };
 }
 
@@ -113,7 +124,7 @@ function noIntake(account: SpaceAccount, { kind, bytes }: Lack): Problem {
     return {
       what: "this member has no room for the leader's tables, and stays behind",
       cause: `it keeps its own tables until it has all new ones, and ${more}`,
-      remedy: `${moreSpaceFor(account)}. If the leader's tables fit without its own, stop it, empty that directory, and start it with --rejoin`,
+      remedy: phrase`${moreSpaceFor(account)}. If the leader's tables fit without its own, stop it, empty that directory, and start it with ${rejoinSetting}`,
     };
   }
   const what =

@@ -52,7 +52,7 @@ export function judgeCertificates(flags: MemberFlags): JudgedProblem[] {
       uses.push(...usesOf({ side, files, urls, isRenewed: false }, certificates));
     } catch (error) {
       const cause = messageOf(error);
-      const remedy = systemRemedy(cause) ?? 'correct or replace the file';
+      const remedy = systemRemedy(error) ?? 'correct or replace the file';
       unusable.push({ what: 'a certificate cannot be used', cause, remedy });
     }
   }

@@ -6,7 +6,7 @@ import type { Clock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import type { FileDamage } from '../../../storage/file-damage.ts';
 import type { Bootstrap } from '../cluster/bootstrap.ts';
-import { withAdvice } from '../log/advice.ts';
+import { type Failure, failureOfHalt } from '../log/advice.ts';
 import { surviving } from '../log/failed-tasks.ts';
 import { Problems } from '../log/problems.ts';
 import type { Setup } from './setup.ts';
@@ -47,6 +47,8 @@ export class Lifetime {
   damage: FileDamage | null = null;
   /** Not null if the member ends in order to heal. */
   consent: Consent | null = null;
+  /** The first failure that `noteFailure` has got. */
+  failure: Failure | null = null;
   /** The phase that creates the network sets it. */
   onDamage: () => void = () => {};
   readonly #setup: Pick<Setup, 'flags' | 'log'>;
@@ -88,14 +90,14 @@ export class Lifetime {
   }
 
   /** Logs why the member cannot continue. */
-  noteFailure(reason: string): void {
+  noteFailure(reason: string, cause: unknown): void {
     const { flags, log } = this.#setup;
+    const failure = failureOfHalt(reason, cause, flags.dataDir);
+    this.failure ??= failure;
     // A damaged member may still heal: see incarnations.ts.
     if (this.damage !== null) log('error', 'the damaged member cannot go on', { reason });
-    else {
-      const fields = { reason: withAdvice(reason, flags.dataDir), 'data-dir': flags.dataDir };
-      log('fatal', 'the member has stopped', fields);
-    }
+    else
+      log('fatal', 'the member has stopped', { reason: failure.text, 'data-dir': flags.dataDir });
     this.#ending.note(reason);
   }
 

@@ -70,7 +70,7 @@ export class Listeners implements Front {
       sides.push({
         side: 'client',
         files: flags.clientTls,
-        urls: flags.advertiseClientUrls,
+        urls: flags.isForOwnClient ? [] : flags.advertiseClientUrls,
         certificates: clientTls,
         renew: (renewed) => {
           for (const listener of this.#listeners) listener.renewTls(renewed);

@@ -161,8 +161,8 @@ export function createNetwork(
     problems,
     checkFiles: () => scrub.checkNow(),
     leave: () => void life.stop(),
-    fail: (reason) => {
-      life.noteFailure(reason);
+    fail: (error) => {
+      life.noteFailure(error.message, error);
       life.stopReplica();
     },
     startOver: (url, next) => {
@@ -237,7 +237,7 @@ export async function startRaft(
       },
       onSnapshotLoaded: (bytes) => storage.space.noteSnapshot(bytes),
       onSnapshotTaken: (bytes) => storage.space.noteSnapshot(bytes),
-      onHalted: (reason) => life.noteFailure(reason),
+      onHalted: (reason, _, cause) => life.noteFailure(reason, cause),
     }),
     onConnected: (connection) => {
       links = connection;

@@ -20,7 +20,7 @@ import type { Setup } from './setup.ts';
 
 /** A member that has started. */
 export interface Running
-  extends Readonly<Pick<Lifetime, 'ended' | 'wrongCluster' | 'damage' | 'consent'>> {
+  extends Readonly<Pick<Lifetime, 'ended' | 'failure' | 'wrongCluster' | 'damage' | 'consent'>> {
   readonly problems: Problems;
   /** Whether it leads, and a majority confirms that within this time. */
   leads(timeoutMs: number): Promise<boolean>;
@@ -61,6 +61,9 @@ async function runPhases(given: Setup, life: Lifetime): Promise<Running> {
   return {
     ended: life.ended,
     problems: life.problems,
+    get failure() {
+      return life.failure;
+    },
     get wrongCluster() {
       return life.wrongCluster;
     },

@@ -1,5 +1,6 @@
 /** The members of the cluster that continues that of etcd. */
 
+import { joined, phrase, setting, type Text } from '../../../common/phrase.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { isPeerUrl, tidy } from '../config/urls.ts';
 import { DataFault } from '../directory/data-fault.ts';
@@ -23,9 +24,11 @@ export function continuedCluster(
 ): Cluster | null {
   if (isOfLearner) {
     throw new DataFault(
-      "this is the directory of a learner. Take over etcd's voters, and then add this member again " +
-        'with a new data directory. If they name it as a member, restore a copy of their directory ' +
-        'here. If all voters are lost, use --force-new-cluster',
+      joined([
+        "this is the directory of a learner. Take over etcd's voters, and then add this member again",
+        'with a new data directory. If they name it as a member, restore a copy of their directory here.',
+        phrase`If all voters are lost, use ${setting('force-new-cluster', true)}`,
+      ]),
     );
   }
   const addresses = voters.map(({ peerURLs }) => peerURLs.map(tidy));
@@ -38,20 +41,25 @@ export function continuedCluster(
     [...initialCluster].find(([, stated]) => stated.some((url) => urls.includes(url)))?.[0] ?? '';
   const named = addresses.map((urls, at) => [voters[at]?.name || nameAt(urls), urls] as const);
   const cluster = new Map(named);
-  const refusal = (remedy: string): DataFault =>
+  const refusal = (remedy: Text): DataFault =>
     new DataFault(
-      `etcd's voters are ${named.map(([it, urls]) => `${it}=${urls.join()}`).join(', ')}. ${remedy}. ` +
-        'To continue as a single member, use --force-new-cluster',
+      joined([
+        phrase`etcd's voters are ${named.map(([it, urls]) => `${it}=${urls.join()}`).join(', ')}. ${remedy}.`,
+        phrase`To continue as a single member, use ${setting('force-new-cluster', true)}`,
+      ]),
     );
   if (!addresses.every(isUsable)) {
     throw refusal('The store cannot use one of these addresses: run etcdctl member update in etcd');
   }
   if (cluster.has('')) {
-    throw refusal('One has never started: remove it in etcd, or name it in --initial-cluster');
+    throw refusal(
+      phrase`One has never started: remove it in etcd, or name it in ${setting('initial-cluster')}`,
+    );
   }
   if (cluster.size < voters.length) {
     throw refusal('Each needs a name of its own: restart etcd with different --name flags');
   }
-  if (!cluster.has(name)) throw refusal(`This member is ${name}, and --name must be one of them`);
+  if (!cluster.has(name))
+    throw refusal(phrase`This member is ${name}, and ${setting('name')} must be one of them`);
   return cluster;
 }

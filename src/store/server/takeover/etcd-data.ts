@@ -2,6 +2,8 @@
 
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import { joined, phrase, raftwright, setting, type Text } from '../../../common/phrase.ts';
+import { PhrasedError } from '../../../common/phrased-error.ts';
 import { shellWord } from '../../../common/shell-word.ts';
 import { identityFile } from '../../../storage/identity.ts';
 import { readBootstrap } from '../cluster/bootstrap.ts';
@@ -23,14 +25,18 @@ export function checkEtcdData(flags: MemberFlags, log: Log): void {
   if (directory === undefined && (walDir === null || etcdSegmentsIn(walDir).length === 0)) return;
   if (!hasMember(dataDir) && isOutvoted(flags)) return;
   if (directory !== undefined) {
-    throw new Error(
-      `${directory} has the data of etcd. To start without it, move ${join(directory, 'member')} ` +
-        `away. To take it over, stop all members of etcd, and run: ${commandFor(directory, flags)}`,
+    throw new PhrasedError(
+      joined([
+        `${directory} has the data of etcd. To start without it, move ${join(directory, 'member')} away.`,
+        phrase`To take it over, stop all members of etcd, and run: ${commandFor(directory, flags)}`,
+      ]),
     );
   }
-  throw new Error(
-    `${walDir} has the log of etcd, but ${etcdDataDir} does not have its database. Correct ` +
-      '--data-dir. To start without that data, move the log away',
+  throw new PhrasedError(
+    joined([
+      `${walDir} has the log of etcd, but ${etcdDataDir} does not have its database.`,
+      phrase`Correct ${setting('data-dir')}. To start without that data, move the log away`,
+    ]),
   );
 }
 
@@ -65,10 +71,9 @@ function noteNewerData({ dataDir, etcdDataDir, walDir }: MemberFlags, log: Log):
 }
 
 /** It needs no addresses or certificates, because the members are in etcd's data. */
-function commandFor(directory: string, flags: MemberFlags): string {
+function commandFor(directory: string, flags: MemberFlags): Text {
   const { walDir, name, clusterToken, forcesNewCluster } = flags;
   const words = [
-    'raftwright',
     'restore',
     directory.replace(/^-/, './-'),
     `--name=${name}`,
@@ -76,5 +81,5 @@ function commandFor(directory: string, flags: MemberFlags): string {
     ...(walDir === null ? [] : [`--wal-dir=${walDir}`]),
     ...(forcesNewCluster ? [`--initial-cluster-token=${clusterToken}`, '--force-new-cluster'] : []),
   ];
-  return words.map(shellWord).join(' ');
+  return joined([raftwright, ...words.map(shellWord)]);
 }

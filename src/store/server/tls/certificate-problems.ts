@@ -1,5 +1,6 @@
 /** What is wrong with a member's own certificates, or will be soon. */
 
+import { phrase, setting, type Text } from '../../../common/phrase.ts';
 import { urlAddress, withoutZone } from '../../../common/socket-address.ts';
 import {
   allows,
@@ -129,7 +130,7 @@ const refusal = (file: string, cause: string, remedy: string): Finding => ({
 });
 
 /** Other members may have other flags and authorities, although that is rare. */
-const doubt = (file: string, cause: string, remedy: string): Finding => ({
+const doubt = (file: string, cause: string, remedy: Text): Finding => ({
   file,
   rank: ranks.doubtful,
   problem: { what: 'members with the same settings refuse this certificate', cause, remedy },
@@ -162,8 +163,8 @@ function chainProblems(use: CertificateUse, { path, fault }: Verdict): Finding[]
 function nameProblems({ side, files, cert, chain }: CertificateUse): Finding[] {
   const fault = side === 'peer' ? nameFault(chain[0], files.rules) : null;
   if (fault === null) return [];
-  const flag = `--peer-cert-allowed-${files.rules.hosts.length > 0 ? 'hostname' : 'cn'}`;
-  return [doubt(cert, `${cert} ${fault.text}`, `add its name to ${flag} at all members`)];
+  const flag = setting(`peer-cert-allowed-${files.rules.hosts.length > 0 ? 'hostname' : 'cn'}`);
+  return [doubt(cert, `${cert} ${fault.text}`, phrase`add its name to ${flag} at all members`)];
 }
 
 function revocationProblems(use: CertificateUse): Finding[] {
@@ -188,7 +189,7 @@ function signingProblems(use: CertificateUse): Finding[] {
   const problem = {
     what: 'a certificate does not work with TLS 1.2',
     cause: `${cert} has an ECDSA key, and its key usage lacks digitalSignature`,
-    remedy: `use only TLS 1.3 (--tls-min-version), or ${replace(use, cert, 'one whose key usage has digitalSignature')}`,
+    remedy: phrase`use only TLS 1.3 (${setting('tls-min-version')}), or ${replace(use, cert, 'one whose key usage has digitalSignature')}`,
   };
   return [{ file: cert, rank: isOnlyVersion ? ranks.refused : ranks.doubtful, problem }];
 }
@@ -203,13 +204,13 @@ function hostProblems(use: CertificateUse): Finding[] {
     .filter((host) => host !== '0.0.0.0' && host !== '::');
   const lacking = [...new Set(hosts)].filter((host) => !isFor(own.names, host)).join(', ');
   if (lacking === '') return [];
-  const flag = side === 'peer' ? '--initial-advertise-peer-urls' : '--advertise-client-urls';
+  const flag = setting(side === 'peer' ? 'initial-advertise-peer-urls' : 'advertise-client-urls');
   const members = files.rules.checksCalledHost ? 'Members refuse it' : 'Members accept it anyway';
   const effect = side === 'peer' ? members : 'Clients that check it refuse it';
   const problem = {
     what: 'a certificate does not match the advertised host',
     cause: `${cert} is for ${hostsOf(own)}, and not for ${lacking}. ${effect}`,
-    remedy: `correct ${flag}, or ${replace(use, cert, `one with ${lacking} among its subject alternative names`)}`,
+    remedy: phrase`correct ${flag}, or ${replace(use, cert, `one with ${lacking} among its subject alternative names`)}`,
   };
   return [{ file: cert, rank: side === 'peer' ? ranks.peerHost : ranks.clientHost, problem }];
 }

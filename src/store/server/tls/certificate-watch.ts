@@ -103,7 +103,7 @@ class Side {
       if (!hadFailed) return null;
       const cause = messageOf(error);
       const remedy =
-        systemRemedy(cause) ??
+        systemRemedy(error) ??
         'put complete PEM files there, and the key that matches the certificate';
       return { what: 'the earlier certificate stays in use', cause, remedy };
     }

@@ -122,7 +122,7 @@ const readerOf =
       if (isRenewal && isCutOff(contents)) throw new Error('it ends within a block of PEM');
       return take(contents);
     } catch (error) {
-      throw new Error(`cannot use ${file}: ${messageOf(error)}`);
+      throw new Error(`cannot use ${file}: ${messageOf(error)}`, { cause: error });
     }
   };
 

@@ -38,6 +38,6 @@ export class RevocationList {
   }
 
   #fault(cause: unknown): Error {
-    return new Error(`cannot use ${this.#file}: ${messageOf(cause)}`);
+    return new Error(`cannot use ${this.#file}: ${messageOf(cause)}`, { cause });
   }
 }

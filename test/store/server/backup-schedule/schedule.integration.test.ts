@@ -128,7 +128,7 @@ test('a damaged backup is reported and replaced, and does not count among those 
   const damaged = join(all.directory, all.backups()[0]?.name ?? '');
   writeFileSync(damaged, 'x', { flag: 'r+' });
   await all.pass(minute);
-  assert.ok(problems.get('backup-damaged')?.cause.includes(damaged));
+  assert.ok(`${problems.get('backup-damaged')?.cause}`.includes(damaged));
   assert.deepEqual(all.numbers, [3, 2, 1]);
   rmSync(damaged);
   await all.pass(minute);

@@ -250,6 +250,7 @@ test('a removed member ends when the others can do without it, even if it was aw
       machine: { roster: known },
       network: {},
       status: () => status,
+      hasCaughtUp: () => true,
       flags: parseMemberFlags(['--data-dir', dataDir], {}),
       identity: () => 'x',
       problems: { set() {} },

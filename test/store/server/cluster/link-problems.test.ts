@@ -11,8 +11,14 @@ import {
   type Failure,
   linkProblem,
 } from '../../../../src/store/server/cluster/link-problems.ts';
+import type { Fault } from '../../../../src/store/server/net/fault-codes.ts';
 import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
-import { askNode, parseAddress, type TcpNetworkOptions } from '../../../../src/transport/index.ts';
+import {
+  askNode,
+  parseAddress,
+  type TcpNetworkOptions,
+  type TcpObserver,
+} from '../../../../src/transport/index.ts';
 import { callFault } from '../../../../src/transport/tcp/faults.ts';
 import { frame } from '../../../../src/transport/tcp/frames.ts';
 import { helloBody } from '../../../../src/transport/tcp/hello.ts';
@@ -36,7 +42,7 @@ const expired = between('2001', '2002');
 const early = between('2201', '2202');
 
 function remedyOf(failure: Failure): string {
-  return linkProblem(failure, { name: 'a', url: 'http://10.0.0.1:2380' }, true).remedy;
+  return `${linkProblem(failure, { name: 'a', url: 'http://10.0.0.1:2380' }, true).remedy}`;
 }
 
 async function remedyAt(address: string, tls?: Tls, clock = stoppedClock): Promise<string> {
@@ -48,13 +54,22 @@ async function remedyAt(address: string, tls?: Tls, clock = stoppedClock): Promi
 async function nodeWith(t: TestContext, tls: Tls, clock = stoppedClock) {
   const addresses = await freeAddresses('a');
   const introduction = async (): Promise<string> => 'the secret';
-  const node = await openStation('a', addresses, { ...(tls && { tls }), clock, introduction });
+  const faults: Fault[] = [];
+  const observer: TcpObserver = {
+    onTurnedAway: (_peer, reason, _about, caller) => faults.push({ reason, cause: caller?.cause }),
+  };
+  const node = await openStation('a', addresses, {
+    ...(tls && { tls }),
+    clock,
+    introduction,
+    observer,
+  });
   t.after(() => node.links.close());
   const remedy = async (): Promise<string> => {
-    await until('the caller is refused', () => node.told.length > 0);
-    return callerProblem(node.told.join()).remedy;
+    await until('the caller is refused', () => faults.length > 0);
+    return faults.map((fault) => callerProblem(fault).remedy).join();
   };
-  return { address: addresses['a'] ?? '', told: node.told, remedy };
+  return { address: addresses['a'] ?? '', faults, remedy };
 }
 
 async function served(t: TestContext, server: Server): Promise<string> {
@@ -123,7 +138,7 @@ test('a caller that never begins its handshake is closed, and is not reported', 
   const node = await nodeWith(t, { ...own, ca: own.cert });
   const stranger = new Stranger(node.address);
   await until('it is closed', () => stranger.isClosed);
-  assert.deepEqual(node.told, []);
+  assert.deepEqual(node.faults, []);
 });
 
 test('errors of the network that a test cannot cause have their remedies', () => {
@@ -133,7 +148,22 @@ test('errors of the network that a test cannot cause have their remedies', () =>
     ['ETIMEDOUT', /firewall/],
     ['EMFILE', /ulimit/],
   ] as const) {
-    const reason = callFault(new Socket(), Object.assign(new Error(code), { code }));
-    assert.match(remedyOf({ kind: 'unreachable', reason }), remedy);
+    const cause = callFault(new Socket(), Object.assign(new Error(code), { code }));
+    assert.match(remedyOf({ kind: 'unreachable', reason: cause.message, cause }), remedy);
+  }
+});
+
+test('a name in a refusal does not change its remedy', () => {
+  for (const name of ['a', 'certificate has expired', 'timed out', 'too old', 'the caller']) {
+    for (const [reason, remedy] of [
+      [`this is node ${name}, and not b`, /leads to the wrong member/],
+      [`this is the cluster "${name}", and not "b"`, /same --initial-cluster-token/],
+      [`${name} is no peer of b, which was not told its address`, /member add/],
+      [`its certificate has a common name that is not allowed: "${name}"`, /allowed-cn/],
+      [`its certificate is not acceptable: its authority "${name}" is odd`, /without this fault/],
+      [`its certificate is not acceptable: its authority "${name}" has expired`, /^renew/],
+    ] as const) {
+      assert.match(remedyOf({ kind: 'refused', reason }), remedy);
+    }
   }
 });

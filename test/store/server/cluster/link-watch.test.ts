@@ -3,11 +3,16 @@ import { test } from 'node:test';
 import { LinkWatch } from '../../../../src/store/server/cluster/link-watch.ts';
 import { Search } from '../../../../src/store/server/cluster/search.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { ConnectionFault } from '../../../../src/transport/index.ts';
 import { ended, told } from '../log/told.ts';
 
 const url = 'http://10.0.0.2:2380';
-const closedPort = 'the connection was refused (connect ECONNREFUSED)';
-const expired = 'the certificate of the caller has expired';
+const cause = new ConnectionFault(
+  'portClosed',
+  'the connection was refused (connect ECONNREFUSED)',
+);
+const closedPort = { reason: cause.message, cause };
+const expired = { reason: 'the certificate of the caller has expired' };
 
 /** A member that is connected with b, whose name is bert. */
 function connected() {
@@ -54,8 +59,8 @@ test('the problem of a member ends with its removal', async () => {
 
 test('a refusal is told soon, with the side that must act', async () => {
   const { clock, links, textOf } = connected();
-  links.noteVerdict('b', { kind: 'refused', reason: expired });
-  links.noteDisconnected('b', 'not welcome');
+  links.noteVerdict('b', { kind: 'refused', ...expired });
+  links.noteDisconnected('b', { reason: 'not welcome' });
   await clock.advance(4000);
   assert.match(textOf('peer:bert'), /refuses this one.*renew --peer-cert-file of this member/);
 });
@@ -89,12 +94,12 @@ test('a member that calls from another address gets the command to move it', asy
 });
 
 for (const [name, reason] of [
-  ['b', expired],
-  ['new', 'new is no peer of a'],
+  ['b', expired.reason],
+  ['new', 'new is no peer of a, which was not told its address'],
 ] as const) {
   test(`a caller is only reported if it goes on, and is no member's problem: ${reason}`, async () => {
     const { clock, links, lines } = connected();
-    clock.every(2000, () => links.noteCaller({ host: '10.0.0.7', name }, reason));
+    clock.every(2000, () => links.noteCaller({ host: '10.0.0.7', name }, { reason }));
     await clock.advance(name === 'b' ? 4000 : 9000);
     assert.equal(lines.length, 0);
     await clock.advance(100_000);
@@ -108,12 +113,12 @@ test('a member that joins says why each address does not answer', async () => {
   const flags = parseMemberFlags(['--name', 'a', '--initial-cluster', cluster], {});
   const search = new Search(flags, clock, problems);
   clock.every(250, () => {
-    search.noteAsked(url, { kind: 'unreachable', reason: closedPort });
-    search.noteObstacle({ cause: 'nobody answers', remedy: 'wait' });
+    search.noteAsked(url, { kind: 'unreachable', ...closedPort });
+    search.noteObstacle({ code: 'NO_MAJORITY', cause: 'nobody answers', remedy: 'wait' });
   });
   await clock.advance(50_000);
   assert.match(textOf(`peer:${url}`), /start bert/);
-  assert.deepEqual(search.causes, [`${url}: ${closedPort}`]);
+  assert.deepEqual(search.causes, [`${url}: ${closedPort.reason}`]);
   search.end();
   const warnings = ['warn: a member cannot be reached', 'warn: this member cannot join yet'];
   assert.deepEqual(lines, [...warnings, ended, ended]);

@@ -328,7 +328,7 @@ test('calls that meet a damaged table end as UNAVAILABLE, and the doctor names i
     // A command cannot be skipped, so the only member ends.
     const write = await post(port, 'kv/deleterange', { ...all, prev_kv: true });
     assert.equal(write.body['code'], 14);
-    assert.match((await member.ended) ?? '', /\.table, byte \d+ is damaged.*restore a backup/);
+    assert.match(`${(await member.ended)?.text}`, /\.table, byte \d+ is damaged.*restore a backup/);
     assert.doesNotMatch(lines.join(), /as a bug/);
   } finally {
     await member.stop();

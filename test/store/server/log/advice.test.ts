@@ -8,7 +8,10 @@ import { StoreRefusal } from '../../../../src/storage/index.ts';
 import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { realHost } from '../../../../src/store/server/host.ts';
-import { withAdvice } from '../../../../src/store/server/log/advice.ts';
+import { failureOf, failureOfHalt } from '../../../../src/store/server/log/advice.ts';
+
+const withAdvice = (error: unknown, directory: string): string =>
+  `${failureOf(error, directory).text}`;
 
 const destructive = /\b(delete|remove|empty directory|aside)\b/i;
 
@@ -21,10 +24,17 @@ for (const [message, remedy] of [
   ['listen EACCES: permission denied', /CAP_NET_BIND_SERVICE/],
 ] as const) {
   test(`"${message}" gets its own remedy once, from whichever part it comes`, () => {
-    const refusal = new StoreRefusal('failed', 'data', message, 'data');
-    const fault = new EngineFault('failed', 'data', message);
-    for (const error of [new Error(message), refusal, refusal.message, fault, fault.message]) {
-      const advice = withAdvice(error, 'data');
+    const [, syscall, code] = /^(?:(\w+) )?(E[A-Z]+)/.exec(message) ?? [];
+    const cause = Object.assign(new Error(message), { code, syscall });
+    const errors = [
+      cause,
+      new StoreRefusal('failed', 'data', message, 'data', cause),
+      new EngineFault('failed', 'data', message, cause),
+    ];
+    for (const advice of errors.flatMap((error) => [
+      withAdvice(error, 'data'),
+      `${failureOfHalt(error.message, error, 'data').text}`,
+    ])) {
       assert.equal(advice.split(remedy).length, 2, advice);
       assert.doesNotMatch(advice, destructive);
     }
@@ -36,7 +46,8 @@ test('only damage leads to the replacement of a member', () => {
     assert.doesNotMatch(new StoreRefusal(problem, 'data', 'it is so', 'data').message, destructive);
   }
   const fault = new EngineFault('damaged', 'data/state/0000000001.table', 'it has changed');
-  for (const error of [fault, fault.message]) assert.match(withAdvice(error, 'data'), /wal verify/);
+  assert.match(withAdvice(fault, 'data'), /wal verify/);
+  assert.match(`${failureOfHalt(fault.message, fault, 'data').text}`, /wal verify/);
 });
 
 test('a list of members that cannot be opened is not called damaged', async (t) => {

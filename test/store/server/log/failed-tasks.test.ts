@@ -3,11 +3,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { systemCodeOf } from '../../../../src/common/system-remedy.ts';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import { answerHttp, type HttpOptions } from '../../../../src/store/server/http/http-routes.ts';
-import { surviving, systemCodeOf } from '../../../../src/store/server/log/failed-tasks.ts';
+import { surviving } from '../../../../src/store/server/log/failed-tasks.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import type { HttpExchange } from '../../../../src/store/server/net/http-exchange.ts';

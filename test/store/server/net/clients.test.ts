@@ -122,7 +122,7 @@ test('at the limit, a new connection replaces an idle one, or is refused', async
   watching.client.hasCalled = true;
   between.client.hasCalled = true;
   assert.equal(connect().client, null);
-  assert.match(noted[0]?.cause ?? '', /limit of open files allows 3/);
+  assert.match(`${noted[0]?.cause}`, /limit of open files allows 3/);
   await clock.advance(1000);
   connect().client.calls.add(100);
   assert.deepEqual([between.socket.isClosed, unused.socket.isClosed], [false, true]);

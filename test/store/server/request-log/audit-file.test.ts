@@ -33,7 +33,9 @@ async function world(name: string) {
       await disk.ready;
       if (disk.room === 0) {
         disk.failures++;
-        throw new Error('ENOSPC: no space left on device, write');
+        throw Object.assign(new Error('ENOSPC: no space left on device, write'), {
+          code: 'ENOSPC',
+        });
       }
       const written = await real.handle.write(bytes.subarray(0, offset + disk.room), offset);
       disk.room -= written.bytesWritten;

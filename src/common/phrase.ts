@@ -1,0 +1,97 @@
+/**
+ * Sentences that name settings and commands. An operator knows those as flags and etcdctl, and the programmer of an
+ * embedded store as options and `npx raftwright ctl`. So a phrase keeps them apart from its other words, which may be
+ * a user's, until its reader is known. As a string, it has the operator's words.
+ *
+ * ```ts
+ * phrase`correct ${setting('initial-cluster')}, or run "${etcdctl} member remove ${id}"`
+ * ```
+ */
+
+export interface SettingMention {
+  readonly kind: 'setting';
+  /** The name of the flag, without dashes. */
+  readonly name: string;
+  /** The value to give it. True turns a switch on, and null leaves the value to the reader. */
+  readonly value: string | true | null;
+  /** Whether a word such as "its" or "the same" comes before it. */
+  readonly hasDeterminer: boolean;
+}
+
+export type Mention =
+  | SettingMention
+  /** The beginning of a command line. */
+  | { readonly kind: 'program'; readonly name: 'etcdctl' | 'raftwright ctl' | 'raftwright' }
+  | { readonly kind: 'choice'; readonly operator: Text; readonly programmer: Text };
+
+type Part = string | Mention;
+
+export type Text = string | Phrase;
+
+export class Phrase {
+  readonly parts: readonly Part[];
+
+  constructor(parts: readonly Part[]) {
+    this.parts = parts;
+  }
+
+  /** @param word gives the words for a setting or a command */
+  worded(word: (mention: Mention) => string): string {
+    return this.parts.map((part) => (typeof part === 'string' ? part : word(part))).join('');
+  }
+
+  toString(): string {
+    return this.worded(forOperator);
+  }
+
+  toJSON(): string {
+    return this.toString();
+  }
+}
+
+function forOperator(mention: Mention): string {
+  switch (mention.kind) {
+    case 'setting':
+      return `--${mention.name}${typeof mention.value === 'string' ? ` ${mention.value}` : ''}`;
+    case 'program':
+      return mention.name;
+    case 'choice':
+      return String(mention.operator);
+  }
+}
+
+const partsOf = (text: Text | number): readonly Part[] =>
+  text instanceof Phrase ? text.parts : [String(text)];
+
+export const phrase = (
+  words: TemplateStringsArray,
+  ...inserted: readonly (Text | number)[]
+): Phrase => new Phrase(words.flatMap((word, at) => [word, ...partsOf(inserted[at] ?? '')]));
+
+export const joined = (texts: readonly Text[], separator = ' '): Phrase =>
+  new Phrase(texts.flatMap((text, at) => [at === 0 ? '' : separator, ...partsOf(text)]));
+
+/** A flag of a member, by its name without dashes. */
+export const setting = (name: string, value: SettingMention['value'] = null): Phrase =>
+  new Phrase([{ kind: 'setting', name, value, hasDeterminer: false }]);
+
+/** Like `setting`, after a word such as "its" or "the same". */
+export const bareSetting = (name: string): Phrase =>
+  new Phrase([{ kind: 'setting', name, value: null, hasDeterminer: true }]);
+
+export const rejoinSetting: Phrase = setting('rejoin', true);
+
+export const etcdctl: Phrase = new Phrase([{ kind: 'program', name: 'etcdctl' }]);
+export const ctl: Phrase = new Phrase([{ kind: 'program', name: 'raftwright ctl' }]);
+export const raftwright: Phrase = new Phrase([{ kind: 'program', name: 'raftwright' }]);
+
+/** For advice that differs in more than names. */
+export const either = (choice: { readonly operator: Text; readonly programmer: Text }): Phrase =>
+  new Phrase([{ kind: 'choice', ...choice }]);
+
+/** The flags that a text names to an operator. */
+export const settingsIn = (text: Text): string[] =>
+  partsOf(text).flatMap((part) => {
+    if (typeof part === 'string' || part.kind === 'program') return [];
+    return part.kind === 'setting' ? part.name : settingsIn(part.operator);
+  });

@@ -1,0 +1,30 @@
+/** Errors that keep their code and the parts of their message. */
+
+import { messageOf } from './message-of.ts';
+import type { Text } from './phrase.ts';
+
+/** Why a member does not start, for programs. docs/store/in-your-program.md explains each. */
+export type FailureCode =
+  | 'DIRECTORY_IN_USE'
+  | 'DIRECTORY_DAMAGED'
+  | 'DIRECTORY_MISMATCH'
+  | 'DIRECTORY_LOST'
+  | 'MEMBER_REMOVED'
+  | 'MEMBER_NOT_ADDED'
+  | 'NO_MAJORITY'
+  | 'VERSION_TOO_OLD';
+
+export class PhrasedError extends Error {
+  readonly text: Text;
+  readonly failureCode: FailureCode | null;
+
+  constructor(text: Text, options: ErrorOptions & { readonly code?: FailureCode } = {}) {
+    super(String(text), options);
+    this.text = text;
+    this.failureCode = options.code ?? null;
+  }
+}
+
+/** Like `messageOf`, but it keeps a phrase. */
+export const textOf = (error: unknown): Text =>
+  error instanceof PhrasedError ? error.text : messageOf(error);

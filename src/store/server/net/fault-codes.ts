@@ -1,0 +1,90 @@
+/**
+ * Gives a code to the reason why a connection has failed.
+ *
+ * A refusal is only a text: the protocol between members and a `Verifier` carry nothing else, and earlier versions send
+ * the same texts. Each pattern is anchored at the beginning, so that the names within a refusal do not count.
+ */
+
+import { ConnectionFault, type ConnectionFaultCode } from '../../../transport/index.ts';
+
+export interface Fault {
+  readonly reason: string;
+  /** The error behind the reason, if it has happened in this process. */
+  readonly cause?: Error | undefined;
+}
+
+const certificateCodes = [
+  'noCertificate',
+  'revoked',
+  'revocationList',
+  'commonName',
+  'allowedHost',
+  'callerAddress',
+  'calledHost',
+  'expired',
+  'notValidYet',
+  'unacceptable',
+  'authority',
+  'purpose',
+] as const;
+
+export type FaultCode =
+  | ConnectionFaultCode
+  | (typeof certificateCodes)[number]
+  | 'callerHasTls'
+  | 'http'
+  | 'otherRestore'
+  | 'otherCluster'
+  | 'otherNode'
+  | 'version'
+  | 'twin'
+  | 'otherHistory'
+  | 'noPeer'
+  | 'removed';
+
+/** The dates of an authority count like those of the certificate itself. */
+const orAuthority = '(?:is not acceptable: its authority "(?:[^"\\\\]|\\\\.)*" )?';
+
+const certificate = (fault: string): RegExp =>
+  RegExp(`^(?:its certificate|the certificate of the caller) (?:${fault})`);
+
+/** The first that fits counts. Those that begin with a name come last. */
+const refusals: readonly (readonly [FaultCode, RegExp])[] = [
+  ['noCertificate', /^the caller has no certificate/],
+  ['revoked', certificate('is revoked')],
+  ['revocationList', certificate('is refused, because the revocation list')],
+  ['commonName', certificate('has a common name that is not allowed')],
+  ['allowedHost', certificate('is for no host that is allowed')],
+  ['callerAddress', certificate('is not for the address')],
+  ['calledHost', certificate('is not for the host')],
+  ['expired', certificate(`${orAuthority}has expired`)],
+  ['notValidYet', certificate(`${orAuthority}is not valid yet`)],
+  ['unacceptable', certificate('is not acceptable')],
+  ['authority', certificate('is signed by an authority that is not trusted|cannot be verified')],
+  ['purpose', certificate('does not allow (?:client|server)Auth')],
+  ['callerHasTls', /^the caller speaks TLS,/],
+  ['http', /^the caller speaks HTTP,/],
+  ['otherRestore', /^this is the cluster ".* restored as /],
+  ['otherCluster', /^this is the cluster "/],
+  ['otherNode', /^this is node /],
+  ['version', /^the caller speaks version |^this member's version \(/],
+  ['twin', /^another process goes by the name /],
+  ['otherHistory', /^another directory has taken |^the cluster \S+ knows another directory as /],
+  ['otherHistory', /^.+ belongs to the cluster \S+, and |^.+ have different histories, because /],
+  ['version', /^.+ tells of none: it is of an earlier version/],
+  ['noPeer', /^.+ is no peer of .+, which was not told its address/],
+  ['removed', /^.+ was removed from the cluster/],
+];
+
+/** Null for an error of the system, and for an unknown refusal. */
+export function codeOf({ reason, cause }: Fault): FaultCode | null {
+  if (cause instanceof ConnectionFault) return cause.fault;
+  return refusals.find(([, pattern]) => pattern.test(reason))?.[0] ?? null;
+}
+
+export const isOfCertificate = (code: FaultCode | null): boolean =>
+  certificateCodes.some((known) => known === code);
+
+/** The reason, with a name in place of "the caller" if it begins with that or its certificate. */
+export const withCaller = (reason: string, name: string): string =>
+  reason.replace(/(?<=^|^the certificate of )the caller/, () => name);

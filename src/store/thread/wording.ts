@@ -1,0 +1,54 @@
+/** Words a member's phrases for the programmer who embeds it, and who has options and `npx raftwright ctl`. */
+
+import { type Mention, Phrase, type SettingMention, type Text } from '../../common/phrase.ts';
+import { shellWord } from '../../common/shell-word.ts';
+import type { Embedding } from '../embedded/messages.ts';
+
+/** The option from which each flag comes, unless the option `flags` has that flag. */
+const optionsByFlag: ReadonlyMap<string, string> = new Map([
+  ['name', 'name'],
+  ['data-dir', 'directory'],
+  ['initial-cluster', 'peers'],
+  ['listen-peer-urls', 'peers'],
+  ['initial-advertise-peer-urls', 'peers'],
+  ['listen-client-urls', 'listen'],
+  ['advertise-client-urls', 'listen'],
+  ['cert-file', 'tls.certFile'],
+  ['peer-cert-file', 'tls.certFile'],
+  ['key-file', 'tls.keyFile'],
+  ['peer-key-file', 'tls.keyFile'],
+  ['trusted-ca-file', 'tls.caFile'],
+  ['peer-trusted-ca-file', 'tls.caFile'],
+  ['backup-dir', 'backups.directory'],
+  ['backup-interval', 'backups.intervalMs'],
+  ['backup-keep', 'backups.keep'],
+]);
+
+function settingFor(
+  { name, value, hasDeterminer }: SettingMention,
+  { writtenFlags }: Embedding,
+): string {
+  const isWritten = writtenFlags.includes(name);
+  const option = isWritten ? undefined : optionsByFlag.get(name);
+  if (option !== undefined) return `${hasDeterminer ? '' : 'the '}option ${option}`;
+  if (hasDeterminer || (isWritten && value === null)) return `--${name}`;
+  return `flags: ['--${name}${value === true ? '' : `=${value ?? '…'}`}']`;
+}
+
+/** @param endpoint where the member serves clients; null if it does not */
+export function forProgrammer(text: Text, embedding: Embedding, endpoint: string | null): string {
+  const ctl = ['ctl', '--endpoints', endpoint ?? 'ENDPOINT', ...embedding.ctlFlags];
+  let hasPlaceholder = false;
+  const worded = (it: Text): string => (it instanceof Phrase ? it.worded(word) : it);
+  function word(mention: Mention): string {
+    if (mention.kind === 'setting') return settingFor(mention, embedding);
+    if (mention.kind === 'choice') return worded(mention.programmer);
+    if (mention.name === 'raftwright') return 'npx raftwright';
+    hasPlaceholder = endpoint === null;
+    return `npx raftwright ${ctl.map(shellWord).join(' ')}`;
+  }
+  const advice = worded(text);
+  return hasPlaceholder
+    ? `${advice}. ENDPOINT is in store.endpoints of a member that runs`
+    : advice;
+}

@@ -19,6 +19,7 @@ import {
   statusResponse,
 } from '../../store/api/maintenance.ts';
 import type { Channel } from '../../store/client/channel.ts';
+import { ClosedByServer } from '../../store/client/connecting.ts';
 import { StoreError } from '../../store/client/index.ts';
 import { explanationOf, type Session } from './session.ts';
 
@@ -136,11 +137,10 @@ export function hostOf(url: string): string {
   return host && port ? addressText({ host, port }) : rest;
 }
 
-/** A server that closes the connection is there, and usually wants TLS or another certificate. */
 const isSilence = (error: unknown): boolean =>
   (error instanceof GrpcError || error instanceof StoreError) &&
   (error.code === codes.unavailable || error.code === codes.deadlineExceeded) &&
-  !error.message.includes('the server has closed the connection');
+  !(error instanceof ClosedByServer);
 
 /**
  * Asks one member, once. It does so without the user, too, because a login needs a majority, and the store may not

@@ -25,6 +25,9 @@ const connectedAfterMs = new WeakMap<Endpoint, number>();
 const headStartMsOf = (endpoint: Endpoint): number =>
   Math.max(leastHeadStartMs, 2 * (connectedAfterMs.get(endpoint) ?? 0));
 
+/** A server is there, but has closed a new connection. Usually it wants TLS, or another certificate. */
+export class ClosedByServer extends GrpcError {}
+
 /**
  * Connects to the server that answers first. Earlier ones have a head start.
  *
@@ -61,7 +64,10 @@ export function connectToAny(
           cancelTimer();
           const isPassing = faults.some(({ code }) => code === codes.unavailable);
           const text = faults.map(({ message }) => message).join('; ');
-          reject(new GrpcError(isPassing ? codes.unavailable : fault.code, text));
+          const Joined = faults.some((it) => it instanceof ClosedByServer)
+            ? ClosedByServer
+            : GrpcError;
+          reject(new Joined(isPassing ? codes.unavailable : fault.code, text));
         },
       );
     };
@@ -77,9 +83,9 @@ async function connectTo(endpoint: Endpoint, closed: AbortSignal): Promise<GrpcC
   return new Promise((resolve, reject) => {
     const socket = tls ? connectSecurely(address, tls) : connectTcp(address);
     addAbortSignal(closed, socket);
-    const fail = (code: number, text: string): void => {
+    const fail = (code: number, text: string, Fault = GrpcError): void => {
       cancelTimer();
-      reject(new GrpcError(code, `${name}: ${text}`));
+      reject(new Fault(code, `${name}: ${text}`));
       socket.destroy();
     };
     const late = () => fail(codes.unavailable, `no answer within ${answerMs / 1000} s`);
@@ -99,7 +105,7 @@ async function connectTo(endpoint: Endpoint, closed: AbortSignal): Promise<GrpcC
       ? 'It may want another client certificate'
       : 'If it uses TLS, write https://';
     const text = `the server has closed the connection. ${reason}`;
-    socket.once('close', () => fail(codes.unavailable, text));
+    socket.once('close', () => fail(codes.unavailable, text, ClosedByServer));
     socket.once(tls ? 'secureConnect' : 'connect', () => {
       if (socket.destroyed) return;
       const client = new GrpcClient(socket, path === undefined ? name : 'localhost');

@@ -106,7 +106,10 @@ export async function addMember(channel: Channel, address: unknown): Promise<Mem
   }
   const scheme = /^(?:https|unixs):/.test(otherUrl) ? 'https' : 'http';
   const url = /^(?:\w+:\/\/|unixs?:\D)/.test(address) ? address : `${scheme}://${address}`;
-  const request = memberAddRequest.encode({ peerURLs: [url] });
+  // A URL escapes the % before a zone.
+  const request = memberAddRequest.encode({
+    peerURLs: [url.replace(/(?<=\[[^%]*)%(?!25[^\]])/, '%25')],
+  });
   const { member } = memberAddResponse.decode(await change(channel, 'MemberAdd', request));
   if (member === undefined) throw new StoreError(codes.internal, 'the answer has no member', true);
   return toMember(member);

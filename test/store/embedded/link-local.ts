@@ -20,7 +20,7 @@ const start = (name: string, host: string): Promise<Store> =>
     peers,
     directory: join(directory, name),
     listen: `[${host}%${zone}]:2379`,
-    flags: scheme === 'https' ? ['--peer-auto-tls'] : [],
+    flags: ['--strict-reconfig-check=false', ...(scheme === 'https' ? ['--peer-auto-tls'] : [])],
     timeoutMs: hangMs,
     log() {},
   });
@@ -39,4 +39,7 @@ for (const value of ['first', 'second']) {
   const ctl = ['ctl', `--endpoints=${a.endpoints}`, '--command-timeout=1000s'];
   const { stdout } = await run(repositoryFile('bin/raftwright'), [...ctl, 'member', 'list']);
   assert.ok(stdout.includes(`${scheme}://[fe80::1%25${zone}]:2380`), stdout);
+  if (value === 'first') continue;
+  const { peerUrls } = await a.client.addMember(`[fe80::3%${zone}]:2380`);
+  assert.deepEqual(peerUrls, [`${scheme}://[fe80::3%25${zone}]:2380`]);
 }

@@ -19,7 +19,10 @@ class World {
   isLosing = false;
 
   constructor(reports: readonly Report[], { delayMs = 1, patienceMs = 200 } = {}) {
-    const machine = { access: { isRoot: (user: string) => user === 'root' } };
+    const machine = {
+      keyspace: { revision: 1 },
+      access: { isRoot: (user: string) => user === 'root' },
+    };
     for (const own of reports) {
       const member = {
         header: () => new Uint8Array(0),

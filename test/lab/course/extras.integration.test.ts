@@ -9,15 +9,27 @@ import { stages } from '../../../src/lab/course/stages.ts';
 import { isDeep } from '../../tiers.ts';
 import { snapshotVariants, withPreVote, withSnapshots } from './extras.ts';
 import { type Replacement, shortRaft } from './short-raft.ts';
-import { variants } from './variants.ts';
+import { ownTerms, variants } from './variants.ts';
 
-test('a program with both extras passes all stages', async () => {
-  const program = shortRaft([...withSnapshots, ...withPreVote]);
-  for (const stage of stages) {
-    const short = stage.number === 12 && !isDeep ? wholeCluster({ from: 1, to: 2 }) : stage;
-    assert.equal((await short.check(program))?.mistake.message, undefined, stage.title);
-  }
-});
+const numberings: Record<string, readonly Replacement[]> = {
+  'counts its terms': [],
+  'skips terms': [
+    ...ownTerms,
+    ["'PreVote', term: this.currentTerm + 1", "'PreVote', term: this.nextTerm()"],
+    ['this.wire.id, this.currentTerm + 1', 'this.wire.id, this.nextTerm()'],
+    ['term !== this.currentTerm + 1', 'term !== this.nextTerm()'],
+  ],
+};
+
+for (const [name, numbering] of Object.entries(numberings)) {
+  test(`a program with both extras passes all stages if it ${name}`, async () => {
+    const program = shortRaft([...withSnapshots, ...withPreVote, ...numbering]);
+    for (const stage of stages) {
+      const short = stage.number === 12 && !isDeep ? wholeCluster({ from: 1, to: 2 }) : stage;
+      assert.equal((await short.check(program))?.mistake.message, undefined, stage.title);
+    }
+  });
+}
 
 for (const [name, variant] of Object.entries(snapshotVariants)) {
   test(`Snapshots: a program passes with ${name}`, async () => {

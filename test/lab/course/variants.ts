@@ -1,6 +1,6 @@
 /** Correct programs of unusual design, as changes of the short Raft. Each must pass stages 0 to 12. */
 
-import type { Replacement } from './short-raft.ts';
+import { before, type Replacement } from './short-raft.ts';
 
 const noOp: readonly Replacement[] = [
   [
@@ -84,6 +84,18 @@ if (body.type === 'PreVoteResult' && body.voteGranted) {
   ['enterTerm(term: number): void {', 'enterTerm(term: number): void { this.preVotes = null;'],
 ];
 
+/** As with the ballots of Paxos, no two nodes campaign in the same term. */
+export const ownTerms: readonly Replacement[] = [
+  ['this.enterTerm(this.currentTerm + 1);', 'this.enterTerm(this.nextTerm());'],
+  before(
+    '  startElection(): void {',
+    `nextTerm() {
+  const round = Math.floor(this.currentTerm / 100) + 1;
+  return 100 * round + Number(this.wire.id.slice(1));
+}`,
+  ),
+];
+
 const sendingEvery = (ms: number): Replacement[] => [
   [
     'this.wire = wire;',
@@ -119,6 +131,9 @@ export const variants: { readonly [name: string]: readonly Replacement[] } = {
   ],
   'the shortest timeouts': shortestTimeouts,
   'the longest timeouts': longestTimeouts,
+  'a candidate skips a term': [['this.currentTerm + 1', 'this.currentTerm + 2']],
+  'each node has its own terms': ownTerms,
+  'a new node is in term 1': [['currentTerm = 0;', 'currentTerm = 1;']],
   'chance that ignores the seed': [
     ['const heartbeatMs', 'let draws = 0; const heartbeatMs'],
     ['this.wire.random()', '(++draws * 0.618) % 1'],

@@ -1,6 +1,7 @@
 /** Stage 3: the node as a candidate. Nobody answers its AppendEntries yet. */
 
-import type { Rule, Stage } from '../stage.ts';
+import type { Stage } from '../stage.ts';
+import { indexFromOne } from '../wire-rules.ts';
 import * as rules from './rules/index.ts';
 import {
   askForVote,
@@ -27,12 +28,7 @@ const minSpreadMs = 60;
 /** The time from one election of the node to its next. */
 async function nextTimeoutMs(scene: Scene): Promise<number> {
   const lastMs = scene.terms.campaigns.at(-1)?.atMs ?? 0;
-  const next = scene.term + 1;
-  const { atMs, term } = await nodeCampaigns(scene);
-  if (term !== next) {
-    scene.judge.fail(rules.campaignInNewTerm, `an election in term ${next}`, `it has term ${term}`);
-  }
-  const timeoutMs = atMs - lastMs;
+  const timeoutMs = (await nodeCampaigns(scene)).atMs - lastMs;
   // Two requests that each wait for a timer of 100 ms can be that close.
   if (timeoutMs >= 100) return timeoutMs;
   return scene.judge.fail(
@@ -162,7 +158,7 @@ async function forgetsOldVotes(scene: Scene): Promise<void> {
 }
 
 /** The first request of this type must describe an empty log. */
-function expectZeros(scene: Scene, type: string, rule: Rule, fields: readonly string[]): void {
+function expectZeros(scene: Scene, type: string, fields: readonly string[]): void {
   const watch = scene.onSent;
   let isFirst = true;
   scene.onSent = (message) => {
@@ -173,19 +169,16 @@ function expectZeros(scene: Scene, type: string, rule: Rule, fields: readonly st
     if (message.body['prevLogTerm'] === scene.term && message.body['prevLogIndex'] === 1) return;
     const field = fields.find((name) => message.body[name] !== 0);
     if (field === undefined) return;
-    scene.judge.fail(rule, `${field} 0, because the log is empty`, `it is ${message.body[field]}`);
+    const expected = `${field} 0, because the log is empty`;
+    scene.judge.fail(indexFromOne, expected, `it is ${message.body[field]}`);
   };
 }
 
 async function wins(scene: Scene): Promise<void> {
   const { size, majority } = scene.judge;
   scene.situation(`n1 gets just enough votes in a cluster of ${size}. The others do not answer.`);
-  expectZeros(scene, 'RequestVote', rules.askEveryone, ['lastLogIndex', 'lastLogTerm']);
-  expectZeros(scene, 'AppendEntries', rules.announceVictory, [
-    'prevLogIndex',
-    'prevLogTerm',
-    'leaderCommit',
-  ]);
+  expectZeros(scene, 'RequestVote', ['lastLogIndex', 'lastLogTerm']);
+  expectZeros(scene, 'AppendEntries', ['prevLogIndex', 'prevLogTerm', 'leaderCommit']);
   const { wonMs } = await elect(scene, scene.peers.slice(1 - majority));
   const untold = (): Peer | undefined => scene.peers.find(({ last }) => !last.has('AppendEntries'));
   if (await scene.until(() => untold() === undefined, (wonMs ?? 0) + dueMs - scene.nowMs)) return;

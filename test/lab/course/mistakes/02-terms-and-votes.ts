@@ -6,13 +6,13 @@ import { adoptIf, onMessage } from './places.ts';
 
 export const votes: readonly ClassicMistake[] = [
   {
-    name: 'a new node is in term 1, and has voted',
+    name: 'nobody is an empty name, but only null frees the vote',
     breaks: 'votedFor, at first nobody',
-    stage: 3,
-    rule: 'campaign-in-new-term',
+    stage: 2,
+    rule: 'grant-vote',
     replacements: [
-      ['currentTerm = 0;', 'currentTerm = 1;'],
       ['votedFor: string | null = null;', "votedFor = '';"],
+      ['this.votedFor = null;', "this.votedFor = '';"],
     ],
   },
   {

@@ -151,14 +151,14 @@ export const elections: readonly ClassicMistake[] = [
     name: 'an empty log is advertised with index 1',
     breaks: 'are 0 for an empty log',
     stage: 3,
-    rule: 'ask-everyone',
+    rule: 'indexes-begin-at-1',
     replacements: [['lastLogIndex: this.log.length,', 'lastLogIndex: this.log.length || 1,']],
   },
   {
     name: 'an empty log is advertised with the current term',
     breaks: 'are 0 for an empty log',
     stage: 3,
-    rule: 'ask-everyone',
+    rule: 'indexes-begin-at-1',
     replacements: [
       ['lastLogTerm: this.lastLogTerm(),', 'lastLogTerm: this.lastLogTerm() || this.currentTerm,'],
     ],
@@ -298,7 +298,7 @@ export const elections: readonly ClassicMistake[] = [
     name: 'the first heartbeat has prevLogIndex 1',
     breaks: 'and leaderCommit are 0 for now',
     stage: 3,
-    rule: 'announce-victory',
+    rule: 'indexes-begin-at-1',
     replacements: [['      prevLogIndex,\n', 'prevLogIndex: prevLogIndex || 1,']],
   },
   {

@@ -67,7 +67,7 @@ export const appending: readonly ClassicMistake[] = [
     name: 'nextIndex begins one too high',
     breaks: 'at first your last index + 1',
     stage: 3,
-    rule: 'announce-victory',
+    rule: 'indexes-begin-at-1',
     replacements: [
       [
         'this.nextIndex.set(peer, this.log.length + 1);',

@@ -9,8 +9,8 @@ export const preVotes: readonly ClassicMistake[] = [
   {
     name: 'a pre-vote raises the term',
     breaks: 'Keep your term and your vote',
-    stage: 3,
-    rule: 'campaign-in-new-term',
+    stage: 14,
+    rule: 'ask-before-campaigning',
     replacements: [
       ...withPreVote,
       before("    this.role = 'asking';", 'this.enterTerm(this.currentTerm + 1);'),

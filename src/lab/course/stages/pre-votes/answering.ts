@@ -51,7 +51,7 @@ export async function answersPreVotes(scene: Scene): Promise<void> {
     `n1, with the log ${showLog(n2.log)}, has heard no leader for an election timeout. Others ask for pre-votes.`,
   );
   cut(scene, scene.peers);
-  await expectPreVotes(scene, next, rules.askBeforeCampaigning);
+  await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
   silence(scene);
   heal(scene);
   for (const term of [next - 2, next - 1]) {
@@ -61,14 +61,14 @@ export async function answersPreVotes(scene: Scene): Promise<void> {
   await scene.ask(n3, { ...appendEntries(n3, 0, 0), term: 1 });
   await expectAnswer(scene, n2, next, rules.grantPreVote);
   await expectAnswer(scene, n3, next, rules.preVoteChangesNothing);
-  await expectPreVotes(scene, next, rules.preVoteChangesNothing);
+  await expectPreVotes(scene, n2.term, rules.preVoteChangesNothing);
   await expectVote(scene, n2, next, rules.preVoteChangesNothing);
 
   scene.situation(
     'n1 has voted for n2, and its timer runs out. n3 asks for a vote in that term, and for a pre-vote.',
   );
   scene.judge.suspect(rules.askBeforeCampaigning, rules.oneVotePerTerm);
-  await expectPreVotes(scene, next + 1, rules.askBeforeCampaigning);
+  await expectPreVotes(scene, next, rules.askBeforeCampaigning);
   await askForVote(scene, n3, next);
   await expectAnswer(scene, n3, next + 1, rules.grantPreVote);
   await expectAnswer(scene, n3, next + 5, rules.grantPreVote);
@@ -95,9 +95,9 @@ export async function answersPreVotes(scene: Scene): Promise<void> {
   scene.situation('n1 has led, and is deposed. Then it is cut off, and later restarted.');
   await giveLog(scene, n2, scene.log.known);
   cut(scene, scene.peers);
-  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
   await scene.restart();
-  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
   n3.log = [...n2.log];
   await expectAnswer(scene, n3, n2.term + 1, rules.grantPreVote);
 }
@@ -109,7 +109,7 @@ export async function comparesLogs(scene: Scene): Promise<void> {
     scene.situation('n1 follows n2, which then crashes.');
     n2.term = Math.max(n2.term, 10);
     await giveLog(scene, n2, own);
-    await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+    await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
     for (const log of [...worse, ...better]) {
       n3.log = log;
       scene.situation(
@@ -125,7 +125,7 @@ export async function hearsSnapshot(scene: Scene, snapshot: Snapshot): Promise<v
   scene.situation('n1 asks for pre-votes, and gets a snapshot of its leader before the grants.');
   const [n2, n3] = [await giveLog(scene, scene.peer(2), []), scene.peer(3)];
   silence(scene);
-  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
   const grants = scene.peers.map(grantOf);
   n2.log = [...snapshot.log];
   n3.log = [...snapshot.log];

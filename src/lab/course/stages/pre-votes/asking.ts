@@ -25,13 +25,13 @@ export async function asksFirst(scene: Scene): Promise<void> {
   await giveLog(scene, n2, scene.logOf([1, 1]));
   cut(scene, peers);
   for (let round = 0; round < 2; round++)
-    await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+    await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
 
   scene.situation('The pre-votes for n1 are delayed, and arrive after a heartbeat of its leader.');
   scene.judge.suspect(rules.countPreVotes, rules.heartbeatRestartsTimer, rules.storeEntries);
   for (const peer of peers) peer.isSlow = true;
   heal(scene);
-  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
   await expectNoElection(
     scene,
     rules.countPreVotes,
@@ -44,19 +44,20 @@ export async function asksFirst(scene: Scene): Promise<void> {
   );
 
   scene.situation(
-    'The pre-votes for n1 are delayed. The other nodes enter term 7, and refuse the next ones.',
+    'The pre-votes for n1 are delayed. The other nodes enter a later term, and refuse the next ones.',
   );
-  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  const asked = await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
+  const later = asked + 5;
   for (const peer of peers) {
     peer.isSlow = false;
-    refusePreVotes(peer, 7);
+    refusePreVotes(peer, later);
   }
-  await scene.until(() => scene.terms.offered === 7, longestTimeoutMs);
-  await expectPreVotes(scene, 8, rules.learnTermFromRefusal);
+  await scene.until(() => scene.terms.offered === later, longestTimeoutMs);
+  const askedNext = await expectPreVotes(scene, later, rules.learnTermFromRefusal);
   await expectNoElection(
     scene,
     rules.countCurrentPreVotes,
-    `the grants are for term ${n2.term + 1}, and n1 asks for term 8`,
+    `the grants are for term ${asked}, and n1 asks for term ${askedNext}`,
     async () => {
       await releaseResults(scene, peers);
       await scene.pass(dueMs);
@@ -75,7 +76,7 @@ export async function asksFirst(scene: Scene): Promise<void> {
   n3.answer = (request) => n3.usualAnswer(request);
   const { term } = await nodeCampaigns(scene);
   cut(scene, peers);
-  await expectPreVotes(scene, term + 1, rules.askBeforeCampaigning);
+  await expectPreVotes(scene, term, rules.askBeforeCampaigning);
 }
 
 export async function keepsVotesApart(scene: Scene): Promise<void> {
@@ -91,7 +92,7 @@ export async function keepsVotesApart(scene: Scene): Promise<void> {
     const vote = voteOf(n3);
     silence(scene);
     await scene.drain();
-    await expectPreVotes(scene, term + 1, rules.askBeforeCampaigning);
+    await expectPreVotes(scene, term, rules.askBeforeCampaigning);
     scene.judge.suspect(rules.countPreVotes, rules.winByMajority, rules.stepDown);
     await expectNoElection(scene, rules.countPreVotes, 'only 2 of the 5 nodes agree', async () => {
       await scene.deliver(...(isVoteFirst ? [vote, grantOf(n2)] : [grantOf(n2), vote]));
@@ -105,9 +106,9 @@ export async function stopsAskingInNewTerm(scene: Scene): Promise<void> {
   scene.situation(
     'n1 asks for pre-votes, and then votes for n2 in that term. The grants arrive late.',
   );
-  await expectPreVotes(scene, scene.term + 1, rules.askBeforeCampaigning);
+  const asked = await expectPreVotes(scene, scene.term, rules.askBeforeCampaigning);
   const grants = scene.peers.map(grantOf);
-  await expectVote(scene, n2, scene.term + 1, rules.newTermNewVote);
+  await expectVote(scene, n2, asked, rules.newTermNewVote);
   scene.judge.suspect(rules.countCurrentPreVotes, rules.voteRestartsTimer, rules.campaignInNewTerm);
   await expectNoElection(scene, rules.countCurrentPreVotes, 'the term has changed', async () => {
     await scene.deliver(...grants);
@@ -120,12 +121,13 @@ export async function learnsTheNextTerm(scene: Scene): Promise<void> {
   const learn = async (term: number): Promise<void> => {
     for (const peer of scene.peers) refusePreVotes(peer, term);
     await scene.until(() => scene.terms.offered === term, longestTimeoutMs);
-    await expectPreVotes(scene, term + 1, rules.learnTermFromRefusal);
+    await expectPreVotes(scene, term, rules.learnTermFromRefusal);
   };
   scene.situation(
     'n1 has voted. The other nodes are in the very term that it asks for, and refuse.',
   );
-  const term = scene.term + 1;
+  silence(scene);
+  const term = await expectPreVotes(scene, scene.term, rules.askBeforeCampaigning);
   await learn(term);
   scene.say('n1 has not voted in that term.');
   await expectVote(scene, n3, term, rules.learnTermFromRefusal);
@@ -142,7 +144,7 @@ export async function learnsTheNextTerm(scene: Scene): Promise<void> {
 export async function refusesClients(scene: Scene): Promise<void> {
   scene.situation('n1 has never heard a leader, and asks for pre-votes. Clients write.');
   cut(scene, scene.peers);
-  await expectPreVotes(scene, 1, rules.askBeforeCampaigning);
+  await expectPreVotes(scene, 0, rules.askBeforeCampaigning);
   await expectNoLeader(scene, 1);
 }
 
@@ -157,7 +159,7 @@ export async function needsMajority(scene: Scene): Promise<void> {
   await giveLog(scene, n2, []);
   // A node that answers late may also ask late, when little of its timeout is left.
   const gapMs = scene.nowMs === startMs ? dueMs : 2 * tickMs;
-  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
   const refusal = refusalOf(last, n2.term);
   const grants = peers.map(grantOf).slice(0, judge.majority - 1);
   const reason = `only ${judge.majority - 1} of the ${judge.size} nodes agree`;

@@ -2,7 +2,7 @@ import type { Message } from '../../program.ts';
 import type { Rule } from '../../stage.ts';
 import * as rules from '../rules/index.ts';
 import { candidacy } from '../scene/elections.ts';
-import { type Body, is } from '../scene/messages.ts';
+import { type Body, type BodyOf, is } from '../scene/messages.ts';
 import type { Peer } from '../scene/peer.ts';
 import { answerTo, type Scene } from '../scene/scene.ts';
 import { longestTimeoutMs } from '../scene/timing.ts';
@@ -28,27 +28,47 @@ export async function expectNoElection(
   scene.onSent = () => {};
 }
 
-/** Every peer must get a new PreVote for this term and the node's log. */
-export async function expectPreVotes(scene: Scene, term: number, rule: Rule): Promise<void> {
-  const { nowMs, peers, log } = scene;
-  const show = (term: unknown, index: unknown, logTerm: unknown): string =>
-    `PreVote with term ${term}, lastLogIndex ${index} and lastLogTerm ${logTerm}`;
-  const expected = show(term, log.entries.length, log.entries.at(-1)?.term ?? 0);
-  const got = ({ last }: Peer): string => {
+/**
+ * The node must stay in this term, and every peer must get a new PreVote for a later one.
+ *
+ * @returns the term that the node asks for
+ */
+export async function expectPreVotes(scene: Scene, term: number, rule: Rule): Promise<number> {
+  const { nowMs, peers, log, judge } = scene;
+  const [lastIndex, lastTerm] = [log.entries.length, log.entries.at(-1)?.term ?? 0];
+  const got = ({ last }: Peer): BodyOf<'PreVote'> | null => {
     const { message, atMs = 0 } = last.get('PreVote') ?? {};
-    if (message === undefined || atMs <= nowMs) return 'none';
-    return show(message.body['term'], message.body['lastLogIndex'], message.body['lastLogTerm']);
+    return atMs > nowMs && is(message?.body, 'PreVote') ? message.body : null;
   };
-  const missed = (): Peer | undefined => peers.find((peer) => got(peer) !== expected);
+  const fits = (it: BodyOf<'PreVote'> | null): boolean =>
+    it !== null && it.term > term && it.lastLogIndex === lastIndex && it.lastLogTerm === lastTerm;
+  const missed = (): Peer | undefined => peers.find((peer) => !fits(got(peer)));
   await expectNoElection(
     scene,
     rules.askBeforeCampaigning,
     'no majority has granted a PreVote',
     () => scene.until(() => missed() === undefined, longestTimeoutMs),
   );
-  const peer = missed();
-  if (peer !== undefined)
-    scene.judge.fail(rule, expected, `${peer.name} got ${got(peer)}`, peer.name);
+  const peer = missed() ?? scene.peer(2);
+  const request = got(peer);
+  if (request === null || !fits(request)) {
+    const expected = `PreVote with a term after ${term}, lastLogIndex ${lastIndex} and lastLogTerm ${lastTerm}`;
+    const came =
+      request === null
+        ? 'none'
+        : `term ${request.term}, lastLogIndex ${request.lastLogIndex} and lastLogTerm ${request.lastLogTerm}`;
+    return judge.fail(rule, expected, `${peer.name} got ${came}`, peer.name);
+  }
+  // The node skips terms, or has raised its own.
+  if (request.term > term + 1) await expectTerm(scene, term, rule);
+  return request.term;
+}
+
+async function expectTerm(scene: Scene, term: number, rule: Rule): Promise<void> {
+  scene.say('To see the term of n1, the grader sends a PreVote that n1 has to refuse.');
+  const shown = Number((await askForPreVote(scene, scene.peer(2), 0))?.['term'] ?? term);
+  if (shown === term) return;
+  scene.judge.fail(rule, `that n1 is in term ${term}`, `it answered with term ${shown}`);
 }
 
 /** The peers answer nothing by themselves. */

@@ -163,13 +163,13 @@ export const saveSnapshot: StageRule = {
 export const askBeforeCampaigning: StageRule = {
   name: 'ask-before-campaigning',
   stage: 14,
-  text: 'When its timer runs out, a node keeps its term, and sends every peer a PreVote for the next term.',
+  text: 'When its timer runs out, a node keeps its term, and sends every peer a PreVote for the term of its next election.',
   harm: 'A node that was cut off deposes a healthy leader, and clients wait for an election.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
   hints: [
     'Send PreVote where you began an election, also when an election times out.',
-    'It has the fields of RequestVote, with `currentTerm` + 1 as its term.',
+    'It has the fields of RequestVote, with the term in which you would campaign, such as `currentTerm` + 1.',
   ],
 };
 
@@ -197,7 +197,7 @@ export const countCurrentPreVotes: StageRule = {
   guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
   hints: [
     'A grant may arrive after your term has changed, and you have asked again.',
-    'Compare the term of a grant with `currentTerm` + 1.',
+    'Compare the term of a grant with the term of your latest PreVote.',
   ],
 };
 

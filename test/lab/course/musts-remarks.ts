@@ -29,6 +29,7 @@ export const remarks: readonly string[] = [
   'A short request may arrive after a longer one, and you have acknowledged the longer one.',
   'One step at a time is enough.',
   'The optional fields of a refusal let you skip a whole term.',
+  'A leader that does not remember its requests may take that refusal for one step back.',
   'What you knew in an earlier term no longer holds.',
 
   // Page 7

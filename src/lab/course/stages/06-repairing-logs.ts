@@ -14,6 +14,7 @@ import {
   releaseResults,
   settle,
 } from './scene/followers.ts';
+import { lateResultChecks } from './scene/late-results.ts';
 import { append, crown, giveLog, probe } from './scene/leaders.ts';
 import type { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
@@ -253,5 +254,10 @@ export const repairingChecks: readonly Check[] = [
 
 export const repairingLogs: Stage = stageOf(
   { number: 6, title: 'Repairing logs', page: '06-repairing-logs.md', isExtra: false },
-  [...repairingChecks, ...atEdge([longLog], repairingChecks)],
+  [
+    ...repairingChecks,
+    ...lateResultChecks('AppendEntries'),
+    ...lateResultChecks('RequestVote'),
+    ...atEdge([longLog], repairingChecks),
+  ],
 );

@@ -132,8 +132,14 @@ interface Twists {
   readonly client?: string;
   /** A request that comes before the leader is cut off, and waits for the delayed results. */
   readonly pending?: Body;
-  /** Results of an earlier term, which arrive with the delayed ones. */
+  /** Results of an earlier term, which arrive with the delayed ones. n5 sends refusals instead. */
   readonly late?: readonly Message[];
+}
+
+/** The result of a peer that has got the request only in this later term. */
+function asRefusal(result: Message, term: number): Message {
+  const { type, in_reply_to } = result.body;
+  return { ...result, body: { type, in_reply_to, term, success: false } };
 }
 
 /** @param command what a client sends to the deposed leader */
@@ -147,7 +153,7 @@ async function deposedLeaderIsSilent(
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const others = scene.peers.slice(1);
-  await elect(scene);
+  const { term } = await elect(scene);
   await expectResult(scene, read(1), rules.answerReads);
   await expectResult(scene, write(1, 0), rules.advanceCommit);
   await expectResult(scene, cas(1, 0, 1), rules.advanceCommit);
@@ -169,7 +175,7 @@ async function deposedLeaderIsSilent(
   scene.judge.suspect(rules.confirmLeadership, rules.answerAfterCommit);
   await scene.call(command, client);
   await scene.pass(dueMs);
-  await scene.deliver(...late);
+  await scene.deliver(...late.map((it) => (it.src === 'n5' ? asRefusal(it, term) : it)));
   await releaseResults(scene, others);
   await scene.call(read(1), 'c3');
   if (pending === undefined) await scene.pass(dueMs);

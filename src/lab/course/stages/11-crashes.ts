@@ -19,6 +19,7 @@ import {
 } from './scene/elections.ts';
 import { cut, expectResult } from './scene/followers.ts';
 import { expectForward, serve } from './scene/forwarding.ts';
+import { lateResultChecks } from './scene/late-results.ts';
 import { append, appendEntries, crown, giveLog, letApply, probe } from './scene/leaders.ts';
 import { leaseEndsInTime } from './scene/leases.ts';
 import { type Entry, showLog } from './scene/messages.ts';
@@ -352,6 +353,7 @@ export const crashes: Stage = stageOf(
     { nodes: 3, cases: [savesVoteWithTerm, keepsTermOfRefusal, savesTermWithEntries] },
     { nodes: 3, cases: [leaderKeepsWhatItCommits] },
     { nodes: 3, cases: [ignoresOldAnswers] },
+    ...lateResultChecks('AppendEntries', ['has been restarted and leads']),
     { nodes: 1, cases: [singleNodeKeepsWrites] },
     { nodes: 5, cases: [(scene) => leaseEndsInTime(scene, true)] },
     ...atEdge([blameTheDisk, longLog, restarted], checksAfterRestart),

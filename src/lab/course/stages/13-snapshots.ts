@@ -11,6 +11,7 @@ import { readChecks } from './10-reads.ts';
 import { checksAfterRestart, crashChecks } from './11-crashes.ts';
 import * as rules from './rules/index.ts';
 import { atEdge, blaming, compactions, longLog, restarted } from './scene/edges.ts';
+import { lateResultChecks } from './scene/late-results.ts';
 import type { Scene } from './scene/scene.ts';
 import { type Check, playChecks } from './scene/stage-of.ts';
 import { before } from './scene/symptoms.ts';
@@ -48,6 +49,7 @@ function allChecks(): Check[] {
     alone(taking.repairsAcrossSnapshot, 5),
     alone(taking.learnsTermFromResult),
     alone(taking.ignoresOldResult),
+    ...atEdge([longLog, compactions], lateResultChecks('InstallSnapshot')),
     alone(taking.confirmsNoReadLate),
     alone(taking.singleNodeCompacts, 1),
     alone(taking.waitsForCompact),

@@ -18,6 +18,7 @@ import {
 } from './pre-votes/asking.ts';
 import * as rules from './rules/index.ts';
 import { atEdge, blaming, compactions, longLog, pastLog, preVotes } from './scene/edges.ts';
+import { lateResultChecks } from './scene/late-results.ts';
 import type { Scene } from './scene/scene.ts';
 import { type Check, playChecks } from './scene/stage-of.ts';
 import { before } from './scene/symptoms.ts';
@@ -38,6 +39,7 @@ const ownChecks: readonly Check[] = [
   { nodes: 3, cases: [refusesClients] },
   { nodes: 5, cases: [keepsVotesApart, stopsAskingInNewTerm, needsMajority] },
   { nodes: 4, cases: [needsMajority, learnsTheNextTerm] },
+  ...lateResultChecks('PreVote'),
 ];
 
 const earlierChecks = atEdge(

@@ -2,20 +2,18 @@
 
 import { after, before, type Replacement } from '../short-raft.ts';
 import type { ClassicMistake } from './mistake.ts';
-import { onNewTerm, onStart, onVictory } from './places.ts';
+import { byMsgId, onNewTerm, onVictory } from './places.ts';
 
-/** Correct: the leader remembers its requests by `msg_id`. */
-const byMsgId: readonly Replacement[] = [
-  onStart('this.requests = new Map();'),
-  ['this.wire.send<AppendEntries>(', 'const id = this.wire.send<AppendEntries>('],
-  after(
-    'leaderCommit: this.commitIndex,\n    });',
-    'this.requests.set(id, { term: this.currentTerm, prevLogIndex, count: Math.min(this.log.length - prevLogIndex, maxEntriesPerMessage) });',
-  ),
-  before(
-    '    const matchIndex = this.matchIndex.get',
-    'const request = this.requests.get(result.in_reply_to); if (request?.term !== this.currentTerm) return; result.matchIndex = request.prevLogIndex + request.count;',
-  ),
+/** Correct: a refusal because of the log says where to go on, and the leader relies on that. */
+const byConflictIndex: readonly Replacement[] = [
+  [
+    '!== prevLogTerm) return { ...result, success: false };',
+    '!== prevLogTerm) return { ...result, success: false, conflictIndex: Math.min(prevLogIndex, this.log.length + 1) };',
+  ],
+  [
+    'this.nextIndex.set(peer, nextIndex - 1);',
+    'this.nextIndex.set(peer, Math.max(matchIndex + 1, result.conflictIndex.valueOf()));',
+  ],
 ];
 
 export const repairing: readonly ClassicMistake[] = [
@@ -268,14 +266,62 @@ export const repairing: readonly ClassicMistake[] = [
   },
   {
     name: 'a result of an earlier term counts',
-    breaks: 'Ignore a result of an earlier term',
-    stage: 8,
-    rule: 'count-current-results',
+    breaks: 'In every role, ignore a result',
+    stage: 6,
+    rule: 'ignore-old-results',
     replacements: [
       [
         "if (this.role !== 'leader' || result.term !== this.currentTerm) return;",
         "if (this.role !== 'leader') return;",
       ],
+    ],
+  },
+  {
+    name: 'a leader expects a conflictIndex in the refusal of an old request',
+    breaks: 'Its optional fields may be missing',
+    stage: 6,
+    rule: 'ignore-old-results',
+    replacements: [...byConflictIndex, [' && nextIndex > matchIndex + 1', '']],
+  },
+  {
+    name: 'a leader follows the conflictIndex in the refusal of an old request',
+    breaks: 'or name an index beyond your log',
+    stage: 6,
+    rule: 'ignore-old-results',
+    replacements: [
+      ...byConflictIndex,
+      ['result.conflictIndex.valueOf()', 'result.conflictIndex ?? 0'],
+    ],
+  },
+  {
+    name: 'a leader steps back from the prevLogIndex of an old request',
+    breaks: 'so compare the term of the request',
+    stage: 6,
+    rule: 'ignore-old-results',
+    replacements: [
+      ...byMsgId,
+      ['request?.term !== this.currentTerm', '!request'],
+      ['peer, nextIndex - 1)', 'peer, Math.max(matchIndex + 1, request.prevLogIndex))'],
+    ],
+  },
+  {
+    name: 'a candidate that has led steps back for the refusal of an old request',
+    breaks: 'In every role, ignore a result',
+    stage: 6,
+    rule: 'ignore-old-results',
+    replacements: [["this.role !== 'leader' || result", "this.role === 'follower' || result"]],
+  },
+  {
+    name: 'a candidate takes the refusal of an old request for the answer of that voter',
+    breaks: 'That holds for votes, too',
+    stage: 6,
+    rule: 'ignore-old-results',
+    replacements: [
+      after('this.votes = new Set([this.wire.id]);', 'this.answered = new Set();'),
+      before(
+        '    if (result.voteGranted) this.votes',
+        'if (this.answered.has(voter)) return; this.answered.add(voter);',
+      ),
     ],
   },
   {

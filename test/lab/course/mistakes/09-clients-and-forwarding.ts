@@ -129,6 +129,17 @@ export const clients: readonly ClassicMistake[] = [
     replacements: [['this.forwarded.delete(body.in_reply_to);', '']],
   },
   {
+    name: 'a client gets error 13 in a new term, and then the late answer',
+    breaks: 'It passes the answer',
+    stage: 9,
+    rule: 'answer-once',
+    replacements: [
+      onNewTerm(
+        "for (const it of this.forwarded.values()) if (!it.isTold) it.isTold = !this.wire.reply(it, { type: 'error', code: 13 });",
+      ),
+    ],
+  },
+  {
     name: 'an answer is passed on without its value',
     breaks: 'It passes the answer',
     stage: 9,

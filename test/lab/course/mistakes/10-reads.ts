@@ -3,7 +3,7 @@
 import { after, before } from '../short-raft.ts';
 import { variants } from '../variants.ts';
 import type { ClassicMistake } from './mistake.ts';
-import { onCommand } from './places.ts';
+import { onCommand, onVictory } from './places.ts';
 
 const readIndex = variants['reads by read index'] ?? [];
 const lease = variants['reads by lease'] ?? [];
@@ -104,6 +104,23 @@ export const reads: readonly ClassicMistake[] = [
     replacements: [
       ...readIndex,
       ['after: this.lastSent', 'after: this.acked.get(this.wire.peers[1]) ?? 0'],
+    ],
+  },
+  {
+    name: 'the refusal of a request of an earlier term confirms a read',
+    breaks: 'have answered in your term',
+    stage: 10,
+    rule: 'confirm-leadership',
+    replacements: [
+      ...readIndex,
+      // Each read begins a round. The rounds begin at 0 in each term.
+      onVictory('this.round = 0; this.rounds ??= new Map();'),
+      after(
+        'leaderCommit: this.commitIndex,\n    });',
+        'this.rounds.set(this.lastSent, this.round);',
+      ),
+      ['?? 0, result.in_reply_to)', '?? 0, this.rounds.get(result.in_reply_to) ?? 0)'],
+      ['after: this.lastSent', 'after: this.round++'],
     ],
   },
   {

@@ -3,7 +3,7 @@
 import { after, before, type Replacement } from '../short-raft.ts';
 import { variants } from '../variants.ts';
 import type { ClassicMistake } from './mistake.ts';
-import { onMessage, onStart, onTick, onVictory } from './places.ts';
+import { byMsgId, onMessage, onStart, onTick, onVictory } from './places.ts';
 
 const lease = variants['reads by lease'] ?? [];
 
@@ -379,6 +379,13 @@ export const crashes: readonly ClassicMistake[] = [
     stage: 11,
     rule: 'rebuild-state',
     replacements: [onStart('this.commit(this.log.length);')],
+  },
+  {
+    name: 'a leader expects to know the request of every result',
+    breaks: 'Ignore an answer to a request that you do not know',
+    stage: 11,
+    rule: 'ignore-old-results',
+    replacements: [...byMsgId, ['request?.term', 'request.term']],
   },
   {
     name: 'msg_ids begin at 1 after each restart',

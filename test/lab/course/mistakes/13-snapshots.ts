@@ -420,6 +420,19 @@ export const snapshots: readonly ClassicMistake[] = [
     replacements: [...withSnapshots, ['request?.term !== this.currentTerm', '!request']],
   },
   {
+    name: 'a candidate that has led goes on sending after the result of an old snapshot',
+    breaks: 'Ignore a result that answers a request of an earlier term',
+    stage: 13,
+    rule: 'ignore-old-results',
+    replacements: [
+      ...withSnapshots,
+      after(
+        'const request = this.sentSnapshots.get(result.in_reply_to);',
+        "if (this.role === 'candidate' && result.term === this.currentTerm) this.sendAppendEntries(peer);",
+      ),
+    ],
+  },
+  {
     name: 'a follower that has the last deleted entry gets the snapshot again',
     breaks: 'go on with the entries behind the snapshot',
     stage: 13,

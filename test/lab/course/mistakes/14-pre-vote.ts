@@ -224,6 +224,18 @@ export const preVotes: readonly ClassicMistake[] = [
     replacements: [...withPreVote, [' || term !== this.currentTerm + 1', '']],
   },
   {
+    name: 'the refusal of an old pre-vote ends an election',
+    breaks: 'In every role, ignore a result',
+    stage: 14,
+    rule: 'ignore-old-results',
+    replacements: [
+      ...withPreVote,
+      onMessage(
+        "if (body.type === 'PreVoteResult' && !body.voteGranted && body.term === this.currentTerm && this.role === 'candidate') this.role = 'follower';",
+      ),
+    ],
+  },
+  {
     name: 'a candidate begins its next election without asking',
     breaks: 'also in the election, begin with a new pre-vote',
     stage: 14,

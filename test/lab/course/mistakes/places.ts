@@ -1,6 +1,6 @@
 /** The places of the short Raft that many mistakes change. */
 
-import { after, type Replacement } from '../short-raft.ts';
+import { after, before, type Replacement } from '../short-raft.ts';
 
 /** The code runs when the saved state is restored. */
 export const onStart = (code: string): Replacement =>
@@ -34,4 +34,18 @@ export const adoptIf = (condition: string): Replacement => [
 export const refuseIf = (condition: string): Replacement => [
   'this.termAt(prevLogIndex) !== prevLogTerm',
   condition,
+];
+
+/** Correct: the leader remembers its requests by `msg_id`. A result's `request` has a `count` of entries. */
+export const byMsgId: readonly Replacement[] = [
+  onStart('this.requests = new Map();'),
+  ['this.wire.send<AppendEntries>(', 'const id = this.wire.send<AppendEntries>('],
+  after(
+    'leaderCommit: this.commitIndex,\n    });',
+    'this.requests.set(id, { term: this.currentTerm, prevLogIndex, count: Math.min(this.log.length - prevLogIndex, maxEntriesPerMessage) });',
+  ),
+  before(
+    '    const matchIndex = this.matchIndex.get',
+    'const request = this.requests.get(result.in_reply_to); if (request?.term !== this.currentTerm) return; result.matchIndex = request.prevLogIndex + request.count;',
+  ),
 ];

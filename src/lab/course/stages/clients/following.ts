@@ -1,5 +1,6 @@
 /** Clients ask a node that follows, or knows no leader. */
 
+import type { Message } from '../../program.ts';
 import * as rules from '../rules/index.ts';
 import { type Call, isRefused } from '../scene/client-watcher.ts';
 import { campaignsDespite, elect, nodeCampaigns, rivalCampaigns } from '../scene/elections.ts';
@@ -14,7 +15,7 @@ import {
 import { appendEntries, crown, giveLog, keepLeading, letApply, probe } from '../scene/leaders.ts';
 import { answerTo, type Scene } from '../scene/scene.ts';
 import { cas, read, show, write } from '../scene/store.ts';
-import { dueMs, longestTimeoutMs } from '../scene/timing.ts';
+import { dueMs, heartbeatMs, longestTimeoutMs } from '../scene/timing.ts';
 
 export async function hasNoLeader(scene: Scene): Promise<void> {
   scene.situation('Clients write while n1 knows no leader. Later, n2 leads.');
@@ -198,6 +199,25 @@ export async function forwardsOnce(scene: Scene): Promise<void> {
   scene.judge.suspect(rules.submitOnce, rules.describeOwnLog);
   await elect(scene);
   await scene.pass(3 * dueMs);
+}
+
+export async function getsAnswersLate(scene: Scene): Promise<void> {
+  scene.situation('n1 forwards three writes to n2. The answers arrive only when n1 leads.');
+  const n2 = await giveLog(scene, scene.peer(2), scene.log.known);
+  const errors = [null, { type: 'error', code: 13, text: 'unknown' }, { type: 'error', code: 13 }];
+  const answers: Message[] = [];
+  for (const [key, error] of errors.entries()) {
+    await keepLeading(scene, n2, heartbeatMs);
+    const call = await scene.call(write(key, 1), `c${key + 1}`);
+    await expectForward(scene, n2, call);
+    const copies = call.forwards.filter(({ src }) => src === scene.judge.id);
+    const results = serve(scene, n2, call);
+    answers.push(...(error === null ? results : copies.map((copy) => answerTo(copy, error))));
+  }
+  await letApply(scene, n2);
+  await elect(scene);
+  await scene.deliver(...answers);
+  await expectResult(scene, cas(0, 1, 2), rules.advanceCommit);
 }
 
 export async function forwardsOnceForLong(scene: Scene): Promise<void> {

@@ -185,6 +185,20 @@ export const surviveLateResults: StageRule = {
   ],
 };
 
+export const ignoreOldResults: StageRule = {
+  name: 'ignore-old-results',
+  stage: 6,
+  text: 'A result for a request of an earlier term says nothing about the present term, even if it carries that term.',
+  harm: 'The node crashes, or acts on a log or an election that is gone. Clients wait, or lose writes.',
+  paper: '§5.1',
+  guide: 'guide/03-the-log.md#3-an-answer-from-another-term',
+  hints: [
+    'A peer refuses an old request with its own term, which may be your present one. So the term of the result is not enough.',
+    'Remember the term of each request by its `msg_id`. Ignore a result if that term is over, if you do not know the request, or if you have another role now.',
+    'The optional fields of such a result may be missing, or name an index that your log no longer has.',
+  ],
+};
+
 export const electionRestriction: StageRule = {
   name: 'election-restriction',
   stage: 7,

@@ -1,0 +1,115 @@
+/** Results for the node's requests arrive in a later term, in each form that the wire allows. */
+
+import type { Message } from '../../program.ts';
+import { indexFromOne, keepRunning } from '../../wire-rules.ts';
+import * as rules from '../rules/index.ts';
+import { elect, expectVictory, nodeCampaigns, voteOf } from './elections.ts';
+import { expectCopies, propose } from './followers.ts';
+import { append, crown, giveLog } from './leaders.ts';
+import { type Body, is } from './messages.ts';
+import { answerTo, type Scene } from './scene.ts';
+import type { Check } from './stage-of.ts';
+import { write } from './store.ts';
+import { before } from './symptoms.ts';
+import { dueMs, patienceMs } from './timing.ts';
+
+type RequestType = 'RequestVote' | 'AppendEntries' | 'InstallSnapshot' | 'PreVote';
+
+/** What the node does when the results arrive. */
+type Role = 'follows' | 'campaigns' | 'leads' | 'has been restarted and leads';
+
+interface Form {
+  /** A request is `stale` if it reaches the peer only in the node's present term. */
+  readonly verdict: 'accepted' | 'refused' | 'stale';
+  readonly hasOptionalFields: boolean;
+}
+
+/** One for each of the peers n2 to n7. */
+const forms: readonly Form[] = (['accepted', 'refused', 'stale'] as const).flatMap((verdict) =>
+  [false, true].map((hasOptionalFields) => ({ verdict, hasOptionalFields })),
+);
+
+function resultOf(request: Body, { verdict, hasOptionalFields }: Form, presentTerm: number): Body {
+  const agrees = verdict === 'accepted';
+  const term = verdict === 'stale' ? presentTerm : request['term'];
+  const result = { type: `${request.type}Result`, term };
+  if (request.type === 'InstallSnapshot') return result;
+  if (!is(request, 'AppendEntries')) return { ...result, voteGranted: agrees };
+  const { prevLogIndex, entries } = request;
+  const optional = agrees
+    ? { matchIndex: prevLogIndex + entries.length }
+    : { conflictTerm: null, conflictIndex: Math.max(1, prevLogIndex) };
+  return { ...result, success: agrees, ...(hasOptionalFields ? optional : {}) };
+}
+
+/** The peers answer all but this type, until the node has sent it. Returns the request of each. */
+async function unansweredRequests(
+  scene: Scene,
+  type: RequestType,
+): Promise<(Message | undefined)[]> {
+  const { peers, story } = scene;
+  const start = story.length;
+  for (const peer of peers) {
+    peer.votesAfterTerm = 0;
+    peer.answer = (request) => (request.type === type ? null : peer.usualAnswer(request));
+  }
+  // n2 has the node's log, so it needs no snapshot.
+  await scene.until(() => peers.slice(1).every(({ last }) => last.has(type)), patienceMs(30));
+  for (const peer of peers) {
+    peer.votesAfterTerm = Number.POSITIVE_INFINITY;
+    peer.answer = (request) => peer.usualAnswer(request);
+  }
+  await scene.drain();
+  story.rewind(start);
+  return peers.map(({ last }) => last.get(type)?.message);
+}
+
+async function getsLateResults(scene: Scene, type: RequestType, role: Role): Promise<void> {
+  const { peers, judge } = scene;
+  const n2 = scene.peer(2);
+  scene.situation(
+    `n1 sends ${type} to its 6 peers. The results arrive only in a later term, when n1 ${role}.`,
+  );
+  for (const peer of peers) peer.log = [];
+  await giveLog(scene, n2, scene.logOf([1, 1, 1, 1, 1, 1]));
+  const requests = await unansweredRequests(scene, type);
+  n2.term = Number(requests.at(-1)?.body['term'] ?? n2.term);
+  scene.say(`n1 has sent ${type} with term ${n2.term}, and has got no result.`);
+  crown(scene, n2, scene.logOf([1])).add(null);
+  scene.say('n2 appends a no-op, which replaces the last entries of n1.');
+  await append(scene, n2, scene.at(1));
+
+  if (role === 'has been restarted and leads') await scene.restart();
+  const campaign = role === 'campaigns' ? await nodeCampaigns(scene) : null;
+  if (role.endsWith('leads')) await elect(scene);
+  const { term } = scene;
+  const results = forms.flatMap((form, at) => {
+    const request = requests[at];
+    return request === undefined ? [] : [answerTo(request, resultOf(request.body, form, term))];
+  });
+  judge.suspect(rules.ignoreOldResults, keepRunning, indexFromOne, ...before(7));
+  scene.say(
+    `The results arrive. n6 and n7 have got the request only in term ${term}, and refuse it.`,
+  );
+  for (const result of results) await scene.deliver(result);
+
+  if (campaign !== null) {
+    await scene.deliver(...peers.slice(-3).map((peer) => voteOf(peer)));
+    await expectVictory(scene, campaign);
+  }
+  await scene.pass(dueMs);
+  if (scene.terms.leading === null) return;
+  await propose(scene, write(1, 1));
+  await expectCopies(scene, write(1, 1), rules.ignoreOldResults);
+}
+
+/** One check for each role. */
+export function lateResultChecks(
+  type: RequestType,
+  roles: readonly Role[] = ['follows', 'campaigns', 'leads'],
+): Check[] {
+  return roles.map((role) => ({
+    nodes: 1 + forms.length,
+    cases: [(scene) => getsLateResults(scene, type, role)],
+  }));
+}

@@ -1,5 +1,6 @@
 /** Stage 4: keeping a leader, and losing one. All logs are empty. */
 
+import type { Program } from '../program.ts';
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
 import {
@@ -18,12 +19,9 @@ import {
 import { cut, heal, settle } from './scene/followers.ts';
 import { appendEntries, crown, keepLeading, probe } from './scene/leaders.ts';
 import type { Peer } from './scene/peer.ts';
-import type { Scene } from './scene/scene.ts';
+import { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
-import { dueMs, longestTimeoutMs, shortestTimeoutMs } from './scene/timing.ts';
-
-/** A leader may wait this long for a result, before it sends to that follower again. */
-const retryMs = 1000;
+import { dueMs, longestTimeoutMs, retryMs, shortestTimeoutMs } from './scene/timing.ts';
 
 async function followsLeader(scene: Scene): Promise<void> {
   scene.situation('n1 has voted for n3, but n2 has won that term, and sends heartbeats.');
@@ -67,16 +65,44 @@ async function refusesDeposedLeader(scene: Scene): Promise<void> {
   await campaignsDespite(scene, () => probe(scene, n2));
 }
 
+/**
+ * Whether the same votes elect the program as a candidate, and not as a follower. If so, a node that
+ * wins is still a candidate. No peer could send these votes, so they only choose the rule to blame.
+ */
+async function checksItsRole(program: Program): Promise<boolean> {
+  let isElected = false;
+  await new Scene(program, { stage: 4, nodes: 3 }).play(async (scene) => {
+    await nodeCampaigns(scene);
+    const votes = scene.peers.map((peer) => voteOf(peer));
+    const vote = async (): Promise<void> => {
+      const { term } = scene;
+      await scene.deliver(...votes.map((it) => ({ ...it, body: { ...it.body, term } })));
+      await scene.pass(dueMs);
+    };
+    await probe(scene, crown(scene, scene.peer(2), []));
+    // The watchers end the scene if the follower leads.
+    await vote();
+    await nodeCampaigns(scene);
+    await vote();
+    isElected = scene.terms.leading !== null;
+  });
+  return isElected;
+}
+
 async function yieldsToWinner(scene: Scene): Promise<void> {
   scene.situation('n1 campaigns, but n2 wins that term.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const { term } = await nodeCampaigns(scene);
   n2.term = term;
-  scene.judge.suspect(rules.candidateYields, rules.stepDown, rules.acceptLeader);
+  scene.judge.suspect(rules.candidateYields, rules.acceptLeader);
   scene.judge.suspect(rules.oneVotePerTerm, rules.voteForYourself);
   await probe(scene, n2);
   await askForVote(scene, n3, term);
-  scene.say('To see whether n1 is still a candidate, the grader sends it a vote.');
+  const cause = (await checksItsRole(scene.program))
+    ? rules.candidateYields
+    : rules.countCurrentVotes;
+  scene.judge.suspect(cause, rules.stepDown);
+  scene.say('To see whether n1 still counts votes, the grader sends it one.');
   await scene.deliver(voteOf(n3));
   await keepLeading(scene, n2, 2 * dueMs);
 }

@@ -1,6 +1,7 @@
 /** Stage 5: logs that only grow. No entry conflicts with another. */
 
 import type { Stage } from '../stage.ts';
+import { keepRunning } from '../wire-rules.ts';
 import * as rules from './rules/index.ts';
 import { atEdge, longLog } from './scene/edges.ts';
 import { elect, nodeCampaigns, repeat } from './scene/elections.ts';
@@ -9,6 +10,7 @@ import {
   expectRest,
   heal,
   holdResults,
+  missNextWrite,
   propose,
   releaseResults,
 } from './scene/followers.ts';
@@ -119,6 +121,18 @@ async function sendsAgain(scene: Scene): Promise<void> {
   await expectCopies(scene, write(1, 5), rules.resendLostEntries, [n3]);
 }
 
+async function movesOnce(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 leads. n3 acknowledges the same entry several times, and misses the next one.',
+  );
+  const n3 = scene.peer(3);
+  scene.judge.suspect(rules.moveBehindRequest, keepRunning);
+  await missNextWrite(scene, n3, write(4, 2));
+  await scene.deliver(...n3.held, ...n3.held);
+  heal(scene, [n3]);
+  await expectCopies(scene, write(4, 2), rules.moveBehindRequest, [n3]);
+}
+
 async function replicatesFirstEntry(scene: Scene): Promise<void> {
   scene.situation('n1 leads a new cluster, and a client sends the very first command.');
   await elect(scene);
@@ -145,7 +159,7 @@ export const storingCheck: Check = {
 
 export const appendingChecks: readonly Check[] = [
   storingCheck,
-  { nodes: 3, cases: [replicatesFirstEntry, restsWhenIdle] },
+  { nodes: 3, cases: [replicatesFirstEntry, restsWhenIdle, sendsAgain, movesOnce] },
   { nodes: 3, cases: [replicates, sendsAgain] },
 ];
 

@@ -11,8 +11,10 @@ import {
   servesManyClients,
 } from './commitment/applying.ts';
 import {
+  commitsOnlyTheFirst,
   commitsWhatAMajorityHas,
   commitsWithMajority,
+  countsEntriesOnce,
   countsStaggeredFollowers,
   countsWhatWasSent,
   forgetsEarlierTerms,
@@ -43,7 +45,10 @@ export const commitment: Stage = stageOf(
   { number: 8, title: 'Commitment', page: '08-commitment.md', isExtra: false },
   [
     { nodes: 3, cases: [commitsWithMajority] },
-    ...commitmentChecks.slice(0, 2),
+    ...commitmentChecks.slice(0, 1),
+    { nodes: 3, cases: [commitsOnlyTheFirst] },
+    { nodes: 3, cases: [countsEntriesOnce] },
+    ...commitmentChecks.slice(1, 2),
     ...[4, 5, 2, 7].map((nodes) => ({ nodes, cases: [commitsWithMajority, waitsForMajority] })),
     ...[3, 5].map((nodes) => ({ nodes, cases: [countsStaggeredFollowers] })),
     { nodes: 3, cases: [appliesAllAtOnce, servesManyClients] },

@@ -190,11 +190,36 @@ export const elections: readonly ClassicMistake[] = [
     replacements: [['this.votes = new Set([this.wire.id]);', 'this.votes.add(this.wire.id);']],
   },
   {
-    name: 'a candidate that has yielded goes on counting',
+    name: 'a follower counts a late vote',
     breaks: 'you are still a candidate',
     stage: 4,
-    rule: 'candidate-yields',
+    rule: 'count-current-votes',
     replacements: [["this.role !== 'candidate' || result", "this.role === 'leader' || result"]],
+  },
+  {
+    name: 'a follower counts a late vote that answers a request of its term',
+    breaks: 'you are still a candidate',
+    stage: 4,
+    rule: 'count-current-votes',
+    replacements: [
+      [
+        'for (const peer of this.wire.peers) this.wire.send(peer, request);',
+        'this.asked = this.wire.peers.map((peer) => this.wire.send(peer, request));',
+      ],
+      [
+        "this.role !== 'candidate' || result",
+        "this.role === 'leader' || !this.asked?.includes(result.in_reply_to) || result",
+      ],
+    ],
+  },
+  {
+    name: 'a follower counts a late vote of any term',
+    breaks: 'you are still a candidate',
+    stage: 3,
+    rule: 'count-current-votes',
+    replacements: [
+      ["this.role !== 'candidate' || result.term !== this.currentTerm", "this.role === 'leader'"],
+    ],
   },
   {
     name: 'votes are counted, not voters',

@@ -2,7 +2,9 @@
 
 import { before } from '../short-raft.ts';
 import type { ClassicMistake } from './mistake.ts';
-import { onCommand, onMessage, onTick, refuseIf } from './places.ts';
+import { onCommand, onMessage, onSuccessSet, onTick, refuseIf } from './places.ts';
+
+const addedUp = 'Math.min(nextIndex - 1 + request.count, this.log.length)';
 
 export const appending: readonly ClassicMistake[] = [
   {
@@ -150,6 +152,20 @@ export const appending: readonly ClassicMistake[] = [
       before('    this.wire.send<AppendEntries>(', '(this.sent ??= {})[peer] = this.log.length;'),
       before('    const matchIndex = this.matchIndex.get', 'result.matchIndex = this.sent[peer];'),
     ],
+  },
+  {
+    name: 'a success adds its entries to nextIndex',
+    breaks: 'Do not add to nextIndex',
+    stage: 5,
+    rule: 'move-behind-request',
+    replacements: onSuccessSet('nextIndex + request.count', 'result.matchIndex'),
+  },
+  {
+    name: 'a success adds its entries to nextIndex, up to the end of the log',
+    breaks: 'Do not add to nextIndex',
+    stage: 5,
+    rule: 'move-behind-request',
+    replacements: onSuccessSet(`${addedUp} + 1`, addedUp),
   },
   {
     name: 'entries are sent only once',

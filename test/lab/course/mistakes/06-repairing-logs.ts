@@ -241,17 +241,15 @@ export const repairing: readonly ClassicMistake[] = [
     ],
   },
   {
-    name: 'a success moves nextIndex on by the number of entries, also when it comes twice',
+    name: 'a refusal that comes again takes nextIndex back for good',
     breaks: 'Results may come late or twice',
-    stage: 5,
-    rule: 'describe-own-log',
+    stage: 6,
+    rule: 'survive-late-results',
     replacements: [
-      ...byMsgId,
-      ['result.success && result.matchIndex > matchIndex', 'result.success'],
-      [
-        'this.nextIndex.set(peer, result.matchIndex + 1);',
-        'this.nextIndex.set(peer, nextIndex + request.count);',
-      ],
+      before(
+        '    if (result.success && result.matchIndex > matchIndex) {',
+        'if (!result.success && matchIndex > 0) return void this.nextIndex.set(peer, nextIndex - 1);',
+      ),
     ],
   },
   {

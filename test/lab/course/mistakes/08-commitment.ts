@@ -2,7 +2,7 @@
 
 import { after, before, type Replacement } from '../short-raft.ts';
 import type { ClassicMistake } from './mistake.ts';
-import { onCommand, onVictory } from './places.ts';
+import { onCommand, onSuccessSet, onVictory } from './places.ts';
 
 /** The leader computes the index that a majority has, and does not search for it. */
 const commitAt = (index: string): Replacement[] => [
@@ -96,6 +96,30 @@ export const commitment: readonly ClassicMistake[] = [
         'this.matchIndex.set(peer, this.log.length);',
       ],
       ['result.success && result.matchIndex > matchIndex', 'result.success'],
+    ],
+  },
+  {
+    name: 'a success adds its entries to nextIndex, and matchIndex follows that',
+    breaks: 'of the request that succeeded',
+    stage: 8,
+    rule: 'match-what-was-sent',
+    replacements: [
+      ...onSuccessSet(
+        'this.matchIndex.get(peer) + 1',
+        'Math.min(nextIndex - 1 + request.count, this.log.length)',
+      ),
+      // Refusals repair nextIndex, so only the commitment shows the mistake.
+      ['nextIndex > matchIndex + 1', 'nextIndex > 1'],
+    ],
+  },
+  {
+    name: 'a success adds its entries to matchIndex',
+    breaks: 'of the request that succeeded',
+    stage: 8,
+    rule: 'match-what-was-sent',
+    replacements: [
+      ...onSuccessSet('result.matchIndex + 1', 'matchIndex + request.count'),
+      ['nextIndex > matchIndex + 1', 'nextIndex > 1'],
     ],
   },
   {

@@ -49,3 +49,14 @@ export const byMsgId: readonly Replacement[] = [
     'const request = this.requests.get(result.in_reply_to); if (request?.term !== this.currentTerm) return; result.matchIndex = request.prevLogIndex + request.count;',
   ),
 ];
+
+/** The leader heeds each result once. A success sets these indexes, which may use its `request`. */
+export const onSuccessSet = (nextIndex: string, matchIndex: string): Replacement[] => [
+  ...byMsgId,
+  ['result.success && result.matchIndex > matchIndex', 'result.success'],
+  [
+    'this.matchIndex.set(peer, result.matchIndex);',
+    `this.requests.delete(result.in_reply_to); this.matchIndex.set(peer, ${matchIndex});`,
+  ],
+  ['this.nextIndex.set(peer, result.matchIndex + 1);', `this.nextIndex.set(peer, ${nextIndex});`],
+];

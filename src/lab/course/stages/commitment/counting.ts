@@ -1,5 +1,6 @@
 /** The node leads, and counts the copies of its entries. */
 
+import type { Message } from '../../program.ts';
 import * as rules from '../rules/index.ts';
 import type { Call } from '../scene/client-watcher.ts';
 import { elect } from '../scene/elections.ts';
@@ -9,6 +10,7 @@ import {
   expectResults,
   heal,
   holdResults,
+  missNextWrite,
   releaseResults,
   settle,
 } from '../scene/followers.ts';
@@ -164,6 +166,32 @@ export async function countsWhatWasSent(scene: Scene): Promise<void> {
   await scene.call(write(3, 1));
   await scene.until(() => indexOf(write(3, 1), scene.log.entries) > 0, dueMs);
   await releaseResults(scene, scene.peers);
+  await scene.pass(dueMs);
+}
+
+/** n1 leads 3 nodes, and only n2 gets the first of two writes. Returns the results of n2. */
+async function copyFirstWrite(scene: Scene): Promise<Message[]> {
+  await elect(scene);
+  await settle(scene);
+  cut(scene, [scene.peer(3)]);
+  await missNextWrite(scene, scene.peer(2), write(4, 2));
+  return scene.peer(2).held;
+}
+
+export async function commitsOnlyTheFirst(scene: Scene): Promise<void> {
+  scene.situation('n1 leads. n2 acknowledges one entry, and misses the next one.');
+  scene.judge.suspect(rules.commitByMajority, rules.answerAfterCommit);
+  await scene.deliver(...(await copyFirstWrite(scene)).slice(-1));
+  await scene.pass(dueMs);
+}
+
+export async function countsEntriesOnce(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 leads. n2 acknowledges the same entry several times, and misses the next one.',
+  );
+  scene.judge.suspect(rules.matchWhatWasSent, rules.commitByMajority, rules.answerAfterCommit);
+  const results = await copyFirstWrite(scene);
+  await scene.deliver(...results, ...results);
   await scene.pass(dueMs);
 }
 

@@ -197,13 +197,14 @@ export const countVotersOnce: StageRule = {
 export const countCurrentVotes: StageRule = {
   name: 'count-current-votes',
   stage: 3,
-  text: 'Only votes of the current term count.',
-  harm: "A node that has voted for a rival in this term is counted, too. Two leaders then overwrite each other's writes.",
+  text: 'A vote counts only in its own term, and only while the node still campaigns in that term.',
+  harm: "The votes of an election that is over make the node lead a term that it has not won. Two leaders then overwrite each other's writes.",
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#2-a-vote-that-comes-late',
   hints: [
     'A result may arrive after its election is over. How can you tell?',
     "Compare the result's term with yours, and begin each election with no vote but your own.",
+    'Look at your role, too: a follower counts no votes. A candidate that hears the leader of its term is a follower from then on.',
   ],
 };
 
@@ -329,7 +330,7 @@ export const candidateYields: StageRule = {
   name: 'candidate-yields',
   stage: 4,
   text: 'A candidate that hears the leader of its own term becomes a follower.',
-  harm: 'It goes on campaigning against the winner, or leads beside it. Clients wait, or lose writes.',
+  harm: 'The node acts as if its term had no leader. It refuses the winner or campaigns on, while its clients wait.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#an-election',
   hints: [

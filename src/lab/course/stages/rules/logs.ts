@@ -93,6 +93,19 @@ export const resendLostEntries: StageRule = {
   ],
 };
 
+export const moveBehindRequest: StageRule = {
+  name: 'move-behind-request',
+  stage: 5,
+  text: 'A success puts `nextIndex` behind the entries of its request, however often the follower acknowledges them.',
+  harm: 'The leader skips entries that the follower lacks. If it counts them as copied, it acknowledges a write that can get lost.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
+  hints: [
+    'Two requests may carry the same entries, and both succeed. Where is `nextIndex` then?',
+    'Do not add the number of entries to `nextIndex`. Set it from `prevLogIndex` and the entries of the request that has succeeded.',
+  ],
+};
+
 export const restWhenIdle: StageRule = {
   name: 'rest-when-idle',
   stage: 5,
@@ -259,6 +272,7 @@ export const matchWhatWasSent: StageRule = {
   hints: [
     'Your log and `nextIndex` may have changed since you sent that request.',
     'Use `prevLogIndex` plus the number of entries of that very request, or the `matchIndex` of the result.',
+    'Two requests may carry the same entries. If you add their number to `nextIndex` or `matchIndex`, you count them twice.',
   ],
 };
 

@@ -6,8 +6,8 @@ import { type Call, isRefused } from './client-watcher.ts';
 import { type Body, hasEntries, showLog } from './messages.ts';
 import type { Peer } from './peer.ts';
 import type { Scene } from './scene.ts';
-import { indexOf, meaningOf, show } from './store.ts';
-import { dueMs, longestTimeoutMs, patienceMs } from './timing.ts';
+import { indexOf, meaningOf, show, write } from './store.ts';
+import { dueMs, longestTimeoutMs, patienceMs, retryMs } from './timing.ts';
 
 /** In `dueMs`, to one follower. A leader that sends at every tick stays far below. */
 const maxIdleRequests = 100;
@@ -157,6 +157,18 @@ export async function holdResults(scene: Scene, peers: readonly Peer[]): Promise
 export async function releaseResults(scene: Scene, peers: readonly Peer[]): Promise<void> {
   scene.say(`The delayed results of ${namesOf(peers)} arrive.`);
   await scene.deliver(...peers.flatMap(({ held }) => held.splice(0)));
+}
+
+/** The peer gets one write in several requests, and misses the next write. Its results are held. */
+export async function missNextWrite(scene: Scene, peer: Peer, next: Body): Promise<void> {
+  const first = write(4, 1);
+  peer.isSlow = true;
+  await propose(scene, first);
+  await scene.until(() => indexOf(first, peer.log) > 0, dueMs);
+  const count = peer.held.length;
+  await scene.until(() => peer.held.length > count, retryMs);
+  await holdResults(scene, [peer]);
+  await scene.call(next, 'c2');
 }
 
 export function cut(

@@ -171,8 +171,12 @@ export class LogWatcher {
   #led(request: BodyOf<'AppendEntries'>, peer: string): void {
     const { prevLogIndex, prevLogTerm, leaderCommit } = request;
     if (!this.#fits(prevLogIndex, prevLogTerm)) {
+      const { term, by } = this.#acknowledged;
+      const hasMoved = term === request.term && Number(by.get(peer)) > 0;
       this.#judge.object(
-        rules.describeOwnLog,
+        hasMoved && prevLogIndex > this.entries.length
+          ? rules.moveBehindRequest
+          : rules.describeOwnLog,
         `the index and term of an entry of the log ${showLog(this.entries)}, or 0 and 0`,
         `${this.#judge.id} sent prevLogIndex ${prevLogIndex} and prevLogTerm ${prevLogTerm}`,
         peer,

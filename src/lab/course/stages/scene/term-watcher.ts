@@ -190,16 +190,17 @@ export class TermWatcher {
     const { id, nowMs } = judge;
     const came = `${id} sent ${type} in term ${term}`;
     const last = this.campaigns.at(-1);
-    const stepDown = (last?.ledMs ?? null) === null ? rules.stepDown : rules.leaderStepsDown;
+    const hasLed = (last?.ledMs ?? null) !== null;
     if (last?.term !== term) {
-      const rule = last === undefined ? rules.winByMajority : stepDown;
+      const cause = hasLed ? rules.leaderStepsDown : rules.countCurrentVotes;
+      const rule = last === undefined ? rules.winByMajority : cause;
       judge.object(rule, `no ${type} in a term in which ${id} was no candidate`, came);
       return;
     }
     if (last.endedMs !== null && (last.wonMs === null || nowMs - last.endedMs > dueMs)) {
       judge.object(
-        stepDown,
-        `a follower, because ${id} has heard of a later term or a leader, or has been restarted`,
+        hasLed ? rules.leaderStepsDown : rules.stepDown,
+        `no ${type}, because ${id} has heard of a later term or a leader, or has been restarted`,
         came,
       );
     }

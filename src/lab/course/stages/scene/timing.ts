@@ -11,6 +11,9 @@ export const shortestTimeoutMs = 130;
 /** No election timeout is longer than 2,000 ms. A pre-vote and the request may each wait. */
 export const longestTimeoutMs = 2250;
 
+/** A leader may wait this long for a result, before it sends to that follower again. */
+export const retryMs = 1000;
+
 /** No lease is as long as the shortest election timeout. */
 export const maxLeaseMs = 150;
 

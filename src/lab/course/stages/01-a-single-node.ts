@@ -7,7 +7,7 @@ import type { Body } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
 import { stageOf } from './scene/stage-of.ts';
 import { cas, read, resultOf, show, write } from './scene/store.ts';
-import { dueMs, longestTimeoutMs } from './scene/timing.ts';
+import { longestTimeoutMs } from './scene/timing.ts';
 
 const commands = [
   [read(1), cas(1, 0, 2), read(1)],
@@ -35,11 +35,13 @@ const commands = [
   [read(1), read(1.5), write([1, 2], 'é'), read(['1', '2']), read([1, 2])],
 ];
 
-async function servesClients(scene: Scene): Promise<void> {
-  scene.situation('n1 is the only node. Clients send it one request after the other.');
-  await scene.pass(longestTimeoutMs);
-  const done: { command: Body }[] = [];
-  for (const command of commands.flat()) {
+/** Sends the commands one after the other, and adds them to those that are done. */
+async function expectAnswers(
+  scene: Scene,
+  next: readonly Body[],
+  done: { command: Body }[],
+): Promise<void> {
+  for (const command of next) {
     const client = `c${1 + (done.length % 2)}`;
     const answer = show(await expectResult(scene, command, rules.answerClients, client));
     const result = show(resultOf(command, done));
@@ -52,10 +54,19 @@ async function servesClients(scene: Scene): Promise<void> {
     }
     done.push({ command });
   }
+}
+
+async function servesClients(scene: Scene): Promise<void> {
+  scene.situation('n1 is the only node. Clients send it one request after the other.');
+  await scene.pass(longestTimeoutMs);
+  const done: { command: Body }[] = [];
+  await expectAnswers(scene, commands.flat(), done);
   for (const id of [0, 2 ** 40 + 1]) {
     await expectResults(scene, [await scene.call(read(1), 'c3', id)], rules.answerClients);
   }
-  await scene.pass(dueMs);
+  scene.say('A minute passes.');
+  await scene.passLongWait();
+  await expectAnswers(scene, [read(1), read('name')], done);
 }
 
 export const singleNode: Stage = stageOf(

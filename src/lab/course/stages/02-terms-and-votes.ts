@@ -2,6 +2,7 @@
 
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
+import { withAlikeNames } from './scene/edges.ts';
 import { askForVote, candidacy, expectVote, noAnswer, rivalCampaigns } from './scene/elections.ts';
 import type { Peer } from './scene/peer.ts';
 import type { Scene } from './scene/scene.ts';
@@ -53,6 +54,19 @@ async function countsBeyondNine(scene: Scene): Promise<void> {
   }
 }
 
+async function tellsCandidatesApart(scene: Scene): Promise<void> {
+  for (const [first, second] of [
+    [2, 20],
+    [20, 2],
+    [20, 21],
+    [2, 12],
+  ] as const) {
+    scene.situation(`n${first} and n${second} campaign in the same term. n${first} asks first.`);
+    const term = await rivalCampaigns(scene, scene.peer(first), rules.grantVote);
+    await expectRefusal(scene, scene.peer(second), term);
+  }
+}
+
 /** The watchers object to a vote, so only the answer is left to ask for. */
 async function expectRefusal(scene: Scene, peer: Peer, term: number): Promise<void> {
   if ((await askForVote(scene, peer, term)) === null) noAnswer(scene, peer, 'RequestVote');
@@ -60,5 +74,8 @@ async function expectRefusal(scene: Scene, peer: Peer, term: number): Promise<vo
 
 export const termsAndVotes: Stage = stageOf(
   { number: 2, title: 'Terms and votes', page: '02-terms-and-votes.md', isExtra: false },
-  [{ nodes: 3, cases: [votesOnce, votesInEachTerm, refusesEarlierTerms, countsBeyondNine] }],
+  [
+    { nodes: 3, cases: [votesOnce, votesInEachTerm, refusesEarlierTerms, countsBeyondNine] },
+    withAlikeNames(tellsCandidatesApart),
+  ],
 );

@@ -3,6 +3,7 @@
 import type { Stage } from '../stage.ts';
 import { indexFromOne } from '../wire-rules.ts';
 import * as rules from './rules/index.ts';
+import { withAlikeNames } from './scene/edges.ts';
 import {
   askForVote,
   campaignsDespite,
@@ -206,6 +207,17 @@ async function collectsVotes(scene: Scene): Promise<void> {
   await expectVictory(scene, campaign);
 }
 
+async function tellsVotersApart(scene: Scene): Promise<void> {
+  scene.situation('n1 and n10 campaign in the same term.');
+  await askForVote(scene, scene.peer(10), (await nodeCampaigns(scene)).term);
+
+  scene.situation('n1 gets just enough votes. Among them are those of n10, n20, n2 and n21.');
+  const campaign = await nodeCampaigns(scene);
+  const voters = [10, 11, 12, 20, 2, 21, 3, 13, 4, 5].map((number) => scene.peer(number));
+  await scene.deliver(...voters.map((peer) => voteOf(peer)));
+  await expectVictory(scene, campaign);
+}
+
 async function keepsVoteAsLeader(scene: Scene): Promise<void> {
   scene.situation('n1 has won. The request of n2, which has campaigned in the same term, arrives.');
   await askForVote(scene, scene.peer(2), scene.term);
@@ -246,5 +258,6 @@ export const elections: Stage = stageOf(
       nodes,
       cases: [ignoringLeaders, needsMajority, countsVotersOnce, wins],
     })),
+    withAlikeNames(ignoringLeaders, needsMajority, tellsVotersApart),
   ],
 );

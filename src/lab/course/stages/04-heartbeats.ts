@@ -13,11 +13,12 @@ import {
   leadForLong,
   nodeCampaigns,
   rivalCampaigns,
+  tempt,
   voteOf,
   waitsWhenDeposed,
 } from './scene/elections.ts';
 import { cut, heal, settle } from './scene/followers.ts';
-import { appendEntries, crown, keepLeading, probe } from './scene/leaders.ts';
+import { appendEntries, crown, keepLeading, keepLeadingForLong, probe } from './scene/leaders.ts';
 import type { Peer } from './scene/peer.ts';
 import { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
@@ -44,6 +45,14 @@ async function keepsVoteAsFollower(scene: Scene): Promise<void> {
   );
   await probe(scene, crown(scene, n3, []));
   await expectNoOldVote(scene, n3.term, rules.newTermNewVote);
+}
+
+async function keepsVoteForLong(scene: Scene): Promise<void> {
+  scene.situation('n1 has voted for n2, which has won. The request of n3 arrives a minute late.');
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  n2.term = await rivalCampaigns(scene, n2, rules.grantVote);
+  await keepLeadingForLong(scene, n2);
+  await tempt(scene, n3, n2.term);
 }
 
 async function bearsRareHeartbeats(scene: Scene): Promise<void> {
@@ -219,6 +228,8 @@ async function leadsTwice(scene: Scene): Promise<void> {
   cut(scene, [scene.peer(3)]);
   await scene.passLongWait(() => scene.terms.leading === term);
   await expectHeartbeats(scene, term, scene.nowMs);
+  scene.situation('n1 has led for a minute. The request of n3 in the same term arrives.');
+  await askForVote(scene, scene.peer(3), term);
 }
 
 export const heartbeatChecks: readonly Check[] = [
@@ -234,5 +245,5 @@ export const heartbeatChecks: readonly Check[] = [
 
 export const heartbeats: Stage = stageOf(
   { number: 4, title: 'Heartbeats', page: '04-heartbeats.md', isExtra: false },
-  [...heartbeatChecks, { nodes: 3, cases: [bearsRareHeartbeats, leadsTwice] }],
+  [...heartbeatChecks, { nodes: 3, cases: [keepsVoteForLong, bearsRareHeartbeats, leadsTwice] }],
 );

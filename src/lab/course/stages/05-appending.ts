@@ -3,7 +3,7 @@
 import type { Stage } from '../stage.ts';
 import { keepRunning } from '../wire-rules.ts';
 import * as rules from './rules/index.ts';
-import { atEdge, longLog } from './scene/edges.ts';
+import { atEdge, longLog, withAlikeNames } from './scene/edges.ts';
 import { elect, nodeCampaigns, repeat } from './scene/elections.ts';
 import {
   expectCopies,
@@ -165,5 +165,9 @@ export const appendingChecks: readonly Check[] = [
 
 export const appending: Stage = stageOf(
   { number: 5, title: 'Appending', page: '05-appending.md', isExtra: false },
-  [...appendingChecks, ...atEdge([longLog], appendingChecks)],
+  [
+    ...appendingChecks,
+    ...atEdge([longLog], appendingChecks),
+    withAlikeNames(replicatesFirstEntry, (scene) => expectRest(scene, scene.peer(20))),
+  ],
 );

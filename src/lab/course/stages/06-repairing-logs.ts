@@ -15,7 +15,7 @@ import {
   settle,
 } from './scene/followers.ts';
 import { lateResultChecks } from './scene/late-results.ts';
-import { append, crown, giveLog, probe } from './scene/leaders.ts';
+import { append, crown, giveLog, keepLeadingForLong, probe } from './scene/leaders.ts';
 import type { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 import { write } from './scene/store.ts';
@@ -120,6 +120,14 @@ async function keepsLogInNewTerm(scene: Scene): Promise<void> {
     await append(scene, n2, after, scene.at(1));
     await probe(scene, n2);
   }
+}
+
+async function keepsLogForLong(scene: Scene): Promise<void> {
+  scene.situation('n1 has entries of the leader n2, which commits none of them for a minute.');
+  const n2 = await giveLog(scene, scene.peer(2), scene.logOf([1, 1]));
+  await keepLeadingForLong(scene, n2);
+  scene.judge.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
+  await probe(scene, n2);
 }
 
 async function isRepaired(scene: Scene): Promise<void> {
@@ -256,6 +264,7 @@ export const repairingLogs: Stage = stageOf(
   { number: 6, title: 'Repairing logs', page: '06-repairing-logs.md', isExtra: false },
   [
     ...repairingChecks,
+    { nodes: 3, cases: [keepsLogForLong] },
     ...lateResultChecks('AppendEntries'),
     ...lateResultChecks('RequestVote'),
     ...atEdge([longLog], repairingChecks),

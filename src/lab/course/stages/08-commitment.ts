@@ -9,6 +9,7 @@ import {
   commitsWithEntries,
   followerWaits,
   servesManyClients,
+  tellsClientsApart,
 } from './commitment/applying.ts';
 import {
   commitsOnlyTheFirst,
@@ -27,7 +28,7 @@ import {
   figure8WithNewEntry,
   figure8WithOneEntry,
 } from './commitment/figure-8.ts';
-import { atEdge, longLog } from './scene/edges.ts';
+import { atEdge, longLog, withAlikeNames } from './scene/edges.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 
 export const commitmentChecks: readonly Check[] = [
@@ -51,7 +52,7 @@ export const commitment: Stage = stageOf(
     ...commitmentChecks.slice(1, 2),
     ...[4, 5, 2, 7].map((nodes) => ({ nodes, cases: [commitsWithMajority, waitsForMajority] })),
     ...[3, 5].map((nodes) => ({ nodes, cases: [countsStaggeredFollowers] })),
-    { nodes: 3, cases: [appliesAllAtOnce, servesManyClients] },
+    { nodes: 3, cases: [appliesAllAtOnce, servesManyClients, tellsClientsApart] },
     ...commitmentChecks.slice(2),
     { nodes: 5, cases: [figure8WithLongLog] },
     { nodes: 3, cases: [figure8WithOneEntry] },
@@ -59,6 +60,7 @@ export const commitment: Stage = stageOf(
     { nodes: 5, cases: [commitsWhatAMajorityHas] },
     { nodes: 5, cases: [commitsByHeartbeat] },
     { nodes: 5, cases: [commitsWithEntries] },
+    withAlikeNames(commitsWithMajority, waitsForMajority),
     ...atEdge([longLog], commitmentChecks),
   ],
 );

@@ -15,6 +15,7 @@ import {
   expectNoOldVote,
   nodeCampaigns,
   rivalCampaigns,
+  tempt,
   voteOf,
 } from './scene/elections.ts';
 import { cut, expectResult } from './scene/followers.ts';
@@ -23,12 +24,11 @@ import { lateResultChecks } from './scene/late-results.ts';
 import { append, appendEntries, crown, giveLog, letApply, probe } from './scene/leaders.ts';
 import { leaseEndsInTime } from './scene/leases.ts';
 import { type Entry, showLog } from './scene/messages.ts';
-import type { Peer } from './scene/peer.ts';
 import type { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 import { cas, read, show, write } from './scene/store.ts';
 import { ofLog, ofMap, ofTerm, ofVote } from './scene/symptoms.ts';
-import { dueMs, longestTimeoutMs, maxLeaseMs } from './scene/timing.ts';
+import { dueMs, longestTimeoutMs } from './scene/timing.ts';
 
 const ofCommitment = [...ofMap, rules.followerCommit, rules.commitOwnTerm, rules.commitByMajority];
 
@@ -46,13 +46,6 @@ async function restart(scene: Scene): Promise<void> {
   scene.say(
     `The new process gets ${JSON.stringify(scene.saved).slice(0, 300)} as \`saved\`.${late}`,
   );
-}
-
-/** Asks twice, because a node may ignore candidates for the length of a lease after a start. */
-async function tempt(scene: Scene, peer: Peer, term: number): Promise<void> {
-  await askForVote(scene, peer, term);
-  await scene.pass(maxLeaseMs);
-  await askForVote(scene, peer, term);
 }
 
 async function keepsTerm(scene: Scene): Promise<void> {

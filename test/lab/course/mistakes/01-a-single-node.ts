@@ -2,6 +2,7 @@
 
 import { before } from '../short-raft.ts';
 import type { ClassicMistake } from './mistake.ts';
+import { onCommand, onTick } from './places.ts';
 
 export const singleNode: readonly ClassicMistake[] = [
   {
@@ -14,6 +15,16 @@ export const singleNode: readonly ClassicMistake[] = [
         'if (command === null) continue;',
         "if (command === null || (command.type === 'cas' && !client)) continue;",
       ],
+    ],
+  },
+  {
+    name: 'the map is emptied after 5 s without a client',
+    breaks: 'depend on nothing but the command and the map',
+    stage: 1,
+    rule: 'key-value-store',
+    replacements: [
+      onCommand('this.usedAt = this.now;'),
+      onTick('if (now > this.usedAt + 5000) this.store.clear();'),
     ],
   },
   {

@@ -1,8 +1,8 @@
 /** Mistakes in terms and votes. */
 
-import { before } from '../short-raft.ts';
+import { after, before } from '../short-raft.ts';
 import type { ClassicMistake } from './mistake.ts';
-import { adoptIf, onMessage } from './places.ts';
+import { adoptIf, onMessage, onTick } from './places.ts';
 
 export const votes: readonly ClassicMistake[] = [
   {
@@ -197,6 +197,87 @@ export const votes: readonly ClassicMistake[] = [
     replacements: [
       onMessage('this.isNewTerm = body.term > this.currentTerm;'),
       ['this.votedFor === null ||', 'this.isNewTerm ||'],
+    ],
+  },
+  {
+    name: 'a vote expires after 5 s',
+    breaks: 'A vote does not expire',
+    stage: 4,
+    rule: 'one-vote-per-term',
+    replacements: [
+      after('this.votedFor = candidateId;', 'this.votedAt = this.now;'),
+      onTick("if (this.role === 'follower' && now > this.votedAt + 5000) this.votedFor = null;"),
+    ],
+  },
+  {
+    name: "a leader's vote for itself expires after 5 s",
+    breaks: 'A vote does not expire',
+    stage: 4,
+    rule: 'vote-for-yourself',
+    replacements: [
+      onTick("if (this.role === 'leader' && now > this.electionDue + 5000) this.votedFor = null;"),
+    ],
+  },
+  {
+    name: 'a candidate gets the vote of one whose name begins like its own',
+    breaks: 'Compare whole names',
+    stage: 2,
+    rule: 'one-vote-per-term',
+    replacements: [['this.votedFor === candidateId', 'this.votedFor.startsWith(candidateId)']],
+  },
+  {
+    name: 'a candidate gets the vote of one whose name is the beginning of its own',
+    breaks: 'Compare whole names',
+    stage: 2,
+    rule: 'one-vote-per-term',
+    replacements: [['this.votedFor === candidateId', 'candidateId.startsWith(this.votedFor)']],
+  },
+  {
+    name: 'a candidate takes n10 for itself, and does not ask it',
+    breaks: 'Compare whole names',
+    stage: 3,
+    rule: 'ask-everyone',
+    replacements: [
+      [
+        'this.wire.send(peer, request);',
+        'if (!peer.startsWith(this.wire.id)) this.wire.send(peer, request);',
+      ],
+    ],
+  },
+  {
+    name: 'a voter is looked up in the text of all voters',
+    breaks: 'Compare whole names',
+    stage: 3,
+    rule: 'announce-victory',
+    replacements: [
+      [
+        'if (result.voteGranted)',
+        'if (result.voteGranted && ![...this.votes].join().includes(voter))',
+      ],
+    ],
+  },
+  {
+    name: 'a result counts for the first peer with which its sender begins',
+    breaks: 'Compare whole names',
+    stage: 5,
+    rule: 'rest-when-idle',
+    replacements: [
+      [
+        'this.onAppendEntriesResult(src, body)',
+        'this.onAppendEntriesResult(this.wire.peers.find((peer) => src.startsWith(peer)), body)',
+      ],
+    ],
+  },
+  {
+    name: 'a copy counts for all peers that begin with its holder',
+    breaks: 'Compare whole names',
+    stage: 8,
+    rule: 'commit-by-majority',
+    replacements: [
+      [
+        '[...this.matchIndex.values()].filter((match) => match >= index)',
+        'this.wire.peers.filter((peer) => [...this.matchIndex].some(([holder, match]) => peer.startsWith(holder) && match >= index))',
+      ],
     ],
   },
   {

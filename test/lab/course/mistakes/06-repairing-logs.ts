@@ -2,7 +2,7 @@
 
 import { after, before, type Replacement } from '../short-raft.ts';
 import type { ClassicMistake } from './mistake.ts';
-import { byMsgId, onNewTerm, onVictory } from './places.ts';
+import { byMsgId, onNewTerm, onTick, onVictory } from './places.ts';
 
 /** Correct: a refusal because of the log says where to go on, and the leader relies on that. */
 const byConflictIndex: readonly Replacement[] = [
@@ -161,10 +161,22 @@ export const repairing: readonly ClassicMistake[] = [
   },
   {
     name: 'a deposed leader deletes what it has not committed',
-    breaks: 'or a change of role',
+    breaks: 'a change of role',
     stage: 6,
     rule: 'delete-only-conflicts',
     replacements: [onNewTerm("if (this.role === 'leader') this.log.length = this.commitIndex;")],
+  },
+  {
+    name: 'a follower deletes what is not committed within 5 s',
+    breaks: 'or a long wait',
+    stage: 6,
+    rule: 'delete-only-conflicts',
+    replacements: [
+      after('this.log.push(entry);', 'this.storedAt = this.now;'),
+      onTick(
+        "if (this.role === 'follower' && now > this.storedAt + 5000) this.log.length = this.commitIndex;",
+      ),
+    ],
   },
   {
     name: 'a request beyond the end deletes the last entry',

@@ -475,6 +475,17 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
+    name: 'a waiting request is known by its sender and its msg_id, joined to one text',
+    breaks: 'its sender and its msg_id together',
+    stage: 8,
+    rule: 'advance-commit',
+    replacements: [
+      onCommand(
+        'for (const [index, { request: it }] of this.waiting) if (it.src + it.body.msg_id === request.src + request.body.msg_id) this.waiting.delete(index);',
+      ),
+    ],
+  },
+  {
     name: 'a single node commits only when a result comes',
     breaks: 'committed as soon as it is appended',
     stage: 1,

@@ -52,6 +52,16 @@ export async function appliesInOrder(scene: Scene): Promise<void> {
   await expectResult(scene, cas(1, 4, 6), rules.advanceCommit);
 }
 
+export async function tellsClientsApart(scene: Scene): Promise<void> {
+  scene.situation('n1 leads. c80 sends the msg_ids 1 and 11, and c801 the msg_id 1.');
+  const calls = [
+    await scene.call(write(3, 1), 'c80', 1),
+    await scene.call(write(3, 2), 'c80', 11),
+    await scene.call(write(3, 3), 'c801', 1),
+  ];
+  await expectResults(scene, calls, rules.advanceCommit);
+}
+
 export async function servesManyClients(scene: Scene): Promise<void> {
   scene.situation('n1 leads, and 70 clients write at the same time. Most results of n2 get lost.');
   const n2 = scene.peer(2);

@@ -76,7 +76,8 @@ export const oneVotePerTerm: StageRule = {
   guide: 'guide/02-terms-and-elections.md#why-there-is-only-one',
   hints: [
     'Do you record the vote when you grant it, and look at the record before you grant one?',
-    'Only a later term frees the vote. A message of the same term does not, and neither does a change of role.',
+    'Only a later term frees the vote. A message of the same term does not, and neither does a change of role, or time.',
+    'Compare the whole names: n2 is not n20.',
   ],
 };
 
@@ -216,7 +217,7 @@ export const announceVictory: StageRule = {
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#an-election',
   hints: [
-    'Count your own vote, and do not wait for nodes that have not answered.',
+    'Count your own vote, and do not wait for nodes that have not answered. Tell voters apart by their whole names.',
     "A new leader's first AppendEntries needs no entries, and does not wait for a timer.",
   ],
 };

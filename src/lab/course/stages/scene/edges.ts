@@ -45,6 +45,13 @@ export async function longLog(scene: Scene): Promise<void> {
   tell(scene, `Its log begins with ${pastLog.length} committed entries of term 1.`);
 }
 
+/** The cases, in a cluster in which some names begin or end like others. */
+export function withAlikeNames(...cases: Case[]): Check {
+  const tellNames: Case = async (scene) =>
+    tell(scene, 'The nodes are n1 to n21, so some names are alike: n1 and n10, or n2 and n20.');
+  return { nodes: 21, cases: [tellNames, ...cases] };
+}
+
 /** The cases meet a process that has its state from the disk. */
 export async function restarted(scene: Scene): Promise<void> {
   await scene.restart();

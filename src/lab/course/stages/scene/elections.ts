@@ -28,6 +28,13 @@ export async function askForVote(scene: Scene, peer: Peer, term: number): Promis
   return answer !== null && is(answer, 'RequestVoteResult') ? answer : null;
 }
 
+/** Asks twice, because a node may ignore candidates for the length of a lease. */
+export async function tempt(scene: Scene, peer: Peer, term: number): Promise<void> {
+  await askForVote(scene, peer, term);
+  await scene.pass(maxLeaseMs);
+  await askForVote(scene, peer, term);
+}
+
 export function noAnswer(scene: Scene, peer: Peer, type: string): never {
   scene.judge.fail(
     rules.answerRequests,

@@ -134,6 +134,17 @@ export async function keepLeading(
   return holds();
 }
 
+/** The leader sends heartbeats for a minute. The story keeps only a remark of that. */
+export async function keepLeadingForLong(scene: Scene, leader: Peer): Promise<void> {
+  const start = scene.story.length;
+  await scene.passLongWait(async () => {
+    await scene.send(leader, appendEntries(leader, scene.at(0), scene.at(0)));
+    return true;
+  });
+  scene.story.rewind(start);
+  scene.say(`${leader.name} has sent heartbeats for a minute.`);
+}
+
 /** The leader commits its whole log, and gives the node time to apply it. The story keeps only a remark. */
 export async function letApply(scene: Scene, leader: Peer): Promise<void> {
   const start = scene.story.length;

@@ -112,10 +112,18 @@ export const withSnapshots: readonly Replacement[] = [
   ),
 ];
 
-/**
- * A snapshot travels as JSON text in `count` chunks, which the follower collects in any order. A result
- * does not say whether the follower has them all, so the leader asks with an `AppendEntries`.
- */
+/** A result does not say whether the follower has all chunks, so the leader asks with an `AppendEntries`. */
+const afterChunk = (onResult: string): Replacement => [
+  'this.hasInstalled(peer, result, request.lastIncludedIndex);',
+  `this.sentSnapshots.delete(result.in_reply_to);
+    if (this.role !== 'leader' || this.nextIndex.get(peer) > request.lastIncludedIndex) return;
+    this.heard?.set(peer, this.now); // for check-quorum
+    ${onResult}
+    if (request.done) this.nextIndex.set(peer, request.lastIncludedIndex + 1);
+    this.sendAppendEntries(peer);`,
+];
+
+/** A snapshot travels as JSON text in `count` chunks, which the follower collects in any order. */
 const inChunks = (count: number, send: string, onResult: string): Replacement[] => [
   [
     'this.sentSnapshots.set(this.wire.send(peer, request), request);',
@@ -126,15 +134,7 @@ const inChunks = (count: number, send: string, onResult: string): Replacement[] 
     const send = (chunk) => this.sentSnapshots.set(this.wire.send(peer, chunk), chunk);
     ${send}`,
   ],
-  [
-    'this.hasInstalled(peer, result, request.lastIncludedIndex);',
-    `this.sentSnapshots.delete(result.in_reply_to);
-    if (this.role !== 'leader' || this.nextIndex.get(peer) > request.lastIncludedIndex) return;
-    this.heard?.set(peer, this.now); // for check-quorum
-    ${onResult}
-    if (request.done) this.nextIndex.set(peer, request.lastIncludedIndex + 1);
-    this.sendAppendEntries(peer);`,
-  ],
+  afterChunk(onResult),
   [
     'const data = request.data;',
     `if (this.incoming?.term !== term || this.incoming.index !== index) this.incoming = { term, index, parts: [] };
@@ -148,22 +148,48 @@ const inChunks = (count: number, send: string, onResult: string): Replacement[] 
 const allAtOnce = (count: number): Replacement[] =>
   inChunks(count, 'chunks.forEach(send);', 'if (!request.done) return;');
 
+export const chunkByChunk: readonly Replacement[] = [
+  before('  // Volatile.\n', 'dueChunks = new Map();'),
+  ...inChunks(
+    4,
+    `const due = this.dueChunks.get(peer);
+      if (due?.term !== request.term || due.lastIncludedIndex !== index) this.dueChunks.set(peer, { ...request });
+      send(chunks[this.dueChunks.get(peer).offset / size]);`,
+    `const due = this.dueChunks.get(peer);
+      if (due.lastIncludedIndex !== request.lastIncludedIndex || due.offset !== request.offset) return;
+      due.offset = request.done ? 0 : due.offset + request.data.length;`,
+  ),
+];
+
+/** As in Figure 13, the follower appends each chunk to a text. Only a large snapshot has several. */
+export const inOrder = (size: number): Replacement[] => [
+  [
+    'this.sentSnapshots.set(this.wire.send(peer, request), request);',
+    `const text = JSON.stringify(data);
+    for (let offset = 0; offset < text.length; offset += ${size}) {
+      const chunk = { ...request, offset, data: text.slice(offset, offset + ${size}), done: offset + ${size} >= text.length };
+      this.sentSnapshots.set(this.wire.send(peer, chunk), chunk);
+    }`,
+  ],
+  afterChunk('if (!request.done) return;'),
+  [
+    'const data = request.data;',
+    `if (request.offset === 0) this.incoming = { term, index, text: '' };
+    if (this.incoming?.term !== term || this.incoming.index !== index) return;
+    if (request.offset !== this.incoming.text.length) return;
+    this.incoming.text += request.data;
+    if (!request.done) return; // more chunks follow
+    const data = JSON.parse(this.incoming.text);`,
+  ],
+];
+
 /** Other right ways with snapshots. Each comes after `withSnapshots`. */
 export const snapshotVariants: { readonly [name: string]: readonly Replacement[] } = {
   '3 chunks at once': allAtOnce(3),
   '40 chunks at once': allAtOnce(40),
-  'one chunk after the other': [
-    before('  // Volatile.\n', 'dueChunks = new Map();'),
-    ...inChunks(
-      4,
-      `const due = this.dueChunks.get(peer);
-      if (due?.term !== request.term || due.lastIncludedIndex !== index) this.dueChunks.set(peer, { ...request });
-      send(chunks[this.dueChunks.get(peer).offset / size]);`,
-      `const due = this.dueChunks.get(peer);
-      if (due.lastIncludedIndex !== request.lastIncludedIndex || due.offset !== request.offset) return;
-      due.offset = request.done ? 0 : due.offset + request.data.length;`,
-    ),
-  ],
+  'one chunk after the other': chunkByChunk,
+  'chunks of 4 KB, which the follower takes only in order': inOrder(4096),
+  'chunks of 32 bytes, which the follower takes only in order': inOrder(32),
   // Without the hint, the leader would step back, further into the snapshot.
   'a follower refuses a request that begins inside its snapshot': [
     [

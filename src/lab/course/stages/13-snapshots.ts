@@ -15,6 +15,7 @@ import { lateResultChecks } from './scene/late-results.ts';
 import type { Scene } from './scene/scene.ts';
 import { type Check, playChecks } from './scene/stage-of.ts';
 import { before } from './scene/symptoms.ts';
+import { checkChunks } from './snapshots/chunks.ts';
 import { copyingChecks } from './snapshots/copying.ts';
 import { installings } from './snapshots/installing.ts';
 import * as taking from './snapshots/taking.ts';
@@ -73,5 +74,6 @@ export const snapshots: Stage = {
   isExtra: true,
   check: async (program) =>
     (await playChecks(program, number, allChecks())) ??
+    (await checkChunks(program)) ??
     checkCluster(program, { seeds: seedsOfExtras, compacts: true }),
 };

@@ -1,6 +1,6 @@
 /** Mistakes in snapshots. */
 
-import { withSnapshots } from '../extras.ts';
+import { chunkByChunk, inOrder, withSnapshots } from '../extras.ts';
 import { after } from '../short-raft.ts';
 import type { ClassicMistake } from './mistake.ts';
 import { adoptIf, onTick, refuseIf } from './places.ts';
@@ -636,6 +636,90 @@ export const snapshots: readonly ClassicMistake[] = [
       [
         "this.onInstallSnapshot(body);\n        return this.wire.reply(message, { type: 'InstallSnapshotResult', term: this.currentTerm });",
         "this.wire.reply(message, { type: 'InstallSnapshotResult', term: this.currentTerm }); return this.onInstallSnapshot(body);",
+      ],
+    ],
+  },
+  {
+    name: 'a chunk that comes twice is appended twice',
+    breaks: 'all of them, each once',
+    stage: 13,
+    rule: 'keep-chunks-apart',
+    replacements: [
+      ...withSnapshots,
+      ...inOrder(32),
+      [
+        'request.offset !== this.incoming.text.length',
+        'request.offset > this.incoming.text.length',
+      ],
+    ],
+  },
+  {
+    name: 'a lost chunk leaves a gap',
+    breaks: 'only when you have all of them',
+    stage: 13,
+    rule: 'keep-chunks-apart',
+    replacements: [
+      ...withSnapshots,
+      ...inOrder(32),
+      [
+        'request.offset !== this.incoming.text.length',
+        'request.offset < this.incoming.text.length',
+      ],
+    ],
+  },
+  {
+    name: 'a chunk at the right offset is taken from any snapshot',
+    breaks: 'Never join chunks',
+    stage: 13,
+    rule: 'keep-chunks-apart',
+    replacements: [...withSnapshots, ...inOrder(32), [' || this.incoming.index !== index', '']],
+  },
+  {
+    name: 'large chunks are taken from any snapshot',
+    breaks: 'Never join chunks',
+    stage: 13,
+    rule: 'keep-chunks-apart',
+    replacements: [...withSnapshots, ...inOrder(65_536), [' || this.incoming.index !== index', '']],
+  },
+  {
+    name: 'chunks are collected by their offset alone',
+    breaks: 'Never join chunks',
+    stage: 13,
+    rule: 'keep-chunks-apart',
+    replacements: [
+      ...withSnapshots,
+      ...chunkByChunk,
+      [' || this.incoming.index !== index', ''],
+      after("JSON.parse(parts.join(''));", 'this.incoming = null;'),
+    ],
+  },
+  {
+    name: 'a late chunk of an earlier snapshot is taken',
+    breaks: 'Never join chunks',
+    stage: 13,
+    rule: 'keep-chunks-apart',
+    replacements: [
+      ...withSnapshots,
+      ...chunkByChunk,
+      ['this.incoming.index !== index', 'this.incoming.index < index'],
+    ],
+  },
+  {
+    name: 'a leader goes on with the data of a new snapshot, under the old index',
+    breaks: 'must not send the new data under the old index',
+    stage: 13,
+    rule: 'keep-chunks-apart',
+    replacements: [
+      ...withSnapshots,
+      ...chunkByChunk,
+      [
+        'due?.term !== request.term || due.lastIncludedIndex !== index',
+        'due?.term !== request.term || due.offset === 0',
+      ],
+      [
+        'send(chunks[this.dueChunks.get(peer).offset / size]);',
+        `const { offset, lastIncludedIndex, lastIncludedTerm } = this.dueChunks.get(peer);
+ send({ ...chunks[Math.round(offset / size)], offset, lastIncludedIndex, lastIncludedTerm });`,
       ],
     ],
   },

@@ -69,6 +69,20 @@ export const installSnapshot: StageRule = {
   ],
 };
 
+export const keepChunksApart: StageRule = {
+  name: 'keep-chunks-apart',
+  stage: 13,
+  text: 'A follower installs a snapshot only from all of its chunks, each once, and from no chunk of another snapshot.',
+  harm: 'The follower crashes, or has a map that no log explains. When it leads, clients read old values, or none.',
+  paper: '§7',
+  guide: 'guide/06-snapshots.md#sending-one',
+  hints: [
+    'A chunk may be lost, late or duplicated. Does this one fit those that you have?',
+    'Remember `term` and `lastIncludedIndex` with the chunks that you collect. Compare both, and the `offset`, with each new chunk.',
+    'A leader that compacts during a transfer goes on with the old data, or begins again at `offset` 0.',
+  ],
+};
+
 export const refuseStaleSnapshot: StageRule = {
   name: 'refuse-stale-snapshot',
   stage: 13,

@@ -1,0 +1,125 @@
+/** A follower must install one whole snapshot, whatever happens to the chunks on their way. */
+
+import type { Program } from '../../program.ts';
+import type { Failure } from '../../stage.ts';
+import { keepRunning } from '../../wire-rules.ts';
+import * as rules from '../rules/index.ts';
+import { compact } from '../scene/edges.ts';
+import { elect } from '../scene/elections.ts';
+import { cut, expectCopies, expectResult, heal } from '../scene/followers.ts';
+import { commit, crown, giveLog, letApply } from '../scene/leaders.ts';
+import { type Body, is } from '../scene/messages.ts';
+import { Scene } from '../scene/scene.ts';
+import { playChecks } from '../scene/stage-of.ts';
+import { read, write } from '../scene/store.ts';
+import { ofLog, ofMap } from '../scene/symptoms.ts';
+import { patienceMs } from '../scene/timing.ts';
+import { fetchSnapshot, install, type Snapshot } from './transfer.ts';
+
+/** The grader tries larger maps until the program sends one in chunks. The last has 66 KB. */
+const keyCounts = [8, 32, 128];
+
+/** Two snapshots of one leader. Their values are equally long, so that a mixture looks like a snapshot. */
+interface Pair {
+  readonly first: Snapshot;
+  readonly second: Snapshot;
+  /** The keys whose values differ. They are spread over the map. */
+  readonly keys: readonly number[];
+  /** What a follower has got while the leader went from the first to the second. */
+  readonly interrupted: readonly Body[];
+}
+
+/** The node leads, and takes two snapshots of a map. Returns null if it sends them whole. */
+async function takePair(scene: Scene, keyCount: number): Promise<Pair | null> {
+  scene.situation(
+    `n1 leads, and sends a snapshot of ${keyCount} keys to n5 and n6. Before n6 has it, n1 compacts again.`,
+  );
+  const [n5, n6, n7] = [scene.peer(5), scene.peer(6), scene.peer(7)];
+  const voters = scene.peers.slice(0, 3);
+  const allKeys = Array.from({ length: keyCount }, (_, at) => 100 + at);
+  const fill = (key: number, letter: string): Body => write(key, letter.repeat(4 * keyCount));
+  const log = allKeys.map((key) => ({ term: 1, command: fill(key, 'a') }));
+  await letApply(scene, await giveLog(scene, scene.peer(2), log));
+  await compact(scene);
+  for (const voter of voters) voter.log = [...log];
+  cut(scene, [n5, n6, n7]);
+  await elect(scene, voters);
+  const first = await fetchSnapshot(scene, n5);
+  if (first.chunks.length < 2) return null;
+
+  const interrupted: Body[] = [];
+  n6.answer = (request) => {
+    if (is(request, 'InstallSnapshot') && interrupted.push(request) === 1) cut(scene, [n6]);
+    return n6.usualAnswer(request);
+  };
+  heal(scene, [n6]);
+  await scene.until(() => interrupted.length > 0, patienceMs(2 * keyCount));
+  const keys = allKeys.filter((_, at) => at % (keyCount / 8) === 0);
+  for (const key of keys) await expectResult(scene, fill(key, 'b'), rules.indexesGoOn);
+  await compact(scene);
+  heal(scene, [n6]);
+  const second = await fetchSnapshot(scene, n7);
+  await expectCopies(scene, write(n7.name, scene.term), rules.sendSnapshot, [n6]);
+  const end = interrupted.findIndex(({ done }) => done === true);
+  return { first, second, keys, interrupted: interrupted.slice(0, end + 1) };
+}
+
+/** What may arrive before the leader sends a snapshot again, each with its description. */
+function arrivalsOf({ first, second, interrupted }: Pair): [string, readonly Body[]][] {
+  const [old, next] = [first.chunks, second.chunks];
+  const half = Math.floor(Math.min(old.length, next.length) / 2);
+  const [head, tail] = [next.slice(0, half), next.slice(half)];
+  return [
+    ['each chunk of a snapshot twice', next.flatMap((chunk) => [chunk, chunk])],
+    ['a snapshot without one of its chunks', next.toSpliced(half - 1, 1)],
+    ['the first chunks of a snapshot, and then a later snapshot', [...old.slice(0, half), ...next]],
+    [
+      'the first chunks of a snapshot, and the last of a later one',
+      [...old.slice(0, half), ...tail],
+    ],
+    [
+      'a snapshot with late chunks of an earlier one in its middle',
+      [...head, ...old.slice(half, -1), ...tail.slice(-1)],
+    ],
+    ['what your leader has sent when it compacted again after the first chunk', interrupted],
+  ];
+}
+
+async function assembles(
+  scene: Scene,
+  pair: Pair,
+  text: string,
+  chunks: readonly Body[],
+): Promise<void> {
+  scene.situation(`n1 gets ${text}. The leader sends the whole snapshot again. Then n1 leads.`);
+  const isFirst = chunks.at(-1)?.['lastIncludedIndex'] === pair.first.log.length;
+  const snapshot = isFirst ? pair.first : pair.second;
+  const n2 = crown(scene, scene.peer(2), snapshot.log);
+  commit(scene, n2);
+  scene.judge.suspect(rules.keepChunksApart, keepRunning, ...ofLog, ...ofMap);
+  await install(scene, n2, { ...snapshot, chunks });
+  await install(scene, n2, snapshot);
+  scene.peer(3).log = [...snapshot.log];
+  await elect(scene);
+  for (const key of pair.keys) await expectResult(scene, read(key), rules.keepChunksApart);
+}
+
+/** Returns the first failure, or null. A program that sends its snapshots whole passes. */
+export async function checkChunks(program: Program): Promise<Failure | null> {
+  const pairs: Pair[] = [];
+  for (const keyCount of keyCounts) {
+    const failure = await new Scene(program, { stage: 13, nodes: 7 }).play(async (scene) => {
+      const pair = await takePair(scene, keyCount);
+      if (pair !== null) pairs.push(pair);
+    });
+    if (failure !== null) return failure;
+    if (pairs.length > 0) break;
+  }
+  const checks = pairs.flatMap((pair) =>
+    arrivalsOf(pair).map(([text, chunks]) => ({
+      nodes: 3,
+      cases: [(scene: Scene) => assembles(scene, pair, text, chunks)],
+    })),
+  );
+  return playChecks(program, 13, checks);
+}

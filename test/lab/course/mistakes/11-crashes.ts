@@ -389,7 +389,7 @@ export const crashes: readonly ClassicMistake[] = [
   },
   {
     name: 'msg_ids begin at 1 after each restart',
-    breaks: 'do not use the same msg_ids again',
+    breaks: 'Do not use the same msg_ids again',
     stage: 11,
     rule: 'fresh-message-ids',
     replacements: [

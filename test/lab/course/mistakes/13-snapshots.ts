@@ -479,7 +479,7 @@ export const snapshots: readonly ClassicMistake[] = [
     name: 'a late snapshot gets no answer',
     breaks: 'answer each InstallSnapshot',
     stage: 13,
-    rule: 'ignore-late-snapshot',
+    rule: 'answer-requests',
     replacements: [
       ...withSnapshots,
       after("case 'InstallSnapshot':", 'if (body.lastIncludedIndex <= this.commitIndex) return;'),

@@ -73,7 +73,7 @@ export const forwardToLeader: StageRule = {
   name: 'forward-to-leader',
   stage: 9,
   text: "A follower forwards a client's request to the leader of its current term.",
-  harm: 'Clients that talk to a follower are never served.',
+  harm: 'Clients that talk to a follower are not served, wait for a node that no longer leads, or get an answer that no leader has given.',
   paper: '§8',
   guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
   hints: [

@@ -318,7 +318,7 @@ export const refuseStaleLeader: StageRule = {
   name: 'refuse-stale-leader',
   stage: 4,
   text: 'A node refuses AppendEntries of an earlier term, and changes nothing because of it.',
-  harm: 'A deposed leader gets a majority, and overwrites writes that the new leader has acknowledged.',
+  harm: 'A deposed leader that is accepted overwrites acknowledged writes. One that changes your role stops an election or a leader, and clients wait.',
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
@@ -344,7 +344,7 @@ export const leaderStepsDown: StageRule = {
   name: 'leader-steps-down',
   stage: 4,
   text: 'A leader that sees a later term, in a request or in a result, becomes a follower, and restarts its election timer.',
-  harm: 'It acts as the leader of a term that it has not won, and overwrites the writes of the real leader.',
+  harm: 'If it goes on leading, it overwrites the writes of the real leader. If it campaigns at once, it deposes that leader, and clients wait.',
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [

@@ -6,7 +6,7 @@ export const takeSnapshot: StageRule = {
   name: 'take-snapshot',
   stage: 13,
   text: 'On `compact`, a node replaces its applied entries by a snapshot, with the index and term of the last one.',
-  harm: 'The log fills the disk. A snapshot with a wrong index loses writes, or has uncommitted ones.',
+  harm: 'Without snapshots the log fills the disk, and one with a wrong index loses writes. One without `compact` harms no client, but the grader cannot follow it.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#taking-one',
   hints: [
@@ -177,8 +177,8 @@ export const saveSnapshot: StageRule = {
 export const askBeforeCampaigning: StageRule = {
   name: 'ask-before-campaigning',
   stage: 14,
-  text: 'When its timer runs out, a node keeps its term, and sends every peer a PreVote for the term of its next election.',
-  harm: 'A node that was cut off deposes a healthy leader, and clients wait for an election.',
+  text: 'When its timer runs out, a node keeps its term and its vote, and sends every peer a PreVote for the term of its next election.',
+  harm: 'A node that was cut off deposes a healthy leader, and clients wait for an election. A node that gives up its vote can elect a second leader.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
   hints: [

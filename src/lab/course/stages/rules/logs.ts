@@ -110,7 +110,7 @@ export const restWhenIdle: StageRule = {
   name: 'rest-when-idle',
   stage: 5,
   text: 'A leader sends only heartbeats to a follower that has its whole log.',
-  harm: 'Each heartbeat starts an exchange that never ends. The messages pile up, until clients time out.',
+  harm: 'An idle cluster sends needless messages. If each result causes another request, they pile up until clients time out.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
@@ -162,7 +162,7 @@ export const honestMatchIndex: StageRule = {
   name: 'honest-match-index',
   stage: 6,
   text: 'If a result has `matchIndex`, that is the index at which the request ends.',
-  harm: 'The leader counts a copy that does not exist, and acknowledges a write that can get lost.',
+  harm: 'If it is too high, the leader counts a copy that does not exist, and a write can get lost. If it is too low, clients wait for a commit.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-question-that-every-append-asks',
   hints: [
@@ -333,8 +333,8 @@ export const commitNeverFalls: StageRule = {
 export const followerCommit: StageRule = {
   name: 'follower-commit',
   stage: 8,
-  text: 'A follower applies only committed entries: up to `leaderCommit`, but not beyond what a successful request has checked.',
-  harm: 'It applies a command of a deposed leader, or skips one. When it leads, clients see data that differs from what was written.',
+  text: 'A follower applies the committed entries, and no others: up to `leaderCommit`, but not beyond what a successful request has checked.',
+  harm: 'If it applies wrong entries, clients see wrong data when it leads. If it applies too few, it must catch up first, and clients wait.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#2-believe-the-heartbeat',
   hints: [

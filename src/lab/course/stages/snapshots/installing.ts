@@ -88,7 +88,7 @@ async function ignoresLateSnapshot(scene: Scene, snapshot: Snapshot): Promise<vo
   scene.situation(
     'n1 has applied more than a late snapshot covers. It is told to compact its log, and then leads.',
   );
-  scene.judge.suspect(rules.ignoreLateSnapshot, rules.answerRequests, ...ofLog, ...ofMap);
+  scene.judge.suspect(rules.ignoreLateSnapshot, ...ofLog, ...ofMap);
   const [n2, n3] = [crown(scene, scene.peer(2), snapshot.log), scene.peer(3)];
   n2.add(write(1, 5));
   scene.say('n2 appends write(1, 5).');

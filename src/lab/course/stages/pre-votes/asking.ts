@@ -10,6 +10,7 @@ import { ofTerm } from '../scene/symptoms.ts';
 import { dueMs, longestTimeoutMs, tickMs } from '../scene/timing.ts';
 import {
   answerAsUsual,
+  askForTerm,
   expectNoElection,
   expectPreVotes,
   grantOf,
@@ -143,8 +144,9 @@ export async function learnsTheNextTerm(scene: Scene): Promise<void> {
 
 export async function refusesClients(scene: Scene): Promise<void> {
   scene.situation('n1 has never heard a leader, and asks for pre-votes. Clients write.');
+  const term = await askForTerm(scene);
   cut(scene, scene.peers);
-  await expectPreVotes(scene, 0, rules.askBeforeCampaigning);
+  await expectPreVotes(scene, term, rules.askBeforeCampaigning);
   await expectNoLeader(scene, 1);
 }
 

@@ -1,7 +1,7 @@
 import type { Message } from '../../program.ts';
 import type { Rule } from '../../stage.ts';
 import * as rules from '../rules/index.ts';
-import { candidacy } from '../scene/elections.ts';
+import { candidacy, noAnswer } from '../scene/elections.ts';
 import { type Body, type BodyOf, is } from '../scene/messages.ts';
 import type { Peer } from '../scene/peer.ts';
 import { answerTo, type Scene } from '../scene/scene.ts';
@@ -59,16 +59,17 @@ export async function expectPreVotes(scene: Scene, term: number, rule: Rule): Pr
         : `term ${request.term}, lastLogIndex ${request.lastLogIndex} and lastLogTerm ${request.lastLogTerm}`;
     return judge.fail(rule, expected, `${peer.name} got ${came}`, peer.name);
   }
-  // The node skips terms, or has raised its own.
-  if (request.term > term + 1) await expectTerm(scene, term, rule);
-  return request.term;
+  // A higher term means that the node skips terms, or has raised its own.
+  const shown = request.term === term + 1 ? term : await askForTerm(scene);
+  if (shown === term) return request.term;
+  return judge.fail(rule, `that n1 is in term ${term}`, `it answered with term ${shown}`);
 }
 
-async function expectTerm(scene: Scene, term: number, rule: Rule): Promise<void> {
+export async function askForTerm(scene: Scene): Promise<number> {
+  const n2 = scene.peer(2);
   scene.say('To see the term of n1, the grader sends a PreVote that n1 has to refuse.');
-  const shown = Number((await askForPreVote(scene, scene.peer(2), 0))?.['term'] ?? term);
-  if (shown === term) return;
-  scene.judge.fail(rule, `that n1 is in term ${term}`, `it answered with term ${shown}`);
+  const answer = (await askForPreVote(scene, n2, 0)) ?? noAnswer(scene, n2, 'PreVote');
+  return Number(answer['term']);
 }
 
 /** The peers answer nothing by themselves. */

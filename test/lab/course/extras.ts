@@ -148,6 +148,7 @@ const inChunks = (count: number, send: string, onResult: string): Replacement[] 
 const allAtOnce = (count: number): Replacement[] =>
   inChunks(count, 'chunks.forEach(send);', 'if (!request.done) return;');
 
+/** The leader sends the next of 4 chunks when the last one is answered. */
 export const chunkByChunk: readonly Replacement[] = [
   before('  // Volatile.\n', 'dueChunks = new Map();'),
   ...inChunks(

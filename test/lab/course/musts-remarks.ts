@@ -16,7 +16,7 @@ export const remarks: readonly string[] = [
 
   // Page 3
   'Give the node a role (follower, candidate or leader) and an election deadline.',
-  'Any later term will do, too.',
+  'A candidate may skip terms.',
   'That is how they, and the grader, learn who has won.',
 
   // Page 5

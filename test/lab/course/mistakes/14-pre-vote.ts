@@ -59,7 +59,7 @@ export const preVotes: readonly ClassicMistake[] = [
       ...withPreVote,
       [
         "of this.wire.peers) {\n      this.wire.send(peer, { type: 'PreVote'",
-        "of this.wire.peers.slice(0, 3)) { this.wire.send(peer, { type: 'PreVote'",
+        "of this.wire.peers.toSpliced(3, 1)) { this.wire.send(peer, { type: 'PreVote'",
       ],
     ],
   },

@@ -59,7 +59,7 @@ export async function expectPreVotes(scene: Scene, term: number, rule: Rule): Pr
         : `term ${request.term}, lastLogIndex ${request.lastLogIndex} and lastLogTerm ${request.lastLogTerm}`;
     return judge.fail(rule, expected, `${peer.name} got ${came}`, peer.name);
   }
-  // A higher term means that the node skips terms, or has raised its own.
+  // A node that asks for more than the next term either skips terms, or has raised its own.
   const shown = request.term === term + 1 ? term : await askForTerm(scene);
   if (shown === term) return request.term;
   return judge.fail(rule, `that n1 is in term ${term}`, `it answered with term ${shown}`);

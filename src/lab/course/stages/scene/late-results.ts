@@ -91,9 +91,11 @@ async function getsLateResults(scene: Scene, type: RequestType, role: Role): Pro
   scene.say(
     `The results arrive. n6 and n7 have got the request only in term ${term}, and refuse it.`,
   );
+  // One at a time, so that the story ends with the result at which the node crashes.
   for (const result of results) await scene.deliver(result);
 
   if (campaign !== null) {
+    // The majority needs n6 and n7.
     await scene.deliver(...peers.slice(-3).map((peer) => voteOf(peer)));
     await expectVictory(scene, campaign);
   }

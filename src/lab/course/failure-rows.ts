@@ -42,12 +42,13 @@ const laneOf = (name: string): string => (/^c\d+$/.test(name) ? 'clients' : name
 /** The clients, each node that a step or a text names, and the disk. */
 export function lanesOf({ story, situation, mistake }: Failure): string[] {
   const texts = [situation, mistake.expected, mistake.came];
-  const nodesIn = (text: string): string[] => text.match(/\bn\d\b/g) ?? [];
+  const nodesIn = (text: string): string[] => text.match(/\bn\d+\b/g) ?? [];
   const names = story.flatMap((it) => {
     if (it.kind === 'remark') return nodesIn(it.text);
     return it.kind === 'message' ? [it.message.src, it.message.dest] : [it.node];
   });
-  const lanes = [...new Set([...names, ...texts.flatMap(nodesIn)].map(laneOf))].sort();
+  const lanes = [...new Set([...names, ...texts.flatMap(nodesIn)].map(laneOf))];
+  lanes.sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   return lanes.sort((a, b) => Number(a === 'disk') - Number(b === 'disk'));
 }
 
@@ -113,7 +114,8 @@ function standingIn(happening: Happening): Standing | null {
     case 'restart':
       return { lane: happening.node, role: 'starts', term: null };
     case 'remark': {
-      const [, lane, term] = /\b(n\d)(?: now|, which)? leads term (\d+)/.exec(happening.text) ?? [];
+      const [, lane, term] =
+        /\b(n\d+)(?: now|, which)? leads term (\d+)/.exec(happening.text) ?? [];
       return lane === undefined ? null : { lane, role: 'leader', term: Number(term) };
     }
     case 'message': {

@@ -33,9 +33,16 @@ test('each node that a step or a text names has a lane', () => {
   assert.ok(failures.some((failure) => lanesOf(failure).includes('n5')));
   for (const failure of failures) {
     const text = `${failure.situation}\n${failure.mistake.message}\n${textOf(rowsOf(failure))}`;
-    for (const node of text.match(/\bn\d\b/g) ?? [])
+    // A name in quotes is a key of the map.
+    for (const node of text.match(/(?<!")\bn\d+\b/g) ?? [])
       assert.ok(lanesOf(failure).includes(node), text);
   }
+});
+
+test('the lanes of a large cluster stand in the order of their numbers', () => {
+  const failure = { ...(failures[0] ?? assert.fail()), situation: 'n20 and n10 ask n2.' };
+  const lanes = lanesOf(failure).filter((lane) => /^n(2|10|20)$/.test(lane));
+  assert.deepEqual(lanes, ['n2', 'n10', 'n20']);
 });
 
 /** What the words of a step say about a node: `leader 3`, `down`, or `? 3` for any role. */
@@ -47,7 +54,7 @@ function said({ step, words: [, route, what] }: Row, node: string): string | nul
   if (led !== null) return `leader ${led[1]}`;
   const [, type, term] = /^([A-Z]\w+) .*?\bterm=(\d+)/.exec(what) ?? [];
   const isYes = /(success|voteGranted)=true/.test(what);
-  if (type === undefined || !route.startsWith(node) || (type === 'PreVoteResult' && isYes))
+  if (type === undefined || !route.startsWith(`${node} `) || (type === 'PreVoteResult' && isYes))
     return null;
   if (type.endsWith('Result')) return `${isYes ? 'follower' : '?'} ${term}`;
   return `${{ RequestVote: 'candidate', PreVote: 'pre-candidate' }[type] ?? 'leader'} ${term}`;

@@ -3,8 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Dice } from '../../../src/lab/store-simulation/dice.ts';
+import { drawPlan, type Selection, sideKinds } from '../../../src/lab/store-simulation/plan.ts';
 import { reduce } from '../../../src/lab/store-simulation/reduce.ts';
-import { simulateStore } from '../../../src/lab/store-simulation/run.ts';
+import { simulatePlan, simulateStore } from '../../../src/lab/store-simulation/run.ts';
 import { drawThresholds } from '../../../src/lab/store-simulation/thresholds.ts';
 import { allModes } from '../../../src/lab/store-simulation/world.ts';
 import { Sizes } from '../../../src/store/mvcc/sizes.ts';
@@ -18,34 +19,46 @@ test('the store answers as the model does, through the faults of a seed', async 
   assert.equal((await simulateStore(1)).violation, null);
 });
 
+/** The seeds that are named here reach their situations without locks and elections. */
+function withoutSideSteps(seed: number): Selection {
+  const steps = drawPlan(seed).steps.filter(({ kind }) => !sideKinds.some((it) => it === kind));
+  return { steps: steps.map(({ number }) => number) };
+}
+
 /** If the test misses a mode, add a seed that reaches it. Some come in one seed of 200. */
 const seedsOfRareModes = [30, 32, 35, 51, 66, 602, 2916, 3756];
 
 integrationTest('every answer is that of the model, and every mode is reached', async () => {
   const missed = new Set(allModes);
-  const check = async (seed: number): Promise<void> => {
-    const { violation, reached } = await simulateStore(seed);
+  const check = async (seed: number, selection?: Selection): Promise<void> => {
+    const { violation, reached } = await simulateStore(seed, selection);
     assert.equal(violation, null, `seed ${seed}: ${JSON.stringify(violation)}`);
     for (const mode of reached.keys()) missed.delete(mode);
   };
   const usual = isDeep ? 300 : 20;
   for (let seed = 1; seed <= usual; seed++) await check(seed);
-  for (const seed of seedsOfRareModes) await check(seed);
+  for (const seed of seedsOfRareModes) await check(seed, withoutSideSteps(seed));
   // A change of the store may change what a seed reaches. A longer search would look like a hang.
   for (let seed = usual + 1; missed.size > 0 && seed <= usual + 100; seed++) await check(seed);
   assert.deepEqual([...missed], []);
 });
 
 integrationTest('a member with other keys heals when the last member has started', async () => {
-  const { violation, story } = await simulateStore(4914);
+  const { violation, story } = await simulateStore(4914, withoutSideSteps(4914));
   assert.equal(violation, null);
   assert.match(story.join('\n'), /a key of n3 is damaged.* n4 starts.* n3 is whole/s);
 });
 
 integrationTest('a new member that is damaged at once joins with an empty directory', async () => {
-  const { violation, story } = await simulateStore(2433);
-  assert.equal(violation, null);
-  assert.match(story.join('\n'), /moves the directory of n4 away.* n4 is whole/s);
+  const plan = drawPlan(2433);
+  const steps = plan.steps.filter(({ kind }) => /addMember|partition|corrupt|kill/.test(kind));
+  // About half of the timings damage it before the cluster knows its directory.
+  for (let seed = 1; seed <= 30; seed++) {
+    const { violation, story } = await simulatePlan({ ...plan, seed, steps });
+    assert.equal(violation, null);
+    if (/moves the directory of n4 away.* n4 is whole/s.test(story.join('\n'))) return;
+  }
+  assert.fail('no member was damaged in time');
 });
 
 integrationTest('a seed repeats exactly, also in another process', async () => {

@@ -25,13 +25,14 @@ test("the first version is the package's, and each older one names its commit", 
   assert.equal(older.at(-1), '0.1.0 (commit 020f429)');
 });
 
-test('a version has its upgrade steps, and then Security, Fixed, Added and Changed', () => {
-  const order = ['Upgrade', 'Security', 'Fixed', 'Added', 'Changed'];
+test('a version has Security and its upgrade steps, and then Fixed, Added and Changed', () => {
   for (const { title, body } of versions) {
+    const first = /^0\.[1-4]\./.test(title) ? ['Upgrade', 'Security'] : ['Security', 'Upgrade'];
     const found = partsOf(body, '###').map((section) => section.title);
-    const expected = order.filter((name) => found.includes(name));
+    const expected = [...first, 'Fixed', 'Added', 'Changed'].filter((name) => found.includes(name));
     assert.deepEqual(found, expected, title);
-    assert.ok(body.startsWith(title.startsWith('0.1.0 ') ? '### Added' : '### Upgrade'), title);
+    assert.ok(body.startsWith('### '), title);
+    assert.equal(found.includes('Upgrade'), !title.startsWith('0.1.0 '), title);
   }
 });
 

@@ -295,6 +295,7 @@ export class Services {
       ...clusterService(member, {
         clock,
         guard,
+        levels: vitals.levels,
         randomBytes: host.randomBytes,
         isChecked: flags.isReconfigChecked,
         maxLearners: flags.maxLearners,

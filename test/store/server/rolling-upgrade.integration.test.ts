@@ -71,7 +71,7 @@ test('no member diverges, and in the end all count the same size', async () => {
   assert.deepEqual(await ofEach(members, 'maintenance/status', 'dbSize'), [size, size, size]);
 });
 
-test('a leader of 0.4.0 sends no revision with the time of a lease, so a follower tells its own', async () => {
+test('beside members of 0.4.0, the time of a lease has a revision, and an address may have no zone', async () => {
   const earlier = await earlierVersion(releases['0.4.0']);
   const members = await Members.start(3, [], [earlier, earlier, earlier]);
   await members.kill(0);
@@ -82,4 +82,8 @@ test('a leader of 0.4.0 sends no revision with the time of a lease, so a followe
   const written = await call(members.ports[0], 'kv/put', { key: text('k'), lease: ID });
   const time = await call(members.ports[0], 'lease/timetolive', { ID });
   assert.deepEqual([time['grantedTTL'], revisionOf(time)], ['600', revisionOf(written)]);
+
+  const added = { peerURLs: ['http://[fe80::1%25lo]:2380'], isLearner: true };
+  const { body } = await post(members.ports[0], 'cluster/member/add', added);
+  assert.equal(body['message'], 'etcdserver: not capable');
 });

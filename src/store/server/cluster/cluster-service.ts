@@ -20,6 +20,7 @@ import { commandKinds } from '../machine/commands.ts';
 import type { MemberChange } from '../machine/roster.ts';
 import { type Answering, type Member, slowRequestMs } from '../member/member.ts';
 import { unary } from '../net/unary.ts';
+import type { Levels } from './levels.ts';
 import { checkAddition, checkRemoval, type Voter } from './reconfiguration.ts';
 
 /** How often to check whether a change is complete, in milliseconds. */
@@ -77,6 +78,7 @@ const isIn = (group: readonly string[], node: string): boolean => group.includes
 export interface ClusterServiceOptions extends Pick<Host, 'randomBytes'> {
   readonly clock: Clock;
   readonly guard: Pick<Guard, 'connectedMs'>;
+  readonly levels: Pick<Levels, 'toldBy'>;
   /** Whether to refuse changes that would leave no working majority. */
   readonly isChecked: boolean;
   /** The most members that clients have added as learners, and not promoted. */
@@ -85,7 +87,7 @@ export interface ClusterServiceOptions extends Pick<Host, 'randomBytes'> {
 
 export function clusterService(
   member: Member,
-  { clock, guard, isChecked, maxLearners, randomBytes }: ClusterServiceOptions,
+  { clock, guard, levels, isChecked, maxLearners, randomBytes }: ClusterServiceOptions,
 ): [path: string, method: Method][] {
   const { replica } = member;
   /** The voters that stay, as this member sees them. */
@@ -97,6 +99,17 @@ export function clusterService(
       hasStarted: (roster.get(node)?.clientURLs.length ?? 0) > 0,
       connectedMs: node === member.node ? Number.POSITIVE_INFINITY : guard.connectedMs(node),
     }));
+  };
+  /** @throws GrpcError unless these are addresses such as http://10.0.0.1:2380, which all members can read */
+  const checkedURLs = (stated: readonly string[]): string[] => {
+    const urls = stated.map(tidy);
+    if (urls.length === 0 || !urls.every(isPeerUrl)) throw apiError('invalidURLs');
+    // A member before 0.5.0 stops at an address with a zone, at each start.
+    const isEarlier = (node: string): boolean =>
+      /^0\.[0-4]\./.test(levels.toldBy(node)?.version ?? '');
+    const hasZone = urls.some((url) => /^https?:.*%/.test(url));
+    if (hasZone && nodesOf(member).some(isEarlier)) throw apiError('notCapable');
+    return urls;
   };
   /** Replicates a change, and calls `done` when this member has applied it. */
   const change = (
@@ -230,11 +243,4 @@ export function clusterService(
       }),
     ],
   ];
-}
-
-/** @throws GrpcError unless these are addresses such as http://10.0.0.1:2380 */
-function checkedURLs(stated: readonly string[]): string[] {
-  const urls = stated.map(tidy);
-  if (urls.length === 0 || !urls.every(isPeerUrl)) throw apiError('invalidURLs');
-  return urls;
 }

@@ -5,7 +5,6 @@ import { messageOf } from '../../common/message-of.ts';
 import { isPromise } from '../../common/options.ts';
 import {
   type Certificate,
-  caOption,
   certificateBlocksIn,
   certificateOf,
   certificatesIn,
@@ -66,9 +65,12 @@ export function readTls(tls: ConnectionOptions, names: TlsNames = optionNames): 
   const options: ConnectionOptions = {
     ciphers: withLevel(DEFAULT_CIPHERS),
     ...rest,
-    ...(authorities && { ca: caOption(authorities.usable) }),
-    // An array has one item for each kind of key, which only OpenSSL can choose from.
-    cert: isFile(cert) ? read(names.cert, () => certOption(certificatesIn(textOf(cert)))) : cert,
+    // OpenSSL gets none. Node.js 26.10 crashes at some curves in a chain that OpenSSL has accepted.
+    ...(authorities && { ca: [] }),
+    cert: cert
+      ? read(names.cert, () => [cert].flat().map((file) => shown(file, authorities)))
+      : undefined,
+    // An array has one key for each certificate, which may have a password of its own.
     key: isFile(key) ? read(names.key, () => keyIn(textOf(key))) : key,
   };
   const secureContext = read(`${names.cert} and ${names.key}`, () => createSecureContext(options));
@@ -82,6 +84,19 @@ function read<Result>(name: string, take: () => Result): Result {
   } catch (error) {
     throw new TypeError(`tls: cannot use ${name}: ${messageOf(error)}`);
   }
+}
+
+/** As in node:tls, a certificate that comes alone is shown with its intermediate authorities from `ca`. */
+function shown(file: File, authorities: Authorities | null): string {
+  const [own, ...rest] = certificatesIn(textOf(file));
+  if (rest.length > 0) return certOption([own, ...rest]);
+  const candidates = authorities?.usable.filter(({ isSelfIssued }) => !isSelfIssued) ?? [];
+  const path = new Set([own]);
+  for (const { x509 } of path) {
+    const issuer = candidates.find((it) => x509.checkIssued(it.x509));
+    if (issuer) path.add(issuer);
+  }
+  return certOption([own, ...[...path].slice(1)]);
 }
 
 function authoritiesIn(files: readonly string[]): Authorities {

@@ -107,8 +107,7 @@ export function unknownIssuer({ authorities, names }: Tls): string {
  */
 function withCommonNames(own: Certificate): Certificate {
   if (own.names.hosts.length > 0) return own;
-  const commonNames = [own.x509.toLegacyObject().subject?.CN ?? []].flat();
-  const hosts = commonNames.filter((name) => /^\S+\.\S+$/.test(name) && isIP(name) === 0);
+  const hosts = own.commonNames.filter((name) => /^\S+\.\S+$/.test(name) && isIP(name) === 0);
   return { ...own, names: { ...own.names, hosts } };
 }
 

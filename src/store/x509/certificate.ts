@@ -6,7 +6,7 @@ import { type Key, keyOf, signatureFaultOf } from './algorithms.ts';
 import { bitsOf, demand, hexOf, integerOf, optional, partsOf, timeOf, valueIn } from './der.ts';
 import { type Extensions, extensionsOf } from './extensions.ts';
 import { pemOf } from './pem.ts';
-import { commonNameOf } from './subjects.ts';
+import { commonNamesOf } from './subjects.ts';
 
 export interface Certificate extends Extensions {
   readonly x509: X509Certificate;
@@ -19,6 +19,8 @@ export interface Certificate extends Extensions {
   readonly issuer: string;
   readonly keyInfo: string;
   readonly isSelfIssued: boolean;
+  readonly commonNames: readonly string[];
+  /** Of several, Go takes the last. Empty if there is none. */
   readonly commonName: string;
   /** When it becomes valid and when it expires, in milliseconds since 1970. */
   readonly fromMs: number;
@@ -72,8 +74,9 @@ function parse(x509: X509Certificate): Certificate {
   const key = keyOf(keyInfo);
   // These throw if the part is malformed.
   if (key.kind.startsWith('P-')) void x509.publicKey;
-  commonNameOf(issuer);
+  commonNamesOf(issuer);
   bitsOf(signature);
+  const commonNames = commonNamesOf(subject);
   return {
     ...extensionsOf(extensions ? partsOf(valueIn(extensions.body)) : []),
     x509,
@@ -83,7 +86,8 @@ function parse(x509: X509Certificate): Certificate {
     issuer: hexOf(issuer),
     keyInfo: hexOf(keyInfo),
     isSelfIssued: hexOf(subject) === hexOf(issuer),
-    commonName: commonNameOf(subject),
+    commonNames,
+    commonName: commonNames.at(-1) ?? '',
     fromMs: timeOf(from),
     toMs: timeOf(to),
     key,

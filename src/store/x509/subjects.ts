@@ -3,21 +3,17 @@
 import { isAscii, isUtf8 } from 'node:buffer';
 import { demand, identifierOf, partsOf, tags, type Value } from './der.ts';
 
-/**
- * Of several common names, Go takes the last. Empty if there is none.
- *
- * @throws Error when Go cannot read a part of the name
- */
-export function commonNameOf(name: Value | undefined): string {
-  let commonName = '';
+/** @throws Error when Go cannot read a part of the name */
+export function commonNamesOf(name: Value | undefined): string[] {
+  const commonNames: string[] = [];
   for (const attribute of partsOf(name).flatMap((set) => partsOf(set, tags.set))) {
     const [type, value] = partsOf(attribute);
     demand(value !== undefined);
     const text = textOf(value);
     if (text === null) throw new Error('has a name whose characters do not fit their ASN.1 type');
-    if (identifierOf(type) === '2.5.4.3') commonName = text;
+    if (identifierOf(type) === '2.5.4.3') commonNames.push(text);
   }
-  return commonName;
+  return commonNames;
 }
 
 const types = { utf8: 12, numeric: 18, printable: 19, teletex: 20, ascii: 22, utf16: 30 } as const;

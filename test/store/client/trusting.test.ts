@@ -135,3 +135,10 @@ test('a key may need a password', () => {
     assert.throws(() => readTls({ cert: own.cert, key, passphrase: 'wrong' }), /tls\.key/);
   }
 });
+
+test('a certificate that comes alone is shown with its intermediate authorities from ca', () => {
+  const lower = authority(team);
+  const { cert, key } = leaf(lower);
+  const { options } = readTls({ cert, key, ca: pemOf([root, team, lower]) });
+  assert.deepEqual(options.cert, [cert + pemOf([lower, team])]);
+});

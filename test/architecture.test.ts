@@ -89,7 +89,8 @@ const product: { readonly [folder: string]: Rule } = {
   'observe/metrics': { values: ['common', 'node:'] },
   'observe/instruments': { values: ['replica', 'raft', 'observe/metrics', 'common'] },
   'observe/trace': { values: ['common', 'raft', 'node:'] },
-  'observe/pages': { values: ['node:'], types: ['raft'] },
+  'observe/samples': { values: [] },
+  'observe/pages': { values: ['observe/samples', 'node:'], types: ['raft'] },
   embedding: {
     values: [
       ...['startup', 'identity', 'transport', 'replica', 'raft', 'machine', 'storage', 'common'],
@@ -100,7 +101,7 @@ const product: { readonly [folder: string]: Rule } = {
   maelstrom: {
     values: [
       ...['replica', 'raft', 'machine', 'storage', 'common'],
-      ...['observe/metrics', 'observe/instruments', 'node:'],
+      ...['observe/metrics', 'observe/instruments', 'observe/samples', 'node:'],
     ],
   },
   cli: {
@@ -119,6 +120,7 @@ const product: { readonly [folder: string]: Rule } = {
         'machine',
       ],
       'common',
+      'observe/samples',
       ...['observe/metrics', 'observe/instruments', 'observe/trace', 'observe/pages', 'node:'],
     ],
   },
@@ -271,7 +273,8 @@ test('a clock that is set while members run changes nothing: its time is only sh
   const inProduct = readers.map(({ file }) => file).filter((file) => !file.startsWith('lab/'));
   assert.deepEqual(inProduct.sort(), [
     'cli/node-trace.ts',
-    'cli/node-watch.ts',
+    'cli/watching/node-watch.ts',
+    'cli/watching/watch-node.ts',
     'maelstrom/log-line.ts',
     'observe/metrics/process-families.ts',
     'store/server/log/logger.ts',

@@ -1,7 +1,7 @@
 /** The directory and the store of a node with `--data-dir`. */
 
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { fileName } from '../common/file-name.ts';
 import type { SessionCommand } from '../machine/session-command.ts';
 import type { MaelstromNode } from '../maelstrom/node.ts';
@@ -9,6 +9,7 @@ import { type StoredWorkload, workloadStore } from '../maelstrom/workload-store.
 import type { WalObserver } from '../observe/instruments/wal.ts';
 import type { FileStore } from '../storage/file-store.ts';
 import { nodeDisk } from '../storage/node-disk.ts';
+import { resultsByProc } from './maelstrom-results.ts';
 
 /** What a node knows about the test run that it belongs to. */
 export interface Surroundings {
@@ -47,41 +48,11 @@ function javaRun(parentPid: number): string | null {
     const nameEnd = status.lastIndexOf(')');
     if (status.slice(status.indexOf('(') + 1, nameEnd) !== 'java') return null;
     const started = status.slice(nameEnd + 2).split(' ')[19];
-    const test = maelstromTest(parentPid);
-    return `maelstrom-${parentPid}-${started}${test === null ? '' : `-${test}`}`;
+    const test = resultsByProc(parentPid);
+    return `maelstrom-${parentPid}-${started}${test === null ? '' : `-${basename(test)}`}`;
   } catch {
     return null;
   }
-}
-
-/**
- * The start time of the test that a Maelstrom process is running. With `--test-count`, one process
- * runs several tests, one after the other. The directory of each test is named after its start
- * time. Maelstrom opens the node's log there before it starts or restarts the node, and closes it
- * when the node has ended. So the newest test with an open log is the right one. (Maelstrom's
- * process.clj, start-node!, and db.clj; Jepsen's store.clj, path)
- */
-function maelstromTest(pid: number): string | null {
-  const tests = openFiles(pid)
-    .map((path) => dirname(path))
-    .filter((directory) => basename(directory) === 'node-logs')
-    .map((directory) => basename(dirname(directory)));
-  return tests.sort().at(-1) ?? null;
-}
-
-/** The paths of a process's open files. Empty when they may not be read. */
-function openFiles(pid: number): string[] {
-  const directory = `/proc/${pid}/fd`;
-  const attempt = <T>(action: () => T): T | [] => {
-    try {
-      return action();
-    } catch {
-      return []; // a file may have been closed meanwhile
-    }
-  };
-  return attempt(() => readdirSync(directory)).flatMap((name) =>
-    attempt(() => readlinkSync(join(directory, name))),
-  );
 }
 
 /** The store in a node's directory. It syncs every write. */

@@ -45,9 +45,14 @@ finds them when it is killed and restarted within a run. A later run removes the
                             by less than an eighth. Set it on all nodes or on none
       --metrics-port BASE   serve a live page, metrics and health over HTTP on 127.0.0.1. The port
                             is BASE + the node's position in the cluster, or any free port if that
-                            one is taken or BASE is 0. The page is at /, its data as JSON at
-                            /status, metrics at /metrics, health at /livez, /readyz and /health.
+                            one is taken or BASE is 0. The cluster's page is at /, the node's own
+                            at /node, its state as JSON at /status, metrics at /metrics, health at
+                            /livez, /readyz and /health.
                             Also: the environment variable RAFTWRIGHT_METRICS_PORT
+      --metrics-samples DIR append samples of the main metrics to DIR/NODE.jsonl, twice a second, for
+                            \`raftwright report\`; off writes none. Default: node-metrics among the
+                            results of Maelstrom or \`raftwright test\`, and otherwise off.
+                            Also: the environment variable RAFTWRIGHT_METRICS_SAMPLES
       --metrics-targets DIR write DIR/raftwright-NODE.json with the node's address, for file_sd of
                             Prometheus. Use one DIR for each cluster. A restarted node replaces its
                             file. A node deletes it only when it exits by itself, so that Prometheus
@@ -83,6 +88,8 @@ export interface NodeFlags {
   readonly isInMemory: boolean;
   readonly leaseReads: boolean;
   readonly metricsPort: number | null;
+  /** The directory for samples, or `off`. Null: the default. */
+  readonly metricsSamples: string | null;
   /** The directory for the file_sd target of Prometheus; null: none is written. */
   readonly metricsTargets: string | null;
   readonly requestTimeoutMs: number;
@@ -114,6 +121,7 @@ export function parseNodeFlags(
       'in-memory': { type: 'boolean', default: false },
       'lease-reads': { type: 'boolean', default: false },
       'metrics-port': { type: 'string' },
+      'metrics-samples': { type: 'string' },
       'metrics-targets': { type: 'string' },
       'request-timeout': { type: 'string' },
       seed: { type: 'string' },
@@ -133,6 +141,10 @@ export function parseNodeFlags(
   if (values['metrics-targets'] === '')
     throw new UsageError('--metrics-targets must name a directory');
   if (targets !== '' && port === '') throw new UsageError('--metrics-targets needs --metrics-port');
+  const samples = values['metrics-samples'] ?? env['RAFTWRIGHT_METRICS_SAMPLES'] ?? '';
+  if (values['metrics-samples'] === '') {
+    throw new UsageError('--metrics-samples must name a directory, or be off');
+  }
   const { seed, 'request-timeout': timeout, 'snapshot-entries': entries } = values;
   const dataDir = values['data-dir'] ?? env['RAFTWRIGHT_DATA_DIR'] ?? '';
   const warmUp = values['warm-up'] ?? env['RAFTWRIGHT_WARM_UP'] ?? '';
@@ -147,6 +159,7 @@ export function parseNodeFlags(
     isInMemory,
     leaseReads: values['lease-reads'],
     metricsPort: port === '' ? null : integerFlag('metrics-port', port, 0, 65_535),
+    metricsSamples: samples === '' ? null : samples,
     metricsTargets: targets === '' ? null : targets,
     requestTimeoutMs:
       timeout === undefined

@@ -2,9 +2,8 @@
 
 import { randomInt } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { version } from '../common/version.ts';
+import { Sampler } from '../maelstrom/metrics/sampler.ts';
 import { MaelstromNode } from '../maelstrom/node.ts';
-import { registerNodeMetrics } from '../maelstrom/node-metrics.ts';
 import { rehearse } from '../maelstrom/rehearsal.ts';
 import {
   type ServeOptions,
@@ -12,19 +11,15 @@ import {
   type WorkloadObserver,
 } from '../maelstrom/serve-workload.ts';
 import { linKv } from '../maelstrom/workloads/lin-kv.ts';
-import { registerWalMetrics, type WalObserver } from '../observe/instruments/wal.ts';
-import { Registry } from '../observe/metrics/registry.ts';
-import { serveMetrics } from '../observe/metrics/server.ts';
-import { renderLivePage } from '../observe/pages/live.ts';
+import type { WalObserver } from '../observe/instruments/wal.ts';
 import { joinObservers, type Observer, realClock } from '../replica/index.ts';
 import { MemoryStore } from '../storage/memory.ts';
 import { dataDirectory, fileStoreIn, isUnderMaelstrom } from './data-directory.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { tuneGarbageCollector } from './garbage-collector.ts';
-import { writeTarget } from './metrics-targets.ts';
 import { type NodeFlags, type NodeProgram, parseNodeFlags } from './node-flags.ts';
 import { withTrace } from './node-trace.ts';
-import { NodeWatch } from './node-watch.ts';
+import { watchNode } from './watching/watch-node.ts';
 
 type AnyServeOptions = ServeOptions<unknown, unknown, unknown, unknown>;
 
@@ -42,29 +37,21 @@ export async function main(program: NodeProgram, args: readonly string[]): Promi
 }
 
 async function serve(flags: NodeFlags): Promise<void> {
-  const { workload, metricsPort, requestTimeoutMs, trace } = flags;
-  const watch = new NodeWatch();
-  const registry = new Registry();
-  const metrics =
-    metricsPort === null
-      ? null
-      : registerNodeMetrics(registry, workload, version, () => node.bufferedBytes);
-  const wal = flags.dataDir === null || metrics === null ? {} : registerWalMetrics(registry);
+  const { requestTimeoutMs, trace } = flags;
+  const watching = await watchNode(flags);
   const node = new MaelstromNode({
-    observer: metrics?.node ?? {},
+    observer: watching.node,
     // Requests that are open when the input ends still get an answer.
     maxDrainMs: requestTimeoutMs + 50,
   });
   const log = (line: string): void => node.log(line);
-  const logging = withLog(watch.watching(metrics?.workload ?? {}), log);
+  const logging = withLog(watching.workload, log);
   serveReplica(node, flags, {
-    ...storeOf(node, flags, wal),
+    ...storeOf(node, flags, watching.wal),
     observer: trace === null ? logging : withTrace(node, trace, logging, log),
     warmUp: () => warmUp(node, flags),
   });
-  if (metricsPort !== null) {
-    node.onInit(() => listen(node, registry, watch, metricsPort, flags.metricsTargets));
-  }
+  node.onInit(() => watching.start(node));
   await node.run();
 }
 
@@ -111,16 +98,18 @@ async function warmUp(node: MaelstromNode, flags: NodeFlags): Promise<void> {
   const leftMs = (warmUpMs ?? defaultMs) - realClock.now(); // measured from the process's start
   if (isRestarted || leftMs <= 0) return;
   const startMs = realClock.now();
-  await rehearse(leftMs, (practising) =>
+  await rehearse(leftMs, (practising) => {
+    const sampler = new Sampler({ clock: realClock, startedMs: 0, onSample: () => {} });
+    practising.onEnd(() => sampler.stop());
     serveReplica(
       practising,
       { ...flags, workload: linKv },
       {
         createStore: () => new MemoryStore(),
-        observer: withLog(new NodeWatch().watching({}), () => {}),
+        observer: withLog(sampler.workload, () => {}),
       },
-    ),
-  );
+    );
+  });
   node.log(`warmed up in ${Math.round(realClock.now() - startMs)} ms`);
 }
 
@@ -150,39 +139,4 @@ function withLog<Machine>(
       log(`a message from ${from} was dropped: ${fault}`);
     },
   };
-}
-
-/** Not awaited, because the node is ready even if its page cannot be served. */
-function listen(
-  node: MaelstromNode,
-  registry: Registry,
-  watch: NodeWatch,
-  basePort: number,
-  targets: string | null,
-): void {
-  const log = (line: string): void => node.log(line);
-  const { id, nodeIds } = node;
-  let ownPort = 0;
-  let page: string | null = null; // rendered at the first request
-  void serveMetrics({
-    registry,
-    page: () => (page ??= renderLivePage()),
-    status: () => watch.status(nodeIds, basePort, ownPort),
-    basePort,
-    position: nodeIds.indexOf(id),
-    log,
-  }).then((server) => {
-    if (server === null) return;
-    ownPort = server.port;
-    const base = `http://127.0.0.1:${ownPort}`;
-    log(`metrics on ${base}/metrics and a live page on ${base}/`);
-    if (targets === null) return;
-    const labels = {
-      node: id,
-      __meta_raftwright_version: version,
-      __meta_raftwright_run: process.env['RAFTWRIGHT_RUN'] ?? '',
-    };
-    const target = { node: id, host: '127.0.0.1', port: ownPort, labels };
-    node.onEnd(writeTarget(targets, target, log));
-  });
 }

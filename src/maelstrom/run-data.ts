@@ -72,7 +72,8 @@ export function removeData(path: string): void {
   } catch {}
 }
 
-function runDirectory({ launcherPid, name }: Run): string {
+/** @throws Error when the temporary directory cannot be used */
+export function runDirectory({ launcherPid, name }: Run): string {
   const launcher = `${launcherPid}${pidNamespace()}`;
   return join(privateRoot(), name === '' ? launcher : `${launcher}-${fileName(name)}`);
 }

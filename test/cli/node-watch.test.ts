@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NodeWatch } from '../../src/cli/node-watch.ts';
+import { NodeWatch } from '../../src/cli/watching/node-watch.ts';
 import type { WorkloadObserver } from '../../src/maelstrom/serve-workload.ts';
 import type { RaftStatus, RoleChange } from '../../src/raft/index.ts';
 
@@ -47,16 +47,17 @@ function watching(state: Partial<{ [K in keyof RaftStatus]: unknown }> = {}): {
 
 test('a node that has stopped says why', () => {
   const { watch } = watching({ haltReason: 'EIO: i/o error, fsync' });
-  assert.equal(watch.status(['n0', 'n1'], 0, 1).haltReason, 'EIO: i/o error, fsync');
+  assert.equal(watch.status(['n0', 'n1'], () => null).haltReason, 'EIO: i/o error, fsync');
 });
 
 test('before the replica has started there is no status', () => {
-  assert.throws(() => new NodeWatch().status(['n1'], 0, 1), /has not started yet/);
+  assert.throws(() => new NodeWatch().status(['n1'], () => null), /has not started yet/);
 });
 
 test('members are those of the membership and those that were started, with their ports', () => {
   const { watch } = watching();
-  const { members } = watch.status(['n0', 'n1', 'n2', 'n3'], 65_533, 12_345);
+  const ports = new Map(Object.entries({ n0: 65_533, n1: 12_345, n2: 65_535 }));
+  const { members } = watch.status(['n0', 'n1', 'n2', 'n3'], (node) => ports.get(node) ?? null);
   assert.deepEqual(members, [
     { node: 'n0', part: 'voter', port: 65_533 },
     { node: 'n1', part: 'voter', port: 12_345 },
@@ -64,8 +65,6 @@ test('members are those of the membership and those that were started, with thei
     { node: 'n3', part: 'none', port: null },
     { node: 'n7', part: 'learner', port: null },
   ]);
-  const others = watch.status(['n0', 'n1'], 0, 12_345).members.map(({ port }) => port);
-  assert.deepEqual(others.slice(0, 2), [null, 12_345], 'any free port can be anywhere');
 });
 
 test('changes of role are remembered from the start, and the oldest are forgotten', () => {
@@ -73,7 +72,7 @@ test('changes of role are remembered from the start, and the oldest are forgotte
   const change = (term: number) =>
     ({ role: 'candidate', term, leader: null, reason: 'preVoteWon' }) as unknown as RoleChange;
   observer.onRoleChange?.(change(3));
-  const begun = watch.status(['n1'], 0, 1);
+  const begun = watch.status(['n1'], () => null);
   assert.deepEqual(
     begun.roleChanges.map(({ reason, term }) => [reason, term]),
     [
@@ -82,7 +81,7 @@ test('changes of role are remembered from the start, and the oldest are forgotte
     ],
   );
   for (let term = 4; term < 1000; term++) observer.onRoleChange?.(change(term));
-  const { roleChanges, roleChangesForgotten } = watch.status(['n1'], 0, 1);
+  const { roleChanges, roleChangesForgotten } = watch.status(['n1'], () => null);
   assert.equal(roleChanges.length, 256);
   assert.equal(roleChanges.at(-1)?.term, 999);
   assert.equal(roleChangesForgotten + roleChanges.length, 998);

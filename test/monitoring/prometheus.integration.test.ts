@@ -38,7 +38,13 @@ test('all nodes are found and scraped, each under its name', { skip, timeout }, 
   });
   assert.deepEqual(up.map(({ metric }) => metric['node']).sort(), ['n0', 'n1', 'n2']);
   for (const { metric } of up) {
-    assert.deepEqual(Object.keys(metric).sort(), ['__name__', 'instance', 'job', 'node']);
+    assert.deepEqual(Object.keys(metric).sort(), [
+      '__name__',
+      'instance',
+      'job',
+      'node',
+      'test_run',
+    ]);
   }
 });
 

@@ -1,9 +1,11 @@
 /** `raftwright report`: writes the pages of a run again, from the files of the run. */
 
-import { join } from 'node:path';
+import { closeSync, openSync, realpathSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
+import { samplesFolder } from '../../observe/samples/sample.ts';
 import { makeDirectories } from '../../storage/make-directories.ts';
 import { plural } from '../pages/report/words.ts';
 import { isBenchRun, readBenchRun } from '../recorded/bench-run.ts';
@@ -11,11 +13,12 @@ import { RunFiles } from '../recorded/files.ts';
 import { type FoundRun, findRun } from '../recorded/find-run.ts';
 import { readMaelstromRun } from '../recorded/maelstrom-run.ts';
 import { RunFault } from '../recorded/run-fault.ts';
+import { samplesAsOpenMetrics } from '../recorded/samples-openmetrics.ts';
 import type { RunRecord } from '../run-pages/run-record.ts';
 import { writeRunPages } from '../run-pages/write-run-pages.ts';
 import { storeCallsName } from '../store/report.ts';
 
-export const reportHelp = `Usage: raftwright report DIR [--output DIR]
+export const reportHelp = `Usage: raftwright report DIR [--output DIR] [--openmetrics FILE]
 
 Writes the pages of a run again, from the files in its directory: report.html; diagram.html, if
 there is a trace; and counterexample.html, if a lin-kv history is not linearizable. docs/testing/reports.md
@@ -25,9 +28,11 @@ DIR is the directory of a run of raftwright test, such as store/latest, with his
 results.json, trace.jsonl and trace/; or of a run of Maelstrom, of any workload, with history.edn,
 results.edn, jepsen.log and node-logs/. If DIR has several runs, the newest is used. The history is
 checked again; a warning is printed if Maelstrom's verdict differs. For an aborted run, the pages
-show what its files contain.
+show what its files contain. The report also shows the metrics that nodes have left in node-metrics/.
 
-      --output DIR    where the pages are written; default: the directory of the run
+      --output DIR        where the pages are written; default: the directory of the run
+      --openmetrics FILE  also write the nodes' metrics as OpenMetrics with timestamps, for
+                          promtool tsdb create-blocks-from openmetrics. See monitoring/README.md
 
 Exit status: the pages are written and the run is 0 valid, 1 invalid, 2 unknown; 254 the directory
 has no run, or a file in it is broken.
@@ -40,6 +45,7 @@ export function reportCommand(args: readonly string[]): number {
     options: {
       help: { type: 'boolean', short: 'h', default: false },
       output: { type: 'string' },
+      openmetrics: { type: 'string' },
     },
   });
   if (values.help) {
@@ -50,6 +56,7 @@ export function reportCommand(args: readonly string[]): number {
   if (directory === undefined || positionals.length > 1) {
     throw new UsageError('report takes one directory; see raftwright report --help');
   }
+  if (values.openmetrics === '') throw new UsageError('--openmetrics must name a file');
   const found = findOrSay(directory);
   const run = readRun(found.directory);
   const output = outputDirectory(values.output ?? found.directory);
@@ -59,10 +66,33 @@ export function reportCommand(args: readonly string[]): number {
     );
   }
   for (const warning of run.warnings) print(`WARNING: ${warning}`);
+  for (const problem of run.samples?.problems ?? []) print(problem);
   for (const reason of run.reasons) print(reason);
   for (const name of writePages(output, run)) print(join(output, name));
+  if (values.openmetrics !== undefined) exportSamples(run, found.directory, values.openmetrics);
   print(`\n${run.verdict.toUpperCase()}: ${run.statistics.all.invoked} operations`);
   return exitStatus[run.verdict];
+}
+
+function exportSamples({ samples }: RunRecord, directory: string, path: string): void {
+  if (samples === undefined || samples.byNode.size === 0) {
+    throw new UsageError(
+      `--openmetrics: ${join(directory, samplesFolder)} has no samples. Only lin-kv and raft-node write them, since version 0.5.0`,
+    );
+  }
+  try {
+    makeDirectories(dirname(path));
+    const file = openSync(path, 'w');
+    try {
+      const run = basename(realpathSync(directory));
+      for (const text of samplesAsOpenMetrics(samples.byNode, run)) writeFileSync(file, text);
+    } finally {
+      closeSync(file);
+    }
+  } catch (error) {
+    throw new UsageError(`--openmetrics: ${(error as Error).message}`);
+  }
+  print(path);
 }
 
 function findOrSay(path: string): FoundRun {

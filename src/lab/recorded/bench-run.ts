@@ -7,6 +7,7 @@ import { plural } from '../pages/report/words.ts';
 import { benchFacts } from '../run-pages/bench-facts.ts';
 import { noTraceOfNodes, recordOfHistory } from '../run-pages/history-record.ts';
 import { openRunTrace } from '../run-pages/open-trace.ts';
+import { readSamples } from '../run-pages/read-samples.ts';
 import type { RunRecord, RunTrace } from '../run-pages/run-record.ts';
 import { TraceHistory } from '../run-pages/trace-history.ts';
 import {
@@ -81,6 +82,7 @@ function readRun(files: RunFiles): RunRecord {
     bound: judged.length > 0 ? availabilityBound(judged) : null,
     checked: judgement?.linearizability ?? null,
     trace,
+    samples: readSamples(files.directory, nodes, trace?.header.startedAtMs ?? null),
     whyNoRoles: noTraceOfNodes,
     omitted: [
       ...(strange > 0 ? [`${strange} events of the nemesis in history.jsonl make no sense.`] : []),

@@ -6,6 +6,7 @@ import { clientTimeoutMs } from '../../maelstrom/client-timeout.ts';
 import { MalformedHistory } from '../checker/index.ts';
 import { plural } from '../pages/report/words.ts';
 import { recordOfHistory } from '../run-pages/history-record.ts';
+import { readSamples } from '../run-pages/read-samples.ts';
 import type { RunRecord } from '../run-pages/run-record.ts';
 import {
   availabilityBound,
@@ -68,6 +69,7 @@ export function readMaelstromRun(files: RunFiles): RunRecord {
     validWord: workload.validWord ?? 'valid',
     answersAlone: workload.answersAlone?.(models) ?? false,
     trace: null,
+    samples: readSamples(files.directory, nodes, test.zeroMs),
     whyNoRoles: `Roles are not known, because ${
       test.zeroMs === null
         ? 'jepsen.log does not tell when the history began'

@@ -7,6 +7,7 @@ import type { JudgedRun } from '../testbed/judge-run.ts';
 import { benchFacts } from './bench-facts.ts';
 import { noTraceOfNodes, recordOfHistory } from './history-record.ts';
 import { openRunTrace } from './open-trace.ts';
+import { readSamples } from './read-samples.ts';
 import type { RunTrace } from './run-record.ts';
 import { writeRunPages } from './write-run-pages.ts';
 
@@ -32,6 +33,7 @@ export function writeBenchPages(
       leastDurationMs: timeLimitSeconds * 1000,
       events,
       trace,
+      samples: readSamples(directory, nodes, trace?.header.startedAtMs ?? null),
       whyNoRoles: noTraceOfNodes,
       omitted: [],
     });

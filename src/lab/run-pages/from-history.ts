@@ -1,6 +1,6 @@
 /** Finds in a history when nodes were down, paused, or separated from every majority. */
 
-import type { ConditionSpan } from '../pages/report/input.ts';
+import type { ConditionSpan } from '../../observe/pages/timeline.ts';
 import type { HistoryEvent } from '../testbed/history.ts';
 import type { Grudge } from '../testbed/maelstrom-network.ts';
 import { isolatedBy } from '../testbed/reach.ts';

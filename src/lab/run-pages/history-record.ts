@@ -2,8 +2,8 @@
  * Creates the record of a run from a history that includes its faults: of the bench or Maelstrom.
  */
 
+import type { Fault } from '../../observe/pages/timeline.ts';
 import { TraceReading } from '../pages/report/from-trace.ts';
-import type { ReportFault } from '../pages/report/input.ts';
 import { faultBands } from '../testbed/fault-bands.ts';
 import { type HistoryEvent, silencedIn } from '../testbed/history.ts';
 import { conditionsIn } from './from-history.ts';
@@ -32,7 +32,7 @@ export function recordOfHistory({ leastDurationMs, ...run }: HistoryRun): RunRec
   // Of a run that broke off before its history was written, the trace tells the faults.
   if (events.every(({ process }) => process !== 'nemesis')) return record;
   const faults = faultBands(events, durationMs).map(
-    ({ kind, fromMs, toMs, who: text }): ReportFault => ({ kind, fromMs, toMs, text }),
+    ({ kind, fromMs, toMs, who: text }): Fault => ({ kind, fromMs, toMs, text }),
   );
   return { ...record, faults, conditions: conditionsIn(events, nodes, durationMs) };
 }

@@ -1,9 +1,10 @@
 /** The data of a run for its pages, from the bench, a simulation, or Maelstrom. */
 
 import type { Json } from '../../machine/json.ts';
+import type { ConditionSpan, Fault, RoleSpan } from '../../observe/pages/timeline.ts';
 import type { TraceEvent, TraceHeader } from '../../observe/trace/format.ts';
 import type { CheckResult } from '../checker/index.ts';
-import type { ConditionSpan, ReportFault, RoleSpan, SendTimes } from '../pages/report/input.ts';
+import type { SendTimes } from '../pages/report/input.ts';
 import type {
   AnswersAlone,
   AvailabilityBound,
@@ -11,6 +12,7 @@ import type {
 } from '../testbed/availability-bound.ts';
 import type { HistoryEvent } from '../testbed/history.ts';
 import type { CompletedOperation, Statistics } from '../testbed/statistics.ts';
+import type { RunSamples } from './read-samples.ts';
 
 export interface RunRecord {
   readonly title: string;
@@ -45,7 +47,7 @@ export interface RunRecord {
   readonly answersAlone: AnswersAlone;
   /** The result of the checker; null when it did not run. */
   readonly checked: CheckResult | null;
-  readonly faults: readonly ReportFault[];
+  readonly faults: readonly Fault[];
   readonly roles: ReadonlyMap<string, readonly RoleSpan[]>;
   /** The reason why there are no roles, if there are none. */
   readonly whyNoRoles: string;
@@ -53,6 +55,8 @@ export interface RunRecord {
   readonly sends: SendTimes | null;
   /** The data for the diagram; null when there is no trace. */
   readonly trace: RunTrace | null;
+  /** Only runs of node programs have samples. */
+  readonly samples?: RunSamples;
   /** Notes on what the pages leave out. */
   readonly omitted: readonly string[];
 }

@@ -5,6 +5,7 @@
 
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { renderGuide } from '../../observe/pages/guide.ts';
 import { renderCounterexample } from '../pages/counterexample/counterexample.ts';
 import { renderDiagram } from '../pages/diagram.ts';
 import { renderReport } from '../pages/report/report.ts';
@@ -32,7 +33,10 @@ export function writeRunPages(directory: string, run: RunRecord): string[] {
   const { title, trace } = run;
   const links = others(diagram);
   write(diagram.href, trace === null ? null : renderDiagram({ ...trace, title, links }));
-  write(report.href, renderReport(reportInput(run, others(report), place)));
+  const reported = reportInput(run, others(report), place);
+  write(report.href, renderReport(reported));
+  // The report's sentences about the cluster link to the guide.
+  if (reported.cluster !== undefined) write('guide.html', renderGuide());
   const { checked } = run;
   const nodes = run.hasRoamingClients === true ? [] : run.nodes;
   const input =

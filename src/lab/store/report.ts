@@ -1,7 +1,7 @@
 /** The pages of a store test: the report that every run has, and the smallest history that is wrong. */
 
+import type { ConditionSpan, Fault } from '../../observe/pages/timeline.ts';
 import { describeResult } from '../checker/index.ts';
-import type { ConditionSpan, ReportFault } from '../pages/report/input.ts';
 import { plural } from '../pages/report/words.ts';
 import type { RunRecord } from '../run-pages/run-record.ts';
 import { writeRunPages } from '../run-pages/write-run-pages.ts';
@@ -70,7 +70,7 @@ export function writeReport(report: StoreReport): readonly string[] {
     figures: {},
     answersAlone: false,
     checked: found?.checked ?? null,
-    faults: report.injected.map((it): ReportFault => toFault(it, startMs)),
+    faults: report.injected.map((it): Fault => toFault(it, startMs)),
     roles: new Map(),
     whyNoRoles: 'The roles of members are in their logs.',
     conditions: new Map(names.map((name) => [name, conditionsOf(name, report)])),
@@ -84,7 +84,7 @@ export function writeReport(report: StoreReport): readonly string[] {
 
 const noMessages = { servers: 0, clients: 0, lost: 0, overflowed: 0 };
 
-function toFault({ kind, text, fromMs, toMs }: Injected, startMs: number): ReportFault {
+function toFault({ kind, text, fromMs, toMs }: Injected, startMs: number): Fault {
   return { kind, text, fromMs: fromMs - startMs, toMs: toMs - startMs };
 }
 

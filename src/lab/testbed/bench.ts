@@ -9,6 +9,7 @@ import { resolve } from 'node:path';
 import { type Json, stringifyJson } from '../../machine/json.ts';
 import type { Body } from '../../maelstrom/message.ts';
 import { removeRun } from '../../maelstrom/run-data.ts';
+import { samplesFolder } from '../../observe/samples/sample.ts';
 import {
   benchTraceName,
   mergeTraces,
@@ -95,6 +96,7 @@ class Bench {
       ...options,
       env: {
         RAFTWRIGHT_RUN: this.#directory.runName,
+        RAFTWRIGHT_METRICS_SAMPLES: resolve(this.#directory.file(samplesFolder)),
         RAFTWRIGHT_TRACE: `${resolve(this.#directory.file(nodeTracesName))}/`,
         RAFTWRIGHT_TRACE_LEVEL: options.trace === null ? 'roles' : 'full',
       },

@@ -17,6 +17,20 @@ export interface Site {
    * Returns the data of `/status`, without the health checks. Without it, there is no such route.
    */
   readonly status?: () => object;
+  /** Further routes, by their one path segment. */
+  readonly routes: ReadonlyMap<string, Route>;
+}
+
+/** Answers a GET. `origin` is that header, or empty. */
+export type Route = (request: {
+  readonly query: URLSearchParams;
+  readonly origin: string;
+}) => Reply | Promise<Reply>;
+
+/** The headers that replies depend on. */
+interface Headers {
+  readonly accept?: string | undefined;
+  readonly origin?: string | undefined;
 }
 
 /** A response, before it is put on a socket. */
@@ -46,10 +60,15 @@ interface Target {
  *
  * @throws what the registry or the encoding throws.
  */
-export function answer(site: Site, method: string, target: string, accept?: string): Reply {
+export function answer(
+  site: Site,
+  method: string,
+  target: string,
+  headers: Headers,
+): Reply | Promise<Reply> {
   const parsed = parseTarget(target);
   if (parsed === undefined) return text(400, 'malformed request target\n');
-  const resource = resourceAt(site, parsed, accept);
+  const resource = resourceAt(site, parsed, headers);
   if (resource === undefined) return text(404, 'not found\n');
   if (method !== 'GET' && method !== 'HEAD') {
     return { ...text(405, 'method not allowed\n'), headers: { Allow: 'GET, HEAD' } };
@@ -61,10 +80,12 @@ export function answer(site: Site, method: string, target: string, accept?: stri
 function resourceAt(
   site: Site,
   { segments, query }: Target,
-  accept: string | undefined,
-): (() => Reply) | undefined {
+  { accept, origin = '' }: Headers,
+): (() => Reply | Promise<Reply>) | undefined {
   const [name = '', check, ...rest] = segments;
   if (rest.length > 0) return undefined;
+  const route = check === undefined ? site.routes.get(name) : undefined;
+  if (route !== undefined) return () => route({ query, origin });
   switch (name) {
     case 'livez':
       return probePage(site.livez(), check, query);
@@ -100,7 +121,7 @@ function wholeAt(
 }
 
 /** The page contains its own policy, but only a header can forbid frames. */
-function htmlPage(body: string): Reply {
+export function htmlPage(body: string): Reply {
   const headers = {
     'Content-Security-Policy': "frame-ancestors 'none'",
     'Referrer-Policy': 'no-referrer',

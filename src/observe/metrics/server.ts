@@ -6,7 +6,7 @@ import { openMetricsFormat } from './openmetrics-format.ts';
 import { bindNear } from './port.ts';
 import type { Registry } from './registry.ts';
 import { Renderings } from './renderings.ts';
-import { answer, type Reply, type Site, text } from './routes.ts';
+import { answer, type Reply, type Route, type Site, text } from './routes.ts';
 import { textFormat } from './text-format.ts';
 
 /** The limits for clients. A client that exceeds one is disconnected. */
@@ -93,6 +93,14 @@ export interface RunningServer {
  * @throws Error when a health check is misnamed, and TypeError when an option is, or is missing.
  */
 export async function serveMetrics(options: ServeOptions): Promise<RunningServer | null> {
+  return await serveWithRoutes(new Map(), options);
+}
+
+/** Like `serveMetrics`, with further routes. */
+export async function serveWithRoutes(
+  routes: ReadonlyMap<string, Route>,
+  options: ServeOptions,
+): Promise<RunningServer | null> {
   checkServeOptions(options);
   const { registry, page, status, log, host = '127.0.0.1' } = options;
   const [livez, readyz] = [
@@ -100,6 +108,7 @@ export async function serveMetrics(options: ServeOptions): Promise<RunningServer
     defineProbe('readyz', options.readyz ?? []),
   ];
   const site: Site = {
+    routes,
     renderings: new Renderings(registry),
     encodings: [textFormat, openMetricsFormat],
     // Health checks may be registered later.
@@ -113,8 +122,13 @@ export async function serveMetrics(options: ServeOptions): Promise<RunningServer
   const connections = new Connections(server, limits);
   const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
     if (!connections.mayAsk(request.socket)) return void request.socket.destroy();
-    const bytes = respond(site, log, request, response);
-    connections.hold(request.socket, response, bytes);
+    const { socket } = request;
+    const send = (reply: Reply): void =>
+      connections.hold(socket, response, respond(reply, request, response));
+    const reply = answerOr500(site, log, request);
+    // Most replies are counted at once, before the next request of a pipeline is admitted.
+    if (reply instanceof Promise) void reply.then(send);
+    else send(reply);
   };
   server.on('request', onRequest);
   server.on('checkContinue', onRequest); // answered like any other, without inviting the body
@@ -171,14 +185,7 @@ function guardedServer(limits: ServerLimits): Server {
 }
 
 /** @returns how many bytes the body has */
-function respond(
-  site: Site,
-  log: (line: string) => void,
-  request: IncomingMessage,
-  response: ServerResponse,
-): number {
-  const { method = '', url = '', headers } = request;
-  const reply = answerOr500(site, log, method, url, headers.accept);
+function respond(reply: Reply, { headers }: IncomingMessage, response: ServerResponse): number {
   const hasBody = 'transfer-encoding' in headers || (headers['content-length'] ?? '0') !== '0';
   const bytes = Buffer.byteLength(reply.body);
   response.writeHead(reply.status, {
@@ -197,15 +204,17 @@ function respond(
 function answerOr500(
   site: Site,
   log: (line: string) => void,
-  method: string,
-  target: string,
-  accept: string | undefined,
-): Reply {
-  try {
-    return answer(site, method, target, accept);
-  } catch (error) {
+  { method = '', url = '', headers }: IncomingMessage,
+): Reply | Promise<Reply> {
+  const fail = (error: unknown): Reply => {
     log(`metrics: a request could not be answered: ${String(error)}`);
     return text(500, 'internal error\n');
+  };
+  try {
+    const reply = answer(site, method, url, headers);
+    return reply instanceof Promise ? reply.catch(fail) : reply;
+  } catch (error) {
+    return fail(error);
   }
 }
 

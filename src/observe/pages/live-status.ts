@@ -56,7 +56,7 @@ export interface LiveMember {
    * `none` was started with the others, and is no member.
    */
   readonly part: 'voter' | 'learner' | 'outgoing' | 'none';
-  /** Where its page is, if it has the port that it would like to have; null when that is unknown. */
+  /** The port of its pages; null when that is unknown. */
   readonly port: number | null;
 }
 
@@ -101,3 +101,30 @@ export interface LiveCheck {
   /** Why not; empty when it is ok. */
   readonly reason: string;
 }
+
+/** A line of `/recent`: the plotted families at an earlier time, in Prometheus' text format. */
+export interface PastScrape {
+  readonly atMs: number;
+  readonly metrics: string;
+}
+
+/** The families that a node's own page plots. */
+export const plottedFamilies: ReadonlySet<string> = new Set([
+  'kv_requests_total',
+  'kv_request_duration_seconds',
+  'kv_requests_inflight',
+  'raft_proposals_total',
+  'raft_proposals_failed_total',
+  'raft_proposals_pending',
+  'raft_commit_duration_seconds',
+  'raft_apply_duration_seconds',
+  'raft_wal_fsync_duration_seconds',
+  'raft_wal_written_bytes_total',
+  'raft_messages_sent_total',
+  'raft_messages_received_total',
+  'raft_peer_sent_bytes_total',
+  'raft_peer_received_bytes_total',
+  'process_cpu_seconds_total',
+  'process_resident_memory_bytes',
+  'nodejs_heap_size_used_bytes',
+]);

@@ -1,7 +1,7 @@
 /**
- * The live page: the cluster as one node sees it, asked of the node each second. The node serves it
- * at `/`, and the page asks for `/status` (live-status.ts) and `/metrics`, of that node and of nobody
- * else. It holds no data of its own, so that it is the same text for all.
+ * A node's own page, at `/node`: the cluster as that node sees it. The page asks its node for
+ * `/recent` once, and for `/status` (live-status.ts) and `/metrics` each second. The page has no data
+ * of its own, so it is the same text on all nodes.
  */
 
 import { renderPage } from './page.ts';
@@ -48,6 +48,18 @@ ${plotStyle}
 footer { margin: 2rem 0 1rem; font-size: .85rem; color: var(--soft); }
 `;
 
+const linkKeys = [
+  ['solid var(--leader)', 'entries flow'],
+  ['dashed var(--pre-candidate)', 'the log is probed'],
+  ['solid var(--learner)', 'a snapshot is sent'],
+  ['dashed var(--down)', 'unreachable'],
+  ['dotted var(--line)', 'unknown to this node'],
+]
+  .map(
+    ([line, says]) => `<span><i style="width:1.4em;border-bottom:3px ${line}"></i>${says}</span>`,
+  )
+  .join('');
+
 const body = `
 <nav class="pages" id="nodes" aria-label="Nodes"></nav>
 <main>
@@ -57,7 +69,9 @@ const body = `
 </section>
 <section class="columns">
 <div><h2>The cluster, as this node sees it</h2><svg id="cluster" role="img"
-  aria-label="Members and their links"></svg><p class="soft" id="sight"></p></div>
+  aria-label="Members and their links"></svg>
+<p class="legend"><span>double ring: this node</span>${linkKeys}<span>−3: three entries behind</span></p>
+<p class="soft" id="sight"></p></div>
 <div><h2>What it waits for</h2><ul id="explanation"></ul>
 <h2>Health</h2><ul id="checks"></ul></div>
 </section>

@@ -17,17 +17,20 @@ export interface Page {
   readonly script?: URL;
   /** What the script reads: `JSON.parse(document.getElementById('data').textContent)`. */
   readonly data?: unknown;
-  /** Whether the script may talk to the server that the page is from, and to nobody else. */
+  /** Whether the script may talk to the server that the page is from. */
   readonly isLive?: boolean;
+  /** The only other servers that a live page may talk to, as a source of the policy. */
+  readonly otherServers?: string;
 }
 
-export function renderPage({ title, body, style = '', script, data, isLive }: Page): string {
+export function renderPage(page: Page): string {
+  const { title, body, style = '', script, data, isLive, otherServers = '' } = page;
   const policy = [
     "default-src 'none'",
     "style-src 'unsafe-inline'",
     "script-src 'unsafe-inline'",
     'img-src data:',
-    ...(isLive === true ? ["connect-src 'self'"] : []),
+    ...(isLive === true ? [`connect-src 'self' ${otherServers}`.trim()] : []),
   ].join('; ');
   const parts = [
     '<!doctype html>',

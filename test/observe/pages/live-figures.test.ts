@@ -4,16 +4,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from '../../../src/observe/metrics/registry.ts';
 import { textFormat } from '../../../src/observe/metrics/text-format.ts';
-import {
-  keptMax,
-  Line,
-  quantileOf,
-  type Source,
-} from '../../../src/observe/pages/browser/live/figures.ts';
+import { keptMax, Line, type Source } from '../../../src/observe/pages/browser/live/figures.ts';
 import { Memory } from '../../../src/observe/pages/browser/live/memory.ts';
 import { parseMetrics } from '../../../src/observe/pages/browser/live/prometheus-text.ts';
 import { scaleOf } from '../../../src/observe/pages/browser/live/scale.ts';
 import type { LiveStatus } from '../../../src/observe/pages/live-status.ts';
+import { quantileOf } from '../../../src/observe/pages/quantile.ts';
 
 test('what the text format writes is read back', () => {
   const registry = new Registry();

@@ -1,4 +1,4 @@
-/** The live page in a real browser, for real nodes and for a node with unusual data. */
+/** A node's own page in a real browser, for real nodes and for a node with unusual data. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, type TestContext, test } from 'node:test';
 import { Registry } from '../../../src/observe/metrics/registry.ts';
-import { serveMetrics } from '../../../src/observe/metrics/server.ts';
+import { text as textReply } from '../../../src/observe/metrics/routes.ts';
+import { type ServeOptions, serveWithRoutes } from '../../../src/observe/metrics/server.ts';
 import { renderLivePage } from '../../../src/observe/pages/live.ts';
 import type { LiveStatus } from '../../../src/observe/pages/live-status.ts';
 import { Chromium, type Page, withoutChromium } from '../../browser/chromium.ts';
@@ -53,11 +54,8 @@ function someFollower(): string {
 }
 
 /** Serves the page of a made-up node. Returns its address. */
-async function serveLive(
-  t: TestContext,
-  options: Partial<Parameters<typeof serveMetrics>[0]>,
-): Promise<string> {
-  const server = await serveMetrics({
+async function serveLive(t: TestContext, options: Partial<ServeOptions>): Promise<string> {
+  const server = await serveWithRoutes(new Map([['recent', () => textReply(200, '')]]), {
     registry: new Registry(),
     page: renderLivePage,
     basePort: 0,
@@ -98,7 +96,7 @@ async function untilUnder(leader: string, page: Page, expression: string): Promi
 }
 
 async function opened(node: string): Promise<Page> {
-  const page = await browser.open(urlOf(node));
+  const page = await browser.open(`${urlOf(node)}node`);
   await page.until(`${text('h1')} === '${node}'`);
   return page;
 }
@@ -126,7 +124,7 @@ async function showsAll(leader: string): Promise<void> {
   assert.match(await page.evaluate(text('#changes')), /a majority voted for it/);
   await untilUnder(leader, page, `document.querySelectorAll('.plot').length >= 6`);
   const links = await page.evaluate<string[]>(
-    `[...document.querySelectorAll('#nodes a')].map((link) => link.href)`,
+    `[...document.querySelectorAll('#nodes a')].slice(1).map((link) => link.href)`,
   );
   const { members } = await statusOf(leader);
   const ports = members.map(({ port }) => String(port));
@@ -183,6 +181,18 @@ test('rates appear while clients ask', { skip, timeout }, () =>
     await page.close();
   }),
 );
+
+test('the plots have their history when the page opens', { skip, timeout }, async () => {
+  const kept = async () => (await (await fetch(`${urlOf('n0')}recent`)).text()).split('\n').length;
+  while ((await kept()) < 6) await cluster.wait(500);
+  const page = await opened('n0');
+  const line = await page.evaluate<string>(
+    `document.querySelector('[data-plot=Memory] path').getAttribute('d')`,
+  );
+  const asked = page.requests.filter((url) => url.endsWith('/metrics')).length;
+  assert.ok(line.split('L').length > asked + 2, line);
+  await page.close();
+});
 
 test('the page follows a change of leader', { skip, timeout }, async () => {
   const old = cluster.leader;

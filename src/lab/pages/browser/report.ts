@@ -3,15 +3,17 @@
  * `data-tip` of the element under the pointer.
  */
 
+import { graphPlots } from '../../../observe/pages/browser/cluster/graph-plots.ts';
 import { element, readData } from '../../../observe/pages/browser/parts/data.ts';
 import { showTips, Tip } from '../../../observe/pages/browser/parts/tip.ts';
+import { Brush, left, right } from '../../../observe/pages/browser/plots/brush.ts';
+import { LanesPlot } from '../../../observe/pages/browser/plots/lanes-plot.ts';
+import type { Plot } from '../../../observe/pages/browser/plots/plot.ts';
 import type { ReportData } from '../report/data.ts';
-import { Brush, left, right } from './report/brush.ts';
+import { clusterViewer } from './report/cluster.ts';
 import { availabilityPlot, messagesPlot, ratePlot } from './report/curves.ts';
-import { LanesPlot } from './report/lanes-plot.ts';
 import { LatencyPlot } from './report/latency-plot.ts';
 import { Operations } from './report/operations.ts';
-import type { Plot } from './report/plot.ts';
 import { Pointer, type Shown } from './report/pointer.ts';
 import { View } from './report/view.ts';
 
@@ -22,7 +24,7 @@ const data = readData<ReportData>();
 if (document.getElementById('plots') !== null) showPlots();
 
 function showPlots(): void {
-  const { durationMs, faults, lanes } = data;
+  const { durationMs, faults, lanes, cluster } = data;
   const operations = new Operations(data);
   const latency = new LatencyPlot(operations, faults, innerWidth < 600 ? 240 : 300);
   const plots: { readonly [name: string]: Plot } = {
@@ -31,6 +33,7 @@ function showPlots(): void {
     rate: ratePlot(data),
     availability: availabilityPlot(data),
     messages: messagesPlot(data),
+    ...(cluster && graphPlots(cluster.graphs.ofNodes, cluster.graphs.stretches, faults)),
   };
   const canvases = document.querySelectorAll<HTMLCanvasElement>('canvas[data-plot]');
   const shown = Array.from(canvases, (canvas): Shown => {
@@ -60,7 +63,13 @@ function showPlots(): void {
 
   /** `#ms=1234.5` marks a moment, and shows what is around it. */
   let momentMs: number | null = null;
+  const choose = (atMs: number): void => {
+    momentMs = atMs;
+    showMoment();
+  };
+  const showCluster = cluster && clusterViewer(cluster, data, choose);
   const showMoment = (): void => {
+    showCluster?.(momentMs);
     const [first] = shown;
     moment.hidden = momentMs === null || first === undefined;
     if (momentMs === null || first === undefined) return;

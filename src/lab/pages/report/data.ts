@@ -1,14 +1,9 @@
 /** Encodes the data for the report's script in columns, so that 100,000 operations stay small. */
 
+import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
+import type { Fault, NodeLane } from '../../../observe/pages/timeline.ts';
 import { type Bins, binsOf } from './bins.ts';
-import {
-  type NodeLane,
-  type Outcome,
-  outcomeOf,
-  type ReportFault,
-  type ReportInput,
-  type ReportOperation,
-} from './input.ts';
+import { type Outcome, outcomeOf, type ReportInput, type ReportOperation } from './input.ts';
 
 /** One entry for each operation, in the order of their invocations. */
 export interface OperationColumns {
@@ -35,9 +30,10 @@ export interface ReportData {
   readonly texts: readonly string[];
   readonly operations: OperationColumns;
   readonly bins: Bins;
-  readonly faults: readonly ReportFault[];
+  readonly faults: readonly Fault[];
   readonly lanes: readonly NodeLane[];
   readonly diagram: string | null;
+  readonly cluster: ClusterHistory | null;
 }
 
 export const outcomes: readonly Outcome[] = ['ok', 'no', 'fail', 'info'];
@@ -53,11 +49,11 @@ export function isMissed({ attainability, isAnswered }: ReportOperation): boolea
 }
 
 export function reportData(input: ReportInput, shown: readonly ReportOperation[]): ReportData {
-  const { durationMs, faults, lanes, diagram } = input;
+  const { durationMs, faults, lanes, diagram, cluster = null } = input;
   const texts = new Texts();
   const operations = columnsOf(shown, texts);
   const bins = binsOf(input);
-  return { durationMs, texts: texts.all, operations, bins, faults, lanes, diagram };
+  return { durationMs, texts: texts.all, operations, bins, faults, lanes, diagram, cluster };
 }
 
 /**

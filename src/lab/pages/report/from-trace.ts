@@ -1,8 +1,9 @@
 /** Collects everything that the report needs from a trace, in one pass. */
 
+import type { ConditionSpan, Fault, RoleSpan } from '../../../observe/pages/timeline.ts';
 import type { TraceEvent } from '../../../observe/trace/format.ts';
 import { FaultSpans } from '../fault-spans.ts';
-import type { ConditionSpan, ReportFault, RoleSpan, SendTimes } from './input.ts';
+import type { SendTimes } from './input.ts';
 import { RoleSpans } from './lanes.ts';
 import { ConditionSpans } from './trace-faults.ts';
 
@@ -10,7 +11,7 @@ export interface TraceFindings {
   /** By node; nodes of which the trace tells nothing are missing. */
   readonly roles: ReadonlyMap<string, readonly RoleSpan[]>;
   readonly conditions: ReadonlyMap<string, readonly ConditionSpan[]>;
-  readonly faults: readonly ReportFault[];
+  readonly faults: readonly Fault[];
   /** Null when it has no message between servers. */
   readonly sends: SendTimes | null;
   /** Messages between servers that were lost. */
@@ -22,7 +23,7 @@ export class TraceReading {
   readonly #roles = new RoleSpans();
   readonly #conditions = new ConditionSpans();
   readonly #faults = new FaultSpans();
-  readonly #broken: ReportFault[] = [];
+  readonly #broken: Fault[] = [];
   readonly #messages: Messages;
   #endMs = 0;
 
@@ -62,8 +63,8 @@ export class TraceReading {
   }
 
   /** A fault without an end lasted until the end of the run. */
-  #faultsUntil(durationMs: number): readonly ReportFault[] {
-    const faults = this.#faults.all.map(({ event, from, to }): ReportFault => {
+  #faultsUntil(durationMs: number): readonly Fault[] {
+    const faults = this.#faults.all.map(({ event, from, to }): Fault => {
       const { fault: kind, text } = event;
       return { kind, fromMs: from, toMs: Math.max(from, to ?? durationMs), text };
     });

@@ -3,6 +3,9 @@
  * start of the run.
  */
 
+import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
+import type { Fault, NodeLane } from '../../../observe/pages/timeline.ts';
+
 export interface Link {
   readonly label: string;
   /** Relative to the page. */
@@ -52,12 +55,14 @@ export interface ReportInput {
   /** In the order of their invocations. */
   readonly operations: readonly ReportOperation[];
   /** In the order in which they began. */
-  readonly faults: readonly ReportFault[];
+  readonly faults: readonly Fault[];
   readonly lanes: readonly NodeLane[];
   /** Why lanes do not show roles; null when they do. */
   readonly whyNoRoles: string | null;
   /** When servers sent each other messages; null when that was not written down. */
   readonly sends: SendTimes | null;
+  /** From the samples of nodes, if they have left any. */
+  readonly cluster?: ClusterHistory | undefined;
   /** What else the page does not show. */
   readonly omitted: readonly string[];
 }
@@ -82,41 +87,6 @@ export interface ReportOperation {
   readonly error: string | null;
   readonly startMs: number;
   readonly durationMs: number;
-}
-
-export interface ReportFault {
-  /** `partition`, `kill`, `pause`, or another word. */
-  readonly kind: string;
-  readonly fromMs: number;
-  /** The same as `fromMs` for what is over at once. */
-  readonly toMs: number;
-  /** The affected nodes, in a few words. */
-  readonly text: string;
-}
-
-/** What one node was, over time. */
-export interface NodeLane {
-  readonly node: string;
-  /** Without overlaps, in order; gaps are times of which nothing is known. */
-  readonly roles: readonly RoleSpan[];
-  readonly conditions: readonly ConditionSpan[];
-}
-
-export interface RoleSpan {
-  readonly fromMs: number;
-  readonly toMs: number;
-  readonly role: string;
-  readonly term: number;
-  readonly leader: string | null;
-  /** The reason for the role; empty when it is unknown. */
-  readonly reason: string;
-}
-
-export interface ConditionSpan {
-  readonly fromMs: number;
-  readonly toMs: number;
-  readonly condition: 'down' | 'starting' | 'paused' | 'cut-off';
-  readonly text: string;
 }
 
 export interface SendTimes {

@@ -1,7 +1,7 @@
 /** Reads the roles of all nodes over time from a trace. */
 
+import type { RoleSpan } from '../../../observe/pages/timeline.ts';
 import type { TraceEvent } from '../../../observe/trace/format.ts';
-import type { RoleSpan } from './input.ts';
 
 type OpenSpan = Omit<RoleSpan, 'toMs'>;
 

@@ -1,14 +1,16 @@
 /** The report of a run, with figures, plots and tables. Only the plots need the page's script. */
 
+import { momentSection } from '../../../observe/pages/cluster/section.ts';
 import { escapeHtml } from '../../../observe/pages/html.ts';
 import { renderPage } from '../../../observe/pages/page.ts';
+import { faultClass, faultWord } from '../../../observe/pages/timeline.ts';
 import { drawn, isMissed, outcomes, reportData } from './data.ts';
 import { distribution } from './distribution.ts';
 import { errorTable, figuresTable, remarks, tiles } from './figures.ts';
 import { type Link, type Outcome, outcomeOf, type ReportInput } from './input.ts';
 import { reportStyle } from './style.ts';
 import { faultTable, leaderTable, messageTable, missedTable, operationTables } from './tables.ts';
-import { faultClass, faultWord, grouped, outcomeWords } from './words.ts';
+import { grouped, outcomeWords } from './words.ts';
 
 /** One self-contained HTML page. */
 export function renderReport(input: ReportInput): string {
@@ -79,6 +81,7 @@ function notes({ operations, omitted }: ReportInput, shown: number): string {
 function pictures(input: ReportInput): string {
   const { operations, bound, sends, lanes } = input;
   const parts = [
+    input.cluster === undefined ? '' : `<h2>The cluster, moment by moment</h2>\n${momentSection()}`,
     `<div class="bar" id="bar" hidden><p id="range"></p><button type="button" id="whole" disabled>Whole run</button>
 <p class="soft">Drag over a time to zoom in, double-click to see the whole run. With the keyboard: Tab to the plots, then ← → + − 0.</p></div>`,
     '<noscript><p class="soft">The pictures over time need the script in this page; figures and tables do not.</p></noscript>',
@@ -117,7 +120,7 @@ function pictures(input: ReportInput): string {
       canvas('messages', 'Messages between servers for each operation, over time'),
     );
   }
-  parts.push('</div>');
+  parts.push('<div id="graphs"></div>', '</div>');
   return parts.join('\n');
 }
 

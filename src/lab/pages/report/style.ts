@@ -1,6 +1,9 @@
-/** Styles that only the report has. */
+/** The styles of the report. */
 
-export const reportStyle = `
+import { momentStyle } from '../../../observe/pages/cluster/section.ts';
+import { timelineStyle } from '../../../observe/pages/plot-style.ts';
+
+export const reportStyle: string = `${timelineStyle}${momentStyle}
 h1 .verdict { display: inline-block; }
 .reason { white-space: pre-wrap; overflow-wrap: anywhere; border-left: 3px solid var(--line);
   padding-left: .8em; max-height: 26rem; overflow-y: auto; }
@@ -16,24 +19,10 @@ h1 .verdict { display: inline-block; }
 .dot.fail { background: linear-gradient(45deg, transparent 40%, var(--fail) 40% 60%, transparent 60%),
   linear-gradient(-45deg, transparent 40%, var(--fail) 40% 60%, transparent 60%); }
 .dot.info { background: var(--info); transform: rotate(45deg); }
-.swatch { display: inline-block; width: .8em; height: .8em; border-radius: 2px; margin-right: .4em; }
-.swatch.partition { background: var(--partition); } .swatch.kill { background: var(--kill); }
-.swatch.pause { background: var(--pause); } .swatch.other-fault { background: var(--other-fault); }
 .legend i.dot { width: .65em; height: .65em; }
 .legend i.dot.ok, .legend i.dot.no { border-radius: 50%; } .legend i.dot.info { border-radius: 0; }
 .legend i.ring { border: 2px solid var(--missed); border-radius: 50%; width: .75em; height: .75em; }
-.legend i.leader { background: var(--leader); } .legend i.follower { background: var(--follower); }
-.legend i.candidate { background: var(--candidate); }
-.legend i.pre-candidate { background: var(--pre-candidate); }
-.legend i.learner { background: var(--learner); }
-.legend i.down { border: 1px solid var(--down); background: repeating-linear-gradient(135deg,
-  var(--down) 0 1px, transparent 1px 4px); }
-.legend i.paused { border: 1px solid var(--pause); background: repeating-linear-gradient(135deg,
-  var(--pause) 0 2px, transparent 2px 4px); }
-.legend i.cut-off { width: 1.4em; height: 0; border-top: .25em dashed var(--partition);
-  border-radius: 0; vertical-align: .15em; }
 .legend i.could { background: var(--missed); opacity: .3; }
-.legend i.line { width: 1.4em; height: 0; border-top: .2em solid; border-radius: 0; vertical-align: .2em; }
 .legend i.line.ok { color: var(--ok); } .legend i.line.no { color: var(--ok); border-top-style: dashed; }
 .legend i.line.fail { color: var(--fail); } .legend i.line.info { color: var(--info); }
 .legend i.line.answered { color: var(--accent); }
@@ -43,9 +32,6 @@ h1 .verdict { display: inline-block; }
 #plots canvas { display: block; width: 100%; cursor: crosshair; }
 .bar { display: flex; flex-wrap: wrap; align-items: center; gap: .4rem 1rem; margin-top: 1.2rem; }
 .bar p { margin: 0; font-size: .85rem; }
-.crosshair, .moment { position: absolute; top: 0; bottom: 0; left: 0; width: 0; pointer-events: none;
-  border-left: 1px dashed var(--soft); }
-.moment { border-left: 2px solid var(--accent); }
 .selection { position: absolute; top: 0; bottom: 0; left: 0; pointer-events: none; opacity: .16;
   background: var(--accent); }
 .halo { position: absolute; left: 0; top: 0; width: 13px; height: 13px; margin: -7px 0 0 -7px;

@@ -1,10 +1,12 @@
 /** The data of the plots as tables, for look-up and for readers who cannot see the plots. */
 
 import { escapeHtml } from '../../../observe/pages/html.ts';
+import type { Fault, NodeLane } from '../../../observe/pages/timeline.ts';
+import { faultClass, faultWord } from '../../../observe/pages/timeline.ts';
 import { cut, isMissed } from './data.ts';
-import type { Bound, NodeLane, ReportFault, ReportInput, ReportOperation } from './input.ts';
+import type { Bound, ReportInput, ReportOperation } from './input.ts';
 import { reigns } from './lanes.ts';
-import { faultClass, faultWord, formatMs, formatTime, grouped } from './words.ts';
+import { formatMs, formatTime, grouped } from './words.ts';
 
 /** Tables are cut there; the files of the run have the rest. */
 const maxRows = 200;
@@ -73,7 +75,7 @@ function listing(operations: readonly ReportOperation[], input: ReportInput): st
 <tbody>${rows.join('\n')}</tbody></table></div>`;
 }
 
-export function faultTable(faults: readonly ReportFault[]): string {
+export function faultTable(faults: readonly Fault[]): string {
   if (faults.length === 0) return '';
   const rows = faults
     .slice(0, maxRows)

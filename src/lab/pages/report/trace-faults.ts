@@ -1,7 +1,7 @@
 /** Reads the effects of faults on nodes from a trace. */
 
+import type { ConditionSpan } from '../../../observe/pages/timeline.ts';
 import type { TraceEvent } from '../../../observe/trace/format.ts';
-import type { ConditionSpan } from './input.ts';
 
 const conditions = { partition: 'cut-off', kill: 'down', pause: 'paused' } as const;
 

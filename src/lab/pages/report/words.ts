@@ -34,23 +34,6 @@ export function grouped(count: number): string {
   return String(count).replace(/\B(?=(\d{3})+(?!\d))/g, '\u202f');
 }
 
-const faultWords: { readonly [kind: string]: string } = {
-  kill: 'killed',
-  pause: 'paused',
-  changeMembership: 'membership change',
-  transferLeadership: 'leadership transfer',
-  rot: 'rotten disk',
-};
-
-export function faultWord(kind: string): string {
-  return faultWords[kind] ?? kind;
-}
-
-/** The class, and the colour, of a kind of faults. */
-export function faultClass(kind: string): string {
-  return ['partition', 'kill', 'pause'].includes(kind) ? kind : 'other-fault';
-}
-
 /** The least of 1, 2, 5, 10, 20, 50, … times a power of ten that is not below a positive value. */
 export function niceCeiling(value: number): number {
   const power = 10 ** Math.floor(Math.log10(value));

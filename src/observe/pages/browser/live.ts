@@ -1,16 +1,17 @@
-/** The live page's script: asks its node each second, and draws what it says (src/observe/pages/live.ts). */
+/** The script of a node's own page: asks its node each second, and draws what it says (src/observe/pages/live.ts). */
 
-import type { LiveMember, LiveStatus } from '../live-status.ts';
+import type { LiveMember, LiveStatus, PastScrape } from '../live-status.ts';
+import { clock, duration, reasonWords, roleWords } from '../words.ts';
 import { clusterHeight, clusterShapes, roleColour } from './live/cluster.ts';
+import { keptMax } from './live/figures.ts';
 import { figuresShapes, kindsLegend, marksHeight, marksShapes } from './live/marks.ts';
 import { Memory } from './live/memory.ts';
 import { nodePlots } from './live/node-plots.ts';
 import { Plots } from './live/plots.ts';
 import { parseMetrics } from './live/prometheus-text.ts';
 import { timelineHeight, timelineShapes } from './live/timeline.ts';
-import { clock, duration, reasonWords, roleWords } from './live/words.ts';
 import { element } from './parts/data.ts';
-import { draw, row, type Shape, shape } from './parts/shapes.ts';
+import { draw, drawSvg, legendKey, row, type Shape, shape } from './parts/shapes.ts';
 import { showTips } from './parts/tip.ts';
 
 const everyMs = 1000;
@@ -60,14 +61,24 @@ async function look(): Promise<void> {
   } else {
     const { startedMs, nowMs } = status.value;
     memory.noteAnswer(status.value, performance.now());
-    if (startedMs !== life) plots.add(new Map(), nowMs - 1); // a restart resets the counters
+    if (life !== 0 && startedMs !== life) plots.add(new Map(), nowMs - 1); // a restart resets the counters
     life = startedMs;
     plots.add(metrics.status === 'fulfilled' ? parseMetrics(metrics.value) : new Map(), nowMs);
   }
   show();
 }
 
+/** Fills the plots with the minutes before the page was opened. */
+async function recall(): Promise<void> {
+  const lines = (await (await ask('recent')).text()).split('\n').slice(0, -1);
+  for (const line of lines.slice(-keptMax)) {
+    const { atMs, metrics } = JSON.parse(line) as PastScrape;
+    plots.add(parseMetrics(metrics), atMs);
+  }
+}
+
 async function watch(): Promise<never> {
+  await recall().catch(() => {}); // `look` reports a node that does not answer
   for (;;) {
     const startMs = performance.now();
     await look();
@@ -110,14 +121,14 @@ function showHead(status: LiveStatus, nowMs: number): void {
       `raftwright ${status.version}, process ${status.process}, up ${duration(1000 * uptimeSeconds)}`,
     ),
   ]);
-  draw(
-    element('#nodes'),
-    members.map(({ node: name }) =>
+  draw(element('#nodes'), [
+    shape('a', { href: './' }, 'cluster'),
+    ...members.map(({ node: name }) =>
       name === node
-        ? shape('a', { 'aria-current': 'page', href: './' }, name)
+        ? shape('a', { 'aria-current': 'page', href: 'node' }, name)
         : linkTo(name, members),
     ),
-  );
+  ]);
   const sinceMs = memory.silentSinceMs;
   const silence = element('#silence');
   silence.hidden = sinceMs === null;
@@ -139,11 +150,11 @@ function linkTo(node: string, members: readonly LiveMember[]): Shape {
 
 /** Another node's page: the same host, as this page was reached by, and its own port. */
 function pageAt(port: number): string {
-  return `${location.protocol}//${location.hostname}:${Number(port)}/`;
+  return `${location.protocol}//${location.hostname}:${Number(port)}/node`;
 }
 
 function showCluster(status: LiveStatus): void {
-  drawSvg('#cluster', clusterHeight, (width) => clusterShapes(status, width));
+  drawSvg(element('#cluster'), clusterHeight, (width) => clusterShapes(status, width));
   draw(element('#sight'), sightShapes(status));
   draw(
     element('#explanation'),
@@ -186,7 +197,9 @@ function showTimeline(nowMs: number): void {
   const knownMs = Math.max(10_000, nowMs - firstMs);
   const rangeMs = range === null ? knownMs : Math.min(knownMs, range * 60_000);
   const shown = { fromMs: nowMs - rangeMs, toMs: nowMs };
-  drawSvg('#timeline', timelineHeight, (width) => timelineShapes(changes, silences, shown, width));
+  drawSvg(element('#timeline'), timelineHeight, (width) =>
+    timelineShapes(changes, silences, shown, width),
+  );
   const head = row('th', ['when', 'role', 'term', 'leader', 'why']);
   const latest = changes.slice(-100).toReversed();
   draw(element('#changes'), [
@@ -204,27 +217,15 @@ function showTimeline(nowMs: number): void {
 }
 
 function showLogs(status: LiveStatus): void {
-  drawSvg('#marks', marksHeight(status), (width) => marksShapes(status, width));
+  drawSvg(element('#marks'), marksHeight(status), (width) => marksShapes(status, width));
   draw(element('#figures'), figuresShapes(status));
 }
 
-/** One unit of a drawing is one pixel, so that its text is as large as all other. */
-function drawSvg(
-  selector: string,
-  height: number,
-  shapesOf: (width: number) => readonly Shape[],
-): void {
-  const svg = element<SVGSVGElement>(selector);
-  const width = Math.max(200, Math.round(svg.getBoundingClientRect().width));
-  const box = `0 0 ${width} ${height}`;
-  if (svg.getAttribute('viewBox') !== box) svg.setAttribute('viewBox', box);
-  draw(svg, shapesOf(width));
-}
-
 const roleLegend = ['leader', 'follower', 'pre-candidate', 'candidate'].map((role) =>
-  shape('span', {}, [shape('i', { style: `background:var(--${role})` }), shape('span', {}, role)]),
+  legendKey({ style: `background:var(--${role})` }, role),
 );
-draw(element('#roles'), roleLegend);
+const silenceKey = legendKey({ style: 'border:1px dashed var(--down)' }, 'no answer to this page');
+draw(element('#roles'), [...roleLegend, silenceKey]);
 draw(element('#kinds'), kindsLegend());
 
 element('#ranges').addEventListener('click', ({ target }) => {

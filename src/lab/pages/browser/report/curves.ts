@@ -1,8 +1,9 @@
 /** The plots of rate, availability, and messages for each operation. */
 
+import { BinsPlot } from '../../../../observe/pages/browser/plots/bins-plot.ts';
+import type { Span } from '../../../../observe/pages/timeline.ts';
 import { type Bins, stretchAt } from '../../report/bins.ts';
 import type { ReportData } from '../../report/data.ts';
-import { BinsPlot } from './bins-plot.ts';
 
 /** Operations that ended, a second. */
 export function ratePlot({ bins, faults }: ReportData): BinsPlot {
@@ -13,7 +14,7 @@ export function ratePlot({ bins, faults }: ReportData): BinsPlot {
     });
   return new BinsPlot({
     heightPx: 170,
-    bins,
+    stretches: stretchesOf(bins),
     faults,
     curves: [
       { name: 'info', colour: 'info', values: aSecond(bins.info) },
@@ -40,7 +41,7 @@ export function availabilityPlot({ bins, faults }: ReportData): BinsPlot {
         ];
   return new BinsPlot({
     heightPx: 170,
-    bins,
+    stretches: stretchesOf(bins),
     faults,
     curves: [{ name: 'answered', colour: 'accent', values: shares(bins.answered, bins) }],
     areas,
@@ -62,7 +63,7 @@ export function messagesPlot({ bins, faults }: ReportData): BinsPlot {
   const sent = bins.sent ?? [];
   return new BinsPlot({
     heightPx: 150,
-    bins,
+    stretches: stretchesOf(bins),
     faults,
     curves: [{ name: 'messages for each operation', colour: 'accent', values: shares(sent, bins) }],
     label: (value) => String(Number(value.toPrecision(3))),
@@ -80,4 +81,8 @@ function shares(counts: readonly number[], { invoked }: Bins): (number | null)[]
 
 function zeros({ invoked }: Bins): number[] {
   return invoked.map(() => 0);
+}
+
+function stretchesOf(bins: Bins): Span[] {
+  return bins.ok.map((_, at) => stretchAt(bins, at));
 }

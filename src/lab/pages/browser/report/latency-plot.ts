@@ -1,10 +1,11 @@
 /** Latency: a dot for each operation, at the time of its invocation, on a logarithmic scale. */
 
+import { type Brush, left } from '../../../../observe/pages/browser/plots/brush.ts';
+import type { Plot } from '../../../../observe/pages/browser/plots/plot.ts';
+import type { Fault } from '../../../../observe/pages/timeline.ts';
 import { outcomes } from '../../report/data.ts';
-import type { Outcome, ReportFault } from '../../report/input.ts';
-import { type Brush, left } from './brush.ts';
+import type { Outcome } from '../../report/input.ts';
 import type { Operations } from './operations.ts';
-import type { Plot } from './plot.ts';
 
 /** How far the pointer may be from a dot, in pixels. */
 const reachPx = 14;
@@ -36,7 +37,7 @@ export interface Dot {
 export class LatencyPlot implements Plot {
   readonly heightPx: number;
   readonly #operations: Operations;
-  readonly #faults: readonly ReportFault[];
+  readonly #faults: readonly Fault[];
   readonly #low: number;
   readonly #high: number;
   /** How far up each operation is. */
@@ -46,7 +47,7 @@ export class LatencyPlot implements Plot {
   readonly #missed: Int32Array;
   #brush: Brush | null = null;
 
-  constructor(operations: Operations, faults: readonly ReportFault[], heightPx: number) {
+  constructor(operations: Operations, faults: readonly Fault[], heightPx: number) {
     this.heightPx = heightPx;
     this.#operations = operations;
     this.#faults = faults;

@@ -1,10 +1,10 @@
 /** Pointer and keyboard input on the plots: show values, zoom into a time range, zoom out. */
 
 import type { Tip } from '../../../../observe/pages/browser/parts/tip.ts';
-import { left, right } from './brush.ts';
+import { left, right } from '../../../../observe/pages/browser/plots/brush.ts';
+import type { Plot } from '../../../../observe/pages/browser/plots/plot.ts';
 import type { LatencyPlot } from './latency-plot.ts';
 import type { Operations } from './operations.ts';
-import type { Plot } from './plot.ts';
 import type { View } from './view.ts';
 
 export interface Shown {

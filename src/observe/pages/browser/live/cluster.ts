@@ -1,8 +1,8 @@
 /** A drawing of the members and of the links that this node knows something about. */
 
 import type { LiveMember, LivePeer, LiveStatus } from '../../live-status.ts';
+import { count, duration, roleWords, shortened } from '../../words.ts';
 import { type Shape, shape } from '../parts/shapes.ts';
-import { count, duration, roleWords } from './words.ts';
 
 export const clusterHeight = 240;
 
@@ -55,7 +55,7 @@ function linkShapes(status: LiveStatus, here: Place, there: Place): Shape[] {
   if (peer === undefined) return [link];
   const behind = status.marks.lastIndex - peer.matchIndex;
   const said = isSilent
-    ? `silent ${duration(peer.silentMs)}`
+    ? `unreachable for ${duration(peer.silentMs)}`
     : behind > 0
       ? `−${count(behind)}`
       : '';
@@ -102,7 +102,7 @@ function memberShape(status: LiveStatus, { member, x, y }: Place, radius: number
       : part === 'none'
         ? ''
         : part;
-  const name = node.length > 7 ? `${node.slice(0, 6)}…` : node;
+  const name = shortened(node, 7);
   return shape('g', { transform: `translate(${x} ${y})`, 'data-tip': memberTip(status, member) }, [
     // The diagram shows this node's own view, and marks the node with a second ring.
     shape('circle', {

@@ -3,6 +3,7 @@
  * quantiles from differences of histograms. What is kept is bounded.
  */
 
+import { type Buckets, quantileOf } from '../../quantile.ts';
 import type { Sample, Scrape } from './prometheus-text.ts';
 
 /** At one scrape a second, five minutes. */
@@ -23,9 +24,6 @@ export type Source =
     }
   /** A quantile, from 0 to 1, of a histogram's observations lately, all labels together. */
   | { readonly kind: 'quantile'; readonly family: string; readonly quantile: number };
-
-/** Cumulative counts by upper bounds, ascending; the last is +Inf. */
-export type Buckets = readonly (readonly [bound: number, count: number])[];
 
 export interface Point {
   readonly atMs: number;
@@ -105,23 +103,4 @@ function bucketsOf(samples: readonly Sample[] = []): Buckets {
     counts.set(bound, (counts.get(bound) ?? 0) + value);
   }
   return [...counts].sort(([a], [b]) => a - b);
-}
-
-/**
- * As Prometheus' histogram_quantile does it: observations are taken to lie evenly in their bucket,
- * and those beyond the last bound at that bound. Null when there is none.
- */
-export function quantileOf(buckets: Buckets, quantile: number): number | null {
-  const all = buckets.at(-1)?.[1] ?? 0;
-  if (all <= 0) return null;
-  const rank = quantile * all;
-  let [boundBefore, countBefore] = [0, 0];
-  for (const [bound, count] of buckets) {
-    if (count >= rank && count > countBefore) {
-      if (bound === Number.POSITIVE_INFINITY) return boundBefore;
-      return boundBefore + ((bound - boundBefore) * (rank - countBefore)) / (count - countBefore);
-    }
-    [boundBefore, countBefore] = [bound, count];
-  }
-  return boundBefore;
 }

@@ -4,10 +4,10 @@
  */
 
 import type { LiveMarks, LiveStatus } from '../../live-status.ts';
-import { row, type Shape, shape } from '../parts/shapes.ts';
+import { count, duration, shortened } from '../../words.ts';
+import { legendKey, row, type Shape, shape } from '../parts/shapes.ts';
 import { modeWords, peerTip } from './cluster.ts';
 import { scaleOf } from './scale.ts';
-import { count, duration } from './words.ts';
 
 const rowHeight = 34;
 const axisHeight = 22;
@@ -95,15 +95,11 @@ export function marksShapes(status: LiveStatus, width: number): Shape[] {
     ...rows.map((row, position) =>
       shape('g', { transform: `translate(0 ${position * rowHeight})`, 'data-tip': row.tip }, [
         shape('rect', { x: 0, y: 0, width, height: rowHeight, fill: 'transparent' }),
-        shape('text', { x: 0, y: rowHeight / 2 + 4 }, shortened(row.node)),
+        shape('text', { x: 0, y: rowHeight / 2 + 4 }, shortened(row.node, 9)),
         ...barShapes(row, x),
       ]),
     ),
   ];
-}
-
-function shortened(node: string): string {
-  return node.length > 9 ? `${node.slice(0, 8)}…` : node;
 }
 
 function barShapes({ first, marks, next }: Row, x: (index: number) => number): Shape[] {
@@ -131,13 +127,9 @@ function barShapes({ first, marks, next }: Row, x: (index: number) => number): S
 
 export function kindsLegend(): Shape[] {
   return [
-    ...kinds.map(({ says, colour }) => legend(`background:${colour}`, says)),
-    legend('border:1px dashed var(--follower)', 'sent, and not answered yet'),
+    ...kinds.map(({ says, colour }) => legendKey({ style: `background:${colour}` }, says)),
+    legendKey({ style: 'border:1px dashed var(--follower)' }, 'sent, and not answered yet'),
   ];
-}
-
-function legend(style: string, says: string): Shape {
-  return shape('span', {}, [shape('i', { style }), shape('span', {}, says)]);
 }
 
 export function figuresShapes(status: LiveStatus): Shape[] {

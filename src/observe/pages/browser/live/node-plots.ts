@@ -1,22 +1,20 @@
-/** The plots of the live page. */
+/** The plots of a node's own page. Their families belong in `plottedFamilies`, for their history. */
 
-import { first, latency, type PlotOf, rate, second, value } from './plots.ts';
-import type { Sample } from './prometheus-text.ts';
-
-/** A request that was carried out, or definitely answered: compare-and-sets mostly find another value. */
-const isAnswered = ({ code }: Sample['labels']): boolean =>
-  code === 'ok' || code === '20' || code === '22';
-
-const requests = 'kv_requests_total';
+import { outcomeLooks, outcomeOfAnswer } from '../../outcomes.ts';
+import { latency, type PlotOf, rate, second, value } from './plots.ts';
 
 export const nodePlots: readonly PlotOf[] = [
   {
     title: 'Requests of clients',
     unit: 'perSecond',
-    lines: [
-      rate('answered', requests, first, isAnswered),
-      rate('failed', requests, 'var(--down)', (labels) => !isAnswered(labels)),
-    ],
+    lines: Object.entries(outcomeLooks).map(([outcome, { name, colour }]) =>
+      rate(
+        name,
+        'kv_requests_total',
+        `var(--${colour})`,
+        ({ op = '', code = '' }) => outcomeOfAnswer(op, code) === outcome,
+      ),
+    ),
   },
   latency('Until a request is answered', 'kv_request_duration_seconds'),
   {

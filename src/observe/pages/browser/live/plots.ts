@@ -1,11 +1,11 @@
 /** Rates and latencies of the last minutes, as small plots. What a node does not tell has none. */
 
+import { amount, clock, duration, type Unit } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { draw, type Shape, shape } from '../parts/shapes.ts';
 import { Line, type Point, type Source } from './figures.ts';
 import type { Sample, Scrape } from './prometheus-text.ts';
 import { roundUp } from './scale.ts';
-import { amount, clock, duration, type Unit } from './words.ts';
 
 interface LineOf {
   readonly name: string;

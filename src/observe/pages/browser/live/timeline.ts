@@ -1,16 +1,12 @@
 /** Role, leader and term of this node over time, also of the time before the page was opened. */
 
 import type { LiveRoleChange } from '../../live-status.ts';
+import type { Span } from '../../timeline.ts';
+import { clock, duration, reasonWords, roleWords } from '../../words.ts';
 import { type Shape, shape } from '../parts/shapes.ts';
 import type { Silence } from './memory.ts';
-import { clock, duration, reasonWords, roleWords } from './words.ts';
 
 export const timelineHeight = 112;
-
-export interface Span {
-  readonly fromMs: number;
-  readonly toMs: number;
-}
 
 interface Stretch extends Span {
   readonly change: LiveRoleChange;
@@ -137,8 +133,7 @@ function laneShapes(
 
 function changeTip({ atMs, role, term, leader, reason }: LiveRoleChange, lastedMs: number): string {
   const who = leader === null ? 'no leader' : `leader ${leader}`;
-  const forHow = lastedMs < 1000 ? `${Math.round(lastedMs)} ms` : duration(lastedMs);
-  return `${clock(atMs)}: ${roleWords[role]} in term ${term}, ${who}\nfor ${forHow}; ${reasonWords[reason]}`;
+  return `${clock(atMs)}: ${roleWords[role]} in term ${term}, ${who}\nfor ${duration(lastedMs)}; ${reasonWords[reason]}`;
 }
 
 function silenceShapes(

@@ -23,6 +23,11 @@ export function row(tag: 'th' | 'td', cells: readonly (string | Shape)[]): Shape
   return shape('tr', {}, shapes);
 }
 
+/** An item of a legend: a mark with these attributes, and its meaning. */
+export function legendKey(mark: Shape['attributes'], meaning: string): Shape {
+  return shape('span', {}, [shape('i', mark), shape('span', {}, meaning)]);
+}
+
 const svg = 'http://www.w3.org/2000/svg';
 
 /** Makes these the children of `parent`; nothing is touched that has not changed. */
@@ -42,6 +47,18 @@ export function draw(parent: Element, shapes: readonly Shape[]): void {
     else there.replaceWith(made);
   }
   while (parent.children.length > shapes.length) parent.lastElementChild?.remove();
+}
+
+/** One unit of a drawing is one pixel, so that its text is as large as all other. */
+export function drawSvg(
+  picture: Element,
+  height: number,
+  shapesOf: (width: number) => readonly Shape[],
+): void {
+  const width = Math.max(200, Math.round(picture.getBoundingClientRect().width));
+  const box = `0 0 ${width} ${height}`;
+  if (picture.getAttribute('viewBox') !== box) picture.setAttribute('viewBox', box);
+  draw(picture, shapesOf(width));
 }
 
 function update(element: Element, { attributes, text, children }: Shape): void {

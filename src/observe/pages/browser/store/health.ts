@@ -1,6 +1,6 @@
 /** Shows the doctor's verdict and the members. Without a present answer, nothing looks well. */
 
-import { amount, clock, count } from '../live/words.ts';
+import { amount, clock, count } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { draw, row, type Shape, shape } from '../parts/shapes.ts';
 import type { Diagnosis, Finding, Member, Roster, Verdict } from './answers.ts';

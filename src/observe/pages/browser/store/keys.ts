@@ -1,6 +1,6 @@
 /** Shows keys like files, a page at a time, and the history of one. Each takes one request. */
 
-import { amount, count } from '../live/words.ts';
+import { amount, count } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { draw, row, type Shape, shape } from '../parts/shapes.ts';
 import type { Excerpt, HistoryResponse, ListResponse, ListRow } from './answers.ts';

@@ -1,6 +1,6 @@
 /** Shows the first leases, with their time and keys. */
 
-import { count } from '../live/words.ts';
+import { count } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { row, shape } from '../parts/shapes.ts';
 import { type Gateway, reasonOf } from './gateway.ts';

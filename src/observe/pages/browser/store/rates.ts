@@ -1,9 +1,9 @@
 /** Shows the member's present figures, and plots those of the last minutes, which the member keeps. */
 
 import type { HistogramName, Moment, Recent, ValueName } from '../../store-recent.ts';
+import { amount, count } from '../../words.ts';
 import { latency, type PlotOf, Plots, rate, second, value } from '../live/plots.ts';
 import type { Sample, Scrape } from '../live/prometheus-text.ts';
-import { amount, count } from '../live/words.ts';
 import { element } from '../parts/data.ts';
 import { draw, shape } from '../parts/shapes.ts';
 

@@ -1,6 +1,6 @@
 /** Shows which prefixes take the space. The member measures that, and tells its progress. */
 
-import { amount, count } from '../live/words.ts';
+import { amount, count } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { row, type Shape, shape } from '../parts/shapes.ts';
 import type { SpaceResponse, Usage } from './answers.ts';

@@ -1,6 +1,6 @@
-/** How the page says times, amounts and reasons. */
+/** How pages say times, amounts and reasons. */
 
-import type { LiveRoleChange, LiveStatus } from '../../live-status.ts';
+import type { LiveRoleChange, LiveStatus } from './live-status.ts';
 
 export const roleWords: { readonly [R in LiveStatus['role']]: string } = {
   leader: 'leader',
@@ -28,6 +28,7 @@ export function clock(ms: number): string {
 
 /** A time in its two greatest units. */
 export function duration(ms: number): string {
+  if (ms < 1000) return `${Math.max(0, Math.floor(ms))} ms`;
   const seconds = Math.max(0, Math.floor(ms / 1000));
   const minutes = Math.floor(seconds / 60);
   const hours = Math.floor(minutes / 60);
@@ -41,6 +42,10 @@ export function duration(ms: number): string {
 
 export function count(value: number): string {
   return value.toLocaleString('en-US');
+}
+
+export function shortened(name: string, lengthMax: number): string {
+  return name.length > lengthMax ? `${name.slice(0, lengthMax - 1)}…` : name;
 }
 
 export type Unit = 'perSecond' | 'bytesPerSecond' | 'bytes' | 'seconds' | 'percent' | 'count';

@@ -1,17 +1,8 @@
 /** Plots values per time interval: rates, shares, messages for each operation. */
 
-import { type Bins, stretchAt } from '../../report/bins.ts';
-import type { ReportFault } from '../../report/input.ts';
+import type { Curve, Fault, Span } from '../../timeline.ts';
 import type { Brush } from './brush.ts';
 import type { Plot } from './plot.ts';
-
-/** One value for each stretch; null where there is nothing to count. */
-export interface Curve {
-  readonly name: string;
-  readonly colour: string;
-  readonly isDashed?: boolean;
-  readonly values: readonly (number | null)[];
-}
 
 /** What lies between two curves. */
 export interface Area {
@@ -22,8 +13,8 @@ export interface Area {
 
 export interface BinsPlotOptions {
   readonly heightPx: number;
-  readonly bins: Bins;
-  readonly faults: readonly ReportFault[];
+  readonly stretches: readonly Span[];
+  readonly faults: readonly Fault[];
   readonly curves: readonly Curve[];
   readonly areas?: readonly Area[];
   /** The value at the top; without it, one that is round and not below any. */
@@ -98,17 +89,17 @@ export class BinsPlot implements Plot {
 
   /** Where a stretch begins and ends, in pixels. */
   #stretch(brush: Brush, at: number): { readonly from: number; readonly to: number } {
-    const { fromMs, toMs } = stretchAt(this.#options.bins, at);
+    const { fromMs = 0, toMs = 0 } = this.#options.stretches[at] ?? {};
     return { from: brush.x(fromMs), to: brush.x(toMs) };
   }
 
   describe(timeMs: number): string {
-    const { bins, curves, label, more } = this.#options;
-    const at = Math.min(bins.ok.length - 1, Math.floor(timeMs / bins.widthMs));
+    const { stretches, curves, label, more } = this.#options;
+    const at = stretches.findLastIndex(({ fromMs }) => fromMs <= timeMs);
     const known = curves.filter((curve) => (curve.values[at] ?? null) !== null);
     if (known.length === 0) return '';
     const seconds = (ms: number): string => String(Number((ms / 1000).toFixed(3)));
-    const { fromMs, toMs } = stretchAt(bins, at);
+    const { fromMs = 0, toMs = 0 } = stretches[at] ?? {};
     return [
       `${seconds(fromMs)} to ${seconds(toMs)} s`,
       ...known.map(({ name, values }) => `${name}: ${label(values[at] ?? 0)}`),

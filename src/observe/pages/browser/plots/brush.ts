@@ -1,7 +1,6 @@
 /** Draws the common parts of a plot: frame, time axis, and faults in the background. */
 
-import type { ReportFault } from '../../report/input.ts';
-import type { View } from './view.ts';
+import { type Fault, faultClass, type Span } from '../../timeline.ts';
 
 export const left = 62;
 export const right = 8;
@@ -18,10 +17,10 @@ export class Brush {
   readonly top: number = top;
   readonly plotWidth: number;
   readonly plotHeight: number;
-  readonly #view: View;
+  readonly #view: Span;
   readonly #style: CSSStyleDeclaration;
 
-  constructor(canvas: HTMLCanvasElement, height: number, view: View) {
+  constructor(canvas: HTMLCanvasElement, height: number, view: Span) {
     const context = canvas.getContext('2d');
     if (context === null) throw new Error('there is no canvas here');
     this.context = context;
@@ -122,11 +121,11 @@ export class Brush {
    *
    * @param tint 0 for the strips alone
    */
-  faults(faults: readonly ReportFault[], tint: number = 0.16): void {
+  faults(faults: readonly Fault[], tint: number = 0.16): void {
     const { context } = this;
     const kinds = [...new Set(faults.map(({ kind }) => kind))];
     for (const [lane, kind] of kinds.entries()) {
-      context.fillStyle = this.colour(colourOf(kind));
+      context.fillStyle = this.colour(faultClass(kind));
       for (const { fromMs, toMs } of united(faults.filter((it) => it.kind === kind))) {
         const x = Math.max(left - 1, this.x(fromMs));
         const width = Math.max(1, Math.min(this.width, this.x(toMs)) - x);
@@ -161,12 +160,8 @@ export class Brush {
   }
 }
 
-export function colourOf(kind: string): string {
-  return ['partition', 'kill', 'pause'].includes(kind) ? kind : 'other-fault';
-}
-
 /** Faults of one kind that overlap are one stretch: the tint says that there are some. */
-function united(faults: readonly ReportFault[]): { fromMs: number; toMs: number }[] {
+function united(faults: readonly Fault[]): { fromMs: number; toMs: number }[] {
   const stretches: { fromMs: number; toMs: number }[] = [];
   for (const { fromMs, toMs } of faults) {
     const last = stretches.at(-1);

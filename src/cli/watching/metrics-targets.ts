@@ -10,8 +10,8 @@
 
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { messageOf } from '../common/message-of.ts';
-import { makeDirectories } from '../storage/make-directories.ts';
+import { messageOf } from '../../common/message-of.ts';
+import { makeDirectories } from '../../storage/make-directories.ts';
 
 export interface Target {
   /** The node's name, which determines the file's name. Any text. */

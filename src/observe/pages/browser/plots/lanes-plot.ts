@@ -1,7 +1,6 @@
 /** A lane for each node: its role and term, and when it was down, paused or isolated. */
 
-import type { NodeLane, ReportFault } from '../../report/input.ts';
-import { faultWord } from '../../report/words.ts';
+import { type Fault, faultWord, type NodeLane } from '../../timeline.ts';
 import { type Brush, left } from './brush.ts';
 import type { Plot } from './plot.ts';
 
@@ -20,9 +19,9 @@ const textColours: { readonly [role: string]: string } = {
 export class LanesPlot implements Plot {
   readonly heightPx: number;
   readonly #lanes: readonly NodeLane[];
-  readonly #faults: readonly ReportFault[];
+  readonly #faults: readonly Fault[];
 
-  constructor(lanes: readonly NodeLane[], faults: readonly ReportFault[]) {
+  constructor(lanes: readonly NodeLane[], faults: readonly Fault[]) {
     this.#lanes = lanes;
     this.#faults = faults;
     this.heightPx = lanes.length * laneHeight + rest;
@@ -59,7 +58,7 @@ export class LanesPlot implements Plot {
     }
     for (const { fromMs, toMs, condition } of conditions) {
       const x = brush.x(fromMs);
-      const width = Math.max(1, brush.x(toMs) - x);
+      const width = Math.max(1, Math.min(brush.width, brush.x(toMs)) - x);
       if (condition === 'cut-off') {
         context.strokeStyle = brush.colour('partition');
         context.lineWidth = 3;
@@ -89,7 +88,8 @@ export class LanesPlot implements Plot {
       lines[0] += `: ${role.role} in term ${role.term}`;
       if (role.role !== 'leader') lines.push(`leader: ${leader ?? 'none known'}`);
       const why = reason === '' ? '' : ` (${reason})`;
-      lines.push(`from ${(fromMs / 1000).toFixed(3)} to ${(toMs / 1000).toFixed(3)} s${why}`);
+      const until = toMs === Infinity ? '' : ` to ${(toMs / 1000).toFixed(3)}`;
+      lines.push(`from ${(fromMs / 1000).toFixed(3)}${until} s${why}`);
     }
     for (const { text, condition } of lane.conditions.filter(isNow)) {
       lines.push(text === '' ? condition : text);

@@ -1,9 +1,9 @@
 /** The state of a node for `/status`. */
 
-import { version } from '../common/version.ts';
-import type { ServingReplica, WorkloadObserver } from '../maelstrom/serve-workload.ts';
-import type { LiveMember, LiveRoleChange, LiveStatus } from '../observe/pages/live-status.ts';
-import { defaultTickMs, joinObservers, type Observer } from '../replica/index.ts';
+import { version } from '../../common/version.ts';
+import type { ServingReplica, WorkloadObserver } from '../../maelstrom/serve-workload.ts';
+import type { LiveMember, LiveRoleChange, LiveStatus } from '../../observe/pages/live-status.ts';
+import { defaultTickMs, joinObservers, type Observer } from '../../replica/index.ts';
 
 /** The number of role changes to remember: enough for some hours of a healthy node. */
 const roleChangesMax = 256;
@@ -33,11 +33,10 @@ export class NodeWatch {
   }
 
   /**
-   * @param basePort the first port of all nodes' pages; 0 when each uses any free port
-   * @param ownPort the port of this node's page
+   * @param portOf returns the port of a node's page, or null
    * @throws Error before the replica has started
    */
-  status(nodeIds: readonly string[], basePort: number, ownPort: number): Status {
+  status(nodeIds: readonly string[], portOf: (node: string) => number | null): Status {
     const replica = this.#replica;
     if (replica === null) throw new Error('the replica has not started yet');
     const raft = replica.status();
@@ -55,11 +54,7 @@ export class NodeWatch {
       transferTarget: raft.transferTarget,
       haltReason: raft.haltReason,
       explanation: replica.explain().split('\n'),
-      members: membersOf(raft.membership, nodeIds, (position) => {
-        if (nodeIds[position] === raft.id) return ownPort;
-        const port = basePort + position;
-        return basePort === 0 || port > 65_535 ? null : port;
-      }),
+      members: membersOf(raft.membership, nodeIds, portOf),
       marks: {
         firstIndex: raft.firstIndex,
         lastIndex: raft.lastIndex,
@@ -91,7 +86,8 @@ export class NodeWatch {
   }
 }
 
-function nowMs(): number {
+/** In milliseconds since 1970. Setting the system's clock does not change it. */
+export function nowMs(): number {
   return Math.round(performance.timeOrigin + performance.now());
 }
 
@@ -99,15 +95,16 @@ function nowMs(): number {
 function membersOf(
   { voters, outgoing, learners }: Record<'voters' | 'outgoing' | 'learners', readonly string[]>,
   nodeIds: readonly string[],
-  portOf: (position: number) => number | null,
+  portOf: (node: string) => number | null,
 ): LiveMember[] {
   const partOf = (node: string): LiveMember['part'] => {
     if (voters.includes(node)) return 'voter';
     if (outgoing.includes(node)) return 'outgoing';
     return learners.includes(node) ? 'learner' : 'none';
   };
-  return [...new Set([...nodeIds, ...voters, ...outgoing, ...learners])].map((node) => {
-    const position = nodeIds.indexOf(node);
-    return { node, part: partOf(node), port: position < 0 ? null : portOf(position) };
-  });
+  return [...new Set([...nodeIds, ...voters, ...outgoing, ...learners])].map((node) => ({
+    node,
+    part: partOf(node),
+    port: portOf(node),
+  }));
 }

@@ -1,0 +1,138 @@
+/**
+ * Collects the samples of all nodes for the cluster's page, over HTTP on the loopback. A node asks
+ * the others only when a page asks it, and passes their lines on without parsing them.
+ */
+
+import { open } from 'node:fs/promises';
+import { Agent, get, type IncomingMessage } from 'node:http';
+import type { ClusterHead, Reach } from '../../observe/pages/cluster/answer.ts';
+import { realClock } from '../../replica/index.ts';
+import type { RecentLines } from './recent-lines.ts';
+import { samplePath } from './sample-file.ts';
+
+export const samplesType = 'application/x-ndjson';
+
+/** The most samples in one answer, of all nodes together, in bytes. */
+const answerBytesMax = 4 * 1024 * 1024;
+
+/** How long a page waits for one node. */
+const patienceMs = 1000;
+
+/** How long a request to a silent node stays open. Meanwhile, the node gets no other. */
+const silenceMaxMs = 20_000;
+
+export interface ClusterSamplesOptions {
+  readonly node: string;
+  readonly nodes: readonly string[];
+  /** Tells this cluster from others with the same names. */
+  readonly run: string;
+  /** The folder of the run's samples, or null. */
+  readonly folder: string | null;
+  readonly own: RecentLines;
+  readonly portOf: (node: string) => number | null;
+}
+
+interface Answer {
+  readonly reach: Reach;
+  readonly lines: string;
+}
+
+const silence: Answer = { reach: 'paused', lines: '' };
+
+export class ClusterSamples {
+  readonly #options: ClusterSamplesOptions;
+  /** Each node's share of an answer. */
+  readonly #bytesMax: number;
+  readonly #agent = new Agent({ keepAlive: true });
+  readonly #overdue = new Set<string>();
+
+  constructor(options: ClusterSamplesOptions) {
+    this.#options = options;
+    this.#bytesMax = Math.floor(answerBytesMax / options.nodes.length);
+  }
+
+  /** The body of `/samples`. Null if the query names another node or run. */
+  ofThisNode(query: URLSearchParams): string | null {
+    const { node, run, own } = this.#options;
+    const isMeant = (query.get('node') ?? node) === node && (query.get('run') ?? run) === run;
+    return isMeant ? own.after(Number(query.get('after')), this.#bytesMax) : null;
+  }
+
+  /** The body of `/cluster`: see `ClusterHead`. Never rejects. */
+  async ofAllNodes(query: URLSearchParams, nowMs: number): Promise<string> {
+    const { node: servedBy, nodes, run, portOf } = this.#options;
+    const known = (query.get('after') ?? '').split(',').map(Number);
+    const answers = await Promise.all(
+      nodes.map(async (node, position) => {
+        const port = portOf(node);
+        const afterMs = known[position] || 0;
+        // Only the files have the samples of processes that were killed, or are paused.
+        const earlier = afterMs === 0 ? await this.#endOfFile(node) : '';
+        const { reach, lines } = await this.#ask(node, port, earlier === '' ? afterMs : nowMs);
+        return { member: { node, port, reach }, lines: earlier + lines };
+      }),
+    );
+    const head: ClusterHead = { servedBy, run, nowMs, members: answers.map((it) => it.member) };
+    return [JSON.stringify(head), ...answers.map(({ lines }) => lines)].join('\n');
+  }
+
+  /** The first line may be incomplete. */
+  async #endOfFile(node: string): Promise<string> {
+    const { folder } = this.#options;
+    if (folder === null) return '';
+    try {
+      const file = await open(samplePath(folder, node));
+      try {
+        const { size } = await file.stat();
+        const bytes = Buffer.alloc(Math.min(size, this.#bytesMax));
+        await file.read(bytes, 0, bytes.length, size - bytes.length);
+        return bytes.toString();
+      } finally {
+        await file.close();
+      }
+    } catch {
+      return '';
+    }
+  }
+
+  async #ask(node: string, port: number | null, afterMs: number): Promise<Answer> {
+    const { own, run } = this.#options;
+    if (node === this.#options.node) {
+      return { reach: 'up', lines: own.after(afterMs, this.#bytesMax) };
+    }
+    if (port === null) return { reach: 'unreachable', lines: '' };
+    if (this.#overdue.has(node)) return silence;
+    const query = new URLSearchParams({ node, run, after: String(afterMs) });
+    return await new Promise((resolve) => {
+      const cancel = realClock.after(patienceMs, () => {
+        this.#overdue.add(node);
+        resolve(silence);
+      });
+      void this.#fetch(`http://127.0.0.1:${port}/samples?${query}`).then((answer) => {
+        cancel();
+        this.#overdue.delete(node);
+        resolve(answer);
+      });
+    });
+  }
+
+  /** Never rejects. Any program may be listening at the port. */
+  async #fetch(url: string): Promise<Answer> {
+    const options = { agent: this.#agent, signal: AbortSignal.timeout(silenceMaxMs) };
+    try {
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        get(url, options, resolve).on('error', reject);
+      });
+      let lines = '';
+      for await (const text of response.setEncoding('utf8')) {
+        lines += text;
+        if (lines.length > this.#bytesMax) throw new Error('the answer is too long');
+      }
+      if (response.headers['content-type'] !== samplesType) throw new Error('no samples');
+      return { reach: 'up', lines };
+    } catch (error) {
+      const isRefused = (error as NodeJS.ErrnoException).code === 'ECONNREFUSED';
+      return { reach: isRefused ? 'down' : 'unreachable', lines: '' };
+    }
+  }
+}

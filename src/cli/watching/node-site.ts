@@ -1,0 +1,137 @@
+/** The HTTP server of a node with `--metrics-port`: metrics, health, pages, and the pages' data. */
+
+import { version } from '../../common/version.ts';
+import type { MaelstromNode, NodeObserver } from '../../maelstrom/node.ts';
+import { registerNodeMetrics } from '../../maelstrom/node-metrics.ts';
+import type { Run } from '../../maelstrom/run-data.ts';
+import type { WorkloadObserver } from '../../maelstrom/serve-workload.ts';
+import { registerWalMetrics, type WalObserver } from '../../observe/instruments/wal.ts';
+import { rationed } from '../../observe/metrics/rationed.ts';
+import { Registry } from '../../observe/metrics/registry.ts';
+import { htmlPage, type Reply, type Route, text } from '../../observe/metrics/routes.ts';
+import { serveWithRoutes } from '../../observe/metrics/server.ts';
+import { textFormat } from '../../observe/metrics/text-format.ts';
+import { renderClusterPage } from '../../observe/pages/cluster.ts';
+import { renderGuide } from '../../observe/pages/guide.ts';
+import { renderLivePage } from '../../observe/pages/live.ts';
+import { type PastScrape, plottedFamilies } from '../../observe/pages/live-status.ts';
+import { realClock } from '../../replica/index.ts';
+import type { NodeFlags } from '../node-flags.ts';
+import { ClusterSamples, samplesType } from './cluster-samples.ts';
+import { writeTarget } from './metrics-targets.ts';
+import { NodeWatch, nowMs } from './node-watch.ts';
+import { PortBook } from './port-book.ts';
+import { RecentLines } from './recent-lines.ts';
+
+/** The run that a node belongs to. Its name is empty outside a test. */
+export interface TestRun extends Run {
+  /** The folder for samples, or null. */
+  readonly samples: string | null;
+}
+
+/** Both are enough for the five minutes that a page shows of a small cluster. */
+const keptSamplesLength = 1024 * 1024;
+const keptScrapesLength = 4 * 1024 * 1024;
+
+const loopbackOrigin = /^http:\/\/(127\.0\.0\.1|localhost):\d+$/;
+
+export class NodeSite {
+  readonly node: NodeObserver;
+  readonly workload: WorkloadObserver;
+  readonly wal: WalObserver;
+  readonly #basePort: number;
+  readonly #targets: string | null;
+  readonly #registry = new Registry();
+  readonly #watch = new NodeWatch();
+  readonly #samples = new RecentLines(keptSamplesLength);
+  readonly #scrapes = new RecentLines(keptScrapesLength);
+  #served: MaelstromNode | null = null;
+
+  constructor({ workload, dataDir, metricsTargets }: NodeFlags, basePort: number) {
+    const bufferedBytes = (): number => this.#served?.bufferedBytes ?? 0;
+    const metrics = registerNodeMetrics(this.#registry, workload, version, bufferedBytes);
+    this.node = metrics.node;
+    this.workload = this.#watch.watching(metrics.workload);
+    this.wal = dataDir === null ? {} : registerWalMetrics(this.#registry);
+    this.#basePort = basePort;
+    this.#targets = metricsTargets;
+  }
+
+  keepSample(atMs: number, line: string): void {
+    this.#samples.add(atMs, line);
+  }
+
+  /** If no port is free, this logs the reason and resolves. */
+  async listen(node: MaelstromNode, run: TestRun): Promise<void> {
+    this.#served = node;
+    const { id, nodeIds } = node;
+    const log = (line: string): void => node.log(line);
+    const ports = new PortBook(node, run, this.#basePort);
+    const portOf = (member: string): number | null => ports.portOf(member);
+    const cluster = new ClusterSamples({
+      node: id,
+      nodes: nodeIds,
+      run: run.name,
+      folder: run.samples,
+      own: this.#samples,
+      portOf,
+    });
+    const server = await serveWithRoutes(this.#routes(cluster), {
+      registry: this.#registry,
+      status: () => this.#watch.status(nodeIds, portOf),
+      basePort: this.#basePort,
+      position: nodeIds.indexOf(id),
+      log,
+    });
+    if (server === null) return;
+    const { port } = server;
+    ports.publish(port);
+    node.onEnd(realClock.every(1000, () => this.#keepScrape()));
+    const base = `http://127.0.0.1:${port}`;
+    log(`metrics on ${base}/metrics and a live page on ${base}/`);
+    if (this.#targets === null) return;
+    const labels = {
+      node: id,
+      ...(run.name === '' ? {} : { test_run: run.name }),
+      __meta_raftwright_version: version,
+      __meta_raftwright_run: process.env['RAFTWRIGHT_RUN'] ?? '',
+    };
+    node.onEnd(writeTarget(this.#targets, { node: id, host: '127.0.0.1', port, labels }, log));
+  }
+
+  #keepScrape(): void {
+    const metrics = textFormat.encode(this.#registry.collect(plottedFamilies));
+    const scrape: PastScrape = { atMs: nowMs(), metrics };
+    this.#scrapes.add(scrape.atMs, `${JSON.stringify(scrape)}\n`);
+  }
+
+  #routes(cluster: ClusterSamples): ReadonlyMap<string, Route> {
+    const samples: Route = ({ query }) => {
+      const lines = cluster.ofThisNode(query);
+      return lines === null ? text(404, 'this is another node\n') : linesReply(lines);
+    };
+    const allSamples: Route = async ({ query, origin }) => ({
+      ...linesReply(await cluster.ofAllNodes(query, nowMs())),
+      // A page asks another node when its own is down.
+      headers: loopbackOrigin.test(origin) ? { 'Access-Control-Allow-Origin': origin } : {},
+    });
+    return new Map([
+      ['', pageRoute(renderClusterPage)],
+      ['node', pageRoute(renderLivePage)],
+      ['guide.html', pageRoute(renderGuide)],
+      ['recent', rationed(() => linesReply(this.#scrapes.after(0)))],
+      ['samples', rationed(samples)],
+      ['cluster', rationed(allSamples)],
+    ]);
+  }
+}
+
+/** Renders the page at the first request. */
+function pageRoute(render: () => string): Route {
+  let reply: Reply | null = null;
+  return () => (reply ??= htmlPage(render()));
+}
+
+function linesReply(body: string): Reply {
+  return { status: 200, contentType: samplesType, body };
+}

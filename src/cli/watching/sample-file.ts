@@ -1,0 +1,62 @@
+/** The file of a node's samples. Each is written at once, because a test ends its nodes with SIGKILL. */
+
+import { appendFileSync, closeSync, fstatSync, openSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileName } from '../../common/file-name.ts';
+import { messageOf } from '../../common/message-of.ts';
+import type { MaelstromNode } from '../../maelstrom/node.ts';
+import { makeDirectories } from '../../storage/make-directories.ts';
+
+type Writer = Pick<MaelstromNode, 'id' | 'log'>;
+
+type State =
+  | { readonly kind: 'waiting'; readonly lines: string[] }
+  | { readonly kind: 'open'; readonly descriptor: number; readonly node: Writer }
+  | { readonly kind: 'discarding' };
+
+export function samplePath(folder: string, node: string): string {
+  return join(folder, `${fileName(node)}.jsonl`);
+}
+
+/** No method throws. After a failure, the node logs it once and runs on without samples. */
+export class SampleFile {
+  #state: State = { kind: 'waiting', lines: [] };
+
+  /** Lines wait in memory until `open` or `discard` is called. */
+  append(line: string): void {
+    const state = this.#state;
+    if (state.kind === 'waiting') state.lines.push(line);
+    if (state.kind !== 'open') return;
+    this.#attempt(state.node, () => appendFileSync(state.descriptor, line));
+  }
+
+  /** A restarted node continues its file. */
+  open(folder: string, node: Writer): void {
+    const waiting = this.#state.kind === 'waiting' ? this.#state.lines : [];
+    this.#attempt(node, () => {
+      const path = samplePath(folder, node.id);
+      makeDirectories(folder);
+      const descriptor = openSync(path, 'a');
+      this.#state = { kind: 'open', descriptor, node };
+      node.log(`samples in ${path}`);
+      // The last line of the previous process may be incomplete.
+      if (fstatSync(descriptor).size > 0) this.append('\n');
+      this.append(waiting.join(''));
+    });
+  }
+
+  discard(): void {
+    const state = this.#state;
+    this.#state = { kind: 'discarding' };
+    if (state.kind === 'open') this.#attempt(state.node, () => closeSync(state.descriptor));
+  }
+
+  #attempt(node: Writer, action: () => void): void {
+    try {
+      action();
+    } catch (error) {
+      node.log(`samples cannot be written: ${messageOf(error)}`);
+      this.discard();
+    }
+  }
+}

@@ -1,0 +1,92 @@
+/** Sets up the samples of a node, and with `--metrics-port` its metrics and pages. */
+
+import { basename, join } from 'node:path';
+import { messageOf } from '../../common/message-of.ts';
+import { findLauncher } from '../../maelstrom/launcher.ts';
+import { Sampler } from '../../maelstrom/metrics/sampler.ts';
+import type { MaelstromNode, NodeObserver } from '../../maelstrom/node.ts';
+import type { WorkloadObserver } from '../../maelstrom/serve-workload.ts';
+import type { WalObserver } from '../../observe/instruments/wal.ts';
+import { samplesFolder } from '../../observe/samples/sample.ts';
+import { realClock } from '../../replica/index.ts';
+import { resultsByLsof, resultsByProc } from '../maelstrom-results.ts';
+import type { NodeFlags } from '../node-flags.ts';
+import type { TestRun } from './node-site.ts';
+import { SampleFile } from './sample-file.ts';
+
+/** The observers to create a node with. */
+export interface Watching {
+  readonly node: NodeObserver;
+  readonly workload: WorkloadObserver;
+  readonly wal: WalObserver;
+  /** Call this when the replica has started. The node waits for nothing that it begins. */
+  start(node: MaelstromNode): void;
+}
+
+export async function watchNode(flags: NodeFlags): Promise<Watching> {
+  const { metricsPort, metricsSamples } = flags;
+  if (metricsPort === null && metricsSamples === 'off') {
+    return { node: {}, workload: {}, wal: {}, start: () => {} };
+  }
+  const site =
+    metricsPort === null ? null : new (await import('./node-site.ts')).NodeSite(flags, metricsPort);
+  const file = new SampleFile();
+  const sampler = new Sampler({
+    clock: realClock,
+    startedMs: performance.timeOrigin,
+    onSample(sample) {
+      const line = `${JSON.stringify(sample)}\n`;
+      file.append(line);
+      site?.keepSample(sample.atMs, line);
+    },
+  });
+  const start = async (node: MaelstromNode): Promise<void> => {
+    node.onEnd(() => sampler.stop());
+    const run = await findRun(node, metricsSamples);
+    if (run.samples === null) file.discard();
+    else file.open(run.samples, node);
+    if (site !== null) await site.listen(node, run);
+    else if (run.samples === null) sampler.stop();
+  };
+  return {
+    node: both(sampler.node, site?.node ?? {}),
+    workload: both(sampler.workload, site?.workload ?? {}),
+    wal: site?.wal ?? {},
+    start(node) {
+      start(node).catch((error) => {
+        file.discard();
+        node.log(`no metrics: ${messageOf(error)}`);
+      });
+    },
+  };
+}
+
+async function findRun(node: MaelstromNode, wish: NodeFlags['metricsSamples']): Promise<TestRun> {
+  const { pid, kind } = await findLauncher();
+  const named = wish === 'off' ? null : wish;
+  const results = kind === 'maelstrom' ? (resultsByProc(pid) ?? (await resultsByLsof(pid))) : null;
+  if (results !== null) {
+    const samples = wish === null ? join(results, samplesFolder) : named;
+    return { launcherPid: pid, name: basename(results), samples };
+  }
+  if (kind === 'maelstrom' && wish === null) {
+    node.log("no samples: Maelstrom's results were not found. Use --metrics-samples DIR");
+  }
+  return { launcherPid: pid, name: process.env['RAFTWRIGHT_RUN'] ?? '', samples: named };
+}
+
+type Hook = (first: unknown, second: unknown, third: unknown) => void;
+
+/** Joins two plain objects of hooks. Unlike `joinObservers`, this keeps the hooks of every layer. */
+function both<Hooks extends object>(one: Hooks, other: Hooks): Hooks {
+  const joined = new Map<string, Hook>(Object.entries(one));
+  for (const [name, hook] of Object.entries(other) as [string, Hook][]) {
+    const earlier = joined.get(name);
+    const callBoth: Hook = (first, second, third) => {
+      earlier?.(first, second, third);
+      hook(first, second, third);
+    };
+    joined.set(name, earlier === undefined ? hook : callBoth);
+  }
+  return Object.fromEntries(joined) as Hooks;
+}

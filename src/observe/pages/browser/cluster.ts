@@ -1,0 +1,171 @@
+/** The script of the cluster's page (src/observe/pages/cluster.ts). */
+
+import { sampleIntervalMs } from '../../samples/sample.ts';
+import type { ClusterHead } from '../cluster/answer.ts';
+import { answersOf } from '../cluster/graphs.ts';
+import { type ClusterHistory, clusterHistory } from '../cluster/history.ts';
+import { clusterAt, type NodeAtMoment } from '../cluster/moment.ts';
+import { type Observed, observe } from '../cluster/observed.ts';
+import { withFaults } from '../cluster/story.ts';
+import { outcomeLooks } from '../outcomes.ts';
+import type { Span } from '../timeline.ts';
+import { clock, count } from '../words.ts';
+import { Feed, keptMs } from './cluster/feed.ts';
+import { graphPlots } from './cluster/graph-plots.ts';
+import { MomentView } from './cluster/moment-view.ts';
+import { element } from './parts/data.ts';
+import { draw, shape } from './parts/shapes.ts';
+import { showTips, Tip } from './parts/tip.ts';
+import { Brush } from './plots/brush.ts';
+import { LanesPlot } from './plots/lanes-plot.ts';
+import type { Plot } from './plots/plot.ts';
+
+/** The page asks this long after samples are due, when all nodes have taken theirs. */
+const settlingMs = 100;
+
+/** A page in a hidden tab asks less often. */
+const hiddenPauseMs = 5000;
+
+interface Scene extends Observed {
+  readonly history: ClusterHistory;
+  readonly range: Span;
+}
+
+const feed = new Feed();
+const tip = new Tip();
+const momentView = new MomentView(hold, (node) => feed.pageOf(node));
+const drawn = new WeakMap<EventTarget, { readonly plot: Plot; readonly brush: Brush }>();
+let scene: Scene | null = null;
+/** Null while the page follows the present. */
+let heldMs: number | null = null;
+
+async function watch(): Promise<never> {
+  for (;;) {
+    const { zeroMs } = feed;
+    const isAnswered = await feed.refresh();
+    const { head } = feed;
+    const startMs = performance.now();
+    if (feed.zeroMs !== zeroMs) heldMs = null; // another run has begun
+    if (head !== null && isAnswered) update(head);
+    showSilence(isAnswered);
+    // The browser shares the processors with the nodes, so a large cluster is drawn less often.
+    const pauseMs = document.hidden ? hiddenPauseMs : 4 * (performance.now() - startMs);
+    const dueMs = sampleIntervalMs - ((Date.now() + pauseMs - settlingMs) % sampleIntervalMs);
+    await new Promise((resolve) => setTimeout(resolve, pauseMs + dueMs));
+  }
+}
+
+function update(head: ClusterHead): void {
+  const { samples, zeroMs } = feed;
+  const firstMs = Math.min(...[...samples.values()].map(([first]) => first?.atMs ?? head.nowMs));
+  const fromMs = Math.max(firstMs, head.nowMs - keptMs) - zeroMs;
+  const range = { fromMs, toMs: Math.max(fromMs + 1, head.nowMs - zeroMs) };
+  const history = clusterHistory(samples, zeroMs, range);
+  scene = { history, range, ...observe(history, samples, head, zeroMs) };
+  element('main').hidden = false;
+  showPages(history.nodes);
+  showAnswers();
+  show();
+}
+
+function hold(atMs: number | null): void {
+  heldMs = atMs;
+  show();
+}
+
+function show(): void {
+  if (scene === null) return;
+  const { history, lanes, faults, range } = scene;
+  const atMs = Math.min(range.toMs, Math.max(range.fromMs, heldMs ?? Infinity));
+  const nodes = clusterAt(history, lanes, atMs);
+  const story = withFaults(history.story, faults, range.toMs).filter(
+    (it) => it.atMs >= range.fromMs,
+  );
+  element('h1').textContent = headline(nodes);
+  document.title = `${headline(nodes)} · raftwright`;
+  element('#live').textContent = heldMs === null ? 'Hold' : 'Back to now';
+  momentView.show({ atMs, range, nodes, story });
+  showPlots(scene, atMs);
+}
+
+function headline(nodes: readonly NodeAtMoment[]): string {
+  const leader = nodes.find(
+    (it) => it.state?.role === 'leader' && !it.isDeposed && it.absence === null,
+  );
+  const deposed = nodes
+    .filter(({ isDeposed }) => isDeposed)
+    .map(({ node, state }) => `; ${node} still believes that it leads term ${state?.term}`);
+  const leads =
+    leader === undefined ? 'No leader' : `${leader.node} leads term ${leader.state?.term}`;
+  return leads + deposed.join('');
+}
+
+function showPlots({ history, lanes, faults, range }: Scene, atMs: number): void {
+  const { ofClients, ofNodes, stretches } = history.graphs;
+  const plots: { readonly [name: string]: Plot } = {
+    lanes: new LanesPlot(lanes, faults),
+    ...graphPlots([...ofClients, ...ofNodes], stretches, faults),
+  };
+  const mark = element('.moment');
+  mark.hidden = heldMs === null;
+  for (const canvas of document.querySelectorAll('canvas')) {
+    const plot = plots[canvas.dataset['plot'] ?? ''];
+    if (plot === undefined) continue;
+    const brush = new Brush(canvas, plot.heightPx, range);
+    plot.draw(brush);
+    drawn.set(canvas, { plot, brush });
+    mark.style.transform = `translateX(${brush.x(atMs)}px)`;
+  }
+}
+
+function showPages(nodes: readonly string[]): void {
+  const links = nodes.map((node) => {
+    const href = feed.pageOf(node);
+    return href === null ? shape('span', { class: 'soft' }, node) : shape('a', { href }, node);
+  });
+  draw(element('#nodes'), [
+    shape('a', { href: './', 'aria-current': 'page' }, 'cluster'),
+    ...links,
+  ]);
+}
+
+function showAnswers(): void {
+  const lastOfProcesses = [...feed.samples.values()].flatMap((own) =>
+    own.filter(({ startedMs }, position) => startedMs !== own[position + 1]?.startedMs),
+  );
+  const tiles = Object.entries(outcomeLooks).map(([outcome, { name }]) => {
+    const total = lastOfProcesses.reduce((sum, sample) => sum + answersOf(sample, outcome), 0);
+    return shape('div', {}, [shape('strong', {}, count(total)), shape('span', {}, name)]);
+  });
+  draw(element('#answers'), tiles);
+}
+
+function showSilence(isAnswered: boolean): void {
+  const silence = element('#silence');
+  silence.hidden = isAnswered;
+  if (isAnswered || feed.head === null) return;
+  const text =
+    `No node has answered since ${clock(feed.head.nowMs)}. Below is the last known state. ` +
+    'If the run has ended, “raftwright report store/latest” shows all of it.';
+  if (silence.textContent !== text) silence.textContent = text;
+}
+
+const plotsBox = element('#time');
+plotsBox.addEventListener('pointermove', ({ target, offsetX, offsetY, clientX, clientY }) => {
+  const over = target && drawn.get(target);
+  const text = over?.plot.describe(over.brush.timeAt(offsetX), offsetY) ?? '';
+  if (text === '') tip.hide();
+  else tip.show(text, clientX, clientY);
+});
+plotsBox.addEventListener('click', ({ target, offsetX }) => {
+  const over = target && drawn.get(target);
+  if (over) hold(over.brush.timeAt(offsetX));
+});
+element('#live').addEventListener('click', () =>
+  hold(heldMs === null ? (scene?.range.toMs ?? null) : null),
+);
+addEventListener('resize', show);
+matchMedia('(prefers-color-scheme: dark)').addEventListener('change', show);
+showTips(tip, plotsBox);
+
+void watch();

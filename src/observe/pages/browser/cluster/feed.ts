@@ -1,0 +1,108 @@
+/** Fetches the samples of all nodes, and keeps those of the last minutes. */
+
+import { parseSample } from '../../../samples/parse-sample.ts';
+import type { NodeSample, SamplesByNode } from '../../../samples/sample.ts';
+import type { ClusterHead } from '../../cluster/answer.ts';
+
+export const keptMs = 300_000;
+
+/** A node answers after a second at the latest, unless it is paused itself. */
+const patienceMs = 2500;
+
+/** The most nodes to ask at a time. */
+const attemptsMax = 3;
+
+export class Feed {
+  #head: ClusterHead | null = null;
+  #samples = new Map<string, NodeSample[]>();
+  #zeroMs: number | null = null;
+  /** The node at this page's address. */
+  #home = '';
+  /** Chooses the node to ask. 0 is this page's address. */
+  #failures = 0;
+
+  /** Of the last answer. */
+  get head(): ClusterHead | null {
+    return this.#head;
+  }
+
+  get samples(): SamplesByNode {
+    return this.#samples;
+  }
+
+  /** The start of the run, in milliseconds since 1970. */
+  get zeroMs(): number {
+    return this.#zeroMs ?? this.#head?.nowMs ?? 0;
+  }
+
+  /** The address of a node's own page, or null. */
+  pageOf(node: string): string | null {
+    if (node === this.#home) return 'node';
+    const port = this.#head?.members.find((member) => member.node === node)?.port ?? null;
+    return port === null ? null : `http://${location.hostname}:${Number(port)}/node`;
+  }
+
+  /** Resolves to whether a node has answered. A test kills and pauses any node, so this tries others. */
+  async refresh(): Promise<boolean> {
+    const others = (this.#head?.members ?? [])
+      .filter(({ node, port }) => node !== this.#home && port !== null)
+      .map(({ port }) => `http://127.0.0.1:${Number(port)}/`);
+    const bases = ['', ...others];
+    for (let attempt = 0; attempt < Math.min(attemptsMax, bases.length); attempt++) {
+      try {
+        await this.#ask(bases[this.#failures % bases.length] ?? '');
+        return true;
+      } catch {
+        this.#failures++;
+      }
+    }
+    return false;
+  }
+
+  async #ask(base: string): Promise<void> {
+    const after = [...this.#samples.values()].map((own) => own.at(-1)?.atMs ?? 0);
+    // The first answer is long, and there is no other node to ask yet.
+    const signal = AbortSignal.timeout(this.#head === null ? 10 * patienceMs : patienceMs);
+    const response = await fetch(`${base}cluster?after=${after}`, { signal, cache: 'no-store' });
+    const [first = '', ...lines] = (await response.text()).split('\n');
+    const head = JSON.parse(first) as ClusterHead;
+    if (identityOf(head) !== (this.#head && identityOf(this.#head))) {
+      if (base !== '') throw new Error('the port belongs to another cluster now');
+      this.#samples = new Map(head.members.map(({ node }) => [node, []]));
+      this.#zeroMs = null;
+      this.#home = head.servedBy;
+    }
+    this.#head = head;
+    this.#add(lines.flatMap((line) => (line === '' ? [] : (parseSample(line) ?? []))));
+    this.#forget(head.nowMs - keptMs);
+  }
+
+  #add(samples: readonly NodeSample[]): void {
+    if (samples.length > 0) this.#zeroMs ??= startOf(samples);
+    for (const sample of samples) {
+      const own = this.#samples.get(sample.node);
+      if (sample.atMs > (own?.at(-1)?.atMs ?? 0)) own?.push(sample);
+    }
+  }
+
+  /** The last sample of each process stays, because it has the totals. */
+  #forget(beforeMs: number): void {
+    for (const [node, own] of this.#samples) {
+      const kept = own.filter(
+        (it, at) => it.atMs >= beforeMs || it.startedMs !== own[at + 1]?.startedMs,
+      );
+      this.#samples.set(node, kept);
+    }
+  }
+}
+
+/** A test begins when its nodes have warmed up, and so have taken their first samples. */
+function startOf(samples: readonly NodeSample[]): number {
+  const first = samples.reduce((a, b) => (a.atMs <= b.atMs ? a : b));
+  return first.sequence === 0 ? first.atMs : first.startedMs;
+}
+
+/** Throws if the answer is from another kind of server. */
+function identityOf({ run, members }: ClusterHead): string {
+  return JSON.stringify([run, ...members.map(({ node }) => node)]);
+}

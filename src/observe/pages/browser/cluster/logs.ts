@@ -1,0 +1,106 @@
+/** Draws the logs of all nodes, one below the other. */
+
+import type { NodeState, TermRun } from '../../../samples/sample.ts';
+import { type Column, logColumns, sizeOf } from '../../cluster/log-columns.ts';
+import type { NodeAtMoment } from '../../cluster/moment.ts';
+import { seriesColour } from '../../timeline.ts';
+import { count, shortened } from '../../words.ts';
+import { type Shape, shape } from '../parts/shapes.ts';
+
+const left = 52;
+const top = 20;
+const rowHeight = 27;
+const cellHeight = 19;
+const letterPx = 6.5;
+
+export function logsHeight(nodes: number): number {
+  return top + nodes * rowHeight;
+}
+
+export function logsShapes(nodes: readonly NodeAtMoment[], width: number): Shape[] {
+  const columns = logColumns(nodes, width - left - 4);
+  return [
+    shape('g', { transform: `translate(${left} 12)` }, indexShapes(columns, width - left)),
+    ...nodes.map(({ node, state, replaced }, row) =>
+      shape('g', { transform: `translate(${left} ${top + row * rowHeight})`, 'data-node': node }, [
+        shape('text', { class: 'start', x: -left, y: 14 }, shortened(node, 7)),
+        ...(state === null ? [] : logShapes(state, columns)),
+        ...(replaced === null ? [] : replacedShapes(replaced, columns)),
+      ]),
+    ),
+  ];
+}
+
+/** The first index of each column, where there is room. */
+function indexShapes(columns: readonly Column[], width: number): Shape[] {
+  const shapes = [shape('text', { class: 'soft start', x: -left }, 'index')];
+  let freeX = 0;
+  for (const { firstIndex, x } of columns) {
+    const text = count(firstIndex);
+    const endX = x + letterPx * text.length + 6;
+    if (x < freeX || endX > width) continue;
+    shapes.push(shape('text', { class: 'soft start small', x: x + 1 }, text));
+    freeX = endX;
+  }
+  return shapes;
+}
+
+function logShapes(state: NodeState, columns: readonly Column[]): Shape[] {
+  const { lastIndex, commitIndex } = state;
+  const committed = columns.findLast((column) => column.lastIndex <= commitIndex);
+  return [
+    ...columns.filter((it) => it.lastIndex <= lastIndex).map((it) => cellShape(state, it)),
+    shape('rect', {
+      x: (committed === undefined ? 0 : committed.x + committed.width) - 1.5,
+      y: -3,
+      width: 3,
+      height: cellHeight + 6,
+      fill: 'var(--ink)',
+      'data-tip': `commit index ${count(commitIndex)}`,
+    }),
+  ];
+}
+
+function cellShape({ log, commitIndex }: NodeState, column: Column): Shape {
+  const { firstIndex, lastIndex, x, width } = column;
+  const box = { x: x + 1, width: width - 2, height: cellHeight, rx: 2 };
+  const indices = indicesText(firstIndex, lastIndex);
+  const [term] = log.find(([, first, last]) => first <= firstIndex && firstIndex <= last) ?? [];
+  if (term === undefined) {
+    const tip = `${indices}: older terms, or a snapshot`;
+    return shape('rect', { ...box, fill: 'var(--line)', 'data-tip': tip });
+  }
+  const colour = `var(--${seriesColour(term)})`;
+  const isCommitted = lastIndex <= commitIndex;
+  const open = {
+    'fill-opacity': 0.2,
+    stroke: colour,
+    'stroke-width': 1.5,
+    'stroke-dasharray': '3 2',
+  };
+  const texts = [...(sizeOf(column) > 1 ? [`${term} × ${count(sizeOf(column))}`] : []), `${term}`];
+  const text = texts.find(({ length }) => letterPx * length + 2 < width) ?? '';
+  const tip = `${indices}: term ${term}, ${isCommitted ? '' : 'not known to be '}committed`;
+  return shape('g', { class: isCommitted ? 'committed' : 'uncommitted', 'data-tip': tip }, [
+    shape('rect', { ...box, fill: colour, ...(isCommitted ? {} : open) }),
+    shape('text', { class: isCommitted ? 'on' : '', x: x + width / 2, y: 14 }, text),
+  ]);
+}
+
+function replacedShapes([term, first, last]: TermRun, columns: readonly Column[]): Shape[] {
+  const tip = `${indicesText(first, last)}: replaced. The log had ended there in term ${term}`;
+  const bar = {
+    class: 'replaced',
+    y: cellHeight + 1,
+    height: 4,
+    fill: 'var(--down)',
+    'data-tip': tip,
+  };
+  return columns
+    .filter(({ firstIndex }) => first <= firstIndex && firstIndex <= last)
+    .map(({ x, width }) => shape('rect', { x, width, ...bar }));
+}
+
+function indicesText(first: number, last: number): string {
+  return first === last ? `entry ${count(first)}` : `entries ${count(first)} to ${count(last)}`;
+}

@@ -1,0 +1,79 @@
+/** Shows the cluster at one moment (cluster/section.ts), and lets the reader choose the moment. */
+
+import type { NodeAtMoment } from '../../cluster/moment.ts';
+import { lessons, type Sentence } from '../../cluster/story.ts';
+import type { Span } from '../../timeline.ts';
+import { element } from '../parts/data.ts';
+import { draw, drawSvg, type Shape, shape } from '../parts/shapes.ts';
+import { logsHeight, logsShapes } from './logs.ts';
+import { pictureHeight, pictureShapes } from './picture.ts';
+
+/** The story has this many sentences before the moment, and as many after it. */
+const sentencesAround = 100;
+
+export interface Moment {
+  readonly atMs: number;
+  /** The moments to choose from. */
+  readonly range: Span;
+  readonly nodes: readonly NodeAtMoment[];
+  readonly story: readonly Sentence[];
+}
+
+export class MomentView {
+  readonly #slider = element<HTMLInputElement>('#scrub input');
+  readonly #story = element('#story');
+  readonly #pageOf: (node: string) => string | null;
+  #scrolledToMs: number | undefined;
+
+  /** @param pageOf returns the address of a node's own page, or null */
+  constructor(onChosen: (atMs: number) => void, pageOf: (node: string) => string | null) {
+    this.#pageOf = pageOf;
+    this.#slider.step = '50';
+    this.#slider.addEventListener('input', () => onChosen(this.#slider.valueAsNumber));
+    this.#story.addEventListener('click', ({ target }) => {
+      if (target instanceof HTMLButtonElement) onChosen(Number(target.value));
+    });
+  }
+
+  show({ atMs, range, nodes, story }: Moment): void {
+    this.#slider.min = String(Math.ceil(range.fromMs));
+    this.#slider.max = String(range.toMs);
+    this.#slider.valueAsNumber = atMs;
+    element('#scrub output').textContent = timeText(atMs);
+    drawSvg(element('#picture'), pictureHeight(nodes.length), (width) =>
+      pictureShapes(nodes, width, this.#pageOf),
+    );
+    drawSvg(element('#logs'), logsHeight(nodes.length), (width) => logsShapes(nodes, width));
+    this.#showStory(story, atMs);
+  }
+
+  #showStory(story: readonly Sentence[], atMs: number): void {
+    const list = this.#story;
+    const position = story.findLastIndex((sentence) => sentence.atMs <= atMs);
+    const current = story[position];
+    const near = story.slice(Math.max(0, position - sentencesAround), position + sentencesAround);
+    const items = near.map((sentence) => sentenceShape(sentence, sentence === current));
+    draw(
+      list,
+      items.length > 0 ? items : [shape('li', { class: 'soft' }, 'No election or fault.')],
+    );
+    const item = list.querySelector<HTMLElement>('[aria-current]');
+    if (item === null || current?.atMs === this.#scrolledToMs) return;
+    this.#scrolledToMs = current?.atMs;
+    const y = item.offsetTop - list.scrollTop;
+    const isHidden = y < 0 || y + item.offsetHeight > list.clientHeight;
+    if (isHidden) list.scrollTop = item.offsetTop - list.clientHeight / 2;
+  }
+}
+
+function sentenceShape({ atMs, text, lesson }: Sentence, isCurrent: boolean): Shape {
+  const link = { href: `guide.html#${lessons[lesson]}`, target: '_blank' };
+  return shape('li', isCurrent ? { 'aria-current': 'time' } : {}, [
+    shape('button', { type: 'button', value: atMs, title: 'Show this moment' }, timeText(atMs)),
+    shape('div', {}, [shape('span', {}, `${text} `), shape('a', link, lesson)]),
+  ]);
+}
+
+function timeText(ms: number): string {
+  return `${(ms / 1000).toFixed(2)} s`;
+}

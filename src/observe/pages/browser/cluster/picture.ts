@@ -1,0 +1,153 @@
+/** Draws all nodes in a ring, with their roles and the links between them. */
+
+import { carrying, cut } from '../../cluster/links.ts';
+import type { NodeAtMoment } from '../../cluster/moment.ts';
+import { roleWords, shortened } from '../../words.ts';
+import { type Shape, shape } from '../parts/shapes.ts';
+
+/** In a larger cluster, nodes are small, and a word stands only beside leaders and absent nodes. */
+const labelledMax = 9;
+
+interface Place {
+  readonly x: number;
+  readonly y: number;
+  /** From the middle of the ring, in radians. */
+  readonly angle: number;
+  readonly radius: number;
+}
+
+export function pictureHeight(nodes: number): number {
+  return nodes > labelledMax ? 480 : nodes > 5 ? 400 : 310;
+}
+
+/** @param pageOf returns the address of a node's own page, or null */
+export function pictureShapes(
+  nodes: readonly NodeAtMoment[],
+  width: number,
+  pageOf: (node: string) => string | null,
+): Shape[] {
+  const isLarge = nodes.length > labelledMax;
+  const placed = nodes.map((node, position) => ({
+    node,
+    ...placeOf(position, nodes.length, width),
+  }));
+  const links = (mark: string): Shape[] =>
+    placed.flatMap((from) =>
+      placed
+        .filter((_, to) => from.node.links[to] === mark)
+        .filter((to) => from.node.absence === null && to.node.absence === null)
+        .map((to) =>
+          linkShape(`${from.node.node} → ${to.node.node}`, from, to, mark === cut, isLarge),
+        ),
+    );
+  return [
+    shape('defs', {}, [hatching('down'), hatching('pause')]),
+    shape('g', {}, [...links(cut), ...links(carrying)]),
+    ...placed.map((place) => nodeShape(place.node, place, pageOf(place.node.node), isLarge)),
+  ];
+}
+
+function placeOf(position: number, nodes: number, width: number): Place {
+  const height = pictureHeight(nodes);
+  const angle = (2 * Math.PI * position) / nodes - Math.PI / 2;
+  const radius = nodes > labelledMax ? Math.min(20, (1.1 * Math.min(width, height)) / nodes) : 28;
+  if (nodes === 1) return { x: width / 2, y: height / 2, angle, radius };
+  const margin = radius + 26;
+  // With an odd number of nodes, none is at the bottom of the circle.
+  const depth = 1 + (nodes % 2 === 0 ? 1 : Math.cos(Math.PI / nodes));
+  const x = width / 2 + Math.min(width / 2 - margin, 210) * Math.cos(angle);
+  const y = margin + ((Math.sin(angle) + 1) / depth) * (height - 2 * margin);
+  return { x, y, angle, radius };
+}
+
+/** Each direction keeps to its right. A cut link ends in a cross before the middle. */
+function linkShape(name: string, from: Place, to: Place, isCut: boolean, isThin: boolean): Shape {
+  const length = Math.hypot(to.x - from.x, to.y - from.y);
+  const degrees = (Math.atan2(to.y - from.y, to.x - from.x) * 180) / Math.PI;
+  const start = from.radius + 5;
+  const end = Math.round(isCut ? 0.45 * length : length - start - 2);
+  const tip = isCut ? `M${end - 4} -4l8 8m0 -8l-8 8` : `M${end - 7} -3.5l7 3.5l-7 3.5`;
+  const attributes = {
+    class: isCut ? 'cut' : 'carrying',
+    transform: `translate(${from.x} ${from.y}) rotate(${degrees}) translate(0 ${isThin ? 2 : 5})`,
+    fill: 'none',
+    stroke: isCut ? 'var(--down)' : 'var(--accent)',
+    'stroke-width': isThin ? 0.7 : 1.8,
+    'data-tip': `${name}: ${isCut ? 'messages are sent, and none arrives' : 'messages arrive'}`,
+  };
+  return shape('g', attributes, [
+    shape('path', { d: `M${start} 0H${end}`, 'stroke-dasharray': isCut ? '4 4' : 'none' }),
+    shape('path', { d: tip }),
+  ]);
+}
+
+function hatching(colour: string): Shape {
+  const tile = {
+    width: 6,
+    height: 6,
+    patternUnits: 'userSpaceOnUse',
+    patternTransform: 'rotate(45)',
+  };
+  return shape('pattern', { id: `hatch-${colour}`, ...tile }, [
+    shape('rect', { width: 2, height: 6, fill: `var(--${colour})`, opacity: 0.55 }),
+  ]);
+}
+
+function nodeShape(
+  shown: NodeAtMoment,
+  place: Place,
+  href: string | null,
+  isSmall: boolean,
+): Shape {
+  const { node, state, absence, isCutOff, isDeposed } = shown;
+  const { x, y, angle, radius } = place;
+  const isRunning =
+    state !== null && state.role !== 'stopped' && (absence ?? 'paused') === 'paused';
+  const role = isRunning ? roleWords[state.role] : null;
+  const words = [isDeposed ? 'deposed leader' : role, absence].filter((word) => word !== null);
+  const says = words.join(', ') || (state === null ? 'no samples' : 'stopped');
+  const ink = role === null ? '' : role.endsWith('candidate') ? 'on-bright' : 'on';
+  const term = state === null ? '' : `term ${state.term}`;
+  const ring = (r: number, attributes: Shape['attributes']): Shape =>
+    shape('circle', { r, fill: 'none', ...attributes });
+  const parts = [ring(radius, { fill: `var(--${role ?? 'panel'})` })];
+  if (role === null || absence !== null) {
+    const colour = absence === 'paused' ? 'pause' : 'down';
+    parts.push(
+      ring(radius, {
+        fill: `url(#hatch-${colour})`,
+        stroke: `var(--${colour})`,
+        'stroke-width': 2,
+      }),
+    );
+  }
+  if (isDeposed) parts.push(ring(radius + 4, { stroke: 'var(--down)', 'stroke-width': 4 }));
+  else if (isCutOff) {
+    parts.push(
+      ring(radius + 3, {
+        stroke: 'var(--partition)',
+        'stroke-width': 2,
+        'stroke-dasharray': '5 3',
+      }),
+    );
+  }
+  parts.push(
+    shape('text', { class: `strong ${ink}`, y: -2 }, shortened(node, 7)),
+    shape('text', { class: `small ${ink}`, y: 10 }, radius < 20 ? String(state?.term ?? '') : term),
+  );
+  if (!isSmall || role === 'leader' || role === null || absence !== null) {
+    const label = {
+      class: isDeposed ? 'strong alarm' : '',
+      // In a crowded ring, only the outside has room.
+      x: isSmall ? (radius + 24) * Math.cos(angle) : 0,
+      y: 4 + (radius + 15) * (isSmall ? Math.sin(angle) : Math.sin(angle) > 0.01 ? 1 : -1),
+      stroke: 'var(--paper)',
+      'stroke-width': 4,
+      'paint-order': 'stroke',
+    };
+    parts.push(shape('text', label, says));
+  }
+  const tip = [`${node}: ${says}`, term, isCutOff ? 'cut off' : ''].filter(Boolean).join(', ');
+  const attributes = { transform: `translate(${x} ${y})`, 'data-node': node, 'data-tip': tip };
+  return shape('a', href === null ? attributes : { href, ...attributes }, parts);
+}

@@ -1,0 +1,27 @@
+/**
+ * The first line of a node's answer to `/cluster?after=MS,MS,…`. Each further line is a sample. The
+ * query has the time of the newest known sample of each member, in the order of `members`.
+ */
+export interface ClusterHead {
+  readonly servedBy: string;
+  /** The name of the test run; empty outside a test. */
+  readonly run: string;
+  /** When the request arrived, in milliseconds since 1970. */
+  readonly nowMs: number;
+  readonly members: readonly ClusterMember[];
+}
+
+export interface ClusterMember {
+  readonly node: string;
+  readonly port: number | null;
+  readonly reach: Reach;
+}
+
+/**
+ * The result of asking a node over HTTP, which no partition of a test affects.
+ *
+ * - `down`: nothing listens at its port;
+ * - `paused`: the port is open, but the process does not answer;
+ * - `unreachable`: its port is unknown, or something else answers there.
+ */
+export type Reach = 'up' | 'down' | 'paused' | 'unreachable';

@@ -1,0 +1,178 @@
+/** Computes the curves of a cluster's metrics over time. */
+
+import {
+  bucketEndMs,
+  type Durations,
+  type NodeSample,
+  type SamplesByNode,
+  sampleIntervalMs,
+} from '../../samples/sample.ts';
+import { outcomeLooks, outcomeOfAnswer } from '../outcomes.ts';
+import { quantileOf } from '../quantile.ts';
+import { type Curve, type Span, seriesColour } from '../timeline.ts';
+import type { Unit } from '../words.ts';
+import { stepsOf } from './steps.ts';
+
+export interface Graphs {
+  /** Each curve has one value for each of these. */
+  readonly stretches: readonly Span[];
+  /** The requests of clients. A report has these from the clients themselves. */
+  readonly ofClients: readonly Graph[];
+  readonly ofNodes: readonly Graph[];
+}
+
+export interface Graph {
+  readonly title: string;
+  readonly unit: Unit;
+  readonly curves: readonly Curve[];
+}
+
+const stretchesMax = 300;
+
+/** Two consecutive samples of one process. */
+type Pair = readonly [before: NodeSample, after: NodeSample];
+
+type Read = (sample: NodeSample) => number;
+
+/** Computes a value from the pairs that begin in one stretch. There is at least one. */
+type Measure = (pairs: readonly Pair[], stretch: number) => number | null;
+
+export function graphsOf(samples: SamplesByNode, zeroMs: number, shown: Span): Graphs {
+  const intervals = (shown.toMs - shown.fromMs) / sampleIntervalMs;
+  const { spans, stepOf } = stepsOf(zeroMs, shown, Math.ceil(intervals / stretchesMax) || 1);
+  const byNode = [...samples.values()].map((own) => {
+    const pairs = spans.map((): Pair[] => []);
+    for (const pair of pairsOf(own)) pairs[stepOf(pair[0].atMs)]?.push(pair);
+    return pairs;
+  });
+  const together = spans.map((_, stretch) => byNode.flatMap((own) => own[stretch] ?? []));
+  const ofAll = (name: string, colour: string, measure: Measure): Curve => ({
+    name,
+    colour,
+    values: valuesOf(together, measure),
+  });
+  const ofEach = (title: string, unit: Unit, measure: Measure): Graph => ({
+    title,
+    unit,
+    curves: [...samples.keys()].map((name, node) => ({
+      name,
+      colour: seriesColour(node),
+      values: valuesOf(byNode[node] ?? [], measure),
+    })),
+  });
+  const latency = (title: string, read: (sample: NodeSample) => readonly Durations[]): Graph => ({
+    title,
+    unit: 'seconds',
+    curves: [
+      ofAll('p99', 'candidate', quantile(read, 0.99)),
+      ofAll('median', 'accent', quantile(read, 0.5)),
+    ],
+  });
+  const changes = (reason: string): Measure => increase((it) => it.roleChanges[reason] ?? 0);
+  const elections = [
+    ofAll('pre-votes started', 'pre-candidate', changes('electionTimeout')),
+    ofAll('elections started', 'candidate', changes('preVoteWon')),
+    ofAll('elections won', 'leader', changes('electionWon')),
+  ];
+  const answers = Object.entries(outcomeLooks).map(([outcome, { name, colour }]) => {
+    const measure = rate((sample) => answersOf(sample, outcome));
+    return ofAll(name, colour, (_, stretch) => sumOf(byNode, (own) => measure(own[stretch] ?? [])));
+  });
+  const commitIndex = first((it) => it.commitIndex);
+  const lag: Measure = (pairs, stretch) =>
+    Math.max(...byNode.map((own) => commitIndex(own[stretch] ?? []))) - commitIndex(pairs);
+  return {
+    stretches: spans,
+    ofClients: [
+      { title: 'Answers to clients', unit: 'perSecond', curves: answers },
+      latency('Latency of requests', (it) => Object.values(it.requests)),
+    ],
+    ofNodes: [
+      ofEach('Commit index', 'count', commitIndex),
+      ofEach('Lag: entries behind the highest commit index', 'count', lag),
+      { title: 'Elections', unit: 'count', curves: elections },
+      ofEach(
+        'Messages to other nodes',
+        'perSecond',
+        rate((it) => it.lines),
+      ),
+      latency('Latency of commits', (it) => [it.commits]),
+      ofEach(
+        'Processor time, of one processor',
+        'percent',
+        rate((it) => 100 * it.processorSeconds),
+      ),
+      ofEach(
+        'Resident memory',
+        'bytes',
+        first((it) => it.residentBytes),
+      ),
+    ],
+  };
+}
+
+/** The number of requests that a process has answered with this outcome. */
+export function answersOf({ requests }: NodeSample, outcome: string): number {
+  return sumOf(Object.entries(requests), ([type, { codes }]) =>
+    sumOf(Object.entries(codes), ([code, count]) =>
+      outcomeOfAnswer(type, code) === outcome ? count : 0,
+    ),
+  );
+}
+
+function pairsOf(samples: readonly NodeSample[]): Pair[] {
+  return samples.flatMap((before, position): Pair[] => {
+    const after = samples[position + 1];
+    return after?.startedMs === before.startedMs ? [[before, after]] : [];
+  });
+}
+
+/** Rounds fractions, to keep a report small. */
+function valuesOf(stretches: readonly (readonly Pair[])[], measure: Measure): (number | null)[] {
+  return stretches.map((pairs, stretch) => {
+    const value = pairs.length === 0 ? null : measure(pairs, stretch);
+    return value === null || Number.isInteger(value) ? value : Number(value.toPrecision(4));
+  });
+}
+
+/** A gauge's value at the beginning of the stretch. */
+function first(read: Read): (pairs: readonly Pair[]) => number {
+  return ([pair]) => (pair === undefined ? 0 : read(pair[0]));
+}
+
+function increase(read: Read): (pairs: readonly Pair[]) => number {
+  return (pairs) => sumOf(pairs, ([before, after]) => read(after) - read(before));
+}
+
+/** The increase of one node's counter in a second. */
+function rate(read: Read): (pairs: readonly Pair[]) => number {
+  const elapsedMs = increase(({ atMs }) => atMs);
+  // The few milliseconds between two changes of role give no useful rate.
+  return (pairs) =>
+    (1000 * increase(read)(pairs)) / Math.max(sampleIntervalMs / 2, elapsedMs(pairs));
+}
+
+/** In seconds. */
+function quantile(read: (sample: NodeSample) => readonly Durations[], share: number): Measure {
+  return (pairs) => {
+    const counts: number[] = [];
+    const add = (sample: NodeSample, sign: number): void => {
+      for (const { buckets } of read(sample)) {
+        for (const [at, count] of buckets.entries()) counts[at] = (counts[at] ?? 0) + sign * count;
+      }
+    };
+    for (const [before, after] of pairs) {
+      add(after, 1);
+      add(before, -1);
+    }
+    const upTo = (bucket: number): number => sumOf(counts.slice(0, bucket + 1), (count) => count);
+    return quantileOf(
+      counts.map((_, bucket) => [bucketEndMs(bucket) / 1000, upTo(bucket)]),
+      share,
+    );
+  };
+}
+
+function sumOf<Item>(items: readonly Item[], read: (item: Item) => number): number {
+  return items.reduce((sum, item) => sum + read(item), 0);
+}

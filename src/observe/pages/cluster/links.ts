@@ -1,0 +1,124 @@
+/**
+ * Finds which links carry messages. No node is told of a partition, and none sends a message to
+ * find out for the page. So this compares what one end has sent with what the other has received.
+ *
+ * A link is *cut* if something was sent in one step, and nothing arrived in that step or the next.
+ * Nodes soon stop using such a link, so it counts as cut until some cut link carries a message again.
+ */
+
+import type { NodeSample, SamplesByNode } from '../../samples/sample.ts';
+import type { Span } from '../timeline.ts';
+import { stepsOf } from './steps.ts';
+
+export const carrying = '>';
+export const cut = 'x';
+const idle = '.';
+
+/** The links from this time on. */
+export interface LinkStates {
+  readonly atMs: number;
+  /** `marks[from][to]` is `carrying`, `cut` or `idle`, by the positions of the nodes. */
+  readonly marks: readonly string[];
+}
+
+/** Cuts are forgotten after this many steps without a loss, plus twice their age: retries back off. */
+const quietSteps = 6;
+
+/** A cut may have begun this many steps before a whole step shows it. */
+const lookBackSteps = 3;
+
+/** A node's first sample in each step. */
+type Series = readonly (NodeSample | undefined)[];
+
+/** One direction between two nodes. */
+class Link {
+  /** One for each step. */
+  readonly marks: string[] = [];
+  readonly #from: string;
+  readonly #to: string;
+  readonly #sender: Series;
+  readonly #receiver: Series;
+
+  constructor(from: string, to: string, series: ReadonlyMap<string, Series>) {
+    this.#from = from;
+    this.#to = to;
+    this.#sender = series.get(from) ?? [];
+    this.#receiver = series.get(to) ?? [];
+  }
+
+  /** In bytes. NaN if the node did not run throughout the step. */
+  sent(step: number): number {
+    return growth(this.#sender, step, ({ sentBytes }) => sentBytes[this.#to] ?? 0);
+  }
+
+  received(step: number): number {
+    return growth(this.#receiver, step, ({ receivedBytes }) => receivedBytes[this.#from] ?? 0);
+  }
+
+  losesAll(step: number): boolean {
+    if (!(this.sent(step) > 0) || this.received(step) + this.received(step + 1) !== 0) return false;
+    // A receiver whose sample was late may have counted the message in the step before.
+    const isLate = (this.#receiver[step]?.atMs ?? 0) >= (this.#sender[step]?.atMs ?? 0);
+    return !isLate || this.received(step - 1) === 0;
+  }
+
+  /** Marks the steps before this one, back to the one in which the losses began. */
+  backdateCut(step: number, earliest: number): void {
+    for (let before = step - 1; before >= Math.max(earliest, step - lookBackSteps); before--) {
+      if (this.sent(before) > this.received(before)) this.marks.fill(cut, before);
+      if (this.received(before) !== 0) return;
+    }
+  }
+}
+
+function growth(series: Series, step: number, read: (sample: NodeSample) => number): number {
+  const before = series[step];
+  const after = series[step + 1];
+  const isOneProcess = before !== undefined && before.startedMs === after?.startedMs;
+  return isOneProcess ? read(after) - read(before) : Number.NaN;
+}
+
+/** One entry for each change. */
+export function linksOf(samples: SamplesByNode, zeroMs: number, shown: Span): LinkStates[] {
+  const { spans, stepOf } = stepsOf(zeroMs, shown);
+  const series = new Map<string, Series>();
+  for (const [node, own] of samples) {
+    const firsts = new Map(own.toReversed().map((sample) => [stepOf(sample.atMs), sample]));
+    series.set(
+      node,
+      spans.map((_, step) => firsts.get(step)),
+    );
+  }
+  const nodes = [...samples.keys()];
+  const links = nodes.map((from) => nodes.map((to) => new Link(from, to, series)));
+  markLinks(links.flat(), spans.length);
+  return spans
+    .map(({ fromMs }, step) => ({
+      atMs: fromMs,
+      marks: links.map((outgoing) => outgoing.map(({ marks }) => marks[step]).join('')),
+    }))
+    .filter(({ marks }, step, all) => marks.join() !== all[step - 1]?.marks.join());
+}
+
+function markLinks(links: readonly Link[], steps: number): void {
+  const cuts = new Set<Link>();
+  let firstLoss = 0;
+  let lastLoss = 0;
+  let lastHealing = -1;
+  for (let step = 0; step < steps; step++) {
+    const isHealed = [...cuts].some((link) => link.received(step) > 0);
+    if (isHealed) lastHealing = step;
+    if (isHealed || step - lastLoss > quietSteps + 2 * (lastLoss - firstLoss)) cuts.clear();
+    for (const link of links) {
+      // A loss in the step of a healing may be from before it.
+      if (!isHealed && link.losesAll(step)) {
+        if (cuts.size === 0) firstLoss = step;
+        if (!cuts.has(link)) link.backdateCut(step, lastHealing + 1);
+        lastLoss = step;
+        cuts.add(link);
+      }
+      const isCarrying = link.received(step) > 0 || link.received(step - 1) > 0;
+      link.marks.push(cuts.has(link) ? cut : isCarrying ? carrying : idle);
+    }
+  }
+}

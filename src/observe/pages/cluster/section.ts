@@ -1,0 +1,63 @@
+/** The part of a page that shows the cluster at one moment. browser/cluster/moment-view.ts fills it. */
+
+export const momentStyle = `
+:root { --series-0: #1f64c8; --series-1: #0f7a60; --series-2: #b85a10; --series-3: #7d55c7;
+  --series-4: #7d7200; --series-5: #b83a88; --series-6: #087a96; --series-7: #6e5546; }
+@media (prefers-color-scheme: dark) { :root { --series-0: #74a9ff; --series-1: #5cc9a0;
+  --series-2: #f09a4c; --series-3: #b79bff; --series-4: #d6c84a; --series-5: #ee86c4;
+  --series-6: #58cde6; --series-7: #c4a893; } }
+#scrub { display: flex; align-items: center; gap: .8rem; margin: .4rem 0; }
+#scrub input { flex: 1; min-width: 0; padding: 0; accent-color: var(--accent); }
+#scrub output { min-width: 4.2rem; text-align: right; font-variant-numeric: tabular-nums; }
+#moment .sides { display: grid; grid-template-columns: repeat(2, minmax(0, 1fr)); gap: 0 1.5rem; }
+@media (max-width: 760px) { #moment .sides { grid-template-columns: minmax(0, 1fr); } }
+#moment h3 { font-size: 1rem; margin: .7rem 0 .2rem; }
+#moment svg { display: block; width: 100%; }
+#moment svg text { font: 12px/1 system-ui, sans-serif; fill: var(--ink); text-anchor: middle; }
+#moment svg text.soft { fill: var(--soft); } #moment svg text.start { text-anchor: start; }
+#moment svg text.on { fill: var(--paper); } #moment svg text.on-bright { fill: var(--on-bright); }
+#moment svg text.alarm { fill: var(--down); } #moment svg text.strong { font-weight: 650; }
+#moment svg text.small { font-size: 10px; }
+#story { list-style: none; margin: 0; padding: 0; max-height: 23rem; overflow-y: auto;
+  font-size: .9rem; position: relative; }
+#story li { display: flex; align-items: baseline; gap: .6rem; padding: .15rem .2rem;
+  overflow-wrap: anywhere; border-radius: .3rem; }
+#story li[aria-current] { background: var(--mark); }
+#story button { flex: none; min-width: 4.4rem; padding: 0 .4em; font-variant-numeric: tabular-nums; }
+.legend b { margin-right: .3em; } .legend b.carrying { color: var(--accent); }
+.legend b.cut { color: var(--down); }
+.legend i.deposed { background: var(--leader); border-radius: 50%; outline: 2px solid var(--down);
+  outline-offset: 1px; margin-right: .55em; }
+.legend i.isolated { border: 2px dashed var(--partition); border-radius: 50%; }
+.legend i.committed { background: var(--series-1); }
+.legend i.uncommitted { border: 2px dashed var(--series-1); }
+.legend i.compacted { background: var(--line); }
+.legend i.replaced { border-bottom: 3px solid var(--down); border-radius: 0; }
+`;
+
+export const roleKeys: string = ['leader', 'follower', 'pre-candidate', 'candidate']
+  .map((role) => `<span><i class="${role}"></i>${role}</span>`)
+  .join('');
+
+export const absenceKeys = `<span><i class="down"></i>down, stopped or unreachable</span>
+<span><i class="paused"></i>paused</span>`;
+
+/** @param controls HTML beside the slider */
+export function momentSection(controls = ''): string {
+  return `<section id="moment">
+<div id="scrub"><input type="range" aria-label="The moment that is shown"><output></output>${controls}</div>
+<div class="sides">
+<div><h3>Nodes and links</h3><svg id="picture" role="group" aria-label="Nodes and links"></svg>
+<p class="legend">${roleKeys}<span><i class="deposed"></i>deposed, and does not know it</span>
+${absenceKeys}<span><i class="isolated"></i>cut off from every majority</span>
+<span><b class="carrying">→</b>messages arrive</span>
+<span><b class="cut">╌✕</b>messages are sent, and none arrives</span><span>no line: none is sent</span></p></div>
+<div><h3>What happened</h3><ol id="story"></ol></div>
+</div>
+<h3>Logs</h3><svg id="logs" role="img" aria-label="The log of each node"></svg>
+<p class="legend"><span>colours and numbers are terms; 2 × 40 is forty entries of term 2</span>
+<span><i class="committed"></i>committed</span><span><i class="uncommitted"></i>not known to be committed</span>
+<span><b>┃</b>commit index</span><span><i class="replaced"></i>replaced by a leader’s entries</span>
+<span><i class="compacted"></i>older terms, or a snapshot</span></p>
+</section>`;
+}

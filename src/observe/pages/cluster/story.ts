@@ -1,0 +1,118 @@
+/** Tells in sentences what has happened in a cluster. */
+
+import type { NodeSample, SamplesByNode } from '../../samples/sample.ts';
+import type { Fault } from '../timeline.ts';
+import { count } from '../words.ts';
+
+/** The sections of the guide (guide.ts) that sentences link to, by the text of the link. */
+export const lessons = {
+  elections: 'an-election',
+  terms: 'terms-are-raft-s-clock',
+  partitions: 'three-rules-for-quiet',
+  'check-quorum': 'two-rules-that-protect-a-leader-and-one-that-ends-it',
+  timeouts: 'how-long-to-wait-for-a-leader',
+  'log repair': 'the-question-that-every-append-asks',
+  snapshots: 'sending-one',
+  durability: 'three-promises',
+} as const;
+
+export interface Sentence {
+  /** Since the start of the run. */
+  readonly atMs: number;
+  readonly text: string;
+  readonly lesson: keyof typeof lessons;
+}
+
+/** What the nodes did, in the order of time. */
+export function storyOf(samples: SamplesByNode, zeroMs: number): Sentence[] {
+  return [...samples.values()]
+    .flatMap((own) => [...storyOfNode(own)])
+    .map((sentence) => ({ ...sentence, atMs: sentence.atMs - zeroMs }))
+    .sort((a, b) => a.atMs - b.atMs);
+}
+
+function* storyOfNode(samples: readonly NodeSample[]): Generator<Sentence> {
+  let before: NodeSample | null = null;
+  /** Null while the node has a leader, and if the samples do not tell. */
+  let leaderlessSinceMs: number | null = null;
+  for (const sample of samples) {
+    const { atMs, reason, leader, silentMs = 0 } = sample;
+    const told = tell(sample, before, leaderlessSinceMs);
+    if (told !== null) yield { atMs, ...told };
+    if (leader !== null) leaderlessSinceMs = null;
+    else if (reason === 'started' || before?.leader) leaderlessSinceMs = atMs - silentMs;
+    before = sample;
+  }
+}
+
+function tell(
+  sample: NodeSample,
+  before: NodeSample | null,
+  leaderlessSinceMs: number | null,
+): Omit<Sentence, 'atMs'> | null {
+  const { node, term, reason, replaced, restoredIndex, lastIndex, commitIndex } = sample;
+  if (replaced !== undefined) {
+    const [, first, last] = replaced;
+    const verb = first === last ? 'was' : 'were';
+    const text = `${uncommitted(last - first + 1)} of ${node} ${verb} replaced, from index ${count(first)}.`;
+    return { text, lesson: 'log repair' };
+  }
+  if (restoredIndex !== undefined) {
+    const text = `The leader’s snapshot up to index ${count(restoredIndex)} replaced the log of ${node}.`;
+    return { text, lesson: 'snapshots' };
+  }
+  switch (reason) {
+    case 'electionWon': {
+      const waitedMs = leaderlessSinceMs === null ? null : sample.atMs - leaderlessSinceMs;
+      const after = waitedMs === null ? '' : `, after ${count(waitedMs)} ms without a leader`;
+      return { text: `${node} was elected in term ${term}${after}.`, lesson: 'elections' };
+    }
+    case 'quorumLost': {
+      const open = lastIndex > commitIndex ? ` with ${uncommitted(lastIndex - commitIndex)}` : '';
+      return {
+        text: `${node} lost its majority, and stepped down${open}.`,
+        lesson: 'check-quorum',
+      };
+    }
+    case 'higherTerm': {
+      if (before?.role !== 'leader') return null;
+      const text = `${node} still led term ${before.term}, learned of term ${term}, and stepped down.`;
+      return { text, lesson: 'terms' };
+    }
+    case 'started': {
+      if (before === null) return null;
+      const text = `${node} restarted in term ${term}, with its log up to index ${count(lastIndex)}.`;
+      return { text, lesson: 'durability' };
+    }
+    case 'halted':
+      return { text: `${node} stopped for good. Its stderr says why.`, lesson: 'durability' };
+    default:
+      return null;
+  }
+}
+
+function uncommitted(entries: number): string {
+  return `${count(entries)} uncommitted ${entries === 1 ? 'entry' : 'entries'}`;
+}
+
+/** Adds the faults to a story. A fault that lasts until `endMs` has not ended. */
+export function withFaults(
+  story: readonly Sentence[],
+  faults: readonly Fault[],
+  endMs: number,
+): Sentence[] {
+  const told = faults.flatMap(({ kind, fromMs, toMs, text }): Sentence[] => {
+    if (kind === 'kill') return [{ atMs: fromMs, text: `Killed: ${text}.`, lesson: 'durability' }];
+    if (kind === 'pause') {
+      return [
+        { atMs: fromMs, text: `Paused: ${text}.`, lesson: 'timeouts' },
+        { atMs: toMs, text: `Resumed: ${text}.`, lesson: 'terms' },
+      ];
+    }
+    return [
+      { atMs: fromMs, text: `A partition began: ${text}.`, lesson: 'partitions' },
+      { atMs: toMs, text: 'The partition ended.', lesson: 'partitions' },
+    ];
+  });
+  return [...told.filter(({ atMs }) => atMs < endMs), ...story].sort((a, b) => a.atMs - b.atMs);
+}

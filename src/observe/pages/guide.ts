@@ -1,0 +1,75 @@
+/**
+ * The chapters of docs/learn/guide that the cluster's page and the report link to, as one page. A
+ * browser does not render Markdown, and the pages must work without a network.
+ */
+
+import { readFileSync } from 'node:fs';
+import { escapeHtml } from './html.ts';
+import { renderPage } from './page.ts';
+
+const chapters = [
+  '02-terms-and-elections.md',
+  '03-the-log.md',
+  '06-snapshots.md',
+  '08-durability.md',
+  '09-time.md',
+];
+
+const style = `
+body { max-width: 50rem; } h1 { margin-top: 3rem; } :target { background: var(--mark); }
+pre { background: var(--panel); border-radius: .4rem; padding: .6rem .8rem; overflow-x: auto; }
+code { overflow-wrap: anywhere; }
+blockquote { margin: 0; padding-left: 1rem; border-left: 3px solid var(--line); color: var(--soft); }
+`;
+
+const preface = `<p class="soft">From raftwright’s guide to Raft. <code>docs/learn/guide</code> has all
+chapters, with exercises, and explains the traces.</p>`;
+
+export function renderGuide(): string {
+  const body = [preface, ...chapters.map((name) => htmlOf(lessonOf(name)))].join('\n');
+  return renderPage({ title: 'Guide · raftwright', body, style });
+}
+
+/** A chapter without its last sections, which need a clone. */
+function lessonOf(name: string): string {
+  const folder = new URL('../../../../docs/learn/guide/', import.meta.url);
+  try {
+    const text = readFileSync(new URL(name, folder), 'utf8').replaceAll('\r\n', '\n');
+    return text.split(/^## (?:Where implementations went wrong|Files)$/m)[0] ?? '';
+  } catch {
+    return `This installation lacks \`${name}\`.`;
+  }
+}
+
+/** Knows only the Markdown that these chapters use. */
+function htmlOf(markdown: string): string {
+  const parts = markdown.replace(/^<!--.*-->$/gm, '').split(/^```.*\n/m);
+  return parts
+    .flatMap((part, position) =>
+      position % 2 === 1 ? `<pre>${escapeHtml(part)}</pre>` : part.split(/\n\n+/).map(blockOf),
+    )
+    .join('\n');
+}
+
+function blockOf(paragraph: string): string {
+  const text = paragraph.trim();
+  const [, level, title = ''] = /^(#+) (.*)$/.exec(text) ?? [];
+  if (level !== undefined) {
+    const id = (title.toLowerCase().match(/[a-z]+/g) ?? []).join('-');
+    return `<h${level.length} id="${id}">${inlineOf(title)}</h${level.length}>`;
+  }
+  if (text.startsWith('> '))
+    return `<blockquote>${inlineOf(text.replace(/^> /gm, ''))}</blockquote>`;
+  if (!text.startsWith('- ')) return text === '' ? '' : `<p>${inlineOf(text)}</p>`;
+  const items = text.split(/^- /m).slice(1);
+  return `<ul>${items.map((item) => `<li>${inlineOf(item)}</li>`).join('')}</ul>`;
+}
+
+/** Links become text, because their targets are not served. */
+function inlineOf(text: string): string {
+  return escapeHtml(text)
+    .replace(/\[([^\]]+)\]\([^)]+\)/g, '$1')
+    .replace(/`([^`]+)`/g, '<code>$1</code>')
+    .replace(/\*\*([^*]+)\*\*/g, '<strong>$1</strong>')
+    .replace(/\*(\S[^*]*)\*/g, '<em>$1</em>');
+}

@@ -1,0 +1,21 @@
+/** Cumulative counts by upper bounds, ascending; the last is +Inf. */
+export type Buckets = readonly (readonly [bound: number, count: number])[];
+
+/**
+ * As Prometheus' histogram_quantile does it: observations are taken to lie evenly in their bucket,
+ * and those beyond the last bound at that bound. Null when there is none.
+ */
+export function quantileOf(buckets: Buckets, quantile: number): number | null {
+  const all = buckets.at(-1)?.[1] ?? 0;
+  if (all <= 0) return null;
+  const rank = quantile * all;
+  let [boundBefore, countBefore] = [0, 0];
+  for (const [bound, count] of buckets) {
+    if (count >= rank && count > countBefore) {
+      if (bound === Number.POSITIVE_INFINITY) return boundBefore;
+      return boundBefore + ((bound - boundBefore) * (rank - countBefore)) / (count - countBefore);
+    }
+    [boundBefore, countBefore] = [bound, count];
+  }
+  return boundBefore;
+}

@@ -66,18 +66,22 @@ export class ClusterSamples {
       nodes.map(async (node, position) => {
         const port = portOf(node);
         const afterMs = known[position] || 0;
-        // Only the files have the samples of processes that were killed, or are paused.
-        const earlier = afterMs === 0 ? await this.#endOfFile(node) : '';
-        const { reach, lines } = await this.#ask(node, port, earlier === '' ? afterMs : nowMs);
-        return { member: { node, port, reach }, lines: earlier + lines };
+        const filed = afterMs === 0 ? await this.#readFile(node, 0) : '';
+        const { reach, lines } = await this.#ask(node, port, filed === '' ? afterMs : nowMs);
+        const mayHaveGap = afterMs !== 0 && (reach !== 'up' || lines.includes('"sequence":0,'));
+        const earlier = mayHaveGap ? await this.#readFile(node, afterMs) : filed;
+        return { member: { node, port, reach }, lines: `${earlier}\n${lines}` };
       }),
     );
     const head: ClusterHead = { servedBy, run, nowMs, members: answers.map((it) => it.member) };
     return [JSON.stringify(head), ...answers.map(({ lines }) => lines)].join('\n');
   }
 
-  /** The first line may be incomplete. */
-  async #endOfFile(node: string): Promise<string> {
+  /**
+   * Only the file has the samples of a process that was killed or is paused. The first line may be
+   * incomplete.
+   */
+  async #readFile(node: string, afterMs: number): Promise<string> {
     const { folder } = this.#options;
     if (folder === null) return '';
     try {
@@ -86,7 +90,9 @@ export class ClusterSamples {
         const { size } = await file.stat();
         const bytes = Buffer.alloc(Math.min(size, this.#bytesMax));
         await file.read(bytes, 0, bytes.length, size - bytes.length);
-        return bytes.toString();
+        const known = bytes.lastIndexOf(`"atMs":${afterMs},`);
+        const start = known < 0 ? 0 : bytes.indexOf('\n', known) + 1;
+        return bytes.toString('utf8', start);
       } finally {
         await file.close();
       }

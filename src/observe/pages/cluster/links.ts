@@ -24,8 +24,8 @@ export interface LinkStates {
 /** Cuts are forgotten after this many steps without a loss, plus twice their age: retries back off. */
 const quietSteps = 6;
 
-/** A cut may have begun this many steps before a whole step shows it. */
-const lookBackSteps = 3;
+/** A message that takes more steps counts as lost. */
+const lookAheadSteps = 10;
 
 /** A node's first sample in each step. */
 type Series = readonly (NodeSample | undefined)[];
@@ -48,34 +48,48 @@ class Link {
 
   /** In bytes. NaN if the node did not run throughout the step. */
   sent(step: number): number {
-    return growth(this.#sender, step, ({ sentBytes }) => sentBytes[this.#to] ?? 0);
+    return growth(this.#sender[step], this.#sender[step + 1], 'sentBytes', this.#to);
   }
 
   received(step: number): number {
-    return growth(this.#receiver, step, ({ receivedBytes }) => receivedBytes[this.#from] ?? 0);
+    return growth(this.#receiver[step], this.#receiver[step + 1], 'receivedBytes', this.#from);
   }
 
   losesAll(step: number): boolean {
     if (!(this.sent(step) > 0) || this.received(step) + this.received(step + 1) !== 0) return false;
     // A receiver whose sample was late may have counted the message in the step before.
     const isLate = (this.#receiver[step]?.atMs ?? 0) >= (this.#sender[step]?.atMs ?? 0);
-    return !isLate || this.received(step - 1) === 0;
+    return (!isLate || this.received(step - 1) === 0) && !this.#catchesUp(step);
+  }
+
+  /** Whether all that was sent from this step on arrives soon, as on a slow or overloaded network. */
+  #catchesUp(step: number): boolean {
+    const [sent, received] = [this.#sender[step], this.#receiver[step]];
+    for (let end = step + 1; end <= step + lookAheadSteps; end++) {
+      const arrived = growth(received, this.#receiver[end], 'receivedBytes', this.#from);
+      if (arrived >= growth(sent, this.#sender[end], 'sentBytes', this.#to)) return true;
+    }
+    return false;
   }
 
   /** Marks the steps before this one, back to the one in which the losses began. */
   backdateCut(step: number, earliest: number): void {
-    for (let before = step - 1; before >= Math.max(earliest, step - lookBackSteps); before--) {
-      if (this.sent(before) > this.received(before)) this.marks.fill(cut, before);
-      if (this.received(before) !== 0) return;
+    for (let before = step - 1; before >= earliest; before--) {
+      if (!(this.sent(before) > this.received(before))) return;
+      this.marks[before] = cut;
+      if (this.received(before) > 0) return;
     }
   }
 }
 
-function growth(series: Series, step: number, read: (sample: NodeSample) => number): number {
-  const before = series[step];
-  const after = series[step + 1];
-  const isOneProcess = before !== undefined && before.startedMs === after?.startedMs;
-  return isOneProcess ? read(after) - read(before) : Number.NaN;
+function growth(
+  before: NodeSample | undefined,
+  after: NodeSample | undefined,
+  counter: 'sentBytes' | 'receivedBytes',
+  peer: string,
+): number {
+  if (before === undefined || before.startedMs !== after?.startedMs) return Number.NaN;
+  return (after[counter][peer] ?? 0) - (before[counter][peer] ?? 0);
 }
 
 /** One entry for each change. */
@@ -94,7 +108,7 @@ export function linksOf(samples: SamplesByNode, zeroMs: number, shown: Span): Li
   markLinks(links.flat(), spans.length);
   return spans
     .map(({ fromMs }, step) => ({
-      atMs: fromMs,
+      atMs: Math.max(fromMs, shown.fromMs),
       marks: links.map((outgoing) => outgoing.map(({ marks }) => marks[step]).join('')),
     }))
     .filter(({ marks }, step, all) => marks.join() !== all[step - 1]?.marks.join());

@@ -9,13 +9,10 @@ import {
 import type { ConditionSpan, Fault, NodeLane, RoleSpan } from '../timeline.ts';
 import type { ClusterHead, Reach } from './answer.ts';
 import type { ClusterHistory } from './history.ts';
-import { cut } from './links.ts';
+import { partitionsOf } from './partitions.ts';
 
 /** A process that takes no sample for longer is paused, or gets no processor time. */
 const pauseMs = 3 * sampleIntervalMs;
-
-/** A partition's text names at most this many links. */
-const namedLinksMax = 6;
 
 export interface Observed {
   readonly lanes: readonly NodeLane[];
@@ -84,42 +81,4 @@ function rolesOf(states: readonly NodeState[], absences: readonly ConditionSpan[
     else spans.push({ fromMs: atMs, toMs, role, term, leader, reason: '' });
   }
   return spans;
-}
-
-interface Partition extends Fault {
-  readonly minority: readonly string[];
-}
-
-/** The known cuts of a partition only grow, so its last state describes it best. */
-function partitionsOf(
-  { nodes, links }: ClusterHistory,
-  absences: readonly (readonly ConditionSpan[])[],
-): Partition[] {
-  const hasCuts = links.map(({ marks }) => marks.some((outgoing) => outgoing.includes(cut)));
-  return links.flatMap(({ marks }, position): Partition[] => {
-    if (!hasCuts[position] || hasCuts[position + 1]) return [];
-    const fromMs = links[hasCuts.lastIndexOf(false, position) + 1]?.atMs ?? 0;
-    const toMs = links[position + 1]?.atMs ?? Infinity;
-    const isAbsent = absences.map((own) => own.some((it) => it.fromMs < toMs && it.toMs > fromMs));
-    const minority = nodes.filter((_, node) => isCutOff(node, marks, isAbsent));
-    const text = minority.length > 0 ? `${minority.join(' ')} cut off` : cutsText(nodes, marks);
-    return [{ kind: 'partition', fromMs, toMs, text, minority }];
-  });
-}
-
-/** Whether a node reaches no majority, even over others. The links of absent nodes were not tried. */
-function isCutOff(node: number, marks: readonly string[], isAbsent: readonly boolean[]): boolean {
-  const reached = new Set([node]);
-  for (const from of reached) {
-    if (from !== node && isAbsent[from]) continue;
-    for (const [to, mark] of [...(marks[from] ?? '')].entries()) if (mark !== cut) reached.add(to);
-  }
-  return reached.size <= marks.length / 2;
-}
-
-function cutsText(nodes: readonly string[], marks: readonly string[]): string {
-  const names = nodes.flatMap((from, sender) =>
-    nodes.filter((_, receiver) => marks[sender]?.[receiver] === cut).map((to) => `${from} → ${to}`),
-  );
-  return `nothing arrives on ${names.length > namedLinksMax ? `${names.length} links` : names.join(', ')}`;
 }

@@ -22,6 +22,7 @@ export const momentStyle = `
   font-size: .9rem; position: relative; }
 #story li { display: flex; align-items: baseline; gap: .6rem; padding: .15rem .2rem;
   overflow-wrap: anywhere; border-radius: .3rem; }
+#story a { white-space: nowrap; }
 #story li[aria-current] { background: var(--mark); }
 #story button { flex: none; min-width: 4.4rem; padding: 0 .4em; font-variant-numeric: tabular-nums; }
 .legend b { margin-right: .3em; } .legend b.carrying { color: var(--accent); }

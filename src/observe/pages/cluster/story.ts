@@ -102,11 +102,12 @@ export function withFaults(
   endMs: number,
 ): Sentence[] {
   const told = faults.flatMap(({ kind, fromMs, toMs, text }): Sentence[] => {
-    if (kind === 'kill') return [{ atMs: fromMs, text: `Killed: ${text}.`, lesson: 'durability' }];
+    if (kind === 'kill')
+      return [{ atMs: fromMs, text: `Went down: ${text}.`, lesson: 'durability' }];
     if (kind === 'pause') {
       return [
         { atMs: fromMs, text: `Paused: ${text}.`, lesson: 'timeouts' },
-        { atMs: toMs, text: `Resumed: ${text}.`, lesson: 'terms' },
+        { atMs: toMs, text: `The pause ended: ${text}.`, lesson: 'terms' },
       ];
     }
     return [

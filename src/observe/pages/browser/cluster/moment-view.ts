@@ -23,7 +23,8 @@ export class MomentView {
   readonly #slider = element<HTMLInputElement>('#scrub input');
   readonly #story = element('#story');
   readonly #pageOf: (node: string) => string | null;
-  #scrolledToMs: number | undefined;
+  /** Where the current sentence was at the last drawing. */
+  #place = '';
 
   /** @param pageOf returns the address of a node's own page, or null */
   constructor(onChosen: (atMs: number) => void, pageOf: (node: string) => string | null) {
@@ -58,8 +59,9 @@ export class MomentView {
       items.length > 0 ? items : [shape('li', { class: 'soft' }, 'No election or fault.')],
     );
     const item = list.querySelector<HTMLElement>('[aria-current]');
-    if (item === null || current?.atMs === this.#scrolledToMs) return;
-    this.#scrolledToMs = current?.atMs;
+    const place = `${current?.atMs} ${item?.offsetTop}`;
+    if (item === null || place === this.#place) return;
+    this.#place = place;
     const y = item.offsetTop - list.scrollTop;
     const isHidden = y < 0 || y + item.offsetHeight > list.clientHeight;
     if (isHidden) list.scrollTop = item.offsetTop - list.clientHeight / 2;

@@ -8,6 +8,9 @@ import { type Shape, shape } from '../parts/shapes.ts';
 /** In a larger cluster, nodes are small, and a word stands only beside leaders and absent nodes. */
 const labelledMax = 9;
 
+/** As pale as in the lanes. */
+const followerFill = 'color-mix(in srgb, var(--follower) 45%, var(--panel))';
+
 interface Place {
   readonly x: number;
   readonly y: number;
@@ -72,7 +75,8 @@ function linkShape(name: string, from: Place, to: Place, isCut: boolean, isThin:
     transform: `translate(${from.x} ${from.y}) rotate(${degrees}) translate(0 ${isThin ? 2 : 5})`,
     fill: 'none',
     stroke: isCut ? 'var(--down)' : 'var(--accent)',
-    'stroke-width': isThin ? 0.7 : 1.8,
+    'stroke-width': isThin ? 1 : 1.8,
+    opacity: isThin && isCut ? 0.4 : 1,
     'data-tip': `${name}: ${isCut ? 'messages are sent, and none arrives' : 'messages arrive'}`,
   };
   return shape('g', attributes, [
@@ -106,11 +110,13 @@ function nodeShape(
   const role = isRunning ? roleWords[state.role] : null;
   const words = [isDeposed ? 'deposed leader' : role, absence].filter((word) => word !== null);
   const says = words.join(', ') || (state === null ? 'no samples' : 'stopped');
-  const ink = role === null ? '' : role.endsWith('candidate') ? 'on-bright' : 'on';
+  const ink =
+    role === null || role === 'follower' ? '' : role.endsWith('candidate') ? 'on-bright' : 'on';
   const term = state === null ? '' : `term ${state.term}`;
   const ring = (r: number, attributes: Shape['attributes']): Shape =>
     shape('circle', { r, fill: 'none', ...attributes });
-  const parts = [ring(radius, { fill: `var(--${role ?? 'panel'})` })];
+  const fill = role === 'follower' ? followerFill : `var(--${role ?? 'panel'})`;
+  const parts = [ring(radius, { fill })];
   if (role === null || absence !== null) {
     const colour = absence === 'paused' ? 'pause' : 'down';
     parts.push(

@@ -1,0 +1,72 @@
+/** Infers partitions, and the nodes that they cut off, from the states of links. */
+
+import type { ConditionSpan, Fault } from '../timeline.ts';
+import type { ClusterHistory } from './history.ts';
+import { carrying, cut } from './links.ts';
+
+/** A partition's text names at most this many links. */
+const namedLinksMax = 6;
+
+export interface Partition extends Fault {
+  readonly minority: readonly string[];
+}
+
+/** The known cuts of a partition only grow, so its last state describes it best. */
+export function partitionsOf(
+  { nodes, links }: ClusterHistory,
+  absences: readonly (readonly ConditionSpan[])[],
+): Partition[] {
+  const hasCuts = links.map(({ marks }) => marks.some((outgoing) => outgoing.includes(cut)));
+  return links.flatMap(({ marks }, position): Partition[] => {
+    if (!hasCuts[position] || hasCuts[position + 1]) return [];
+    const states = links.slice(hasCuts.lastIndexOf(false, position) + 1, position + 1);
+    const fromMs = states[0]?.atMs ?? 0;
+    const toMs = links[position + 1]?.atMs ?? Infinity;
+    const isAbsent = absences.map((own) => own.some((it) => it.fromMs < toMs && it.toMs > fromMs));
+    // The first states still show messages from before the partition.
+    const later = states.slice(states.length >> 1).map((state) => state.marks);
+    const isCutOff = cutOffNodes(marks, later, isAbsent);
+    const minority = nodes.filter((_, node) => isCutOff[node]);
+    const text = minority.length > 0 ? `${minority.join(' ')} cut off` : cutsText(nodes, marks);
+    return [{ kind: 'partition', fromMs, toMs, text, minority }];
+  });
+}
+
+type Marks = readonly string[];
+
+/**
+ * A node is cut off if the known cuts keep it from a majority. A large cluster leaves many links
+ * untried, so it is also enough that a majority exchanges messages without this node.
+ */
+function cutOffNodes(
+  last: Marks,
+  later: readonly Marks[],
+  isAbsent: readonly boolean[],
+): boolean[] {
+  const reachesMajority = (
+    node: number,
+    isOpen: (from: number, to: number) => boolean,
+  ): boolean => {
+    const reached = new Set([node]);
+    for (const from of reached) {
+      for (const to of last.keys()) if (!reached.has(to) && isOpen(from, to)) reached.add(to);
+    }
+    return reached.size > last.length / 2;
+  };
+  const wasUsed = (from: number, to: number): boolean =>
+    later.some((marks) => marks[from]?.[to] === carrying || marks[to]?.[from] === carrying);
+  const isInMajority = last.map((_, node) => reachesMajority(node, wasUsed));
+  return last.map((outgoing, node) => {
+    const mayWork = (from: number, to: number): boolean =>
+      (from === node || !isAbsent[from]) && last[from]?.[to] !== cut;
+    const isLeftOut = isInMajority.includes(true) && !isInMajority[node] && !isAbsent[node];
+    return (isLeftOut && outgoing.includes(cut)) || !reachesMajority(node, mayWork);
+  });
+}
+
+function cutsText(nodes: readonly string[], marks: readonly string[]): string {
+  const names = nodes.flatMap((from, sender) =>
+    nodes.filter((_, receiver) => marks[sender]?.[receiver] === cut).map((to) => `${from} → ${to}`),
+  );
+  return `nothing arrives on ${names.length > namedLinksMax ? `${names.length} links` : names.join(', ')}`;
+}

@@ -574,3 +574,48 @@ tests:
                 127.0.0.1:9501 does not answer. Start the node again with its data directory, or see
                 why it stands still. A cluster goes on while a majority of its voters is up. When the
                 node is gone for good, take it out of the membership and delete its target file.
+
+  - name: 'a test run that has ended raises no alert, also after the next run has replaced some of its targets'
+    interval: 15s
+    input_series:
+      - {series: 'up{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="a"}', values: '1+0x3 0+0x11 stale'}
+      - {series: 'up{job="raftwright",instance="127.0.0.1:9501",node="n1",test_run="a"}', values: '1+0x3 0+0x120'}
+      - {series: 'kv_requests_total{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="a",op="write",code="11"}', values: '0+100x3 stale'}
+      - {series: 'raft_proposals_total{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="a"}', values: '0+100x3 stale'}
+      - {series: 'raft_proposals_failed_total{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="a",reason="not_leader"}', values: '0+50x3 stale'}
+      - {series: 'raft_leader_changes_seen_total{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="a"}', values: '0+9x3 stale'}
+      - {series: 'process_start_time_seconds{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="a"}', values: '0+10x3 stale'}
+      - {series: 'up{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="b"}', values: '_x16 1+0x110'}
+    promql_expr_test:
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 3m
+        exp_samples: []
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 10m
+        exp_samples: []
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 30m
+        exp_samples: []
+
+  - name: 'a node that is down during a test run is missed'
+    interval: 15s
+    input_series:
+      - {series: 'up{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="a"}', values: '1+0x12'}
+      - {series: 'up{job="raftwright",instance="127.0.0.1:9501",node="n1",test_run="a"}', values: '1 0+0x11'}
+    promql_expr_test:
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 2m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RaftwrightMemberDown",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9501",node="n1",test_run="a"}'
+            value: 1
+
+  - name: 'outside a test, the last node that goes down is missed too'
+    interval: 15s
+    input_series:
+      - {series: 'up{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '1 0+0x11'}
+    promql_expr_test:
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 2m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RaftwrightMemberDown",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}'
+            value: 1

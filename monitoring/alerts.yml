@@ -8,8 +8,17 @@
 groups:
   - name: raftwright
     rules:
+      # Maelstrom and the bench end a run by killing its nodes. Only their nodes have this label.
+      # The range is longer than that of any alert, because the next run replaces the targets.
+      - record: test_run:raftwright_ended
+        expr: |-
+          group by (job, test_run) (max_over_time(up{job=~"raftwright.*",test_run!=""}[20m]))
+          unless on (job, test_run) up == 1
+
       - alert: RaftwrightNoLeader
-        expr: max by (job) (raft_has_leader{job=~"raftwright.*"}) == 0
+        expr: |-
+          max by (job, test_run) (raft_has_leader{job=~"raftwright.*"}) == 0
+          unless on (job, test_run) test_run:raftwright_ended
         for: 15s
         labels: {severity: critical}
         annotations:
@@ -18,7 +27,7 @@ groups:
             No node that can be reached knows a leader, so nothing is read or written. Look at
             RaftwrightMemberDown first: without a majority of the voters there is no leader. If they
             are up, raft_elections_started_total tells how far elections get: only pre-votes mean
-            that nodes do not reach each other; the page of a node (at /) says whose votes it lacks.
+            that nodes do not reach each other; the page of a node says whose votes it lacks.
 
       - alert: RaftwrightTwoLeadersInOneTerm
         expr: |-
@@ -48,7 +57,9 @@ groups:
             anything, but its clients wait: see whether it is paused, or its clock stands still.
 
       - alert: RaftwrightMemberDown
-        expr: up{job=~"raftwright.*"} == 0
+        expr: |-
+          up{job=~"raftwright.*"} == 0
+          unless on (job, test_run) test_run:raftwright_ended
         for: 30s
         labels: {severity: warning}
         annotations:
@@ -72,7 +83,9 @@ groups:
             between the nodes.
 
       - alert: RaftwrightManyLeaderChanges
-        expr: max by (job) (increase(raft_leader_changes_seen_total{job=~"raftwright.*"}[15m])) > 5
+        expr: |-
+          max by (job, test_run) (increase(raft_leader_changes_seen_total{job=~"raftwright.*"}[15m])) > 5
+          unless on (job, test_run) test_run:raftwright_ended
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.job }} has changed its leader {{ $value | printf "%.0f" }} times in 15 minutes'
@@ -82,13 +95,15 @@ groups:
             raft_tick_delay_seconds and raft_wal_fsync_duration_seconds of the nodes that led.
 
       - alert: RaftwrightStoppedForGood
-        expr: sum by (job, instance, node) (raft_state{job=~"raftwright.*"}) == 0
+        expr: |-
+          sum by (job, test_run, instance, node) (raft_state{job=~"raftwright.*"}) == 0
+          unless on (job, test_run) test_run:raftwright_ended
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.job }} has stopped for good'
           description: >-
             Its store has failed, or a rule of the protocol was broken; the process runs on and
-            refuses everything. Its stderr and its page (at /) say why. Mend the disk, look at the
+            refuses everything. Its stderr and its page say why. Mend the disk, look at the
             data with "raftwright wal", and start the node again.
 
       - alert: RaftwrightLogRepaired
@@ -103,7 +118,9 @@ groups:
             acknowledged is lost. When this comes without a crash, look at the disk.
 
       - alert: RaftwrightRestarts
-        expr: changes(process_start_time_seconds{job=~"raftwright.*"}[15m]) > 2
+        expr: |-
+          changes(process_start_time_seconds{job=~"raftwright.*"}[15m]) > 2
+          unless on (job, test_run) test_run:raftwright_ended
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.job }} was started {{ $value }} times in 15 minutes'
@@ -111,8 +128,9 @@ groups:
 
       - alert: RaftwrightSlowFsync
         expr: |-
-          histogram_quantile(0.99, sum by (job, instance, node, le) (
+          histogram_quantile(0.99, sum by (job, test_run, instance, node, le) (
             rate(raft_wal_fsync_duration_seconds_bucket{job=~"raftwright.*"}[5m]))) > 0.1
+          unless on (job, test_run) test_run:raftwright_ended
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -124,8 +142,9 @@ groups:
 
       - alert: RaftwrightSlowCommits
         expr: |-
-          histogram_quantile(0.99, sum by (job, instance, node, le) (
+          histogram_quantile(0.99, sum by (job, test_run, instance, node, le) (
             rate(raft_commit_duration_seconds_bucket{job=~"raftwright.*"}[5m]))) > 0.25
+          unless on (job, test_run) test_run:raftwright_ended
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -137,9 +156,10 @@ groups:
 
       - alert: RaftwrightFailingProposals
         expr: |-
-          sum by (job) (rate(raft_proposals_failed_total{job=~"raftwright.*"}[5m]))
-          / sum by (job) (rate(raft_proposals_total{job=~"raftwright.*"}[5m])) > 0.05
-          and sum by (job) (rate(raft_proposals_failed_total{job=~"raftwright.*"}[5m])) > 0.1
+          sum by (job, test_run) (rate(raft_proposals_failed_total{job=~"raftwright.*"}[5m]))
+          / sum by (job, test_run) (rate(raft_proposals_total{job=~"raftwright.*"}[5m])) > 0.05
+          and sum by (job, test_run) (rate(raft_proposals_failed_total{job=~"raftwright.*"}[5m])) > 0.1
+          unless on (job, test_run) test_run:raftwright_ended
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -150,8 +170,9 @@ groups:
 
       - alert: RaftwrightFailingRequests
         expr: |-
-          sum by (job) (rate(kv_requests_total{job=~"raftwright.*",code!~"ok|20|22"}[5m]))
-          / sum by (job) (rate(kv_requests_total{job=~"raftwright.*"}[5m])) > 0.05
+          sum by (job, test_run) (rate(kv_requests_total{job=~"raftwright.*",code!~"ok|20|22"}[5m]))
+          / sum by (job, test_run) (rate(kv_requests_total{job=~"raftwright.*"}[5m])) > 0.05
+          unless on (job, test_run) test_run:raftwright_ended
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -219,8 +240,9 @@ groups:
 
       - alert: RaftwrightHeldUp
         expr: |-
-          histogram_quantile(0.99, sum by (job, instance, node, le) (
+          histogram_quantile(0.99, sum by (job, test_run, instance, node, le) (
             rate(raft_tick_delay_seconds_bucket{job=~"raftwright.*"}[5m]))) > 0.1
+          unless on (job, test_run) test_run:raftwright_ended
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -242,8 +264,9 @@ groups:
 
       - alert: RaftwrightMetricsLost
         expr: |-
-          increase(metrics_read_errors_total{job=~"raftwright.*"}[15m]) > 0
-          or increase(metrics_label_combinations_refused_total{job=~"raftwright.*"}[15m]) > 0
+          (increase(metrics_read_errors_total{job=~"raftwright.*"}[15m]) > 0
+          or increase(metrics_label_combinations_refused_total{job=~"raftwright.*"}[15m]) > 0)
+          unless on (job, test_run) test_run:raftwright_ended
         labels: {severity: info}
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.job }} does not show all of {{ $labels.family }}'

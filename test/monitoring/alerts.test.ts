@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { repositoryFile } from '../process.ts';
-import { deepTest, integrationTest } from '../tiers.ts';
+import { integrationTest } from '../tiers.ts';
 import { familyOf, metricNamesOf } from './families.ts';
 import { promtool, withoutPrometheus } from './tools.ts';
 
@@ -46,7 +46,7 @@ integrationTest(
   },
 );
 
-deepTest(
+integrationTest(
   'each alert fires when it should and is silent when it should not',
   {
     skip: withoutPrometheus,
@@ -91,7 +91,10 @@ test('an alert reads only what a node shows', () => {
     assert.ok(names.length > 0, `${name}: ${expression}`);
     for (const metric of names) {
       assert.ok(
-        metric === 'up' || isOfStore(metric) || familyOf(metric) !== undefined,
+        metric === 'up' ||
+          rules.includes(`- record: ${metric}\n`) ||
+          isOfStore(metric) ||
+          familyOf(metric) !== undefined,
         `${name} reads ${metric}`,
       );
     }

@@ -20,6 +20,7 @@ import { networks } from './networks.ts';
 import { nodes } from './nodes.ts';
 import { withRun, withSection } from './page.ts';
 import { rpc } from './rpc.ts';
+import { samples } from './samples.ts';
 import { saturated } from './saturated.ts';
 import { scale } from './scale.ts';
 import { sizes } from './sizes.ts';
@@ -40,6 +41,7 @@ const benchmarks: readonly Benchmark[] = [
   latency,
   nodes,
   saturated,
+  samples,
   http,
   core,
   loop,

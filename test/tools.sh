@@ -7,7 +7,7 @@
 # A second argument, `deep`, adds those that only `make deep` needs.
 set -eu
 
-programs='chromium prometheus promtool etcdctl openssl curl gcc python3 perl ip'
+programs='chromium prometheus promtool etcdctl openssl curl gcc python3 perl ip lsof'
 [ "${2:-}" != deep ] || programs="$programs wine"
 
 missing=

@@ -33,8 +33,8 @@ export class Prometheus {
     });
   }
 
-  /** Resolves when it answers. */
-  static async start(): Promise<Prometheus> {
+  /** Resolves when it answers. `prepare` may put blocks into the data directory first. */
+  static async start(prepare: (data: string) => void = () => {}): Promise<Prometheus> {
     const directory = mkdtempSync(join(tmpdir(), 'raftwright-prometheus-'));
     mkdirSync(join(directory, 'targets'));
     const config = readFileSync(repositoryFile('monitoring/prometheus.yml'), 'utf8');
@@ -42,11 +42,13 @@ export class Prometheus {
     assert.notEqual(hasty, config);
     writeFileSync(join(directory, 'prometheus.yml'), hasty);
     copyFileSync(repositoryFile('monitoring/alerts.yml'), join(directory, 'alerts.yml'));
+    prepare(join(directory, 'data'));
     const port = await freePort();
     const flags = [
       `--config.file=${join(directory, 'prometheus.yml')}`,
       `--storage.tsdb.path=${join(directory, 'data')}`,
       `--web.listen-address=127.0.0.1:${port}`,
+      '--storage.tsdb.retention.time=100y',
       '--log.level=warn',
     ];
     const child = spawn('prometheus', flags, { stdio: ['ignore', 'ignore', 'pipe'] });
@@ -83,8 +85,9 @@ export class Prometheus {
     return data;
   }
 
-  async query(expression: string): Promise<readonly Series[]> {
-    const data = await this.get(`query?query=${encodeURIComponent(expression)}`);
+  async query(expression: string, atSeconds?: number): Promise<readonly Series[]> {
+    const time = atSeconds === undefined ? '' : `&time=${atSeconds}`;
+    const data = await this.get(`query?query=${encodeURIComponent(expression)}${time}`);
     const { result } = data as {
       readonly result: readonly {
         readonly metric: Series['metric'];

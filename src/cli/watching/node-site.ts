@@ -87,9 +87,15 @@ export class NodeSite {
     const { port } = server;
     ports.publish(port);
     node.onEnd(realClock.every(1000, () => this.#keepScrape()));
+    this.#writeTarget(node, run, port);
     const base = `http://127.0.0.1:${port}`;
     log(`metrics on ${base}/metrics and a live page on ${base}/`);
+  }
+
+  #writeTarget(node: MaelstromNode, run: TestRun, port: number): void {
     if (this.#targets === null) return;
+    const { id } = node;
+    const log = (line: string): void => node.log(line);
     const labels = {
       node: id,
       ...(run.name === '' ? {} : { test_run: run.name }),

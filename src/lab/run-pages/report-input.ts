@@ -1,9 +1,9 @@
 /** Converts the record of a run to the input of its report. */
 
 import { type Json, stringifyJson } from '../../machine/json.ts';
-import { type ClusterHistory, clusterHistory } from '../../observe/pages/cluster/history.ts';
 import type { NodeLane } from '../../observe/pages/timeline.ts';
 import type { Link, ReportInput, ReportOperation } from '../pages/report/input.ts';
+import { clusterOfRun } from './cluster-of-run.ts';
 import type { RunRecord } from './run-record.ts';
 
 export function reportInput(
@@ -40,18 +40,9 @@ export function reportInput(
     lanes,
     whyNoRoles: hasRoles || lanes.length === 0 ? null : run.whyNoRoles,
     sends: run.sends,
-    cluster: clusterOf(run),
+    cluster: clusterOfRun(run),
     omitted: [...run.omitted, ...(run.samples?.problems ?? []), ...openOperations(run)],
   };
-}
-
-function clusterOf({ samples, durationMs }: RunRecord): ClusterHistory | undefined {
-  if (samples === undefined || samples.zeroMs === null || samples.byNode.size === 0)
-    return undefined;
-  return clusterHistory(samples.byNode, Math.round(samples.zeroMs), {
-    fromMs: 0,
-    toMs: durationMs,
-  });
 }
 
 function operationsOf({ operations, nodes }: RunRecord): ReportOperation[] {

@@ -36,9 +36,9 @@ export function clusterHistory(all: SamplesByNode, zeroMs: number, shown: Span):
         .filter(({ reason, replaced }, position) => reason ?? replaced ?? position % stride === 0)
         .map((sample) => stateOf(sample, zeroMs)),
     ),
-    links: linksOf(samples, zeroMs, shown),
+    links: linksOf(all, zeroMs, shown),
     story: storyOf(samples, zeroMs),
-    graphs: graphsOf(samples, zeroMs, shown),
+    graphs: graphsOf(all, zeroMs, shown),
   };
 }
 

@@ -12,7 +12,7 @@ import { stepsOf } from './steps.ts';
 
 export const carrying = '>';
 export const cut = 'x';
-const idle = '.';
+export const idle = '.';
 
 /** The links from this time on. */
 export interface LinkStates {
@@ -59,12 +59,27 @@ class Link {
     if (!(this.sent(step) > 0) || this.received(step) + this.received(step + 1) !== 0) return false;
     // A receiver whose sample was late may have counted the message in the step before.
     const isLate = (this.#receiver[step]?.atMs ?? 0) >= (this.#sender[step]?.atMs ?? 0);
-    return (!isLate || this.received(step - 1) === 0) && !this.#catchesUp(step);
+    return (!isLate || this.received(step - 1) === 0) && !this.#catchesUp(step, step);
   }
 
-  /** Whether all that was sent from this step on arrives soon, as on a slow or overloaded network. */
-  #catchesUp(step: number): boolean {
-    const [sent, received] = [this.#sender[step], this.#receiver[step]];
+  /**
+   * Whether the link fell silent with bytes missing. Samples are not quite simultaneous, so the bytes
+   * must be missing since each of several steps.
+   */
+  hasLostItsLast(step: number): boolean {
+    if (this.received(step) !== 0 || !(this.sent(step - 1) > 0)) return false;
+    const starts = [1, 2, 3, 4].map((back) => step - back);
+    return starts.every((start) => !this.#catchesUp(start, step));
+  }
+
+  /** A step that is not over yet looks like the one before. */
+  carries(step: number): boolean {
+    return this.received(Number.isNaN(this.received(step)) ? step - 1 : step) > 0;
+  }
+
+  /** Whether all that was sent from `start` on arrives soon, as on a slow or overloaded network. */
+  #catchesUp(start: number, step: number): boolean {
+    const [sent, received] = [this.#sender[start], this.#receiver[start]];
     for (let end = step + 1; end <= step + lookAheadSteps; end++) {
       const arrived = growth(received, this.#receiver[end], 'receivedBytes', this.#from);
       if (arrived >= growth(sent, this.#sender[end], 'sentBytes', this.#to)) return true;
@@ -100,7 +115,7 @@ export function linksOf(samples: SamplesByNode, zeroMs: number, shown: Span): Li
     const firsts = new Map(own.toReversed().map((sample) => [stepOf(sample.atMs), sample]));
     series.set(
       node,
-      spans.map((_, step) => firsts.get(step)),
+      Array.from({ length: spans.length + 1 }, (_, step) => firsts.get(step)),
     );
   }
   const nodes = [...samples.keys()];
@@ -123,16 +138,22 @@ function markLinks(links: readonly Link[], steps: number): void {
     const isHealed = [...cuts].some((link) => link.received(step) > 0);
     if (isHealed) lastHealing = step;
     if (isHealed || step - lastLoss > quietSteps + 2 * (lastLoss - firstLoss)) cuts.clear();
+    // A loss in the step of a healing may be from before it.
+    const losing = isHealed ? [] : links.filter((link) => link.losesAll(step));
+    if (losing.length > 0) {
+      if (cuts.size === 0) firstLoss = step;
+      lastLoss = step;
+    }
+    // This weaker sign counts only at the beginning of a partition that other links have shown.
+    if (cuts.size + losing.length > 0 && step <= firstLoss + 1 && step > lastHealing + 1) {
+      losing.push(...links.filter((link) => link.hasLostItsLast(step)));
+    }
+    for (const link of losing) {
+      if (!cuts.has(link)) link.backdateCut(step, lastHealing + 1);
+      cuts.add(link);
+    }
     for (const link of links) {
-      // A loss in the step of a healing may be from before it.
-      if (!isHealed && link.losesAll(step)) {
-        if (cuts.size === 0) firstLoss = step;
-        if (!cuts.has(link)) link.backdateCut(step, lastHealing + 1);
-        lastLoss = step;
-        cuts.add(link);
-      }
-      const isCarrying = link.received(step) > 0 || link.received(step - 1) > 0;
-      link.marks.push(cuts.has(link) ? cut : isCarrying ? carrying : idle);
+      link.marks.push(cuts.has(link) ? cut : link.carries(step) ? carrying : idle);
     }
   }
 }

@@ -52,7 +52,7 @@ export function momentSection(controls = ''): string {
 <p class="legend">${roleKeys}<span><i class="deposed"></i>deposed, and does not know it</span>
 ${absenceKeys}<span><i class="isolated"></i>cut off from every majority</span>
 <span><b class="carrying">→</b>messages arrive</span>
-<span><b class="cut">╌✕</b>messages are sent, and none arrives</span><span>no line: none is sent</span></p></div>
+<span><b class="cut">╌✕</b>cut: no message arrives</span><span>no line: not in use</span></p></div>
 <div><h3>What happened</h3><ol id="story"></ol></div>
 </div>
 <h3>Logs</h3><svg id="logs" role="img" aria-label="The log of each node"></svg>

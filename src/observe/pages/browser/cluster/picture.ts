@@ -77,7 +77,7 @@ function linkShape(name: string, from: Place, to: Place, isCut: boolean, isThin:
     stroke: isCut ? 'var(--down)' : 'var(--accent)',
     'stroke-width': isThin ? 1 : 1.8,
     opacity: isThin && isCut ? 0.4 : 1,
-    'data-tip': `${name}: ${isCut ? 'messages are sent, and none arrives' : 'messages arrive'}`,
+    'data-tip': `${name}: ${isCut ? 'cut' : 'messages arrive'}`,
   };
   return shape('g', attributes, [
     shape('path', { d: `M${start} 0H${end}`, 'stroke-dasharray': isCut ? '4 4' : 'none' }),

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { type Target, writeTarget } from '../../src/cli/watching/metrics-targets.ts';
+import { type Target, writeTarget } from '../../../src/cli/watching/metrics-targets.ts';
 
 function temporary(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-targets-'));

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NodeWatch } from '../../src/cli/watching/node-watch.ts';
-import type { WorkloadObserver } from '../../src/maelstrom/serve-workload.ts';
-import type { RaftStatus, RoleChange } from '../../src/raft/index.ts';
+import { NodeWatch } from '../../../src/cli/watching/node-watch.ts';
+import type { WorkloadObserver } from '../../../src/maelstrom/serve-workload.ts';
+import type { RaftStatus, RoleChange } from '../../../src/raft/index.ts';
 
 const follower = {
   id: 'n1',

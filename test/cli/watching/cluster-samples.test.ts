@@ -1,0 +1,79 @@
+/** Collecting samples when other programs, or none, listen at the ports of nodes. */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { setTimeout as wait } from 'node:timers/promises';
+import { ClusterSamples, samplesType } from '../../../src/cli/watching/cluster-samples.ts';
+import { RecentLines } from '../../../src/cli/watching/recent-lines.ts';
+import { freePort } from '../../../src/lab/testbed/free-ports.ts';
+import type { ClusterHead, Reach } from '../../../src/observe/pages/cluster/answer.ts';
+import { parseSample } from '../../../src/observe/samples/parse-sample.ts';
+import { recordedDirectory, recordedSamples } from '../../observe/samples/recorded.ts';
+
+function collector(port: number | null, folder: string | null = null): ClusterSamples {
+  const own = new RecentLines(100);
+  own.add(1, 'own\n');
+  return new ClusterSamples({
+    node: 'n0',
+    nodes: ['n0', 'n1'],
+    run: 'a',
+    folder,
+    own,
+    portOf: () => port,
+  });
+}
+
+async function listening(t: TestContext, listener: RequestListener): Promise<number> {
+  const server = createServer(listener).listen(0, '127.0.0.1');
+  t.after(() => server.close().closeAllConnections());
+  await once(server, 'listening');
+  return (server.address() as AddressInfo).port;
+}
+
+/** Asks again if a slow machine has made n1 look paused. */
+async function reachOfPeer(port: number | null): Promise<Reach | undefined> {
+  const [first = ''] = (await collector(port).ofAllNodes(new URLSearchParams(), 0)).split('\n');
+  const reach = (JSON.parse(first) as ClusterHead).members[1]?.reach;
+  return reach === 'paused' ? reachOfPeer(port) : reach;
+}
+
+test('a node gives no samples to a request for another node or run', () => {
+  const answers = ['', 'node=n0&run=a', 'node=n1', 'run=b'].map((query) =>
+    collector(null).ofThisNode(new URLSearchParams(query)),
+  );
+  assert.deepEqual(answers, ['own\n', 'own\n', null, null]);
+});
+
+test('a closed port is a node that is down; any other program makes it unreachable', async (t) => {
+  const stranger = await listening(t, (_, response) => response.end('hello'));
+  const endless = await listening(t, (_, response) => {
+    response.writeHead(200, { 'Content-Type': samplesType }).write('x'.repeat(3e6));
+  });
+  assert.equal(await reachOfPeer(await freePort()), 'down');
+  for (const port of [null, stranger, endless])
+    assert.equal(await reachOfPeer(port), 'unreachable');
+});
+
+test('a node that does not answer is asked only once', async (t) => {
+  let requests = 0;
+  const samples = collector(await listening(t, () => requests++));
+  for (let count = 0; count < 3; count++) {
+    assert.match(await samples.ofAllNodes(new URLSearchParams(), 0), /"reach":"paused"/);
+  }
+  while (requests === 0) await wait(10);
+  assert.equal(requests, 1);
+});
+
+test('the samples that a page has missed of a dead node come from its file', async () => {
+  const [known, ...missed] = recordedSamples.get('n1')?.slice(-4) ?? [];
+  const samples = collector(await freePort(), join(recordedDirectory, 'node-metrics'));
+  const text = await samples.ofAllNodes(new URLSearchParams(`after=1,${known?.atMs}`), 0);
+  assert.deepEqual(
+    text.split('\n').flatMap((line) => parseSample(line) ?? []),
+    missed,
+  );
+});

@@ -1,0 +1,91 @@
+/** The samples of nodes on virtual time, and the story that they tell. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Sampler } from '../../../src/maelstrom/metrics/sampler.ts';
+import { answersOf } from '../../../src/observe/pages/cluster/graphs.ts';
+import { storyOf } from '../../../src/observe/pages/cluster/story.ts';
+import { parseSample } from '../../../src/observe/samples/parse-sample.ts';
+import type { NodeSample } from '../../../src/observe/samples/sample.ts';
+import { defaultSettings } from '../../../src/raft/index.ts';
+import { VirtualCluster } from '../virtual-cluster.ts';
+
+async function sampledCluster(settings = defaultSettings) {
+  const samples = new Map<string, NodeSample[]>();
+  const latency = { meanMs: 3, distribution: 'constant' } as const;
+  const cluster = await VirtualCluster.start(3, latency, 5, (name, clock) => {
+    const own: NodeSample[] = [];
+    samples.set(name, own);
+    const sampler = new Sampler({ clock, startedMs: 123, onSample: (sample) => own.push(sample) });
+    return { settings, observer: sampler.workload };
+  });
+  const latest = (node: string): NodeSample => samples.get(node)?.at(-1) ?? assert.fail(node);
+  const story = (): string =>
+    storyOf(samples, 0)
+      .map(({ text }) => text)
+      .join('\n');
+  return { cluster, samples, latest, story };
+}
+
+test('regular samples are taken twice a second by the time of day, and are read back', async () => {
+  const { samples } = await sampledCluster();
+  for (const own of samples.values()) {
+    const times = own.filter(({ reason }) => reason === undefined).map(({ atMs }) => atMs);
+    assert.deepEqual(times, [502, 1002, 1502, 2002, 2502, 3002]);
+    assert.deepEqual(
+      own.map((sample) => parseSample(JSON.stringify(sample))),
+      own,
+    );
+  }
+});
+
+test('a leader that is cut off keeps entries of its own, which are later replaced', async () => {
+  const { cluster, latest, story } = await sampledCluster();
+  const old = cluster.leader;
+  const { term, lastIndex } = latest(old);
+  cluster.cutOff(old);
+  for (let value = 0; value < 4; value++) void cluster.write(old, 1, value);
+  await cluster.clock.advance(3000);
+  const { leader } = cluster;
+  assert.deepEqual(latest(old).log, [[term, 1, lastIndex + 4]]);
+  assert.deepEqual(latest(leader).log[0], [term, 1, lastIndex]);
+  assert.equal(answersOf(latest(old), 'info'), 4);
+
+  cluster.heal();
+  await cluster.clock.advance(5000);
+  assert.deepEqual(latest(old).log, latest(leader).log);
+  for (const sentence of [
+    `${old} lost its majority, and stepped down with 4 uncommitted entries`,
+    `${leader} was elected in term ${latest(leader).term}, after \\d{3} ms without a leader`,
+    `4 uncommitted entries of ${old} were replaced, from index ${lastIndex + 1}\\.`,
+  ]) {
+    assert.match(story(), new RegExp(sentence));
+  }
+});
+
+test('a log that a snapshot replaces is told as such', async () => {
+  const settings = { ...defaultSettings, snapshotEntries: 10, trailingEntries: 1 };
+  const { cluster, latest, story } = await sampledCluster(settings);
+  const [away = ''] = cluster.followers;
+  cluster.cutOff(away);
+  await cluster.clock.advance(3000);
+  for (let value = 0; value < 30; value++) void cluster.write(cluster.leader, 1, value);
+  await cluster.clock.advance(3000);
+  cluster.heal();
+  await cluster.clock.advance(5000);
+  assert.match(story(), new RegExp(`snapshot up to index \\d+ replaced the log of ${away}`));
+  assert.equal(latest(away).commitIndex, latest(cluster.leader).commitIndex);
+});
+
+test('answers are counted by outcome, and a commit takes one round trip', async () => {
+  const { cluster, latest } = await sampledCluster();
+  const { leader } = cluster;
+  const before = latest(leader).commits;
+  await cluster.answer(leader, { type: 'read', key: 1 });
+  await cluster.answer(leader, { type: 'write', key: 1, value: 1 });
+  await cluster.answer(leader, { type: 'cas', key: 1, from: 7, to: 8 });
+  await cluster.answer(leader, { type: 'write' });
+  const counts = ['ok', 'no', 'fail', 'info'].map((outcome) => answersOf(latest(leader), outcome));
+  assert.deepEqual(counts, [1, 2, 1, 0]);
+  assert.equal(latest(leader).commits.sumMs - before.sumMs, 2 * 6);
+});

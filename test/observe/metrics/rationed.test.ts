@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { rationed } from '../../../src/observe/metrics/rationed.ts';
+import { text } from '../../../src/observe/metrics/routes.ts';
+
+const request = { query: new URLSearchParams(), origin: '' };
+
+test('a flood of large replies is refused, until some time has passed', async () => {
+  let nowMs = 0;
+  const route = rationed(
+    () => text(200, 'x'.repeat(4 * 1024 * 1024)),
+    () => nowMs,
+  );
+  const statuses: number[] = [];
+  for (let count = 0; count < 5; count++) statuses.push((await route(request)).status);
+  assert.deepEqual(statuses, [200, 200, 200, 200, 429]);
+  nowMs = 1000;
+  assert.equal((await route(request)).status, 200);
+});
+
+test('few requests wait at a time', async () => {
+  const route = rationed(() => new Promise(() => {}));
+  for (let count = 0; count < 8; count++) void route(request);
+  assert.equal((await route(request)).status, 429);
+});

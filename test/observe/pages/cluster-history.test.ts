@@ -1,0 +1,138 @@
+/** What the cluster's page infers from samples. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Reach } from '../../../src/observe/pages/cluster/answer.ts';
+import { clusterHistory } from '../../../src/observe/pages/cluster/history.ts';
+import { logColumns } from '../../../src/observe/pages/cluster/log-columns.ts';
+import { clusterAt } from '../../../src/observe/pages/cluster/moment.ts';
+import { observe } from '../../../src/observe/pages/cluster/observed.ts';
+import { lessons } from '../../../src/observe/pages/cluster/story.ts';
+import { renderGuide } from '../../../src/observe/pages/guide.ts';
+import type { NodeSample, SamplesByNode } from '../../../src/observe/samples/sample.ts';
+import { recordedSamples, recordedZeroMs, someSample } from '../samples/recorded.ts';
+
+function seen(samples: SamplesByNode, zeroMs = 0, toMs = 15_000, reach: Reach = 'up') {
+  const history = clusterHistory(samples, zeroMs, { fromMs: 0, toMs });
+  const members = history.nodes.map((node) => ({ node, port: null, reach }));
+  const head = { servedBy: 'n0', run: '', nowMs: zeroMs + toMs, members };
+  const { lanes, faults } = observe(history, samples, head, zeroMs);
+  return {
+    history,
+    faults: faults.map(({ kind, fromMs, toMs, text }) => `${kind} ${fromMs}-${toMs} ${text}`),
+    at: (ms: number) => clusterAt(history, lanes, ms),
+  };
+}
+
+const recorded = seen(recordedSamples, recordedZeroMs, 10_100);
+
+test('the samples of a real run show its partition, within half a second', () => {
+  assert.deepEqual(recorded.faults, ['partition 8058-9558 n2 cut off']);
+  assert.deepEqual(
+    recorded.at(5000).map(({ links }) => links),
+    ['..>', '..>', '>>.'],
+  );
+  assert.deepEqual(
+    recorded.at(9000).map(({ links }) => links),
+    ['.>x', '>.x', 'xx.'],
+  );
+});
+
+test('a leader is deposed from the next election until it steps down', () => {
+  assert.deepEqual(
+    [8200, 8400, 8800].map((ms) => recorded.at(ms)[2]?.isDeposed),
+    [false, true, false],
+  );
+});
+
+test('the entries in which a minority differs get a column each, beside hundreds of others', () => {
+  const columns = logColumns(recorded.at(9000), 1000);
+  const ranges = columns.map(({ firstIndex, lastIndex }) => `${firstIndex}-${lastIndex}`);
+  assert.deepEqual(ranges.slice(0, 4), ['1-298', '299-299', '300-300', '301-315']);
+  for (const { x, width } of logColumns(recorded.at(9000), 40)) assert.ok(x + width < 40.001);
+});
+
+test('the graphs count each election once, and show the lag of the node that is cut off', () => {
+  const curves = (title: string) =>
+    recorded.history.graphs.ofNodes
+      .find((graph) => graph.title.startsWith(title))
+      ?.curves.map(({ values }) => values.map((value) => value ?? 0)) ?? [];
+  assert.equal(
+    curves('Elections')[2]?.reduce((a, b) => a + b),
+    2,
+  );
+  assert.deepEqual(
+    curves('Lag').map((values) => Math.max(...values) > 50),
+    [false, false, true],
+  );
+});
+
+/** Three nodes for 15 s. `sends` and `arrives` say in which steps 100 bytes from n0 to n1 do so. */
+function traffic(
+  sends: (step: number) => boolean,
+  arrives: (step: number) => boolean,
+): SamplesByNode {
+  const steps = Array.from({ length: 31 }, (_, step) => step);
+  const samplesOf = (node: string): NodeSample[] =>
+    steps.map((sequence) => {
+      const before = steps.slice(0, sequence);
+      const sentBytes = node === 'n0' ? { n1: 100 * before.filter(sends).length } : {};
+      const receivedBytes = node === 'n1' ? { n0: 100 * before.filter(arrives).length } : {};
+      return { ...someSample, node, sequence, atMs: 500 * sequence, sentBytes, receivedBytes };
+    });
+  return new Map(['n0', 'n1', 'n2'].map((node) => [node, samplesOf(node)]));
+}
+
+test('a link that is cut in one direction stays cut between retries, until one arrives', () => {
+  const { faults } = seen(
+    traffic(
+      (step) => [2, 4, 8, 16].includes(step),
+      (step) => step === 16,
+    ),
+  );
+  assert.deepEqual(faults, ['partition 1000-8000 nothing arrives on n0 → n1']);
+});
+
+test('a cut that no node tries again is forgotten', () => {
+  const { faults } = seen(
+    traffic(
+      (step) => step === 2,
+      () => false,
+    ),
+  );
+  assert.deepEqual(faults, ['partition 1000-4500 nothing arrives on n0 → n1']);
+});
+
+test('a message that is seconds late, or counted a step early, is no partition', () => {
+  for (const arrival of [3, 10]) {
+    assert.deepEqual(
+      seen(
+        traffic(
+          (step) => step === 4,
+          (step) => step === arrival,
+        ),
+      ).faults,
+      [],
+    );
+  }
+});
+
+test('a gap is a pause within one process, a kill between two, and nothing if samples are missing', () => {
+  const faultsWith = (next: Partial<NodeSample>, reach?: Reach): string[] => {
+    const first = { ...someSample, atMs: 1000, sequence: 1 };
+    return seen(new Map([['n0', [first, { ...first, atMs: 5000, ...next }]]]), 0, 9000, reach)
+      .faults;
+  };
+  assert.deepEqual(faultsWith({ sequence: 2 }), ['pause 1000-5000 n0']);
+  assert.deepEqual(faultsWith({ sequence: 0, startedMs: 4900 }), ['kill 1000-5000 n0']);
+  assert.deepEqual(faultsWith({ sequence: 9 }), []);
+  assert.deepEqual(faultsWith({ sequence: 9 }, 'down'), ['kill 5000-Infinity n0']);
+  assert.deepEqual(faultsWith({ sequence: 9 }, 'unreachable'), []);
+});
+
+test('the guide has the section of each sentence, and no Markdown is left in it', () => {
+  const guide = renderGuide();
+  for (const id of Object.values(lessons)) assert.ok(guide.includes(`<h2 id="${id}">`), id);
+  const prose = guide.replace(/<(pre|code|style)>[\s\S]*?<\/\1>/g, '');
+  assert.deepEqual(prose.match(/.*(`|\*|\]\(|&lt;!--|^\||^- |^#).*/gm), null);
+});

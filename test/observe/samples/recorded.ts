@@ -1,0 +1,17 @@
+/**
+ * A run of the real Maelstrom, without its clients' operations. The nemesis cuts off the leader n2
+ * from 8.08 s to 9.85 s.
+ */
+
+import assert from 'node:assert/strict';
+import { RunFiles } from '../../../src/lab/recorded/files.ts';
+import { readMaelstromRun } from '../../../src/lab/recorded/maelstrom-run.ts';
+import type { RunRecord } from '../../../src/lab/run-pages/run-record.ts';
+import type { NodeSample, SamplesByNode } from '../../../src/observe/samples/sample.ts';
+import { repositoryFile } from '../../process.ts';
+
+export const recordedDirectory: string = repositoryFile('test/lab/recorded/maelstrom-samples');
+export const recordedRun: RunRecord = readMaelstromRun(new RunFiles(recordedDirectory));
+export const recordedSamples: SamplesByNode = recordedRun.samples?.byNode ?? assert.fail();
+export const recordedZeroMs: number = recordedRun.samples?.zeroMs ?? assert.fail();
+export const someSample: NodeSample = recordedSamples.get('n0')?.at(-1) ?? assert.fail();

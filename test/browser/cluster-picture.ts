@@ -3,6 +3,7 @@
  * 9500` first. This waits for a partition in which a deposed leader has entries of its own.
  *
  *     node dist/test/browser/cluster-picture.js
+ *     pngquant --force --ext .png --nofs 64 docs/images/cluster.png
  */
 
 import { repositoryFile } from '../process.ts';
@@ -16,7 +17,8 @@ const showsDeposedLeader = `(() => {
   const slider = document.querySelector('#scrub input');
   slider.value = items[stepDown].firstChild.value - 30;
   slider.dispatchEvent(new Event('input'));
-  return /still believes/.test(document.title) && document.querySelector('#picture .cut') !== null;
+  const old = /(n[0-9]+) still believes/.exec(document.title)?.[1];
+  return document.querySelectorAll('#logs [data-node=' + old + '] .uncommitted').length > 2;
 })()`;
 
 const downToLanes = `({ x: 0, y: 0, width: document.documentElement.clientWidth,

@@ -11,6 +11,7 @@ const style = `${timelineStyle}${momentStyle}
 body { max-width: 1180px; margin-top: 1rem; } h1 { overflow-wrap: anywhere; }
 #silence { border-left: 4px solid var(--down); background: var(--panel); border-radius: .3rem;
   padding: .6rem .9rem; margin: .8rem 0; }
+#live { min-width: 8rem; }
 #time { position: relative; } #time .legend { margin: .15rem 0 .3rem; }
 #time h2 { font-size: 1rem; margin: 1rem 0 0; }
 canvas { display: block; width: 100%; cursor: crosshair; }

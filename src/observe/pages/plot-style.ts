@@ -19,7 +19,7 @@ export const timelineStyle = `
 .swatch { display: inline-block; width: .8em; height: .8em; border-radius: 2px; margin-right: .4em; }
 .swatch.partition { background: var(--partition); } .swatch.kill { background: var(--kill); }
 .swatch.pause { background: var(--pause); } .swatch.other-fault { background: var(--other-fault); }
-.legend i.leader { background: var(--leader); } .legend i.follower { background: var(--follower); }
+.legend i.leader { background: var(--leader); } .legend i.follower { background: var(--follower); opacity: .5; }
 .legend i.candidate { background: var(--candidate); }
 .legend i.pre-candidate { background: var(--pre-candidate); }
 .legend i.learner { background: var(--learner); }

@@ -52,6 +52,19 @@ test('the entries in which a minority differs get a column each, beside hundreds
   for (const { x, width } of logColumns(recorded.at(9000), 40)) assert.ok(x + width < 40.001);
 });
 
+test('no follower is ahead of its leader, although their samples are of different times', () => {
+  for (let ms = 0; ms < 10_000; ms += 10) {
+    const states = recorded.at(ms).flatMap(({ state }) => state ?? []);
+    for (const { term, lastIndex } of states.filter(({ role }) => role === 'leader')) {
+      const followers = states.filter(({ log }) => log.at(-1)?.[0] === term);
+      assert.ok(
+        followers.every((it) => it.lastIndex <= lastIndex),
+        `at ${ms} ms`,
+      );
+    }
+  }
+});
+
 test('the graphs count each election once, and show the lag of the node that is cut off', () => {
   const curves = (title: string) =>
     recorded.history.graphs.ofNodes

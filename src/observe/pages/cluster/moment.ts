@@ -25,11 +25,13 @@ export function clusterAt(
   atMs: number,
 ): NodeAtMoment[] {
   const pasts = states.map((own) => own.filter((state) => state.atMs <= atMs));
+  const latest = pasts.flatMap((past) => past.at(-1) ?? []);
   const ledTerms = pasts.map((past) => past.findLast(({ leader }) => leader !== null)?.term ?? 0);
   const marks = links.findLast((it) => it.atMs <= atMs)?.marks ?? [];
   return nodes.map((node, position) => {
     const past = pasts[position] ?? [];
-    const state = past.at(-1) ?? null;
+    const sampled = past.at(-1) ?? null;
+    const state = sampled?.role === 'leader' ? caughtUp(sampled, latest) : sampled;
     const conditions = (lanes.find((lane) => lane.node === node)?.conditions ?? [])
       .filter(({ fromMs, toMs }) => fromMs <= atMs && atMs < toMs)
       .map(({ condition }) => condition);
@@ -45,4 +47,22 @@ export function clusterAt(
       links: marks[position] ?? '',
     };
   });
+}
+
+/**
+ * A follower's sample may be newer than its leader's, and would then seem to be ahead. But all
+ * entries of a term come from its leader, and so does the news that they are committed.
+ */
+function caughtUp(leader: NodeState, all: readonly NodeState[]): NodeState {
+  const [term, firstIndex = 0] = leader.log.at(-1) ?? [];
+  if (term !== leader.term) return leader;
+  const alike = all.filter((state) => state.term === term && state.log.at(-1)?.[0] === term);
+  const lastIndex = Math.max(...alike.map((state) => state.lastIndex));
+  const commitIndex = Math.max(...alike.map((state) => state.commitIndex));
+  return {
+    ...leader,
+    lastIndex,
+    commitIndex,
+    log: leader.log.with(-1, [term, firstIndex, lastIndex]),
+  };
 }

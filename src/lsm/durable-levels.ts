@@ -3,6 +3,7 @@
  * manifest that names them replaces the last one, and then readers see the new levels.
  */
 
+import { closingOnFailure } from '../storage/closing.ts';
 import type { Disk } from '../storage/disk.ts';
 import { damageOf, type FileDamage, missingText, type ScrubStep } from '../storage/file-damage.ts';
 import { differenceOf, scrubLock } from '../storage/small-file.ts';
@@ -91,10 +92,12 @@ export class DurableLevels {
     const stored = await readManifest(disk, names);
     const manifest = stored ?? emptyManifest;
     const tables = await openTables(disk, cache, manifest.levels);
-    await removeOthers(disk, names, manifest);
-    // Before any table, so that tables without a manifest have lost it.
-    if (stored === null) await installManifest(disk, await prepareManifest(disk, manifest));
-    return new DurableLevels(disk, cache, manifest, tables);
+    return await closingOnFailure(tables.flat(), async () => {
+      await removeOthers(disk, names, manifest);
+      // Before any table, so that tables without a manifest have lost it.
+      if (stored === null) await installManifest(disk, await prepareManifest(disk, manifest));
+      return new DurableLevels(disk, cache, manifest, tables);
+    });
   }
 
   static async #openKept(
@@ -112,17 +115,19 @@ export class DurableLevels {
     const nextNumber = Math.max(present?.nextNumber ?? 1, Math.max(0, ...numbers) + 1);
     const manifest = { ...(kept ?? emptyManifest), nextNumber };
     const tables = await openTables(disk, cache, manifest.levels);
-    // The disk may be full.
-    const left = present === null ? names : await removeOthers(disk, names, manifest, present);
-    const isPresent =
-      present !== null && Buffer.compare(encodeManifest(present), encodeManifest(manifest)) === 0;
-    // A manifest is synced before it gets its name, but a crash may have come before the sync of the name.
-    if (isPresent) await disk.syncNames();
-    else await installManifest(disk, await prepareManifest(disk, manifest));
-    await removeOthers(disk, left, manifest);
-    const levels = new DurableLevels(disk, cache, manifest, tables);
-    levels.#repaired = repaired;
-    return levels;
+    return await closingOnFailure(tables.flat(), async () => {
+      // The disk may be full.
+      const left = present === null ? names : await removeOthers(disk, names, manifest, present);
+      const isPresent =
+        present !== null && Buffer.compare(encodeManifest(present), encodeManifest(manifest)) === 0;
+      // A manifest is synced before it gets its name, but a crash may have come before the sync of the name.
+      if (isPresent) await disk.syncNames();
+      else await installManifest(disk, await prepareManifest(disk, manifest));
+      await removeOthers(disk, left, manifest);
+      const levels = new DurableLevels(disk, cache, manifest, tables);
+      levels.#repaired = repaired;
+      return levels;
+    });
   }
 
   #add(table: Table): void {

@@ -18,6 +18,7 @@
  * Bytes are a u32 for their length, and themselves. Numbers have their lowest byte first.
  */
 
+import { writeAndClose } from '../storage/closing.ts';
 import { crc32c } from '../storage/crc32c.ts';
 import type { Disk } from '../storage/disk.ts';
 import { readingOrDamage } from '../storage/file-damage.ts';
@@ -177,23 +178,13 @@ export async function prepareManifest(disk: Disk, manifest: Manifest): Promise<s
   // Nobody has used this number, so the file is empty.
   const name = `manifest-${manifest.nextNumber}.tmp`;
   try {
-    await writeFile(disk, name, encodeManifest(manifest));
+    await writeAndClose(disk, name, encodeManifest(manifest));
     await disk.syncNames();
     return name;
   } catch (error) {
     // On a full disk, each attempt would leave another one.
     await disk.remove(name).catch(() => {});
     throw error;
-  }
-}
-
-async function writeFile(disk: Disk, name: string, bytes: Uint8Array): Promise<void> {
-  const file = await disk.open(name);
-  try {
-    await file.write(bytes, 0);
-    await file.sync();
-  } finally {
-    await file.close();
   }
 }
 

@@ -6,6 +6,7 @@
 
 import { basename, dirname, join } from 'node:path';
 import { type Consent, stateFile, writeState } from '../identity/index.ts';
+import { writeAndClose } from '../storage/closing.ts';
 import { type Folders, realFolders } from './folders.ts';
 
 /** In each directory of a node. */
@@ -80,13 +81,7 @@ export class DamagedFiles {
     await this.#moveAside(join(this.#home, stateFile), name);
     await writeState(this.#folders.disk(this.#home), { cluster, pledge: null, isRejoining: true });
     for (const path of paths) await this.#moveAside(path, name);
-    const note = await this.#folders.disk(folder).open(noteFile);
-    try {
-      await note.write(Buffer.from(`${damage}\n`), 0);
-      await note.sync();
-    } finally {
-      await note.close();
-    }
+    await writeAndClose(this.#folders.disk(folder), noteFile, Buffer.from(`${damage}\n`));
     await this.#folders.disk(folder).syncNames();
     return folder;
   }

@@ -1,5 +1,6 @@
 /** The identity of a store: its format, its owner, and its own id. */
 
+import { writeAndClose } from './closing.ts';
 import { crc32c } from './crc32c.ts';
 import type { Disk, DiskReading } from './disk.ts';
 import { readOrRefuse, StoreRefusal } from './refusal.ts';
@@ -34,10 +35,7 @@ export const identityDraft: string = `${identityFile}.tmp`;
 
 /** Marks the directory as a store that is being created. */
 export async function draftIdentity(disk: Disk, identity: Identity): Promise<void> {
-  const file = await disk.open(identityDraft);
-  await file.write(writtenIdentity(identity), 0);
-  await file.sync();
-  await file.close();
+  await writeAndClose(disk, identityDraft, writtenIdentity(identity));
   await disk.syncNames();
 }
 

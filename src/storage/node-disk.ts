@@ -315,7 +315,7 @@ class NodeFile implements DiskFile {
 
 /** Call it once: the system gives the number of a closed file to the next one that is opened. */
 async function closeAll(fds: readonly number[]): Promise<void> {
-  for (const fd of fds) await finished((done) => fs.close(fd, done));
+  await Promise.all(fds.map((fd) => finished((done) => fs.close(fd, done))));
 }
 
 /** Writes all data. A single write may be cut short, and is then continued. */

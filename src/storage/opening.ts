@@ -1,6 +1,7 @@
 /** Opens a store: creates or reads it, repairs what a crash has left, or refuses. */
 
 import type { LogIndex, Term } from '../raft/index.ts';
+import { closingOnFailure } from './closing.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import type { FileDamage, ScrubStep } from './file-damage.ts';
 import {
@@ -100,8 +101,11 @@ async function open<Command>(options: OpeningOptions<Command>): Promise<OpenedSt
   const sizes = new SegmentSizes();
   for (const { number, fileBytes } of logReading.segments) sizes.note(number, fileBytes);
   const file = await openCurrentSegment(options, logReading, current, sizes);
-  // Only now is the record durable that refers to another snapshot.
-  await removeUnusedFiles(disk, replay.snapshot?.file ?? null);
+  const left = await closingOnFailure([file], async () => {
+    // Only now is the record durable that refers to another snapshot.
+    await removeUnusedFiles(disk, replay.snapshot?.file ?? null);
+    return await disk.list();
+  });
   const log = new SegmentedLog(Object.assign({}, options, { identity }), {
     segment: current.number,
     file,
@@ -117,7 +121,7 @@ async function open<Command>(options: OpeningOptions<Command>): Promise<OpenedSt
     disk,
     identity.store,
     replay.snapshot,
-    await disk.list(),
+    left,
     options.onDamage,
   );
   const { hardState, entries } = replay;
@@ -161,21 +165,22 @@ async function openCurrentSegment<Command>(
   const before = segments.find((segment) => segment.number === number - 1);
   if (before !== undefined) {
     const file = await disk.open(segmentName(number - 1));
-    await rewriteLast(disk, file, before);
-    await file.close();
+    await rewriteLast(disk, file, before).finally(() => file.close());
   }
   const name = segmentName(number);
   const file = await disk.open(name);
-  if (ending.kind === 'open' && ending.tornBytes > 0) {
-    const { offset, tornBytes: bytes } = ending;
-    await cutTail(file, offset, Math.max(fileBytes, offset + bytes));
-    onRepair({ kind: 'tornTail', file: name, offset, bytes });
-  }
-  if (fileBytes < segmentBytes)
-    sizes.note(number, await fillIfPossible(file, fileBytes, segmentBytes));
-  await rewriteLast(disk, file, current);
-  await disk.syncNames();
-  return file;
+  return await closingOnFailure([file], async () => {
+    if (ending.kind === 'open' && ending.tornBytes > 0) {
+      const { offset, tornBytes: bytes } = ending;
+      await cutTail(file, offset, Math.max(fileBytes, offset + bytes));
+      onRepair({ kind: 'tornTail', file: name, offset, bytes });
+    }
+    if (fileBytes < segmentBytes)
+      sizes.note(number, await fillIfPossible(file, fileBytes, segmentBytes));
+    await rewriteLast(disk, file, current);
+    await disk.syncNames();
+    return file;
+  });
 }
 
 /**
@@ -233,8 +238,11 @@ async function create<Command>(
     lastIndex,
     snapshot: null,
   });
-  await file.write(batch.bytes, 0);
-  await file.sync();
-  await file.close();
+  try {
+    await file.write(batch.bytes, 0);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
   await publishIdentity(disk);
 }

@@ -4,6 +4,7 @@
  * still refuses it and the repair can run again.
  */
 
+import { writeAndClose } from './closing.ts';
 import type { Disk } from './disk.ts';
 import { examineStore } from './examine.ts';
 import type { Change } from './planned-disk.ts';
@@ -73,13 +74,7 @@ async function replace(disk: Disk, name: string, bytes: Uint8Array): Promise<voi
   // Not the name of the identity draft, which marks a store that is being created.
   const temporary = `${name}.repair${temporarySuffix}`;
   if ((await disk.list()).includes(temporary)) await disk.remove(temporary);
-  const file = await disk.open(temporary);
-  try {
-    await file.write(bytes, 0);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
+  await writeAndClose(disk, temporary, bytes);
   await disk.rename(temporary, name);
   await disk.syncNames();
 }

@@ -1,5 +1,6 @@
 /** The names of segments, and their preparation: segments are filled with zeros before use. */
 
+import { closingOnFailure } from './closing.ts';
 import { type Disk, type DiskFile, isDiskFull, syncedBytes } from './disk.ts';
 
 const suffix = '.wal';
@@ -64,7 +65,9 @@ export async function prepareSegment(
   bytes: number,
 ): Promise<BlankSegment> {
   const file = await disk.open(segmentName(number));
-  const fileBytes = await fillIfPossible(file, 0, bytes);
-  await disk.syncNames();
-  return { file, fileBytes };
+  return await closingOnFailure([file], async () => {
+    const fileBytes = await fillIfPossible(file, 0, bytes);
+    await disk.syncNames();
+    return { file, fileBytes };
+  });
 }

@@ -163,8 +163,7 @@ export class SegmentedLog<Command> {
   async close(): Promise<void> {
     await this.#removals;
     const next = await this.#next?.catch(() => null);
-    await next?.close();
-    await this.#file.close();
+    await this.#file.close().finally(() => next?.close());
   }
 
   #encode(writes: readonly LogWrite<Command>[], isFirst: boolean): RecordBatch {

@@ -1,5 +1,6 @@
 /** Checks a small file whose contents a running node knows. */
 
+import { writeAndClose } from './closing.ts';
 import { type Disk, type DiskReading, pathIn } from './disk.ts';
 import { changedText, damageOf, type FileDamage, type ScrubStep } from './file-damage.ts';
 import { readOrRefuse } from './refusal.ts';
@@ -48,13 +49,7 @@ export async function replaceSmallFile(
 ): Promise<void> {
   // A longer draft would keep its end.
   if ((await disk.list()).includes(draft)) await disk.remove(draft);
-  const file = await disk.open(draft);
-  try {
-    await file.write(contents, 0);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
+  await writeAndClose(disk, draft, contents);
   await disk.rename(draft, name);
   await disk.syncNames();
 }

@@ -73,8 +73,10 @@ export class SnapshotFiles {
     }
     await receiving.writer.append(chunk.data);
     if (!chunk.isLast) return null;
+    const reference = await this.#finish(receiving.writer, receiving.file, chunk.snapshot);
+    // After a failure, `close` drops the file.
     this.#receiving = null;
-    return await this.#finish(receiving.writer, receiving.file, chunk.snapshot);
+    return reference;
   }
 
   /** The log now refers to this snapshot, so it replaces the previous one. */

@@ -1,6 +1,7 @@
 /** Runs a member of the store in this process. */
 
 import { Registry, registerNodejsFamilies } from '../../observe/metrics/index.ts';
+import { closingOnFailure } from '../../storage/closing.ts';
 import type { Network } from '../../transport/index.ts';
 import { findBootstrap } from './cluster/bootstrap.ts';
 import { discardStore } from './cluster/discard.ts';
@@ -57,8 +58,14 @@ export async function serve(
     const keyMaterial = await readKeyMaterial(flags);
     await awaitOwnNames(flags, host.clock, log);
     const auditFile = flags.auditLog === null ? null : await openAuditFile(flags.auditLog);
-    const whole = await withDiscovered(flags, host.clock, log);
-    const bootstrap = await findBootstrap(whole, keyMaterial.peerTls, host, log, callers);
+    const { whole, bootstrap } = await closingOnFailure(
+      auditFile ? [auditFile.handle] : [],
+      async () => {
+        const whole = await withDiscovered(flags, host.clock, log);
+        const bootstrap = await findBootstrap(whole, keyMaterial.peerTls, host, log, callers);
+        return { whole, bootstrap };
+      },
+    );
     const registry = new Registry();
     registerNodejsFamilies(registry);
     const shared = { flags: whole, log, registry, ...keyMaterial };

@@ -100,8 +100,8 @@ export const fileStoreStarts: readonly Exhibit[] = [
     title: 'the previous segment is not synced at a start',
     note: 'Its end may be only in memory while the next segment is written.',
     file: 'storage/opening.ts',
-    find: '    await rewriteLast(disk, file, before);\n',
-    replace: '',
+    find: 'rewriteLast(disk, file, before).finally(() => file.close())',
+    replace: 'file.close()',
     caughtBy: { crashes: 'kill' },
   },
   {
@@ -111,7 +111,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
       'The previous process was killed before this sync. A power failure loses a segment, or ' +
       'the whole store.',
     file: 'storage/opening.ts',
-    find: '  await rewriteLast(disk, file, current);\n  await disk.syncNames();\n',
+    find: '  await rewriteLast(disk, file, current);\n    await disk.syncNames();\n',
     replace: '  await rewriteLast(disk, file, current);\n',
     caughtBy: {
       stories:
@@ -127,8 +127,6 @@ export const fileStoreStarts: readonly Exhibit[] = [
       'failure, the log names a snapshot that was removed. This project once had this defect.',
     file: 'storage/opening.ts',
     find: `  const file = await openCurrentSegment(options, logReading, current, sizes);
-  // Only now is the record durable that refers to another snapshot.
-  await removeUnusedFiles(disk, replay.snapshot?.file ?? null);
 `,
     replace: `  await removeUnusedFiles(disk, replay.snapshot?.file ?? null);
   const file = await openCurrentSegment(options, logReading, current, sizes);

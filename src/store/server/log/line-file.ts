@@ -178,6 +178,8 @@ export class LineFile {
     this.#offset = this.#chunk.subarray(0, this.#offset).lastIndexOf(newline) + 1;
     if (isSame) return;
     this.#file = await openFile(path, mode);
+    // `close` does not wait for a stalled disk.
+    if (this.#isClosed) await this.#file.handle.close();
     await handle.datasync().catch(() => {});
     await handle.close().catch(() => {});
   }

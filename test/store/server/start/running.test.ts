@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -38,6 +38,24 @@ for (const taken of ['peer', 'client'] as const) {
     assert.equal(await member.ended, null);
   });
 }
+
+test('a start that cannot read its identity closes the audit log', {
+  skip: existsSync('/proc/self/stat') ? false : 'only /proc tells which files are open',
+}, async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-start-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const auditLog = join(directory, 'audit');
+  writeFileSync(join(directory, 'store.json'), '{"format":99}');
+  const flags = parseMemberFlags([`--data-dir=${directory}`, `--audit-log=${auditLog}`], {});
+
+  await assert.rejects(serve(flags, log), /format 99/);
+
+  const { dev, ino } = statSync(auditLog);
+  const open = readdirSync('/proc/self/fd').map((fd) =>
+    statSync(`/proc/self/fd/${fd}`, { throwIfNoEntry: false }),
+  );
+  assert.ok(!open.some((file) => file?.dev === dev && file.ino === ino));
+});
 
 test('parts close once and in a fixed order, also after one of them has failed', async () => {
   const life = new Lifetime({ flags: parseMemberFlags([], {}), host: realHost, log });

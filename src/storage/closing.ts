@@ -1,0 +1,30 @@
+/**
+ * Closes files when their use fails. A forgotten file keeps its descriptor and its disk space, and
+ * Node.js 26 ends the process when it collects an open `FileHandle`.
+ */
+
+import type { Disk } from './disk.ts';
+
+/** Runs `use`. If that fails, closes the files, and rejects with the error of `use`. */
+export async function closingOnFailure<Result>(
+  files: readonly { close(): Promise<void> }[],
+  use: () => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await use();
+  } catch (error) {
+    await Promise.allSettled(files.map((file) => file.close()));
+    throw error;
+  }
+}
+
+/** Writes a new file, syncs it, and closes it. Its name is durable after the next `syncNames`. */
+export async function writeAndClose(disk: Disk, name: string, bytes: Uint8Array): Promise<void> {
+  const file = await disk.open(name);
+  try {
+    await file.write(bytes, 0);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileName } from '../common/file-name.ts';
 import type { SessionCommand } from '../machine/session-command.ts';
+import type { Launcher } from '../maelstrom/launcher.ts';
 import type { MaelstromNode } from '../maelstrom/node.ts';
 import { type StoredWorkload, workloadStore } from '../maelstrom/workload-store.ts';
 import type { WalObserver } from '../observe/instruments/wal.ts';
@@ -14,8 +15,7 @@ import { resultsByProc } from './maelstrom-results.ts';
 /** What a node knows about the test run that it belongs to. */
 export interface Surroundings {
   readonly env: { readonly [name: string]: string | undefined };
-  /** The id of the parent process. */
-  readonly parentPid: number;
+  readonly launcher: Launcher | null;
 }
 
 /**
@@ -23,13 +23,10 @@ export interface Surroundings {
  * does not, so it is identified by its process, a Java virtual machine, and by the test that it is
  * running.
  */
-export function runOf({ env, parentPid }: Surroundings): string {
-  return env['RAFTWRIGHT_RUN'] ?? javaRun(parentPid) ?? '';
-}
-
-/** Whether Maelstrom has started this node. Only Linux tells. */
-export function isUnderMaelstrom({ parentPid }: Pick<Surroundings, 'parentPid'>): boolean {
-  return javaRun(parentPid) !== null;
+export function runOf({ env, launcher }: Surroundings): string {
+  return (
+    env['RAFTWRIGHT_RUN'] ?? (launcher?.kind === 'maelstrom' ? maelstromRun(launcher.pid) : '')
+  );
 }
 
 /**
@@ -41,17 +38,15 @@ export function dataDirectory(base: string, node: string, surroundings: Surround
   return run === '' ? join(base, fileName(node)) : join(base, fileName(run), fileName(node));
 }
 
-/** The parent's id, start time and current test, if it is a Java virtual machine. */
-function javaRun(parentPid: number): string | null {
+/** Maelstrom's process id, start time and current test. Empty without Linux's /proc. */
+function maelstromRun(pid: number): string {
   try {
-    const status = readFileSync(`/proc/${parentPid}/stat`, 'latin1');
-    const nameEnd = status.lastIndexOf(')');
-    if (status.slice(status.indexOf('(') + 1, nameEnd) !== 'java') return null;
-    const started = status.slice(nameEnd + 2).split(' ')[19];
-    const test = resultsByProc(parentPid);
-    return `maelstrom-${parentPid}-${started}${test === null ? '' : `-${basename(test)}`}`;
+    const status = readFileSync(`/proc/${pid}/stat`, 'latin1');
+    const started = status.slice(status.lastIndexOf(')') + 2).split(' ')[19];
+    const test = resultsByProc(pid);
+    return `maelstrom-${pid}-${started}${test === null ? '' : `-${basename(test)}`}`;
   } catch {
-    return null;
+    return '';
   }
 }
 

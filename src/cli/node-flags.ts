@@ -32,8 +32,9 @@ replicates with Raft. Maelstrom or \`raftwright test\` starts it, not a person. 
 
 `;
 
-const flagsHelp = `By default, a node keeps term, vote, log and snapshots in the temporary directory, without syncs. It
-finds them when it is killed and restarted within a run. A later run removes them.
+const flagsHelp = `In a test, a node keeps term, vote, log and snapshots in the temporary directory, without syncs. It
+finds them when it is killed and restarted within a run. A later run removes them. A node that you
+start by hand keeps them in memory.
 
       --data-dir DIR        keep them in DIR/NODE instead, sync every write, and remove nothing.
                             Under \`raftwright test\`, and under Maelstrom on Linux, it is
@@ -74,9 +75,8 @@ finds them when it is killed and restarted within a run. A later run removes the
       --warm-up MS          before \`init\` is answered, run a small cluster inside this process, so that
                             V8 has compiled the code when clients come. It takes a second of
                             processor time, and ends at the latest MS after the start of the
-                            process. Default: 4000 for up to seven nodes on Linux, if the parent
-                            process is named java, as Maelstrom's is; otherwise 0, which is none.
-                            A restarted node skips the warm-up.
+                            process. Default: 4000 for up to seven nodes under Maelstrom; otherwise 0,
+                            which is none. A restarted node skips the warm-up.
                             Also: the environment variable RAFTWRIGHT_WARM_UP
       --version
 `;

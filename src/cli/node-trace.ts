@@ -2,6 +2,7 @@
 
 import { dirname, extname, join } from 'node:path';
 import { fileName } from '../common/file-name.ts';
+import { findLauncher } from '../maelstrom/launcher.ts';
 import type { MaelstromNode } from '../maelstrom/node.ts';
 import type { WorkloadObserver } from '../maelstrom/serve-workload.ts';
 import { NodeTrace, type TraceLevel } from '../observe/trace/index.ts';
@@ -72,7 +73,7 @@ function open(
       level,
       node: node.id,
       nodes: node.nodeIds,
-      run: runOf({ env: process.env, parentPid: process.ppid }),
+      run: runOf({ env: process.env, launcher: findLauncher() }),
       nowMs: () => performance.timeOrigin + realClock.now(),
       later: setImmediate,
       onFailed,

@@ -2,6 +2,7 @@
 
 import { randomInt } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import { findLauncher } from '../maelstrom/launcher.ts';
 import { Sampler } from '../maelstrom/metrics/sampler.ts';
 import { MaelstromNode } from '../maelstrom/node.ts';
 import { rehearse } from '../maelstrom/rehearsal.ts';
@@ -14,7 +15,7 @@ import { linKv } from '../maelstrom/workloads/lin-kv.ts';
 import type { WalObserver } from '../observe/instruments/wal.ts';
 import { joinObservers, type Observer, realClock } from '../replica/index.ts';
 import { MemoryStore } from '../storage/memory.ts';
-import { dataDirectory, fileStoreIn, isUnderMaelstrom } from './data-directory.ts';
+import { dataDirectory, fileStoreIn } from './data-directory.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { tuneGarbageCollector } from './garbage-collector.ts';
 import { type NodeFlags, type NodeProgram, parseNodeFlags } from './node-flags.ts';
@@ -77,7 +78,7 @@ function serveReplica(
     // After a restart, a node must not use the same random numbers: see ReplicaOptions.
     seed: dataDir === null ? seed : (seed + randomInt(2 ** 32)) % 2 ** 32,
     requestTimeoutMs,
-    ...(isUnderMaelstrom(surroundings) ? { isUnderMaelstrom: true } : {}),
+    isUnderMaelstrom: isUnderMaelstrom(),
     leaseReads,
     snapshotEntries,
   });
@@ -93,7 +94,7 @@ const maxWarmingNodes = 7;
 async function warmUp(node: MaelstromNode, flags: NodeFlags): Promise<void> {
   const { dataDir, warmUpMs } = flags;
   const isRestarted = dataDir !== null && existsSync(directoryOf(node, dataDir));
-  const isWanted = node.nodeIds.length <= maxWarmingNodes && isUnderMaelstrom(surroundings);
+  const isWanted = node.nodeIds.length <= maxWarmingNodes && isUnderMaelstrom();
   const defaultMs = isWanted ? maelstromWarmUpMs : 0;
   const leftMs = (warmUpMs ?? defaultMs) - realClock.now(); // measured from the process's start
   if (isRestarted || leftMs <= 0) return;
@@ -113,10 +114,10 @@ async function warmUp(node: MaelstromNode, flags: NodeFlags): Promise<void> {
   node.log(`warmed up in ${Math.round(realClock.now() - startMs)} ms`);
 }
 
-const surroundings = { env: process.env, parentPid: process.ppid };
+const isUnderMaelstrom = (): boolean => findLauncher()?.kind === 'maelstrom';
 
 function directoryOf(node: MaelstromNode, dataDir: string): string {
-  return dataDirectory(dataDir, node.id, surroundings);
+  return dataDirectory(dataDir, node.id, { env: process.env, launcher: findLauncher() });
 }
 
 /** Logs the most important events on stderr, for finding faults. */

@@ -1,65 +1,74 @@
 /**
- * Finds the *launcher* of a node: the process that starts and restarts all nodes of a run. That is
- * the parent, unless a wrapper script is between them, which is a new process at each start.
+ * Finds the *launcher* of a node: the test program that starts and restarts all nodes of a run.
+ * Wrapper scripts may stand between the two. A node that a person or any other program starts has
+ * no launcher.
  */
 
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
+import { realpathSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { type Ancestor, ancestors } from './ancestors.ts';
 
 export interface Launcher {
   readonly pid: number;
-  /** `maelstrom` is any Java virtual machine. `unknown` where `ps` does not work. */
-  readonly kind: 'maelstrom' | 'other' | 'unknown';
+  /**
+   * `bench` is also any other program that sets RAFTWRIGHT_RUN. `unknown` may be Maelstrom, on a
+   * system that does not show its processes.
+   */
+  readonly kind: 'maelstrom' | 'bench' | 'unknown';
 }
 
-interface Ancestor {
-  readonly pid: number;
-  readonly command: string;
+/** What a process can tell about its start. */
+export interface Origin {
+  /** The parent comes first. Empty if the system does not show them. */
+  readonly ancestors: Iterable<Ancestor>;
+  readonly parentPid: number;
+  readonly hasRunName: boolean;
+  /** Maelstrom starts its nodes there. */
+  readonly isInTemporaryDirectory: () => boolean;
 }
 
-const java = /(^|\/)java(\s|$)/;
-const tester = /(^|\/)(java\s.*maelstrom|raftwright test\s)/;
-const shell = /^(\S*\/)?(a|ba|da|fi|k|z)?sh\s/;
+/** The path of a program may have spaces, but a flag ends it: `sh -c /bin/java …` is a shell. */
+const java = /^(((?! -).)*\/)?java /;
+const bench = /^(((?! -).)*\/)?node(js)? (.*[/ ])?raftwright test /;
+const shell = /^(\S*\/)?(a|ba|da|fi|k|z)?sh /;
 
-/** Maelstrom waits 10 s for the answer to `init`. */
-const maxWaitMs = 3000;
+/** Any test has `--bin`. Leiningen hides the arguments, but names the project. */
+const maelstromArguments =
+  / (test (.* )?--bin[ =]|-Dmaelstrom\.version=|maelstrom\.core\b|-jar (\S*\/)?maelstrom[^/ ]*\.jar)/;
 
-export async function findLauncher(): Promise<Launcher> {
-  return launcherIn(await listProcesses(), process.ppid);
+let found: Launcher | null | undefined;
+
+/** The launcher of this process, or null. Only the first call searches. */
+export function findLauncher(): Launcher | null {
+  if (found !== undefined) return found;
+  found = launcherOf({
+    ancestors: ancestors(),
+    parentPid: process.ppid,
+    hasRunName: Boolean(process.env['RAFTWRIGHT_RUN']),
+    isInTemporaryDirectory,
+  });
+  return found;
 }
 
-/** @param table has a line for each process: its id, its parent's id, and its command */
-export function launcherIn(table: string, parentPid: number): Launcher {
-  const ancestors = ancestorsIn(table, parentPid);
-  const found =
-    ancestors.find(({ command }) => tester.test(command)) ??
-    ancestors.find(({ command }) => !shell.test(command));
-  if (found === undefined) return { pid: parentPid, kind: 'unknown' };
-  return { pid: found.pid, kind: java.test(found.command) ? 'maelstrom' : 'other' };
-}
-
-/** The nearest comes first. */
-function ancestorsIn(table: string, parentPid: number): Ancestor[] {
-  const rows = [...table.matchAll(/^ *(\d+) +(\d+) +(.*)$/gm)];
-  const unvisited = new Map(rows.map((row) => [Number(row[1]), row]));
-  const ancestors: Ancestor[] = [];
-  for (let pid = parentPid; unvisited.has(pid); ) {
-    const [, , parent, command = ''] = unvisited.get(pid) ?? [];
-    ancestors.push({ pid, command });
-    unvisited.delete(pid);
-    pid = Number(parent);
+export function launcherOf(origin: Origin): Launcher | null {
+  const others: Ancestor[] = [];
+  for (const { pid, command } of origin.ancestors) {
+    if (java.test(command) && maelstromArguments.test(command)) return { pid, kind: 'maelstrom' };
+    if (bench.test(command)) return { pid, kind: 'bench' };
+    others.push({ pid, command });
   }
-  return ancestors;
+  // A wrapper script is a new process at each start.
+  const pid = others.find(({ command }) => !shell.test(command))?.pid ?? origin.parentPid;
+  if (origin.hasRunName) return { pid, kind: 'bench' };
+  return others.length === 0 && origin.isInTemporaryDirectory() ? { pid, kind: 'unknown' } : null;
 }
 
-/** Empty when `ps` fails. The flags are those of POSIX, so Linux and macOS have them. */
-async function listProcesses(): Promise<string> {
-  const flags = ['-A', '-o', 'pid=', '-o', 'ppid=', '-o', 'args='];
-  // Other variables, such as COLUMNS, change the output.
-  const options = { env: { PATH: process.env['PATH'] }, timeout: maxWaitMs, maxBuffer: 2 ** 26 };
+/** Java on Linux ignores TMPDIR. */
+function isInTemporaryDirectory(): boolean {
   try {
-    return (await promisify(execFile)('ps', flags, options)).stdout;
+    const directory = realpathSync.native('.');
+    return directory === '/tmp' || directory === realpathSync.native(tmpdir());
   } catch {
-    return '';
+    return false;
   }
 }

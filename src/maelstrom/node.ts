@@ -137,7 +137,6 @@ export class MaelstromNode {
   readonly #endings: (() => void)[] = [];
   #identity: Identity | null = null;
   #isReady = false;
-  /** The `id` of the message `init`. */
   #initId = 0;
   /** Messages that arrived after `init`, but before the initializers are done. */
   readonly #early: MaelstromMessage[] = [];
@@ -175,10 +174,16 @@ export class MaelstromNode {
    *
    * Each `init` comes from a new client, and each test numbers its clients from c0. So the first
    * `init` of n nodes comes from one of the first n clients, and that of a restart from a client
-   * after those of the workload. (Maelstrom's db.clj, and client.clj, open!)
+   * after those of the workload. (Maelstrom's db.clj, and client.clj, open!) Outside a test,
+   * the name of the client means nothing, and neither does this value.
    */
   get isRestarted(): boolean {
     return this.#requireIdentity().isRestarted;
+  }
+
+  /** The `id` that Maelstrom's network has given to the message `init`; 0 if it has none. */
+  get initId(): number {
+    return this.#initId;
   }
 
   /** The size of the output that was not read yet, in bytes. */

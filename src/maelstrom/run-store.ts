@@ -13,7 +13,7 @@ import type { FileStore } from '../storage/file-store.ts';
 import { identityFile } from '../storage/identity.ts';
 import { unsyncedDisk } from '../storage/unsynced-disk.ts';
 import { errorCodes, RpcError } from './errors.ts';
-import type { Launcher } from './launcher.ts';
+import { findLauncher, type Launcher } from './launcher.ts';
 import type { MaelstromNode } from './node.ts';
 import { createNodeData, findNodeData, type Run, removeData, removeEndedRuns } from './run-data.ts';
 import { type StoredWorkload, workloadStore } from './workload-store.ts';
@@ -27,25 +27,38 @@ interface RunStore<Command> {
 /** Segments are filled before use, and most runs write little. */
 const segmentBytes = 1024 * 1024;
 
+/** Whether a test has killed the node earlier. A person may send a first `init` from any client. */
+export function isRestartedByTest(node: MaelstromNode): boolean {
+  return node.isRestarted && launcherFor(node) !== null;
+}
+
+/** An unknown launcher is not Maelstrom if it does not number its messages. */
+function launcherFor(node: MaelstromNode): Launcher | null {
+  const launcher = findLauncher();
+  return launcher?.kind === 'unknown' && node.isRestarted && node.initId === 0 ? null : launcher;
+}
+
 /**
- * Null if the data cannot be kept. Memory is enough until the node is killed.
+ * Null outside a test, or if the data cannot be kept. Memory is enough until the node is killed.
  *
  * @throws RpcError when a restarted node has lost its data, because it could break its promises
  */
 export async function storeForRun<Command>(
   node: MaelstromNode,
   workload: StoredWorkload<Command>,
-  launcher: Launcher,
 ): Promise<RunStore<Command> | null> {
+  const launcher = launcherFor(node);
+  if (launcher === null) {
+    node.log('data in memory, because no test has started this node');
+    return null;
+  }
   // Maelstrom may have inherited the variable, which is then the same in all its tests.
   const name = launcher.kind === 'maelstrom' ? '' : (process.env['RAFTWRIGHT_RUN'] ?? '');
   try {
     return await storeInFiles(node, workload, { launcherPid: launcher.pid, name });
   } catch (error) {
     const { message } = error as Error;
-    // People and other programs may choose any client for a first `init`.
-    const isTest = launcher.kind !== 'other' || name !== '';
-    if (node.isRestarted && isTest) throw refusal(node, message);
+    if (node.isRestarted) throw refusal(node, message);
     node.log(`WARNING: data in memory only, so the node cannot survive a kill: ${message}`);
     return null;
   }

@@ -41,12 +41,12 @@ import { outcomeReply } from './outcome-reply.ts';
 import { PauseWatch } from './pause-watch.ts';
 import { createPeerTransport, type PeerTransport, receivePeers } from './peer-transport.ts';
 import { measureProcessorLoad } from './processor-load.ts';
-import { storeForRun } from './run-store.ts';
+import { isRestartedByTest, storeForRun } from './run-store.ts';
 import type { RequestType, Workload } from './workload.ts';
 
 /** How a node runs a workload: its store, its time limits, and its observer. */
 export interface ServeOptions<Command, Query, Result, Machine> {
-  /** Default: a store that survives a kill of the node, and is removed after the run. */
+  /** Default: in a test, files that survive a kill and end with the run; otherwise memory. */
   readonly createStore?: () => ReplicaOptions<Command, Query, Result>['store'];
   /** The seed of the cluster. Each node derives its own seed from it. */
   readonly seed: number;
@@ -180,10 +180,10 @@ export function serveWorkload<
     observer.onMalformedPeerMessage?.(from, fault);
 
   node.onInit(async () => {
-    const launcher = options.createStore ? null : await findLauncher();
-    isUnderMaelstrom = options.isUnderMaelstrom ?? launcher?.kind === 'maelstrom';
-    const kept = launcher === null ? null : await storeForRun(node, workload, launcher);
-    const isRestarted = node.isRestarted || kept?.isFound === true;
+    isUnderMaelstrom =
+      options.isUnderMaelstrom ?? (!options.createStore && findLauncher()?.kind === 'maelstrom');
+    const kept = options.createStore ? null : await storeForRun(node, workload);
+    const isRestarted = isRestartedByTest(node) || kept?.isFound === true;
     if (!isRestarted && options.warmUp) await options.warmUp();
     const store = kept?.store ?? options.createStore?.() ?? new MemoryStore();
     if (isRestarted && store instanceof MemoryStore) node.log(amnesia);

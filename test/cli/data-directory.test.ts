@@ -3,16 +3,14 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { dataDirectory } from '../../src/cli/data-directory.ts';
 
-const byItself = { env: {}, parentPid: process.pid };
-
-/** Newer versions of Node.js do not name their process after its program. */
-const asJava = `process.title = 'java';`;
+const byItself = { env: {}, launcher: null };
+const under = (pid = 0) => ({ env: {}, launcher: { pid, kind: 'maelstrom' } }) as const;
 
 function directory(t: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), 'raftwright-data-'));
@@ -20,10 +18,9 @@ function directory(t: TestContext): string {
   return path;
 }
 
-test('a node that is started by itself finds its data again, under any parent process', () => {
+test('a node that is started by itself finds its data again', () => {
   const path = dataDirectory('/data', 'n1', byItself);
   assert.equal(path, '/data/n1');
-  assert.equal(dataDirectory('/data', 'n1', { env: {}, parentPid: process.ppid }), path);
 });
 
 test('a run that names itself keeps its nodes apart from those of other runs', () => {
@@ -45,19 +42,17 @@ test('no name leads out of the directory, and different names to different ones'
 test('under Maelstrom, a Java virtual machine, each of its processes is a run', {
   skip: existsSync('/proc/self/stat') ? false : 'only /proc tells what a process is',
 }, async (t) => {
-  const java = join(directory(t), 'java');
-  symlinkSync(process.execPath, java);
   const start = async (): Promise<string> => {
-    const maelstrom = spawn(java, [
+    const maelstrom = spawn(process.execPath, [
       '-e',
-      `${asJava} setInterval(() => {}, 1000); console.log('up')`,
+      `setInterval(() => {}, 1000); console.log('up')`,
     ]);
     t.after(() => maelstrom.kill('SIGKILL'));
     await once(maelstrom.stdout, 'data');
     const parentPid = maelstrom.pid ?? 0;
-    const path = dataDirectory('/data', 'n1', { env: {}, parentPid });
+    const path = dataDirectory('/data', 'n1', under(parentPid));
     assert.match(path, new RegExp(`^/data/maelstrom-${parentPid}-[0-9]+/n1$`));
-    assert.equal(dataDirectory('/data', 'n1', { env: {}, parentPid }), path);
+    assert.equal(dataDirectory('/data', 'n1', under(parentPid)), path);
     return path;
   };
   assert.notEqual(await start(), await start());
@@ -67,12 +62,10 @@ test('a Maelstrom that runs several tests keeps their data apart, and a killed n
   skip: existsSync('/proc/self/stat') ? false : 'only /proc tells which files are open',
 }, async (t) => {
   const base = directory(t);
-  const java = join(base, 'java');
-  symlinkSync(process.execPath, java);
   // Opens and closes the logs of nodes as it is told, as Maelstrom does.
-  const maelstrom = spawn(java, [
+  const maelstrom = spawn(process.execPath, [
     '-e',
-    `${asJava} const fs = require('node:fs');
+    `const fs = require('node:fs');
     const open = new Map();
     require('node:readline').createInterface({ input: process.stdin }).on('line', (path) => {
       if (open.has(path)) fs.closeSync(open.get(path));
@@ -90,8 +83,7 @@ test('a Maelstrom that runs several tests keeps their data apart, and a killed n
     maelstrom.stdin.write(`${path}\n`);
     await once(maelstrom.stdout, 'data');
   };
-  const found = (node: string): string =>
-    dataDirectory('/data', node, { env: {}, parentPid: maelstrom.pid ?? 0 });
+  const found = (node: string): string => dataDirectory('/data', node, under(maelstrom.pid));
 
   const [one, two] = ['20261221T100000.000Z', '20261221T100130.500Z'];
   await toggle(log(one, 'n1'));

@@ -55,14 +55,14 @@ test('a new node warms up before it answers, and a restarted one does not', asyn
   }
 });
 
-test('under a parent named java, seven nodes warm up by themselves, and more do not', {
+test('under Maelstrom, seven nodes warm up by themselves, and more do not', {
   skip: existsSync('/proc/self/stat') ? false : 'only /proc tells what a process is',
 }, (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-warm-up-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const java = join(directory, 'java');
   symlinkSync(process.execPath, java);
-  const startsNode = `process.title = 'java'; require('node:child_process').spawnSync(process.argv[1], ['--request-timeout=60000'], { stdio: 'inherit' })`;
+  const startsNode = `process.title = 'java -jar maelstrom.jar'; require('node:child_process').spawnSync(process.argv[1], ['--request-timeout=60000'], { stdio: 'inherit' })`;
   for (const size of [7, 8]) {
     const node_ids = Array.from({ length: size }, (_, position) => `n${position}`);
     const input = message({ type: 'init', msg_id: 1, node_id: 'n0', node_ids }, 'c0');

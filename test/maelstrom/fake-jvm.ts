@@ -4,15 +4,18 @@
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { createInterface } from 'node:readline';
 
-process.title = 'java maelstrom';
+process.title = 'java -jar maelstrom.jar';
+const cwd = process.platform === 'linux' || !existsSync(tmpdir()) ? '/tmp' : tmpdir();
 let node: ChildProcess | undefined;
 
 for await (const line of createInterface({ input: process.stdin })) {
   if (line.startsWith('[')) {
     const [file = '', ...args] = JSON.parse(line) as string[];
-    node = spawn(file, args, { stdio: ['pipe', 'inherit', 'inherit'] });
+    node = spawn(file, args, { cwd, stdio: ['pipe', 'inherit', 'inherit'] });
     node.stdin?.on('error', () => {});
     node.on('exit', () => process.stdout.write('\nended\n'));
   } else if (line === 'kill') node?.kill('SIGKILL');

@@ -1,36 +1,64 @@
-/** The launcher of a node is found in the table that `ps` prints. */
+/** Only a test program is a launcher. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Launcher, launcherIn } from '../../src/maelstrom/launcher.ts';
+import { type Launcher, launcherOf, type Origin } from '../../src/maelstrom/launcher.ts';
 
 /** The parent comes first, and has the id 100; its parent has 99. */
-function launcherAmong(...commands: readonly string[]): Launcher {
-  const rows = commands.map((command, at) => `  ${100 - at}    ${99 - at} ${command}\n`);
-  return launcherIn(`    7     1 java -jar another/maelstrom.jar\n${rows.join('')}`, 100);
+function launcherAmong(commands: readonly string[], more: Partial<Origin> = {}): Launcher | null {
+  const ancestors = commands.map((command, at) => ({ pid: 100 - at, command }));
+  return launcherOf({
+    ancestors,
+    parentPid: 100,
+    hasRunName: false,
+    isInTemporaryDirectory: () => true,
+    ...more,
+  });
 }
 
 const maelstrom = '/usr/bin/java -Djava.awt.headless=true -jar lib/maelstrom.jar test -w lin-kv';
 
-test('Maelstrom is found behind any wrapper', () => {
-  assert.deepEqual(launcherAmong(maelstrom, '-zsh'), { pid: 100, kind: 'maelstrom' });
-  const behind = launcherAmong('sh -c lin-kv', 'npm exec lin-kv', 'python3 wrap.py', maelstrom);
-  assert.deepEqual(behind, { pid: 97, kind: 'maelstrom' });
+test('Maelstrom is found behind any wrapper, however it was started', () => {
+  for (const command of [
+    maelstrom,
+    'java -cp classes maelstrom.core test',
+    '/My Tools/bin/java -jar /My Tools/renamed.jar test -w lin-kv --bin wrap.py',
+    'java -classpath src -Dmaelstrom.version=0.2.4 clojure.main -i /tmp/form-init1.clj',
+  ]) {
+    assert.deepEqual(launcherAmong([command, '-zsh']), { pid: 100, kind: 'maelstrom' });
+    const behind = launcherAmong(['sh -c lin-kv', 'npm exec lin-kv', 'python3 wrap.py', command]);
+    assert.deepEqual(behind, { pid: 97, kind: 'maelstrom' });
+  }
 });
 
 test('the bench is found behind any wrapper, also when Java has started it', () => {
   const bench = 'node bin/raftwright test --bin wrap.py';
-  const found = launcherAmong('python3 wrap.py', bench, 'java -jar ide.jar maelstrom');
-  assert.deepEqual(found, { pid: 99, kind: 'other' });
+  const found = launcherAmong(['python3 wrap.py', bench, 'java -jar ide.jar maelstrom']);
+  assert.deepEqual(found, { pid: 99, kind: 'bench' });
 });
 
-test('any other program is the launcher, unless it is a shell script', () => {
-  const found = launcherAmong('/bin/sh ./wrap', 'bash wrap', 'python3 test.py', 'java -jar ci.jar');
-  assert.deepEqual(found, { pid: 98, kind: 'other' });
-  assert.deepEqual(launcherAmong('-bash', 'tmux'), { pid: 100, kind: 'other' });
+test('any program that names its run is a launcher, unless it is a shell script', () => {
+  const commands = ['/bin/sh ./wrap', 'bash wrap', 'python3 test.py', 'java -jar ci.jar'];
+  assert.deepEqual(launcherAmong(commands, { hasRunName: true }), { pid: 98, kind: 'bench' });
+  assert.deepEqual(launcherAmong([], { hasRunName: true }), { pid: 100, kind: 'bench' });
 });
 
-test('without a table, it is the parent', () => {
-  assert.deepEqual(launcherIn('', 100), { pid: 100, kind: 'unknown' });
-  assert.deepEqual(launcherIn('0 0 sh kernel\n', 0), { pid: 0, kind: 'unknown' });
+test('a shell, a script and an IDE are no launchers, even if they mention one', () => {
+  const ide = '/opt/idea/jbr/bin/java -cp lib/app.jar com.intellij.idea.Main /home/ada/maelstrom';
+  for (const commands of [
+    ['-bash', 'tmux'],
+    ['bash try.sh', 'python3 try.py', '-zsh'],
+    ['/bin/bash -i', ide],
+    [ide],
+    ['java -jar /home/ada/maelstrom/editor.jar'],
+    [`bash -c ${maelstrom}; bin/lin-kv < lines`],
+    ['sh -c /usr/bin/node bin/raftwright test --bin bin/lin-kv; bin/lin-kv < lines'],
+  ]) {
+    assert.equal(launcherAmong(commands), null, commands.join());
+  }
+});
+
+test('a hidden parent may be Maelstrom only in the temporary directory', () => {
+  assert.deepEqual(launcherAmong([]), { pid: 100, kind: 'unknown' });
+  assert.equal(launcherAmong([], { isInTemporaryDirectory: () => false }), null);
 });

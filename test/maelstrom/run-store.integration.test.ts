@@ -62,7 +62,7 @@ class Jvm {
   }
 
   send(body: object, src = 'c2'): number {
-    const message = { src, dest: 'n0', body: { ...body, msg_id: ++this.#msgId } };
+    const message = { id: this.#msgId, src, dest: 'n0', body: { ...body, msg_id: ++this.#msgId } };
     this.child.write(`${JSON.stringify(message)}\n`);
     return this.#msgId;
   }
@@ -165,8 +165,8 @@ test('the data of a run in another container is not removed', async (t) => {
   assert.ok(existsSync(foreign));
 });
 
-test('it needs neither ps nor /proc', async (t) => {
-  const tmp = temporary(t);
+/** The environment of a node on a system without /proc, such as macOS. */
+function withoutProc(tmp: string): Record<string, string> {
   const noProc = join(tmp, 'no-proc.cjs');
   writeFileSync(
     noProc,
@@ -177,7 +177,12 @@ test('it needs neither ps nor /proc', async (t) => {
     }
     require('node:module').syncBuiltinESMExports();`,
   );
-  const jvm = await withValue(t, 7, { TMPDIR: tmp, PATH: tmp, NODE_OPTIONS: `-r "${noProc}"` });
+  return { TMPDIR: tmp, NODE_OPTIONS: `-r "${noProc}"` };
+}
+
+test('it needs neither ps nor /proc', async (t) => {
+  const tmp = temporary(t);
+  const jvm = await withValue(t, 7, { ...withoutProc(tmp), PATH: tmp });
   assert.equal(await jvm.valueAfterKill(), 7);
   await jvm.kill();
   await jvm.start();
@@ -188,8 +193,10 @@ test('a wrapper script need not use exec', {
   skip: existsSync('/bin/ps') ? false : 'only ps tells the parent of another process',
 }, async (t) => {
   const wrapped = ['/bin/sh', '-c', '"$@"; true', 'wrapper', ...linKv];
-  const jvm = await withValue(t, 7, { TMPDIR: temporary(t) }, wrapped);
-  assert.equal(await jvm.valueAfterKill(), 7);
+  for (const env of [{ TMPDIR: temporary(t) }, withoutProc(temporary(t))]) {
+    const jvm = await withValue(t, 7, env, wrapped);
+    assert.equal(await jvm.valueAfterKill(), 7);
+  }
 });
 
 test('a machine of your own keeps its data too', async (t) => {
@@ -272,16 +279,31 @@ test('with --in-memory, a node writes nothing, and warns after a restart', async
   assert.deepEqual(readdirSync(tmp), []);
 });
 
-test('lines that a person pipes into a node twice meet an empty node twice', async (t) => {
-  const tmp = temporary(t);
-  for (const src of ['c0', 'c0', 'c1', 'c1', 'c9', 'c9', 'me', 'me']) {
-    if (src === 'c9') rmSync(rootIn(tmp), { recursive: true, force: true });
-    const node = new Child(process.execPath, linKv.slice(1), { TMPDIR: tmp });
-    for (const [msg_id, body] of [init, read, write(1)].entries()) {
-      node.write(`${JSON.stringify({ src, dest: 'n0', body: { ...body, msg_id } })}\n`);
-      await node.until(({ lines }) => lines.length > msg_id);
+const systems: { readonly [name: string]: (tmp: string) => Record<string, string> } = {
+  'on this system': (tmp) => ({ TMPDIR: tmp }),
+  'without /proc': withoutProc,
+  'without /proc and ps': (tmp) => ({ ...withoutProc(tmp), PATH: tmp }),
+};
+
+for (const [system, envOf] of Object.entries(systems)) {
+  test(`${system}, each node that a person starts is empty, whichever client sends init`, async (t) => {
+    const env = envOf(temporary(t));
+    for (const directory of ['/', '$TMPDIR']) {
+      for (const src of ['c0', 'c1', 'c2', 'c2', 'me']) {
+        const node = new Child(
+          '/bin/sh',
+          ['-c', `cd "${directory}"; exec "$@"`, 'sh', ...linKv],
+          env,
+        );
+        for (const [msg_id, body] of [init, read, write(1)].entries()) {
+          node.write(`${JSON.stringify({ src, dest: 'n0', body: { ...body, msg_id } })}\n`);
+          await node.until(({ lines }) => lines.length > msg_id);
+        }
+        node.process.stdin.end();
+        const { stdout, stderr } = await node.ended;
+        assert.match(stdout, /init_ok.*"code":20.*write_ok/s, src);
+        assert.doesNotMatch(stderr, /WARNING|warmed up/);
+      }
     }
-    node.process.stdin.end();
-    assert.match((await node.ended).stdout, /init_ok.*"code":20.*write_ok/s, src);
-  }
-});
+  });
+}

@@ -62,7 +62,7 @@ export async function watchNode(flags: NodeFlags): Promise<Watching> {
 }
 
 async function findRun(node: MaelstromNode, wish: NodeFlags['metricsSamples']): Promise<TestRun> {
-  const { pid, kind } = await findLauncher();
+  const { pid, kind } = findLauncher() ?? { pid: process.ppid, kind: null };
   const named = wish === 'off' ? null : wish;
   const results = kind === 'maelstrom' ? (resultsByProc(pid) ?? (await resultsByLsof(pid))) : null;
   if (results !== null) {

@@ -135,6 +135,7 @@ export class MaelstromNode {
   readonly #rpcs = new Map<number, PendingRpc>();
   readonly #initializers: (() => void | Promise<void>)[] = [];
   readonly #endings: (() => void)[] = [];
+  #explain: (error: RpcError, body: Body) => RpcError = (error) => error;
   #identity: Identity | null = null;
   #isReady = false;
   #initId = 0;
@@ -206,6 +207,11 @@ export class MaelstromNode {
     if (type === 'init') throw new Error('init is answered by the node itself; use onInit');
     if (this.#handlers.has(type)) throw new Error(`there is a handler for ${type} already`);
     this.#handlers.set(type, handler as unknown as Handler);
+  }
+
+  /** After `init`, lets `explain` replace the error 10 for a type that has no handler. */
+  onUnknownType(explain: (error: RpcError, body: Body) => RpcError): void {
+    this.#explain = explain;
   }
 
   /** Writes a line to the log, after the node's name. Throws before `init` has arrived. */
@@ -308,8 +314,11 @@ export class MaelstromNode {
     this.#observer.onReceived?.(handler === undefined ? null : type);
     const replyTo = body.msg_id === undefined ? null : { to: src, from: dest, msgId: body.msg_id };
     if (handler === undefined) {
-      const text = `unknown type: ${beginning(type)}`;
-      return this.#replyError(replyTo, new RpcError(errorCodes.notSupported, text));
+      const error = new RpcError(errorCodes.notSupported, `unknown type: ${beginning(type)}`);
+      return this.#replyError(
+        replyTo,
+        this.#identity === null ? error : this.#explain(error, body),
+      );
     }
     if (!this.#isReady && type !== 'init') {
       const mayWait = this.#identity !== null && this.#early.length < maxEarlyMessages;

@@ -43,6 +43,7 @@ import { createPeerTransport, type PeerTransport, receivePeers } from './peer-tr
 import { measureProcessorLoad } from './processor-load.ts';
 import { isRestartedByTest, storeForRun } from './run-store.ts';
 import type { RequestType, Workload } from './workload.ts';
+import { createAdviser } from './wrong-workload.ts';
 
 /** How a node runs a workload: its store, its time limits, and its observer. */
 export interface ServeOptions<Command, Query, Result, Machine> {
@@ -229,6 +230,8 @@ export function serveWorkload<
       .submit(asked, requestTimeoutMs, bytes)
       .then((outcome) => outcomeReply(outcome, toReply));
   };
+  const advise = createAdviser(workload.name, (line) => node.log(line));
+  node.onUnknownType(advise);
   for (const [type, request] of Object.entries(workload.requests)) {
     node.handle(type, async (body, { isOlderThanInit }) => {
       // The node cannot tell for how long it was down.
@@ -244,7 +247,7 @@ export function serveWorkload<
         return isTooLate(clock.now() - sentMs) ? undefined : reply;
       } catch (error) {
         ended(error instanceof RpcError ? error.code : errorCodes.crash);
-        throw error;
+        throw error instanceof RpcError ? advise(error, body) : error;
       }
     });
   }

@@ -11,7 +11,9 @@ import { join } from 'node:path';
 import type { SessionCommand } from '../machine/session-command.ts';
 import type { FileStore } from '../storage/file-store.ts';
 import { identityFile } from '../storage/identity.ts';
+import type { Store } from '../storage/store.ts';
 import { unsyncedDisk } from '../storage/unsynced-disk.ts';
+import { withLoading } from '../storage/with-loading.ts';
 import { errorCodes, RpcError } from './errors.ts';
 import { findLauncher, type Launcher } from './launcher.ts';
 import type { MaelstromNode } from './node.ts';
@@ -19,7 +21,7 @@ import { createNodeData, findNodeData, type Run, removeData, removeEndedRuns } f
 import { type StoredWorkload, workloadStore } from './workload-store.ts';
 
 interface RunStore<Command> {
-  readonly store: FileStore<SessionCommand<Command>>;
+  readonly store: Store<SessionCommand<Command>>;
   /** Whether an earlier start of the node has created it. */
   readonly isFound: boolean;
 }
@@ -69,13 +71,13 @@ async function storeInFiles<Command>(
   workload: StoredWorkload<Command>,
   run: Run,
 ): Promise<RunStore<Command>> {
-  const storeAt = (path: string): FileStore<SessionCommand<Command>> =>
-    workloadStore(node, workload, { disk: unsyncedDisk(path), segmentBytes });
   const found = earlierData(node, run);
-  const path = found ?? (await newData(node, run, storeAt));
+  if (found === null) removeEndedRuns();
+  const path = found ?? createNodeData(run, node.id);
+  const files = workloadStore(node, workload, { disk: unsyncedDisk(path), segmentBytes });
+  const store = found === null ? await created(files, path) : files;
   node.log(`data in ${path}`);
-  const store = storeAt(path);
-  node.onEnd(() => void store.close().catch(() => {}));
+  node.onEnd(() => void files.close().catch(() => {}));
   return { store, isFound: found !== null };
 }
 
@@ -88,18 +90,10 @@ function earlierData(node: MaelstromNode, run: Run): string | null {
 }
 
 /** Creates the store at once, so that a kill during the warm-up leaves one. */
-async function newData<Command>(
-  node: MaelstromNode,
-  run: Run,
-  storeAt: (path: string) => FileStore<Command>,
-): Promise<string> {
-  removeEndedRuns();
-  const path = createNodeData(run, node.id);
+async function created<Command>(store: FileStore<Command>, path: string): Promise<Store<Command>> {
   try {
-    const store = storeAt(path);
-    await store.loadLog();
-    await store.close();
-    return path;
+    const empty = await store.load();
+    return withLoading(store, { load: async () => empty });
   } catch (error) {
     removeData(path);
     throw error;

@@ -44,10 +44,14 @@ function createDivision(): Step<number> {
   /** At 256 k + b, the contribution of a byte b that is followed by k others. */
   const tables = new Int32Array(8 * 256);
   const entry = (k: number, byte: number): number => tables[256 * k + (byte & 0xff)] as number;
-  for (let at = 0; at < tables.length; at++) {
-    let crc = at < 256 ? at : (tables[at - 256] as number);
+  for (let byte = 0; byte < 256; byte++) {
+    let crc = byte;
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ polynomial : crc >>> 1;
-    tables[at] = crc;
+    tables[byte] = crc;
+  }
+  for (let at = 256; at < tables.length; at++) {
+    const crc = tables[at - 256] as number;
+    tables[at] = (tables[crc & 0xff] as number) ^ (crc >>> 8);
   }
   return (data, start, end, before) => {
     let crc = before | 0;

@@ -147,9 +147,15 @@ function isZero(bytes: Buffer, start: number, end: number): boolean {
   return true;
 }
 
+const blank = Buffer.alloc(4096);
+
 /** The position of the last byte from `offset` on that is not 0, or -1. */
 export function lastNonZero(bytes: Buffer, offset: number): number {
-  let at = bytes.length - 1;
-  while (at >= offset && bytes[at] === 0) at--;
-  return at >= offset ? at : -1;
+  // Most of a new segment is blank, and a comparison is much faster than a loop over bytes.
+  for (let end = bytes.length; end > offset; end -= blank.length) {
+    const start = Math.max(offset, end - blank.length);
+    if (bytes.compare(blank, 0, end - start, start, end) === 0) continue;
+    return start + bytes.subarray(start, end).findLastIndex((byte) => byte !== 0);
+  }
+  return -1;
 }

@@ -27,6 +27,11 @@ export function readChunks(
   return (input ?? process.stdin).on('data', onChunk);
 }
 
+/** Checks the descriptor first, because `process.stdin` throws while `readChunks` reads its pipe. */
+export function isStdin(input: Readable | undefined): boolean {
+  return input === undefined || ('fd' in input && input.fd === stdinFd && input === process.stdin);
+}
+
 function isPipe(fd: number): boolean {
   const stat = fstatSync(fd);
   return stat.isFIFO() || stat.isSocket();

@@ -8,7 +8,7 @@ import { checkOptionalsOf, checkOptionsOf, type OptionKinds } from '../common/op
 import { type Cancel, type Clock, realClock } from '../replica/index.ts';
 import { errorCodes, malformed, RpcError } from './errors.ts';
 import { beginning, FaultLog } from './fault-log.ts';
-import { readChunks } from './input.ts';
+import { isStdin, readChunks } from './input.ts';
 import { logToStderr } from './log-line.ts';
 import { type Body, checkNodeIds, type MaelstromMessage, type ReturnAddress } from './message.ts';
 import { MessageReader, type Received } from './message-reader.ts';
@@ -279,7 +279,7 @@ export class MaelstromNode {
     });
     await this.#inTime((taken) => this.#writer.flush(taken));
     for (const action of this.#endings) action();
-    if (input === undefined || input === process.stdin) process.exit(0);
+    if (isStdin(input)) process.exit(0);
   }
 
   /** Resolves when `begin` has finished, or after the time limit. */

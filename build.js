@@ -2,7 +2,9 @@
 
 import { readFile, rm } from 'node:fs/promises';
 import { dirname, posix, relative, resolve, sep } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
+import { saveBytecode } from './dist/src/cli/compiled-bundle.js';
 
 const programs = resolve('dist/programs');
 
@@ -51,10 +53,13 @@ await build({
 // The names of shared chunks change with their content.
 await rm(programs, { recursive: true, force: true });
 
+const forNode = { bundle: true, platform: 'node', target: 'node20.19', logLevel: 'warning' };
+
 await build({
+  ...forNode,
   entryPoints: {
     raftwright: 'dist/src/main.js',
-    'raft-node': 'dist/src/cli/raft-node.js',
+    'raft-node-modules': 'dist/src/cli/raft-node.js',
     'maelstrom-presets': 'dist/src/lab/cli/maelstrom-presets/main.js',
     'member-thread': 'dist/src/store/thread/main.js',
     'short-raft': 'dist/course/raft.js',
@@ -63,14 +68,39 @@ await build({
     'jumping-clock': 'dist/src/lab/store/jumping-clock.js',
     'failing-disk': 'dist/src/lab/store/failing-disk.js',
   },
-  bundle: true,
   // Each command of `raftwright` stays a file of its own.
   splitting: true,
   format: 'esm',
   inject: ['node-globals.js'],
-  platform: 'node',
-  target: 'node20.19',
   outdir: programs,
   plugins: [version, urls],
-  logLevel: 'warning',
+});
+
+// A test starts many nodes at once. So a node is also built as one file, and compiled in advance.
+// The package leaves that out, because bytecode fits only one version of Node.js.
+const nodeBundle = resolve(programs, 'raft-node.cjs');
+
+await build({
+  ...forNode,
+  entryPoints: ['dist/src/cli/raft-node.js'],
+  format: 'cjs',
+  define: { 'import.meta.url': 'bundleUrl' },
+  supported: { 'dynamic-import': false },
+  outfile: nodeBundle,
+  plugins: [version, urls],
+});
+saveBytecode(pathToFileURL(nodeBundle));
+
+await build({
+  ...forNode,
+  stdin: {
+    contents: `import { runBundle } from './dist/src/cli/compiled-bundle.js';
+      const bundle = new URL('raft-node.cjs', import.meta.url);
+      const hasBundle = process.getBuiltinModule('node:fs').existsSync(bundle);
+      export const { main } = hasBundle ? runBundle(bundle) : await import('./raft-node-modules.js');`,
+    resolveDir: '.',
+  },
+  external: ['./raft-node-modules.js'],
+  format: 'esm',
+  outfile: resolve(programs, 'raft-node.js'),
 });

@@ -25,7 +25,6 @@ import { watchNode } from './watching/watch-node.ts';
 type AnyServeOptions = ServeOptions<unknown, unknown, unknown, unknown>;
 
 export async function main(program: NodeProgram, args: readonly string[]): Promise<void> {
-  tuneGarbageCollector();
   try {
     const flags = parseNodeFlags(program, args, process.env);
     if (typeof flags === 'string') process.stdout.write(flags);
@@ -53,6 +52,8 @@ async function serve(flags: NodeFlags): Promise<void> {
     warmUp: () => warmUp(node, flags),
   });
   node.onInit(() => watching.start(node));
+  // Last, because Node.js must compile each of its own modules that it loads after V8's flags have changed.
+  node.onInit(tuneGarbageCollector);
   await node.run();
 }
 
@@ -99,6 +100,7 @@ async function warmUp(node: MaelstromNode, flags: NodeFlags): Promise<void> {
   const leftMs = (warmUpMs ?? defaultMs) - realClock.now(); // measured from the process's start
   if (isRestarted || leftMs <= 0) return;
   const startMs = realClock.now();
+  tuneGarbageCollector();
   await rehearse(leftMs, (practising) => {
     const sampler = new Sampler({ clock: realClock, startedMs: 0, onSample: () => {} });
     practising.onEnd(() => sampler.stop());

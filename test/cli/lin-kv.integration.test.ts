@@ -78,6 +78,16 @@ test('under Maelstrom, seven nodes warm up by themselves, and more do not', {
   }
 });
 
+test('only a node with --metrics-port loads HTTP', () => {
+  const report =
+    'data:text/javascript,process.on("exit", () => console.error(process.moduleLoadList.join()))';
+  const input = message({ type: 'init', msg_id: 1, node_id: 'n0', node_ids: ['n0'] }, 'c0');
+  for (const flags of [[], ['--metrics-port=0']]) {
+    const { stderr } = spawnSync(process.execPath, ['--import', report, bin, ...flags], { input });
+    assert.equal(stderr.includes('_http_server'), flags.length > 0);
+  }
+});
+
 test('a reader that goes away ends the process quietly', async () => {
   const child = await start();
   child.process.stdout.destroy();

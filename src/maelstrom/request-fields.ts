@@ -3,7 +3,6 @@
 import { canonicalJson, ExactNumber, isJsonObject, type Json } from '../machine/json.ts';
 import { malformed } from './errors.ts';
 import type { Body } from './message.ts';
-import type { Asked } from './workload.ts';
 
 /**
  * Any JSON value, including null.
@@ -57,10 +56,4 @@ export function asString(value: Json, name: string): string {
 function asDouble(exact: ExactNumber): number {
   const double = Number(exact.text) + 0;
   return canonicalJson(double) === canonicalJson(exact) ? double : Number.NaN;
-}
-
-/** The query for a `read` of a whole machine. A client that names a key expects another answer. */
-export function wholeRead(body: Body): Asked<never, { readonly kind: 'read' }> {
-  if ('key' in body) throw malformed('read takes no key');
-  return { kind: 'query', query: { kind: 'read' } };
 }

@@ -59,7 +59,7 @@ async function answerAfter(
 ): Promise<unknown> {
   const options = requestTimeoutMs === undefined ? {} : { requestTimeoutMs };
   const node = await start(workload, ['n0', 'n1', 'n2'], options);
-  node.ask(2, workload === 'lin-kv' ? { key: 1 } : {});
+  node.ask(2, { key: 1 });
   await node.wait(100);
   node.standStill(standstillMs);
   await node.wait(100);

@@ -61,7 +61,9 @@ for (const { name, requests: own } of workloads) {
     const untried = new Set(Object.keys(own));
     for (const [body, ...names] of requests) {
       const answer = await ask(body);
-      if (names.includes(name)) {
+      // Sets and counters ignore a key, like any other field that they do not know.
+      const ignoresKey = body.type === 'read' && 'read' in own && name !== 'lin-kv';
+      if (names.includes(name) || ignoresKey) {
         assert.equal(answer?.type, `${body.type}_ok`);
         untried.delete(body.type);
       } else {

@@ -10,7 +10,7 @@ import {
 import { errorCodes, malformed } from '../errors.ts';
 import type { Reply } from '../node.ts';
 import { errorReply } from '../outcome-reply.ts';
-import { integerField, wholeRead } from '../request-fields.ts';
+import { integerField } from '../request-fields.ts';
 import type { Workload } from '../workload.ts';
 
 export type CounterWorkload = Workload<
@@ -36,7 +36,7 @@ export function counter(name: string, mayShrink: boolean): CounterWorkload {
         codes: [errorCodes.preconditionFailed],
       },
       read: {
-        toOperation: wholeRead,
+        toOperation: () => ({ kind: 'query', query: { kind: 'read' } }),
         toReply: (result) => toReply(result, 'read_ok'),
       },
     },

@@ -11,7 +11,7 @@ import {
 import { malformed } from '../errors.ts';
 import { beginning } from '../fault-log.ts';
 import type { Body } from '../message.ts';
-import { asString, field, membersField, wholeRead } from '../request-fields.ts';
+import { asString, field, membersField } from '../request-fields.ts';
 import type { Asked, RequestType, Workload } from '../workload.ts';
 
 export type SetWorkload = Workload<AddElement, ReadSet, SetResult, readonly Json[], SetMachine>;
@@ -31,7 +31,7 @@ export function adding(type: string, name: string): SetRequest {
 /** @param name the field for all elements */
 export function reading(name: string): SetRequest {
   return {
-    toOperation: wholeRead,
+    toOperation: () => ({ kind: 'query', query: { kind: 'read' } }),
     toReply: (result) => ({
       type: 'read_ok',
       [name]: result.kind === 'elements' ? result.elements : [],

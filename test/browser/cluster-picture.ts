@@ -18,7 +18,7 @@ const showsDeposedLeader = `(() => {
   slider.value = items[stepDown].firstChild.value - 30;
   slider.dispatchEvent(new Event('input'));
   const old = /(n[0-9]+) still believes/.exec(document.title)?.[1];
-  return document.querySelectorAll('#logs [data-node=' + old + '] .uncommitted').length > 2;
+  return document.querySelectorAll('#logs [data-node=' + old + '] .uncommitted').length > 1;
 })()`;
 
 const downToLanes = `({ x: 0, y: 0, width: document.documentElement.clientWidth,

@@ -84,10 +84,6 @@ test(
     await later.until(says('#story', `\\d+ uncommitted entries of ${old} were replaced`));
     await cluster.ask('n0', { type: 'read', key: 'none' });
     await later.until(says('#answers', 'ok1answered no'));
-    const guide = await fetch(
-      await later.evaluate<string>(`document.querySelector('#story a').href`),
-    );
-    assert.match(await guide.text(), /Terms and elections/);
     await later.click('#picture [data-node=n0] circle');
     await later.until(`document.querySelector('#head h1')?.textContent === 'n0'`);
   },
@@ -110,6 +106,7 @@ test(
     const shows = (words: string): string =>
       has(`#picture [data-node=${home}][data-tip*="${words}"]`);
 
+    await page.until(has('#story a[href^=blob]'));
     cluster.processes.pause([home]);
     await page.until(shows('paused'));
     await page.until(() =>
@@ -128,6 +125,10 @@ test(
     await page.until(
       `!document.querySelector('#silence').hidden && ${says('#silence', 'raftwright report')}`,
     );
+    const guide = await browser.open(
+      await page.evaluate(`document.querySelector('#story a').href`),
+    );
+    await guide.until(has('h2:target'));
   },
 );
 
@@ -152,13 +153,19 @@ test('25 nodes fit, and their names stay text', options, async (t) => {
   const head = { servedBy: '', run: '', nowMs: someSample.atMs + 9000, members };
   const samples = members.slice(2).map(({ node }) => ({ ...someSample, node }));
   const body = [head, ...samples].map((line) => JSON.stringify(line)).join('\n');
-  const server = await serveWithRoutes(new Map([['cluster', () => textReply(200, body)]]), {
-    registry: new Registry(),
-    page: renderClusterPage,
-    basePort: 0,
-    position: 0,
-    log: () => {},
-  });
+  const server = await serveWithRoutes(
+    new Map([
+      ['cluster', () => textReply(200, body)],
+      ['guide.html', () => textReply(200, '')],
+    ]),
+    {
+      registry: new Registry(),
+      page: renderClusterPage,
+      basePort: 0,
+      position: 0,
+      log: () => {},
+    },
+  );
   t.after(() => server?.close());
   const page = await browser.open(`http://127.0.0.1:${server?.port}/`, {
     width: 390,

@@ -38,6 +38,13 @@ const drawn = new WeakMap<EventTarget, { readonly plot: Plot; readonly brush: Br
 let scene: Scene | null = null;
 /** Null while the page follows the present. */
 let heldMs: number | null = null;
+let guideUrl = 'guide.html';
+
+/** Copies the guide into the browser, so that its links work after the node has ended. */
+async function keepGuide(): Promise<void> {
+  const response = await fetch(guideUrl);
+  if (response.ok) guideUrl = URL.createObjectURL(await response.blob());
+}
 
 async function watch(): Promise<never> {
   for (;;) {
@@ -84,7 +91,7 @@ function show(): void {
   element('h1').textContent = headline(nodes);
   document.title = `${headline(nodes)} · raftwright`;
   element('#live').textContent = heldMs === null ? 'Hold' : 'Back to now';
-  momentView.show({ atMs, range, nodes, story });
+  momentView.show({ atMs, range, nodes, story, guideUrl });
   showPlots(scene, atMs);
 }
 
@@ -168,4 +175,5 @@ addEventListener('resize', show);
 matchMedia('(prefers-color-scheme: dark)').addEventListener('change', show);
 showTips(tip, plotsBox);
 
+keepGuide().catch(() => {}); // the links then lead to the node
 void watch();

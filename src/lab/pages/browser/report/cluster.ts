@@ -20,6 +20,12 @@ export function clusterViewer(
   const { fromMs, toMs } = faults.findLast((fault) => fault.fromMs < repairMs) ?? range;
   return (chosenMs) => {
     const atMs = chosenMs ?? (fromMs + toMs) / 2;
-    view.show({ atMs, range, story, nodes: clusterAt(history, lanes, atMs) });
+    view.show({
+      atMs,
+      range,
+      story,
+      guideUrl: 'guide.html',
+      nodes: clusterAt(history, lanes, atMs),
+    });
   };
 }

@@ -17,6 +17,7 @@ export interface Moment {
   readonly range: Span;
   readonly nodes: readonly NodeAtMoment[];
   readonly story: readonly Sentence[];
+  readonly guideUrl: string;
 }
 
 export class MomentView {
@@ -36,7 +37,7 @@ export class MomentView {
     });
   }
 
-  show({ atMs, range, nodes, story }: Moment): void {
+  show({ atMs, range, nodes, story, guideUrl }: Moment): void {
     this.#slider.min = String(Math.ceil(range.fromMs));
     this.#slider.max = String(range.toMs);
     this.#slider.valueAsNumber = atMs;
@@ -45,15 +46,15 @@ export class MomentView {
       pictureShapes(nodes, width, this.#pageOf),
     );
     drawSvg(element('#logs'), logsHeight(nodes.length), (width) => logsShapes(nodes, width));
-    this.#showStory(story, atMs);
+    this.#showStory(story, atMs, guideUrl);
   }
 
-  #showStory(story: readonly Sentence[], atMs: number): void {
+  #showStory(story: readonly Sentence[], atMs: number, guideUrl: string): void {
     const list = this.#story;
     const position = story.findLastIndex((sentence) => sentence.atMs <= atMs);
     const current = story[position];
     const near = story.slice(Math.max(0, position - sentencesAround), position + sentencesAround);
-    const items = near.map((sentence) => sentenceShape(sentence, sentence === current));
+    const items = near.map((sentence) => sentenceShape(sentence, sentence === current, guideUrl));
     draw(
       list,
       items.length > 0 ? items : [shape('li', { class: 'soft' }, 'No election or fault.')],
@@ -68,8 +69,12 @@ export class MomentView {
   }
 }
 
-function sentenceShape({ atMs, text, lesson }: Sentence, isCurrent: boolean): Shape {
-  const link = { href: `guide.html#${lessons[lesson]}`, target: '_blank' };
+function sentenceShape(
+  { atMs, text, lesson }: Sentence,
+  isCurrent: boolean,
+  guideUrl: string,
+): Shape {
+  const link = { href: `${guideUrl}#${lessons[lesson]}`, target: '_blank' };
   return shape('li', isCurrent ? { 'aria-current': 'time' } : {}, [
     shape('button', { type: 'button', value: atMs, title: 'Show this moment' }, timeText(atMs)),
     shape('div', {}, [shape('span', {}, `${text} `), shape('a', link, lesson)]),

@@ -8,10 +8,12 @@ import { type Benchmark, figure, median, table } from './benchmark.ts';
 import { DrivenCluster, type LoadFigures, type LoadPlan } from './driven-cluster.ts';
 
 const nodeCount = 3;
-const pairs = 12;
+const pairs = 20;
 const load: LoadPlan = { mix: 'mixed', rate: Infinity, concurrency: 60, seconds: 8 };
 
 type Pair = readonly [sampled: LoadFigures, plain: LoadFigures];
+
+const nodesUs = ({ nodeCpuUs }: LoadFigures): number => nodeCpuUs.reduce((a, b) => a + b);
 
 export const samples: Benchmark = {
   name: 'samples',
@@ -31,9 +33,9 @@ export const samples: Benchmark = {
     const rows = [
       ['with samples, divided by without', 'median', 'range'],
       row('operations a second', (it) => it.operationsPerSecond),
-      row('processor time of the nodes for an operation', (it) =>
-        it.nodeCpuUs.reduce((a, b) => a + b),
-      ),
+      row('processor time for an operation: nodes', nodesUs),
+      // One process drives both clusters.
+      row('the same with clients and network', (it) => nodesUs(it) + it.benchCpuUs / 2),
     ];
     return `Two warm clusters of ${nodeCount} nodes run at the same time for ${load.seconds} s, one with \`--metrics-samples off\`. Each has ${load.concurrency} lin-kv
 clients that never pause. The ratios are of ${pairs} such pairs.

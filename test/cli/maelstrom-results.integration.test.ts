@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { resultsByLsof, resultsByProc } from '../../src/cli/maelstrom-results.ts';
+import { readSamples } from '../../src/lab/run-pages/read-samples.ts';
+import { Child, repositoryFile } from '../process.ts';
 
 test('lsof and /proc both find the newest test that has an open log', async (t) => {
   const store = realpathSync(mkdtempSync(join(tmpdir(), 'raftwright störe-')));
@@ -17,4 +19,23 @@ test('lsof and /proc both find the newest test that has an open log', async (t) 
   const newest = join(store, '20261231T130059.889Z');
   assert.equal(await resultsByLsof(process.pid), newest);
   if (process.platform === 'linux') assert.equal(resultsByProc(process.pid), newest);
+});
+
+test('under Maelstrom, a node without flags leaves samples beside the logs, also if it is killed', async (t) => {
+  const results = mkdtempSync(join(tmpdir(), 'raftwright-results-'));
+  t.after(() => rmSync(results, { recursive: true }));
+  mkdirSync(join(results, 'node-logs'));
+  const program = [process.execPath, repositoryFile('dist/test/maelstrom/fake-jvm.js')];
+  const log = join(results, 'node-logs/n0.log');
+  const jvm = new Child('sh', ['-c', 'exec "$@" 9>"$0"', log, ...program]);
+  t.after(() => jvm.process.stdin.end());
+  const send = (body: object): void =>
+    jvm.write(`${JSON.stringify({ src: 'c0', dest: 'n0', body })}\n`);
+  jvm.write(`${JSON.stringify([repositoryFile('bin/lin-kv'), '--warm-up', '0'])}\n`);
+  send({ type: 'init', msg_id: 1, node_id: 'n0', node_ids: ['n0'] });
+  await jvm.until(({ stderr }) => /samples in/.test(stderr) && /leader in term/.test(stderr));
+  jvm.write('kill\n');
+  await jvm.until(({ stdout }) => stdout.includes('ended'));
+  const samples = readSamples(results, ['n0'], 0).byNode.get('n0');
+  assert.equal(samples?.at(-1)?.role, 'leader');
 });

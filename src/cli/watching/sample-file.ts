@@ -38,10 +38,10 @@ export class SampleFile {
       makeDirectories(folder);
       const descriptor = openSync(path, 'a');
       this.#state = { kind: 'open', descriptor, node };
-      node.log(`samples in ${path}`);
       // The last line of the previous process may be incomplete.
-      if (fstatSync(descriptor).size > 0) this.append('\n');
-      this.append(waiting.join(''));
+      if (fstatSync(descriptor).size > 0) waiting.unshift('\n');
+      appendFileSync(descriptor, waiting.join(''));
+      node.log(`samples in ${path}`);
     });
   }
 

@@ -42,6 +42,7 @@ import {
 } from './timing/campaigns.ts';
 import { resetElectionTimer, tickElectionTimer } from './timing/election-timer.ts';
 import { startPreVoteRound } from './timing/round-trips.ts';
+import { beginsAsTrial, chooseVoters, noteAnswerInTime } from './timing/trials.ts';
 import { asTerm, type NodeId } from './types.ts';
 
 // ---- Figure 2: RequestVote RPC ----
@@ -195,6 +196,7 @@ function startPreVote(state: RaftState<unknown>): void {
     kind: 'preCandidate',
     firstRound: state.preVoteRound + 1,
     granted: [state.id],
+    isTrial: beginsAsTrial(state),
     ticksSinceRequest: 0,
   };
   changeRole(state, role, 'electionTimeout');
@@ -202,11 +204,10 @@ function startPreVote(state: RaftState<unknown>): void {
   countPreVotes(state, role);
 }
 
-/** Asks all voters that have not granted their pre-vote yet. */
+/** Asks the voters that have not granted their pre-vote yet; in a trial, only one of them. */
 function requestPreVotes(state: RaftState<unknown>, role: PreCandidate): void {
   startPreVoteRound(state);
-  for (const voter of membersThatDecide(membershipInEffect(state))) {
-    if (voter === state.id || role.granted.includes(voter)) continue;
+  for (const voter of chooseVoters(state, role)) {
     sendWhenDurable(state, {
       kind: 'preVoteRequest',
       term: asTerm(state.currentTerm + 1),
@@ -255,7 +256,9 @@ export function acceptPreVote(
   const isAwaited = message.round >= role.firstRound && message.round <= state.preVoteRound;
   if (!isAwaited) return drop(state, message, 'stale');
   if (message.granted) addOnce(role.granted, message.from);
+  const isTrialOver = noteAnswerInTime(state, role, message.round);
   countPreVotes(state, role);
+  if (isTrialOver && state.role === role) requestPreVotes(state, role);
 }
 
 function countPreVotes(state: RaftState<unknown>, role: PreCandidate): void {

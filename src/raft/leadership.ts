@@ -37,7 +37,7 @@ export function startLeading(state: RaftState<unknown>, candidate: Candidate): v
     bytes: 0,
   });
 
-  startLeaderTiming(state);
+  startLeaderTiming(state, leader);
 }
 
 /**

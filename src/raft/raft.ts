@@ -126,8 +126,8 @@ export class Raft<Command> {
   /** Creates a core that continues exactly where `save` was called. It copies the saved state. */
   static load<Command>(saved: RaftState<Command>): Raft<Command> {
     // Earlier versions lack these fields.
-    const { campaigns = 0, links = [] } = saved;
-    const state = structuredClone({ ...saved, campaigns, links });
+    const { campaigns = 0, unansweredPreVotes = 0, links = [] } = saved;
+    const state = structuredClone({ ...saved, campaigns, unansweredPreVotes, links });
     for (const { mode } of state.role.kind === 'leader' ? state.role.progress : []) {
       if (mode.kind === 'replicate') mode.grownBytes ??= 0;
     }
@@ -245,6 +245,7 @@ function createState<Command>(options: RaftOptions<Command>): RaftState<Command>
     electionElapsedTicks: 0,
     electionTimeoutTicks: settings.electionTimeoutTicks.max,
     campaigns: 0,
+    unansweredPreVotes: 0,
     electionTicks: settings.electionTimeoutTicks.min,
     links: [],
     stallTicks: 0,

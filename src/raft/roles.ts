@@ -144,5 +144,6 @@ export function hearLeader(state: RaftState<unknown>, leader: NodeId): void {
   }
   state.leaderHeardTicks = state.ticks;
   state.campaigns = 0;
+  if (isFirst) state.unansweredPreVotes = 0;
   resetElectionTimer(state);
 }

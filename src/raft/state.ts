@@ -49,6 +49,8 @@ export interface PreCandidate {
   readonly firstRound: number;
   /** The nodes that would vote for this one, itself included. */
   readonly granted: NodeId[];
+  /** Whether the node asks one voter at a time, until one answers; see timing/trials.ts. */
+  isTrial?: boolean;
   ticksSinceRequest: number;
 }
 
@@ -303,6 +305,8 @@ export interface RaftState<Command> {
    * leader; see timing/backoff.ts.
    */
   campaigns: number;
+  /** The requests for pre-votes since the last answer in time; see timing/trials.ts. */
+  unansweredPreVotes: number;
   /** T, the shortest election timeout, adapted to the network; see timing/adaptive-timeout.ts. */
   electionTicks: number;
   /** How long an answer of each peer may take, as the driver has reported; see timing/links.ts. */

@@ -222,10 +222,15 @@ test('an unreachable follower is sent no more than one that answers', () => {
 });
 
 test('a state that was saved without a count of campaigns goes on to campaign', () => {
-  const { campaigns: _, ...saved } = new TestNode('n1', three).raft.save();
+  const {
+    campaigns: _,
+    unansweredPreVotes: _count,
+    ...saved
+  } = new TestNode('n1', three).raft.save();
   const raft = Raft.load(saved as RaftState<Command>);
   for (let tick = 0; tick < 100; tick++) raft.step({ kind: 'tick' });
   assert.ok(raft.view.campaigns > 1);
+  assert.ok(raft.view.unansweredPreVotes > 0);
 });
 
 test('settings for many nodes keep the number of heartbeats a second', () => {

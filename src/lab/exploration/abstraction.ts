@@ -42,6 +42,7 @@ export function abstractCore(view: RaftView): unknown {
     electionElapsedTicks: 0,
     electionTimeoutTicks: 2 * min - 1,
     campaigns: 0,
+    unansweredPreVotes: 0,
     alarmTicks: 0,
     preVoteStarts: [],
     ticks: 0,

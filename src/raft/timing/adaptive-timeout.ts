@@ -110,7 +110,8 @@ export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void 
 
 /**
  * The commit hint interval, in ticks. It is longer for an idle leader, which needs a longer T. That
- * extension shrinks as round trips grow, because they already take up more of T.
+ * extension shrinks as round trips grow, because they already take up more of T. On a slow network
+ * a busy leader has a long interval too, because its traffic may be repetitions that fill the network.
  */
 function intervalFor(
   { settings }: RaftState<unknown>,
@@ -121,9 +122,8 @@ function intervalFor(
   if (settings.quietTicks === 0 || settings.leaseReads) return heartbeatTicks;
   const idle = idleFactor * heartbeatTicks - (heartbeatTicks * roundTrip * 2) / 3;
   const onSlowNetwork = (roundTripsPerTimeout * roundTrip) / intervalsPerTimeout;
-  const most = Math.max(heartbeatTicks, idle, onSlowNetwork);
-  const byTraffic = traffic > 0 ? busyMessages / traffic : most;
-  return Math.floor(Math.max(heartbeatTicks, Math.min(byTraffic, most)));
+  const byTraffic = traffic > 0 ? busyMessages / traffic : idle;
+  return Math.floor(Math.max(heartbeatTicks, onSlowNetwork, Math.min(byTraffic, idle)));
 }
 
 /** Records how late a tick was, to estimate how long this process stalls. Old stalls decay. */
@@ -139,10 +139,13 @@ export function noteStall(state: RaftState<unknown>, lateTicks: number): void {
 
 /**
  * Ends the backoff of a node that has won an election. It starts with a T that allows for stalls,
- * instead of growing to it slowly.
+ * instead of growing to it slowly. If the election has raised T, the network may still be full, so
+ * the commit hint interval starts long too.
  */
-export function startLeaderTiming(state: RaftState<unknown>): void {
+export function startLeaderTiming(state: RaftState<unknown>, leader: Leader): void {
   state.campaigns = 0;
+  state.unansweredPreVotes = 0;
+  leader.intervalTicks = shortInterval(state);
   const wanted = state.settings.heartbeatTicks + stallMargin * state.stallTicks;
   if (wanted > state.electionTicks) state.electionTicks = clampElectionTicks(state, wanted);
 }
@@ -195,6 +198,12 @@ export function notePreVoteAnswered(state: RaftState<unknown>, round: number): v
 /** How long a node waits for an answer before it repeats a request: at least a round trip. */
 export function retryInterval({ settings, electionTicks }: RaftState<unknown>): number {
   return Math.max(settings.heartbeatTicks, Math.ceil(electionTicks / roundTripsPerTimeout));
+}
+
+/** `heartbeatTicks`, or a fifth of T if a slow network has raised T that far. */
+export function shortInterval(state: RaftState<unknown>): number {
+  const share = Math.floor(state.electionTicks / intervalsPerTimeout);
+  return Math.max(state.settings.heartbeatTicks, Math.min(share, heartbeatInterval(state)));
 }
 
 /** Limits T to the configured range. 2T must not exceed the longest timeout. */

@@ -6,9 +6,12 @@
 import { lastIndex, lastTerm } from '../log.ts';
 import type { PreVoteRequest } from '../messages.ts';
 import type { Candidate, PreCandidate, RaftState } from '../state.ts';
-import { retryInterval } from './adaptive-timeout.ts';
+import { retryInterval, shortInterval } from './adaptive-timeout.ts';
 import { crowdingOf, slowdown } from './backoff.ts';
 import { resetElectionTimer } from './election-timer.ts';
+
+/** Trials are at least this many heartbeats apart, also among two voters, who have no `slowdown`. */
+const leastTrialFactor = 4;
 
 /** Advances the timer of the requests for votes, and returns whether to repeat them now. */
 export function tickVoteRequests(
@@ -16,19 +19,21 @@ export function tickVoteRequests(
   role: PreCandidate | Candidate,
 ): boolean {
   role.ticksSinceRequest++;
-  if (role.ticksSinceRequest < voteRequestInterval(state)) return false;
+  if (role.ticksSinceRequest < voteRequestInterval(state, role)) return false;
   role.ticksSinceRequest = 0;
   return true;
 }
 
 /**
  * How often a pre-candidate or candidate repeats its requests. Only the first campaign of a small
- * cluster repeats them within a round trip.
+ * cluster repeats them within a round trip. Trials (trials.ts) are half as frequent.
  */
-function voteRequestInterval(state: RaftState<unknown>): number {
+function voteRequestInterval(state: RaftState<unknown>, role: PreCandidate | Candidate): number {
   const { heartbeatTicks } = state.settings;
-  const factor = slowdown(state);
-  return factor === 1 ? heartbeatTicks : Math.max(heartbeatTicks * factor, retryInterval(state));
+  const isTrial = role.kind === 'preCandidate' && role.isTrial;
+  const factor = isTrial ? Math.max(2 * slowdown(state), leastTrialFactor) : slowdown(state);
+  if (factor === 1) return shortInterval(state);
+  return Math.max(heartbeatTicks * factor, retryInterval(state));
 }
 
 /**

@@ -30,9 +30,14 @@ export function startPreVoteRound(state: RaftState<unknown>): void {
   rememberStart(state.preVoteStarts, { round: state.preVoteRound, ticks: state.ticks });
 }
 
-/** When a round of pre-votes began, or null if that was too long ago to be remembered. */
+/**
+ * When a round of pre-votes began, or null for an unknown round. A forgotten round counts as the
+ * oldest one that is remembered, so that the longest delays are measured too.
+ */
 export function preVoteStart(state: RaftState<unknown>, round: number): number | null {
-  return startOf(state.preVoteStarts, round);
+  const starts = state.preVoteStarts;
+  const oldest = starts.length === maxRoundStarts ? starts[0] : undefined;
+  return startOf(starts, round) ?? oldest?.ticks ?? null;
 }
 
 function rememberStart(starts: RoundStart[], start: RoundStart): void {

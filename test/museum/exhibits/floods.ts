@@ -57,4 +57,13 @@ export const floods: readonly Exhibit[] = [
         'replica/detours.test: the direct link is checked with copies, but never with one of a forwarded command',
     },
   },
+  {
+    number: 233,
+    title: 'a node that gets no answers goes on asking all voters',
+    note: 'After a stall, the pre-votes of 25 nodes keep a narrow network full, and no leader is elected.',
+    file: 'raft/timing/trials.ts',
+    find: '  state.unansweredPreVotes += missing.length;\n',
+    replace: '',
+    caughtBy: { rules: 'timers/unanswered-node-asks-one-voter' },
+  },
 ];

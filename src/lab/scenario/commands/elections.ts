@@ -61,6 +61,20 @@ function deliverKinds(world: World, campaign: Campaign, kinds: readonly string[]
   forget(world, isMeant);
 }
 
+/** A node in a trial asks one voter at a time. Time passes until it asks one that answers. */
+function passTrials(world: World, campaign: Campaign): void {
+  const { node } = campaign;
+  const { memberships, settings } = node.raft.view;
+  const { voters = [], outgoing = [] } = memberships.at(-1)?.membership ?? {};
+  const mostTicks = (voters.length + outgoing.length) * settings.electionTimeoutTicks.max;
+  for (let tick = 0; tick < mostTicks; tick++) {
+    const { role } = node.raft.view;
+    if (role.kind !== 'preCandidate' || !role.isTrial) return;
+    node.step({ kind: 'tick' });
+    deliverKinds(world, campaign, preVoteKinds);
+  }
+}
+
 /** A node with an old term learns the new one from refusals, and tries again. */
 const maxAttempts = 5;
 
@@ -70,6 +84,7 @@ function becomeCandidate(world: World, campaign: Campaign): void {
     forgetLeader(world, campaign);
     timeOut(node);
     deliverKinds(world, campaign, preVoteKinds);
+    passTrials(world, campaign);
     if (node.status.role !== 'preCandidate' && node.status.role !== 'follower') return;
   }
   demand(false, `${node.id} does not win its pre-vote: it is ${node.status.role}`);

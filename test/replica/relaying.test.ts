@@ -378,6 +378,22 @@ test('a node keeps its budget of survey messages, however many surveys the other
   assert.ok(town.surveyPackets >= 10 * 50, 'it still takes part');
 });
 
+test('the packets of a backlog do not start a survey each', async () => {
+  const town = new Town(3);
+  await town.ask(0, 500);
+  town.down.add(town.node(2));
+  await town.ask(0, 2000);
+  town.forget();
+  // The packets of node 2 arrive, but its survey messages are far behind them.
+  const [to, , from] = town.nodes as [NodeId, NodeId, NodeId];
+  for (let count = 0; count < 500; count++) {
+    const payload = { kind: 'commitHint', from, to, text: 'late' } as const;
+    town.transports.get(to)?.receive(from, { kind: 'direct', payload });
+    await town.clock.advance(10);
+  }
+  assert.ok(town.surveyPackets < 150, `${town.surveyPackets} packets`);
+});
+
 test('after a long overload, a broken link is gone round within seconds', async () => {
   const town = new Town(5);
   await town.ask(0, 500);

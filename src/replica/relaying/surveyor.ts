@@ -22,8 +22,11 @@ export interface SurveyorOptions {
   readonly hasDoubts: () => boolean;
 }
 
-/** A node collects news for this share of the survey's age, and at least `leastMs`. */
-const gathering = { share: 1 / 8, leastMs: 4 };
+/**
+ * A node collects news for a share of the survey's age. The share doubles with each wave, because on
+ * a full network the news arrives piece by piece, and a wave for each piece would keep it full.
+ */
+const gathering = { firstShare: 1 / 8, mostShare: 2, leastMs: 4, mostMs: 1000 };
 
 /** While links are missing, the time between surveys with equal results doubles in this range. */
 const intervalMs = { first: 1000, most: 16_000 };
@@ -34,6 +37,9 @@ const firstSettlingMs = 500;
 
 /** After a survey without a fault, the next one starts at least this much later. */
 const pauseAfterNoneMs = 500;
+
+/** Packets over missing links start a survey at most this often, because a backlog has many. */
+const recheckEveryMs = 500;
 
 /** The most overtaken surveys that count. */
 const maxOvertaken = 6;
@@ -50,6 +56,10 @@ export class Surveyor {
   /** Whether links are missing or being checked. */
   #isSurveying = false;
   #startMs = Number.NEGATIVE_INFINITY;
+  /** When this survey last learned something. The pause before the next one counts from here. */
+  #newsAtMs = Number.NEGATIVE_INFINITY;
+  /** How often this node has sent its knowledge in this survey. */
+  #waves = 0;
   #intervalMs = intervalMs.first;
   /** The links that the previous survey has found. */
   #previousLinks = '';
@@ -57,6 +67,8 @@ export class Surveyor {
   #overtaken = 0;
   /** The nodes from which a message of an earlier survey has arrived during this one. */
   readonly #behind = new Set<NodeId>();
+  /** See `recheckEveryMs`. */
+  #nextRecheckMs = Number.NEGATIVE_INFINITY;
   /** The messages so far use up the budget until this time. */
   #spentUntilMs = Number.NEGATIVE_INFINITY;
   /** The time from this node's survey message to the first sign that another node received it. */
@@ -81,10 +93,9 @@ export class Surveyor {
   begin(): void {
     if (!this.isInCharge) return;
     const hasFoundFault = this.#isSurveying && !this.survey.isComplete;
-    const usualMs = hasFoundFault ? this.#settlingMs : pauseAfterNoneMs;
-    // A single overtaken survey does not count, because any restart of a node causes one.
-    const pauseMs = Math.min(usualMs * 2 ** Math.max(0, this.#overtaken - 1), maxPauseMs);
-    const waitMs = Math.max(this.#startMs + pauseMs, this.#spentUntilMs) - this.#now;
+    const usualMs = Math.max(this.#settlingMs, hasFoundFault ? 0 : pauseAfterNoneMs);
+    const pauseMs = Math.min(usualMs * this.#backoff, maxPauseMs);
+    const waitMs = Math.max(this.#newsAtMs + pauseMs, this.#spentUntilMs) - this.#now;
     if (waitMs > 0) return this.#schedule(waitMs);
     this.#adapt();
     this.survey.begin();
@@ -94,7 +105,9 @@ export class Surveyor {
   /** A packet came over the link from this node. If the link was missing, it works again. */
   noteDirect(from: NodeId): void {
     if (!this.#isSurveying || this.survey.works(from, this.#options.id)) return;
-    if (this.#now - this.#startMs >= this.#settlingMs) this.begin();
+    if (this.#now < Math.max(this.#startMs + this.#settlingMs, this.#nextRecheckMs)) return;
+    this.#nextRecheckMs = this.#now + recheckEveryMs;
+    this.begin();
   }
 
   receive(from: NodeId, word: SurveyWord): void {
@@ -105,13 +118,16 @@ export class Surveyor {
     if (news === 'joined') this.#join();
     this.#measureTrip();
     this.#options.onNews();
-    this.#sendAfter(Math.max(gathering.leastMs, gathering.share * (this.#now - this.#startMs)));
+    this.#newsAtMs = this.#now;
+    this.#sendAfter(this.#gatheringMs);
   }
 
   /** A node is late, or does not know the current survey. One answer lets it take part. */
   #noteBehind(node: NodeId): void {
     if (this.#behind.has(node)) return;
     this.#behind.add(node);
+    // Behind a backlog all nodes are late, and the current survey is already on its way to them.
+    if (this.#backoff > 1) return;
     if (this.#cancelSending === null && this.#spentUntilMs <= this.#now) this.#sendTo(node);
     // It may have restarted, and the answer may not reach it. The next survey will.
     if (this.#intervalMs === intervalMs.first) return;
@@ -126,6 +142,21 @@ export class Surveyor {
 
   get #now(): number {
     return this.#options.clock.now();
+  }
+
+  /** A single overtaken survey does not count, because any restart of a node causes one. */
+  get #backoff(): number {
+    return 2 ** Math.max(0, this.#overtaken - 1);
+  }
+
+  /** How long this node collects news before its next wave. */
+  get #gatheringMs(): number {
+    const { firstShare, mostShare, leastMs, mostMs } = gathering;
+    const share = Math.min(
+      firstShare * this.#backoff * 2 ** Math.max(0, this.#waves - 1),
+      mostShare,
+    );
+    return Math.max(leastMs, Math.min(share * (this.#now - this.#startMs), mostMs));
   }
 
   /** How long a survey needs until its result is complete. */
@@ -154,6 +185,8 @@ export class Surveyor {
     this.#isSurveying = true;
     this.#startMs = this.#now;
     this.#trip.isMeasured = false;
+    this.#waves = 0;
+    this.#newsAtMs = this.#now;
     // The nodes wait for different times, so that the first one saves the others theirs.
     this.#schedule(this.#intervalMs * (1 + nodes.indexOf(id) / (4 * nodes.length)));
     this.#send();
@@ -180,6 +213,7 @@ export class Surveyor {
   #send(): void {
     const waitMs = this.#spentUntilMs - this.#now;
     if (waitMs > 0) return this.#sendAfter(Math.ceil(waitMs));
+    this.#waves++;
     const { id, nodes } = this.#options;
     for (const node of nodes) {
       if (node !== id && !this.survey.hasNoNewsFor(node)) this.#sendTo(node);

@@ -9,6 +9,7 @@
  *
  * A leader's wave costs two messages for each follower. So beyond seven nodes, the spacing also
  * grows with the cluster and with the round trip: a slow or overloaded network gets fewer waves.
+ * Smaller clusters slow down only for a long round trip.
  *
  * In a wave that had to wait, a leader asks only as many followers as it needs for a majority. The
  * others get their entries with the next answer to them, or one spacing later.
@@ -38,6 +39,9 @@ const spacingsMs = { idle: 10, busy: 35 };
 
 /** Each node beyond seven adds this time to the spacing, or this share of the round trip if more. */
 const perNode = { ms: 4, share: 0.04 };
+
+/** A longer round trip suggests a backlog. A cluster of any size adds the excess to the spacing. */
+const longRoundTripMs = 350;
 
 /** The most that the round trip adds to the spacing. */
 const mostByRoundTrip = { ms: 300, share: 0.3 };
@@ -99,7 +103,7 @@ export class Pacing<Command, Result> {
   #countedAtMs: number;
   #isWaveDue = false;
   #spacingMs = spacingsMs.idle;
-  /** The part of the spacing that a large cluster adds. */
+  /** The part of the spacing that a large cluster or a long round trip adds. */
   #crowdingMs = 0;
 
   constructor(options: PacingOptions<Command, Result>) {
@@ -166,11 +170,11 @@ export class Pacing<Command, Result> {
   }
 
   #chooseCrowdingMs(): number {
-    const { peers, roundTripMs } = this.#options;
-    const beyond = peers.length + 1 - smallClusterSize;
-    if (beyond <= 0) return 0;
-    const share = Math.min(beyond * perNode.share, mostByRoundTrip.share);
-    return Math.max(beyond * perNode.ms, Math.min(share * roundTripMs(), mostByRoundTrip.ms));
+    const roundTripMs = this.#options.roundTripMs();
+    const beyond = Math.max(0, this.#options.peers.length + 1 - smallClusterSize);
+    const wantedMs = Math.max(beyond * perNode.share * roundTripMs, roundTripMs - longRoundTripMs);
+    const mostMs = Math.min(mostByRoundTrip.share * roundTripMs, mostByRoundTrip.ms);
+    return Math.max(beyond * perNode.ms, Math.min(wantedMs, mostMs));
   }
 
   #scheduleWave(leastMs: number): void {

@@ -83,9 +83,11 @@ test('a node with much to say sends waves: every 10 ms, or every 35 on busy proc
   }
 });
 
-test('the waves of a large cluster are further apart, and more so on a slow network', async () => {
+test('waves are further apart in a large cluster, and on a slow network', async () => {
   for (const [size, roundTripMs, spacingMs] of [
-    [7, 1000, 10],
+    [7, 350, 10],
+    [3, 400, 60],
+    [7, 1000, 310],
     [25, 0, 82],
     [25, 500, 160],
     [25, 60_000, 310],

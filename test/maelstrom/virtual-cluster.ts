@@ -126,6 +126,11 @@ export class VirtualCluster {
     this.#network.limit(capacity);
   }
 
+  /** The number of messages that wait for capacity. */
+  get congestion(): number {
+    return this.#network.congestion;
+  }
+
   /** The only node that takes itself for the leader. */
   get leader(): string {
     const leaders = this.names.filter((name) => this.#statusOf(name)?.role === 'leader');

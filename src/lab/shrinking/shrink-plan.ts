@@ -144,6 +144,7 @@ const faultGroups: readonly (readonly (keyof Faults)[])[] = [
   ['deferMs'],
   ['textWire'],
   ['capacity', 'overloadMs', 'overloadCapacity'],
+  ['stallMs', 'capacityAfterStall'],
 ];
 
 /** All faults off; else a group of them; else one. */

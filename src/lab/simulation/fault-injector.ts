@@ -138,11 +138,17 @@ export class FaultInjector<Command, B extends AnyBody> {
   #overload(isOn: boolean): void {
     if (isOn === this.#isOverloaded) return;
     this.#isOverloaded = isOn;
-    const { network, faults, onFault } = this.#options;
-    const capacity = (isOn ? faults.overloadCapacity : faults.capacity) ?? 0;
+    const { faults } = this.#options;
+    if (isOn) this.limit('overload', faults.overloadCapacity ?? 0);
+    else this.limit('relief', faults.capacity ?? 0);
+  }
+
+  /** Begins or ends an overload: the network now carries this many messages a second. */
+  limit(fault: 'overload' | 'relief', capacity: number): void {
+    const { network, onFault } = this.#options;
     network.limit(capacity);
     const text = `${capacity} messages a second`;
-    onFault({ fault: isOn ? 'overload' : 'relief', nodes: this.#names, text });
+    onFault({ fault, nodes: this.#names, text });
   }
 
   #partition(): void {

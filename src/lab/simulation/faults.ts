@@ -61,6 +61,13 @@ export interface Faults extends FileFaults {
   readonly overloadMs?: number;
   /** The capacity during an overload. */
   readonly overloadCapacity?: number;
+  /**
+   * When the cluster has come to rest, a network of limited capacity carries nothing for this long,
+   * and keeps the backlog. 0 or absent: no stall.
+   */
+  readonly stallMs?: number;
+  /** The capacity from the end of the stall on. 0 or absent: `capacity`. */
+  readonly capacityAfterStall?: number;
 }
 
 /** No faults: messages take a millisecond, and nothing fails. */
@@ -96,6 +103,8 @@ export const noFaults: Required<Faults> = {
   capacity: 0,
   overloadMs: 0,
   overloadCapacity: 0,
+  stallMs: 0,
+  capacityAfterStall: 0,
 };
 
 /**

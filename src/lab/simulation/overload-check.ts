@@ -29,6 +29,11 @@ const maxBacklogMs = 5000;
 /** A cluster is calm when it has sent no more than heartbeats and their answers for this long. */
 const calmMs = 2000;
 
+/** Time for the answers to a backlog, and for a failed and a successful election by the slowest clock. */
+export function recoveryLimitMs({ settings, tickMs, faults }: Plan): number {
+  return 3000 + (2 * settings.electionTimeoutTicks.max * tickMs) / (1 - faults.clockSpread);
+}
+
 export class OverloadCheck {
   /** The run must end, also if liveness is not checked: a storm would take all memory. */
   hasFailed = false;
@@ -48,10 +53,8 @@ export class OverloadCheck {
     this.#plan = plan;
     this.#parts = parts;
     this.#onBroken = onBroken;
-    const { capacity, clockSpread } = plan.faults;
-    // Time for the answers to the backlog, and for a failed and a successful election by the slowest clock.
-    const longestTimeoutMs = plan.settings.electionTimeoutTicks.max * plan.tickMs;
-    this.#limitMs = 3000 + (2 * longestTimeoutMs) / (1 - clockSpread);
+    const { capacity } = plan.faults;
+    this.#limitMs = recoveryLimitMs(plan);
     if (capacity) parts.clock.every(lookEveryMs, () => this.#look(capacity));
   }
 
@@ -73,7 +76,7 @@ export class OverloadCheck {
       const detail = `${congestion} messages wait, and the network carries ${capacity} a second`;
       return this.#fail('delay causes no storm of messages', detail);
     }
-    if (this.#recovery === null) return;
+    if (this.#recovery === null || this.isCalm) return;
     if (!this.#hasRecovered) this.#expectRecovery(this.#recovery, backlogMs);
     else if (this.#sent.length > 0 || this.#recovery.isOver) this.#expectCalm();
   }

@@ -77,6 +77,8 @@ const faultRanges: { readonly [name in keyof Faults]-?: Range } = {
   // After a much longer one, heartbeats alone would be too large a backlog.
   overloadMs: whole(0, 10_000),
   overloadCapacity: whole(0, 1_000_000),
+  stallMs: whole(0, 60_000),
+  capacityAfterStall: whole(0, 1_000_000),
 };
 
 /** Settings that may be 0. */

@@ -94,7 +94,7 @@ export interface PlanChanges extends Partial<Omit<Plan, 'seed' | 'settings' | 'f
 /**
  * Draws a plan from a seed. The draws do not depend on the changes, so that a run can be varied
  * one number at a time. Only a large cluster, drawn or given, changes other numbers: it gets longer
- * times, fewer requests and a limited capacity.
+ * times, fewer requests and a limited capacity. And the capacity after a stall suits the heartbeats.
  *
  * @throws TypeError when the seed is no number, or a change is unknown
  */
@@ -114,7 +114,15 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
   const wantsLeases = chance(0.2);
   const { settings: givenSettings, faults: givenFaults, ...given } = changes;
   const fileFaults = drawFileFaults(createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x1b873593));
-  const allFaults = Object.assign(faults, fileFaults, overloads, givenFaults);
+  const sizedSettings = forSize(settings, nodes);
+  const stall = drawStall(seed, {
+    nodes,
+    tickMs,
+    ...given,
+    settings: { ...sizedSettings, ...givenSettings },
+    faults: { ...overloads, ...givenFaults },
+  });
+  const allFaults = Object.assign(faults, fileFaults, overloads, stall, givenFaults);
   const limits = drawLimits(createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x2545f491), nodes);
   const leaseReads = wantsLeases && mayTrustClocks(allFaults);
   // Nodes still defer their work after the faults have ended, so a shorter timeout could never be
@@ -139,7 +147,7 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
     ...limits.plan,
     ...given,
     settings: {
-      ...forSize(settings, nodes),
+      ...sizedSettings,
       ...limits.settings,
       leaseReads,
       ...givenSettings,
@@ -164,6 +172,24 @@ function drawCrowd(
   if (isLarge) return { size, overloads: { ...overloads, capacity: 4000 } };
   const capacity = lot < limitedShare ? 100 * nextInteger(random, 20, 41) : 0;
   return { size: null, overloads: { ...overloads, capacity } };
+}
+
+/**
+ * Draws the stall of a limited network, from a separate stream. The capacity after it is 1.5 to 3
+ * times what a heartbeat and its answer need, for each follower and every `heartbeatTicks`.
+ */
+function drawStall(
+  seed: number,
+  plan: Pick<Plan, 'nodes' | 'tickMs' | 'settings'> & { readonly faults: Partial<Faults> },
+): Partial<Faults> {
+  const { nodes, tickMs, settings, faults } = plan;
+  if (!faults.capacity) return { stallMs: 0, capacityAfterStall: 0 };
+  const random = createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x3c6ef372);
+  const heartbeats = (2000 * (nodes - 1)) / (settings.heartbeatTicks * tickMs);
+  return {
+    stallMs: 1000 * nextInteger(random, 2, 13),
+    capacityAfterStall: Math.ceil(1.5 * (1 + nextFraction(random)) * heartbeats),
+  };
 }
 
 /**

@@ -26,6 +26,7 @@ import { SecondOpinion } from './second-opinion.ts';
 import { writeFailure } from './simulated-log-store.ts';
 import { createNodeStore, SimulatedNode } from './simulated-node.ts';
 import type { SimulationCounts, SimulationOptions, SimulationResult } from './simulation-result.ts';
+import { StallCheck } from './stall-check.ts';
 import type { Clients, System } from './system.ts';
 import { Timeliness } from './timeliness.ts';
 import { RunTrace } from './trace.ts';
@@ -251,6 +252,25 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
     for (const { net, rule, detail } of recovery.complaints()) this.#broken(net, rule, '', detail);
     if (!this.#plan.faults.capacity || !recovery.isOver) return;
     await this.#runUntil(Number.POSITIVE_INFINITY, () => this.#overload.isCalm);
+    if (this.#overload.isCalm && this.#violation === null) await this.#stall(recovery);
+  }
+
+  /** Stalls the network of a cluster at rest, and waits for the cluster to recover again. */
+  async #stall(recovery: Recovery<Command, Operation, Completion, B>): Promise<void> {
+    const { stallMs, capacityAfterStall, capacity = 0 } = this.#plan.faults;
+    if (!stallMs) return;
+    this.#injector.limit('overload', 0);
+    await this.#runUntil(this.#clock.now() + stallMs);
+    if (this.#violation !== null) return;
+    this.#injector.limit('relief', capacityAfterStall || capacity);
+    const parts = {
+      clock: this.#clock,
+      network: this.#network,
+      nodes: this.#nodes.filter(({ isLost }) => !isLost),
+      describeNodes: () => recovery.describeNodes(),
+    };
+    const check = new StallCheck(this.#plan, parts, (...rule) => this.#broken('liveness', ...rule));
+    await this.#runUntil(Number.POSITIVE_INFINITY, () => check.isOver);
   }
 
   async #runUntil(untilMs: number, isDone: () => boolean = () => false): Promise<void> {

@@ -11,7 +11,7 @@ import { runPlan, simulate } from '../../../src/lab/simulation/simulate.ts';
 import { Simulation, type SimulationOptions } from '../../../src/lab/simulation/simulation.ts';
 import type { NetworkMessage } from '../../../src/lab/testbed/maelstrom-network.ts';
 import type { Body } from '../../../src/maelstrom/message.ts';
-import { defaultSettings } from '../../../src/raft/index.ts';
+import { defaultSettings, settingsForSize } from '../../../src/raft/index.ts';
 
 type System = typeof linKvSystem;
 
@@ -126,6 +126,22 @@ test('a cluster that does not become calm is noticed', async () => {
   const restless = repeating((event) => (event === 'tick' ? 1 : 0));
   const { violation } = await run(restless, planWith(overloads));
   assert.equal(violation?.rule, 'a cluster at rest sends only heartbeats and their answers');
+});
+
+test('25 nodes recover from a stall of 8 s on a network of 250 messages a second', async () => {
+  const faults = { ...noFaults, capacity: 4000, stallMs: 8000, capacityAfterStall: 250 };
+  const settings = settingsForSize(defaultSettings, 25);
+  const plan = { nodes: 25, faultyMs: 500, tickMs: 10, settings };
+  assert.equal((await simulate({ seed: 1, faults, plan })).violation?.rule, undefined);
+});
+
+test('nodes that react only to long delays pass an overload, and fail after a stall', async () => {
+  const stubborn = repeating((event) => (event !== 'tick' && event.delayMs > 2000 ? 2 : 0));
+  const stall = { ...overloads, stallMs: 8000, capacityAfterStall: 120 };
+  assert.equal((await run(linKvSystem, planWith(stall))).violation, null);
+  assert.equal((await run(stubborn, planWith(overloads))).violation, null);
+  const { violation } = await run(stubborn, planWith(stall));
+  assert.equal(violation?.rule, 'retries back off until a stalled network has drained');
 });
 
 test('a plan that was saved without the fields of overloads runs without them', async () => {

@@ -3,7 +3,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Dice } from '../../../src/lab/store-simulation/dice.ts';
-import { drawPlan, type Selection, sideKinds } from '../../../src/lab/store-simulation/plan.ts';
+import {
+  drawPlan,
+  type Selection,
+  type Step,
+  select,
+  sideKinds,
+} from '../../../src/lab/store-simulation/plan.ts';
 import { reduce } from '../../../src/lab/store-simulation/reduce.ts';
 import { simulatePlan, simulateStore } from '../../../src/lab/store-simulation/run.ts';
 import { drawThresholds } from '../../../src/lab/store-simulation/thresholds.ts';
@@ -30,23 +36,34 @@ const seedsOfRareModes = [30, 32, 35, 51, 66, 602, 2916, 3756];
 
 integrationTest('every answer is that of the model, and every mode is reached', async () => {
   const missed = new Set(allModes);
-  const check = async (seed: number, selection?: Selection): Promise<void> => {
-    const { violation, reached } = await simulateStore(seed, selection);
+  const check = async (seed: number, selection: Selection = {}, timing?: number): Promise<void> => {
+    const plan = select(drawPlan(seed), selection);
+    const { violation, reached } = await simulatePlan({ ...plan, seed: timing ?? plan.seed });
     assert.equal(violation, null, `seed ${seed}: ${JSON.stringify(violation)}`);
     for (const mode of reached.keys()) missed.delete(mode);
   };
   const usual = isDeep ? 300 : 20;
   for (let seed = 1; seed <= usual; seed++) await check(seed);
   for (const seed of seedsOfRareModes) await check(seed, withoutSideSteps(seed));
+  // With most timings but its own, this plan lets a full follower get a snapshot.
+  await check(2916, withoutSideSteps(2916), 1);
   // A change of the store may change what a seed reaches. A longer search would look like a hang.
   for (let seed = usual + 1; missed.size > 0 && seed <= usual + 100; seed++) await check(seed);
   assert.deepEqual([...missed], []);
 });
 
 integrationTest('a member with other keys heals when the last member has started', async () => {
-  const { violation, story } = await simulateStore(4914, withoutSideSteps(4914));
-  assert.equal(violation, null);
-  assert.match(story.join('\n'), /a key of n3 is damaged.* n4 starts.* n3 is whole/s);
+  const plan = drawPlan(4914);
+  const add = plan.steps.find(({ kind }) => kind === 'addMember');
+  assert.ok(add);
+  // In about a third of the timings, the kill loses the answer, so the added member is not started.
+  for (let seed = 1; seed <= 30; seed++) {
+    const kill: Step = { number: add.number + 1, kind: 'kill', atMs: add.atMs + 10, seed };
+    const { violation, story } = await simulatePlan({ ...plan, seed, steps: [add, kill] });
+    assert.equal(violation, null);
+    if (/a key of (n[123]) is damaged.* n4 starts.* \1 is whole/s.test(story.join('\n'))) return;
+  }
+  assert.fail('the added member has always started before the damage');
 });
 
 integrationTest('a new member that is damaged at once joins with an empty directory', async () => {

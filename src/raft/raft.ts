@@ -204,10 +204,10 @@ export class Raft<Command> {
 
   /**
    * Explains in plain text what this node is waiting for, and why. With an index, it explains
-   * why that index is not committed.
+   * why that index is not committed. With the length of a tick, times are in milliseconds.
    */
-  explain(index?: LogIndex): string {
-    return explain(this.#state, index);
+  explain(index?: LogIndex, tickMs?: number): string {
+    return explain(this.#state, index, tickMs);
   }
 }
 

@@ -170,7 +170,7 @@ export class Replica<Command, Query, Result> {
   /** Explains what this node waits for, and why. With an index, why that entry is not committed. */
   explain(index?: LogIndex): string {
     if (this.#stopReason !== null) return `${this.#options.id} has stopped: ${this.#stopReason}`;
-    return this.#core.explain(index);
+    return this.#core.explain(index, this.#options.tickMs ?? defaultTickMs);
   }
 
   /**

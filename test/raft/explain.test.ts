@@ -49,9 +49,10 @@ test('which follower is held up, and by what', () => {
   world.isolate('n3');
   leader.propose('x');
   world.settle();
-  assert.match(leader.raft.explain(), /n3 has 1 of 2: paused, its window is full with 1 append /);
+  assert.match(leader.raft.explain(), /n3 has 1 of 2: its window is full with 1 append /);
   world.run(settings.electionTimeoutTicks.min);
-  assert.match(leader.raft.explain(), /n3 has 1 of 2, silent for 10 ticks/);
+  assert.match(leader.raft.explain(), /n3 has 1 of 2, unreachable for 10 ticks/);
+  assert.match(leader.raft.explain(undefined, 7), /unreachable for 70 ms/);
 });
 
 test('a change of membership and a transfer say what they wait for', () => {

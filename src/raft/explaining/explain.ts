@@ -15,14 +15,19 @@ import type { Follower, Leader, RaftState, Role } from '../state.ts';
 import { silenceLimit } from '../timing/heartbeats.ts';
 import { asLogIndex, type LogIndex, later, type Membership, type NodeId } from '../types.ts';
 
-/** Returns lines of text. With an index, they explain why that index is not committed. */
-export function explain(state: RaftState<unknown>, index?: LogIndex): string {
+/** Writes a number of ticks for the reader. */
+type TimeText = (ticks: number) => string;
+
+/** Returns lines of text: see `Raft.explain`. */
+export function explain(state: RaftState<unknown>, index?: LogIndex, tickMs?: number): string {
+  const time: TimeText = (ticks) =>
+    tickMs === undefined ? counted(ticks, 'tick') : `${Math.round(ticks * tickMs)} ms`;
   const { role, haltReason } = state;
   if (haltReason !== null) return `${state.id} has stopped for good: ${haltReason}`;
   const lines = [headline(state), ...explainMembership(state)];
   lines.push(...explainCommit(state, index ?? asLogIndex(state.commitIndex + 1)));
-  if (role.kind === 'leader') lines.push(...explainLeader(state, role));
-  else lines.push(...explainElection(state, role));
+  if (role.kind === 'leader') lines.push(...explainLeader(state, role, time));
+  else lines.push(...explainElection(state, role, time));
   return lines.join('\n');
 }
 
@@ -95,10 +100,14 @@ function whoLeads(role: Exclude<Role, Leader>): string {
   return role.leader === null ? 'none is known' : `${role.leader} leads`;
 }
 
-function explainElection(state: RaftState<unknown>, role: Exclude<Role, Leader>): string[] {
+function explainElection(
+  state: RaftState<unknown>,
+  role: Exclude<Role, Leader>,
+  time: TimeText,
+): string[] {
   const membership = membershipInEffect(state);
   if (!mayCampaign(state)) return ['this node is no voter: it never campaigns'];
-  if (role.kind === 'follower') return [explainFollower(state, role)];
+  if (role.kind === 'follower') return [explainFollower(state, role, time)];
   const phase = role.kind === 'candidate' ? 'vote' : 'pre-vote';
   const lines = sidesOf(membership).map((voters) => {
     const granted = voters.filter((voter) => role.granted.includes(voter));
@@ -118,16 +127,16 @@ function explainElection(state: RaftState<unknown>, role: Exclude<Role, Leader>)
   return lines;
 }
 
-function explainFollower(state: RaftState<unknown>, role: Follower): string {
+function explainFollower(state: RaftState<unknown>, role: Follower, time: TimeText): string {
   const left = state.electionTimeoutTicks - state.electionElapsedTicks;
-  const next = `it will campaign in ${counted(Math.max(0, left), 'tick')} if it hears nothing`;
+  const next = `it will campaign in ${time(Math.max(0, left))} if it hears nothing`;
   if (role.leader === null) return `knows no leader; ${next}`;
   const silence = state.ticks - state.leaderHeardTicks;
-  return `heard its leader ${role.leader} ${counted(silence, 'tick')} ago; ${next}`;
+  return `heard its leader ${role.leader} ${time(silence)} ago; ${next}`;
 }
 
-function explainLeader(state: RaftState<unknown>, leader: Leader): string[] {
-  const lines = leader.progress.map((progress) => `  ${explainPeer(state, progress)}`);
+function explainLeader(state: RaftState<unknown>, leader: Leader, time: TimeText): string[] {
+  const lines = leader.progress.map((progress) => `  ${explainPeer(state, progress, time)}`);
   if (leader.reads.length > 0) {
     const cause = knowsCommitted(state, leader)
       ? 'a quorum that answers a round begun after they came'
@@ -149,11 +158,11 @@ function explainLeader(state: RaftState<unknown>, leader: Leader): string[] {
 }
 
 /** The state of one follower, and what delays it. */
-function explainPeer(state: RaftState<unknown>, progress: Progress): string {
+function explainPeer(state: RaftState<unknown>, progress: Progress, time: TimeText): string {
   const { peer, mode, matchIndex, nextIndex, ticksSinceContact } = progress;
   const silent =
     ticksSinceContact >= silenceLimit(state, peer)
-      ? `, silent for ${counted(ticksSinceContact, 'tick')}`
+      ? `, unreachable for ${time(ticksSinceContact)}`
       : '';
   const leaving = progress.isDeparting ? ', no longer a member' : '';
   const has = `${peer} has ${matchIndex} of ${lastIndex(state.log)}${silent}${leaving}`;
@@ -161,11 +170,11 @@ function explainPeer(state: RaftState<unknown>, progress: Progress): string {
     case 'probe':
       return mode.sentRound === null
         ? `${has}: about to be asked whether it has index ${nextIndex - 1}`
-        : `${has}: paused until it answers whether it has index ${nextIndex - 1}`;
+        : `${has}: gets no entries until it answers whether it has index ${nextIndex - 1}`;
     case 'replicate':
       if (!hasRoom(progress, state.settings)) {
         const window = `${counted(mode.inflight.length, 'append')} of ${counted(mode.inflightBytes, 'byte')}`;
-        return `${has}: paused, its window is full with ${window} unanswered`;
+        return `${has}: its window is full with ${window} unanswered`;
       }
       return mode.inflight.length > 0
         ? `${has}: ${counted(mode.inflight.length, 'append')} under way`

@@ -147,6 +147,11 @@ test('the page of a follower leads to that of the leader', { skip, timeout }, ()
   underOneLeader(async (leader) => {
     const page = await opened(someFollower());
     await untilUnder(leader, page, `${text('#leader a')} === '${leader}'`);
+    await untilUnder(
+      leader,
+      page,
+      `/heard its leader \\w+ \\d+ ms ago/.test(${text('#explanation')})`,
+    );
     await page.click('#leader a');
     await untilUnder(leader, page, `${text('h1')} === '${leader}'`);
     await page.close();

@@ -60,7 +60,8 @@ function cutOffNodes(
     const mayWork = (from: number, to: number): boolean =>
       (from === node || !isAbsent[from]) && last[from]?.[to] !== cut;
     const isLeftOut = isInMajority.includes(true) && !isInMajority[node] && !isAbsent[node];
-    return (isLeftOut && outgoing.includes(cut)) || !reachesMajority(node, mayWork);
+    const hasCut = outgoing.includes(cut) || last.some((marks) => marks[node] === cut);
+    return (isLeftOut && hasCut) || !reachesMajority(node, mayWork);
   });
 }
 

@@ -321,9 +321,12 @@ test('a client that takes fragments gets long messages in parts', async () => {
   for (const { next } of watches) assert.ok((await next()).created);
   const value = 'x'.repeat(1_000_000);
   for (const name of 'abc') await call('kv/put', { key: `long/${name}`, value });
+  // Before the deletion, because a member that lags would send both in one message.
+  for (const { next } of watches) {
+    for (let puts = 0; puts < 3; ) puts += (await next()).events.length;
+  }
   await call('kv/deleterange', range);
   for (const { fragment, next } of watches) {
-    for (let puts = 0; puts < 3; ) puts += (await next()).events.length;
     const parts = [await next()];
     while (parts.at(-1)?.fragment) parts.push(await next());
     assert.equal(parts.length, fragment ? 2 : 1);

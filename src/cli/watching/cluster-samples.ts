@@ -90,6 +90,8 @@ export class ClusterSamples {
         const { size } = await file.stat();
         const bytes = Buffer.alloc(Math.min(size, this.#bytesMax));
         await file.read(bytes, 0, bytes.length, size - bytes.length);
+        // After a failed write, the file is older than what the page has.
+        if (newestTimeIn(bytes) <= afterMs) return '';
         const known = bytes.lastIndexOf(`"atMs":${afterMs},`);
         const start = known < 0 ? 0 : bytes.indexOf('\n', known) + 1;
         return bytes.toString('utf8', start);
@@ -141,4 +143,10 @@ export class ClusterSamples {
       return { reach: isRefused ? 'down' : 'unreachable', lines: '' };
     }
   }
+}
+
+function newestTimeIn(lines: Buffer): number {
+  const field = '"atMs":';
+  const start = lines.lastIndexOf(field) + field.length;
+  return Number.parseInt(lines.toString('latin1', start, start + 16), 10);
 }

@@ -77,3 +77,12 @@ test('the samples that a page has missed of a dead node come from its file', asy
     missed,
   );
 });
+
+test('a file that ends before the page’s newest sample is not sent again', async () => {
+  const afterMs = (recordedSamples.get('n1')?.at(-1)?.atMs ?? 0) + 5000;
+  const samples = collector(await freePort(), join(recordedDirectory, 'node-metrics'));
+  assert.doesNotMatch(
+    await samples.ofAllNodes(new URLSearchParams(`after=1,${afterMs}`), 0),
+    /atMs/,
+  );
+});

@@ -6,9 +6,10 @@ import { findLauncher } from '../maelstrom/launcher.ts';
 import type { MaelstromNode } from '../maelstrom/node.ts';
 import type { WorkloadObserver } from '../maelstrom/serve-workload.ts';
 import { NodeTrace, type TraceLevel } from '../observe/trace/index.ts';
-import { joinObservers, type Observer, realClock } from '../replica/index.ts';
+import { type Observer, realClock } from '../replica/index.ts';
 import { makeDirectories } from '../storage/make-directories.ts';
 import { runOf } from './data-directory.ts';
+import { joinHooks } from './join-hooks.ts';
 
 /** What a node's trace contains, and where it is written. */
 export interface TraceWish {
@@ -56,7 +57,7 @@ export function withTrace<Machine>(
           onDrain: (effects) => opened()?.onDrain(effects),
           onIdle: () => opened()?.onIdle(),
         };
-  return { ...observer, ...joinObservers(observer, tracing) };
+  return joinHooks(observer, tracing);
 }
 
 function open(

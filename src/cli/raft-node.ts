@@ -13,11 +13,12 @@ import {
 } from '../maelstrom/serve-workload.ts';
 import { linKv } from '../maelstrom/workloads/lin-kv.ts';
 import type { WalObserver } from '../observe/instruments/wal.ts';
-import { joinObservers, type Observer, realClock } from '../replica/index.ts';
+import { realClock } from '../replica/index.ts';
 import { MemoryStore } from '../storage/memory.ts';
 import { dataDirectory, fileStoreIn } from './data-directory.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { tuneGarbageCollector } from './garbage-collector.ts';
+import { joinHooks } from './join-hooks.ts';
 import { type NodeFlags, type NodeProgram, parseNodeFlags } from './node-flags.ts';
 import { withTrace } from './node-trace.ts';
 import { watchNode } from './watching/watch-node.ts';
@@ -127,19 +128,12 @@ function withLog<Machine>(
   observer: WorkloadObserver<Machine>,
   log: (line: string) => void,
 ): WorkloadObserver<Machine> {
-  const logging: Observer = {
+  return joinHooks(observer, {
     onRoleChange: ({ role, term, leader, reason }) =>
       log(
         `${role} in term ${term}, ${leader === null ? 'no leader' : `leader ${leader}`} (${reason})`,
       ),
     onHalted: (reason) => log(`stopped for good: ${reason}`),
-  };
-  return {
-    ...observer,
-    ...joinObservers(observer, logging),
-    onMalformedPeerMessage(from, fault) {
-      observer.onMalformedPeerMessage?.(from, fault);
-      log(`a message from ${from} was dropped: ${fault}`);
-    },
-  };
+    onMalformedPeerMessage: (from, fault) => log(`a message from ${from} was dropped: ${fault}`),
+  });
 }

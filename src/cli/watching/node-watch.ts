@@ -3,7 +3,8 @@
 import { version } from '../../common/version.ts';
 import type { ServingReplica, WorkloadObserver } from '../../maelstrom/serve-workload.ts';
 import type { LiveMember, LiveRoleChange, LiveStatus } from '../../observe/pages/live-status.ts';
-import { defaultTickMs, joinObservers, type Observer } from '../../replica/index.ts';
+import { defaultTickMs } from '../../replica/index.ts';
+import { joinHooks } from '../join-hooks.ts';
 
 /** The number of role changes to remember: enough for some hours of a healthy node. */
 const roleChangesMax = 256;
@@ -17,19 +18,14 @@ export class NodeWatch {
 
   /** Remembers events, and passes them on to `observer`. */
   watching<Machine>(observer: WorkloadObserver<Machine>): WorkloadObserver<Machine> {
-    const watching: Observer = {
+    return joinHooks(observer, {
       onLoaded: ({ role: { kind: role }, currentTerm: term }) =>
         this.#note({ role, term, leader: null, reason: 'started' }),
       onRoleChange: (change) => this.#note(change),
-    };
-    return {
-      ...observer,
-      ...joinObservers(observer, watching),
-      onStart: (replica, ...machines) => {
-        observer.onStart?.(replica, ...machines);
+      onStart: (replica) => {
         this.#replica = replica;
       },
-    };
+    });
   }
 
   /**

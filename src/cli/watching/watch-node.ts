@@ -9,6 +9,7 @@ import type { WorkloadObserver } from '../../maelstrom/serve-workload.ts';
 import type { WalObserver } from '../../observe/instruments/wal.ts';
 import { samplesFolder } from '../../observe/samples/sample.ts';
 import { realClock } from '../../replica/index.ts';
+import { joinHooks } from '../join-hooks.ts';
 import { resultsByLsof, resultsByProc } from '../maelstrom-results.ts';
 import type { NodeFlags } from '../node-flags.ts';
 import type { TestRun } from './node-site.ts';
@@ -19,7 +20,7 @@ export interface Watching {
   readonly node: NodeObserver;
   readonly workload: WorkloadObserver;
   readonly wal: WalObserver;
-  /** Call this when the replica has started. The node waits for nothing that it begins. */
+  /** Call this when the replica has started. Returns at once, and logs failures. */
   start(node: MaelstromNode): void;
 }
 
@@ -49,8 +50,8 @@ export async function watchNode(flags: NodeFlags): Promise<Watching> {
     else if (run.samples === null) sampler.stop();
   };
   return {
-    node: both(sampler.node, site?.node ?? {}),
-    workload: both(sampler.workload, site?.workload ?? {}),
+    node: joinHooks(sampler.node, site?.node ?? {}),
+    workload: joinHooks(sampler.workload, site?.workload ?? {}),
     wal: site?.wal ?? {},
     start(node) {
       start(node).catch((error) => {
@@ -73,20 +74,4 @@ async function findRun(node: MaelstromNode, wish: NodeFlags['metricsSamples']): 
     node.log("no samples: Maelstrom's results were not found. Use --metrics-samples DIR");
   }
   return { launcherPid: pid, name: process.env['RAFTWRIGHT_RUN'] ?? '', samples: named };
-}
-
-type Hook = (first: unknown, second: unknown, third: unknown) => void;
-
-/** Joins two plain objects of hooks. Unlike `joinObservers`, this keeps the hooks of every layer. */
-function both<Hooks extends object>(one: Hooks, other: Hooks): Hooks {
-  const joined = new Map<string, Hook>(Object.entries(one));
-  for (const [name, hook] of Object.entries(other) as [string, Hook][]) {
-    const earlier = joined.get(name);
-    const callBoth: Hook = (first, second, third) => {
-      earlier?.(first, second, third);
-      hook(first, second, third);
-    };
-    joined.set(name, earlier === undefined ? hook : callBoth);
-  }
-  return Object.fromEntries(joined) as Hooks;
 }

@@ -54,8 +54,12 @@ function someFollower(): string {
 }
 
 /** Serves the page of a made-up node. Returns its address. */
-async function serveLive(t: TestContext, options: Partial<ServeOptions>): Promise<string> {
-  const server = await serveWithRoutes(new Map([['recent', () => textReply(200, '')]]), {
+async function serveLive(
+  t: TestContext,
+  options: Partial<ServeOptions>,
+  recent = '',
+): Promise<string> {
+  const server = await serveWithRoutes(new Map([['recent', () => textReply(200, recent)]]), {
     registry: new Registry(),
     page: renderLivePage,
     basePort: 0,
@@ -187,15 +191,15 @@ test('rates appear while clients ask', { skip, timeout }, () =>
   }),
 );
 
-test('the plots have their history when the page opens', { skip, timeout }, async () => {
-  const kept = async () => (await (await fetch(`${urlOf('n0')}recent`)).text()).split('\n').length;
-  while ((await kept()) < 6) await cluster.wait(500);
-  const page = await opened('n0');
-  const line = await page.evaluate<string>(
-    `document.querySelector('[data-plot=Memory] path').getAttribute('d')`,
-  );
-  const asked = page.requests.filter((url) => url.endsWith('/metrics')).length;
-  assert.ok(line.split('L').length > asked + 2, line);
+test('the plots have their history when the page opens', { skip, timeout }, async (t) => {
+  const recent = async () => await (await fetch(`${urlOf('n0')}recent`)).text();
+  while ((await recent()).split('\n').length < 4) await cluster.wait(500);
+  // This copy of the node has no metrics, so a line can only come from its history.
+  const [history, status] = [await recent(), await statusOf('n0')];
+  const page = await browser.open(await serveLive(t, { status: () => status }, history));
+  await page.until(`${text('h1')} === 'n0'`);
+  const line = `document.querySelector('[data-plot=Memory] path').getAttribute('d')`;
+  assert.match(await page.evaluate(line), /L.*L/);
   await page.close();
 });
 

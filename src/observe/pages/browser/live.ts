@@ -32,8 +32,8 @@ const plots = new Plots(nodePlots);
 let range: number | null = 5;
 let life = 0;
 
-async function ask(path: string): Promise<Response> {
-  const signal = AbortSignal.timeout(patienceMs);
+async function ask(path: string, waitMs = patienceMs): Promise<Response> {
+  const signal = AbortSignal.timeout(waitMs);
   const headers = { Accept: path === 'metrics' ? 'text/plain;version=0.0.4' : 'application/json' };
   const response = await fetch(path, { signal, headers, cache: 'no-store' });
   if (!response.ok) throw new Error(`${path}: ${response.status}`);
@@ -70,7 +70,9 @@ async function look(): Promise<void> {
 
 /** Fills the plots with the minutes before the page was opened. */
 async function recall(): Promise<void> {
-  const lines = (await (await ask('recent')).text()).split('\n').slice(0, -1);
+  // This answer is long, and is asked for only once.
+  const response = await ask('recent', 10 * patienceMs);
+  const lines = (await response.text()).split('\n').slice(0, -1);
   for (const line of lines.slice(-keptMax)) {
     const { atMs, metrics } = JSON.parse(line) as PastScrape;
     plots.add(parseMetrics(metrics), atMs);

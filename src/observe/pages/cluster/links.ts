@@ -66,7 +66,7 @@ class Link {
    * Whether the link fell silent with bytes missing. Samples are not quite simultaneous, so the bytes
    * must be missing since each of several steps.
    */
-  hasLostItsLast(step: number): boolean {
+  endsWithLoss(step: number): boolean {
     if (this.received(step) !== 0 || !(this.sent(step - 1) > 0)) return false;
     const starts = [1, 2, 3, 4].map((back) => step - back);
     return starts.every((start) => !this.#catchesUp(start, step));
@@ -146,7 +146,7 @@ function markLinks(links: readonly Link[], steps: number): void {
     }
     // This weaker sign counts only at the beginning of a partition that other links have shown.
     if (cuts.size + losing.length > 0 && step <= firstLoss + 1 && step > lastHealing + 1) {
-      losing.push(...links.filter((link) => link.hasLostItsLast(step)));
+      losing.push(...links.filter((link) => link.endsWithLoss(step)));
     }
     for (const link of losing) {
       if (!cuts.has(link)) link.backdateCut(step, lastHealing + 1);

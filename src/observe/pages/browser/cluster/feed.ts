@@ -9,7 +9,7 @@ export const keptMs = 300_000;
 /** A node answers after a second at the latest, unless it is paused itself. */
 const patienceMs = 2500;
 
-/** The most nodes to ask at a time. */
+/** The most nodes to try in one refresh. */
 const attemptsMax = 3;
 
 export class Feed {

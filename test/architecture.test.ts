@@ -167,6 +167,7 @@ const floors: readonly (readonly string[])[] = [
     'backup-schedule',
     'browsing',
     'doctor',
+    'health',
     'http',
     'maintenance',
     'request-log',

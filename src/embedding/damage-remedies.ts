@@ -1,42 +1,11 @@
-/** Whether a damaged node heals itself, and what helps if it does not. */
+/** Advice for the programmer of a damaged node. */
 
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { stateFile } from '../identity/index.ts';
 import { damagedFolder, healingsPerDay } from '../startup/damaged-files.ts';
-import type { FileDamage } from '../storage/file-damage.ts';
+import type { Prospect } from '../startup/prospect.ts';
 
-export type Prospect =
-  | 'heals'
-  | 'noOption'
-  | 'tooOften'
-  | 'alone'
-  | 'noMajority'
-  /** Its network or the files of its machine do not support it. */
-  | 'unsupported'
-  /** Its files do not say who it is. */
-  | 'unknown';
-
-/** What decides a prospect, besides the node's own files and options. */
-export interface Company {
-  /** The number of other nodes that may consent. */
-  readonly others: number;
-  /** The number of nodes of which these must be a majority. */
-  readonly voters: number;
-  /** Whether the network exchanges greetings. */
-  readonly hasGate: boolean;
-}
-
-/** Null if the others can consent. */
-export function lackOf({ others, voters, hasGate }: Company): Prospect | null {
-  if (others === 0) return 'alone';
-  if (!hasGate) return 'unsupported';
-  return 2 * others > voters ? null : 'noMajority';
-}
-
-export function remedyOf({ where }: FileDamage, prospect: Prospect, directory: string): string {
-  if (basename(where) === stateFile && (prospect === 'alone' || prospect === 'noMajority')) {
-    return `Delete ${stateFile}, and start this node again. It loses no command by that`;
-  }
+export function remedyOf(prospect: Prospect, directory: string): string {
   switch (prospect) {
     case 'heals':
       return 'This node heals itself as soon as an intact majority consents. Check its disk';
@@ -51,6 +20,8 @@ export function remedyOf({ where }: FileDamage, prospect: Prospect, directory: s
       return 'No other voter has a copy, so it needs a backup or a repair: see docs/library/damage.md#when-a-node-cannot-heal';
     case 'noMajority':
       return 'A node heals itself only among three voters or more: see docs/library/damage.md#when-a-node-cannot-heal';
+    case 'dispensable':
+      return `Delete ${stateFile}, and start this node again. It loses no command by that`;
     case 'unsupported':
       return 'Replace this node. It could heal itself only with TcpNetwork, and if the files of its machine support that';
     case 'unknown':

@@ -1,6 +1,9 @@
 /** What a node says about damage to its files. */
 
+import type { Damaged } from '../startup/prospect.ts';
 import { damageText, type FileDamage } from '../storage/file-damage.ts';
+import type { ReadFailure } from '../storage/read-failure.ts';
+import { remedyOf } from './damage-remedies.ts';
 
 /** A step from the discovery of damage to its end. */
 export interface DamageEvent {
@@ -8,17 +11,21 @@ export interface DamageEvent {
    * - `found`: a file is damaged. The message says whether the node heals itself, or what a person must do.
    * - `waiting`: the node waits for the consent of an intact majority. The message says what is missing.
    * - `setAside`: the node has moved its files, and gets a new copy from the others.
-   * - `healed`: the damage is over.
+   * - `unreadable`: the disk fails to read a file. That is no damage: the node tries again, and moves nothing.
+   * - `healed`: the damage, or the failure, is over.
    * - `repaired`: the node has written a small damaged file again from memory. Nothing else follows.
    *
    * Later versions may add kinds.
    */
-  readonly kind: 'found' | 'waiting' | 'setAside' | 'healed' | 'repaired';
+  readonly kind: 'found' | 'waiting' | 'setAside' | 'unreadable' | 'healed' | 'repaired';
   /** The damaged file, with the position in it if that is known. From `setAside` on, the folder with the old files. */
   readonly where: string;
   /** For a log. */
   readonly message: string;
 }
+
+/** A petition reports why it waits after this time, in milliseconds. */
+const quietMs = 2000;
 
 /** Reports each step once. */
 export class DamageReports {
@@ -27,23 +34,32 @@ export class DamageReports {
   readonly #onEvent: (event: DamageEvent) => void;
   /** The message of the last `found`. A node finds the same damage again whenever it tries to start. */
   #found: string | null = null;
+  readonly #directory: string;
 
-  constructor(onEvent: (event: DamageEvent) => void) {
+  constructor(directory: string, onEvent: (event: DamageEvent) => void) {
+    this.#directory = directory;
     this.#onEvent = onEvent;
   }
 
-  found({ where }: FileDamage, message: string): void {
-    if (message === this.#found) return;
-    this.#found = message;
-    this.#report({ kind: 'found', where, message });
+  /** Returns a text that names the file, and says what follows. */
+  damaged({ damage, prospect, petition }: Damaged): string {
+    const { where } = damage;
+    const found = `${damageText(damage)}. ${remedyOf(prospect, this.#directory)}`;
+    if (found !== this.#found) this.#report({ kind: 'found', where, message: found });
+    this.#found = found;
+    if (prospect === 'heals' && petition !== null && petition.waitedMs >= quietMs) {
+      const message =
+        `${damageText(damage)}. This node waits for the consent of an intact majority to heal: ${petition.obstacle}. ` +
+        'Start the nodes that do not answer. If no majority is intact, keep all files, and see docs/library/damage.md';
+      this.#report({ kind: 'waiting', where, message });
+    }
+    return found;
   }
 
-  waiting(damage: FileDamage, obstacle: string): void {
-    const message =
-      `${damageText(damage)}. This node waits for the consent of an intact majority to heal: ${obstacle}. ` +
-      'Start the other nodes. If no majority is intact, keep all files, and see docs/library/damage.md';
-    if (message !== this.current?.message)
-      this.#report({ kind: 'waiting', where: damage.where, message });
+  unreadable(failure: ReadFailure): void {
+    this.#found = null;
+    const message = `${failure.message}. This node tries again. Check its disk, and keep its files`;
+    this.#report({ kind: 'unreadable', where: failure.path, message });
   }
 
   setAside(folder: string): void {
@@ -68,6 +84,7 @@ export class DamageReports {
   }
 
   #report(event: DamageEvent): void {
+    if (event.message === this.current?.message) return;
     this.current = event;
     this.#onEvent(event);
   }

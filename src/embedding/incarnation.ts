@@ -6,12 +6,12 @@
 import { Ending } from '../common/ending.ts';
 import type { Consent, Guard } from '../identity/index.ts';
 import { type Clock, joinObservers, type Observer } from '../replica/index.ts';
+import { FileWatch } from '../startup/file-watch.ts';
 import { startReplica } from '../startup/start-replica.ts';
-import { FileStore } from '../storage/index.ts';
+import { FileStore, nodeDisk } from '../storage/index.ts';
 import type { Connection } from '../transport/index.ts';
 import type { TextReplica } from './current-replica.ts';
 import type { DamageReports } from './damage-reports.ts';
-import { DamageWatch } from './damage-watch.ts';
 import type { Format } from './formats.ts';
 import type { Instruments } from './instruments.ts';
 import { LedgerMachine } from './ledger-machine.ts';
@@ -54,6 +54,8 @@ export interface IncarnationOptions<Query> extends Lasting<Query> {
   /** The replica cannot continue. The callee must stop it. */
   readonly onHalted: (reason: string, cause?: unknown) => void;
   readonly onConsent: (consent: Consent) => void;
+  /** `watch` has examined the files. */
+  readonly onLook: () => void;
 }
 
 export class Incarnation<Query> {
@@ -61,7 +63,7 @@ export class Incarnation<Query> {
   readonly upkeep: Upkeep<Query>;
   /** Both are null for a node without a directory. */
   readonly guard: Guard | null = null;
-  readonly watch: DamageWatch | null = null;
+  readonly watch: FileWatch | null = null;
   connection: Connection<LoggedCommand, LoggedResult> | null = null;
   /** Resolves when the replica has stopped. */
   readonly stopped: Promise<void>;
@@ -93,9 +95,19 @@ export class Incarnation<Query> {
       clock,
       halt: options.onHalted,
       checkFiles: async () => this.watch?.scrub.checkNow(),
-      onAdmitted: () => this.watch?.noteAdmitted(),
     });
-    this.watch = new DamageWatch({ ...options, directory, guard: this.guard });
+    this.watch = new FileWatch({
+      clock,
+      diskOf: nodeDisk,
+      files: directory.damagedFiles,
+      isSupported: directory.isHealable,
+      mayRejoin: Boolean(node.rejoinAs),
+      onConsent: options.onConsent,
+      onRepaired: (damage) => options.reports.repaired(damage),
+      // The next pass tries again.
+      onFailure: () => {},
+    });
+    directory.ofMachine?.watch((damage) => this.watch?.noteDamage(damage));
   }
 
   /** @throws see `startNode`. Call `close` also then */
@@ -105,7 +117,7 @@ export class Incarnation<Query> {
     const { ledger, upkeep, guard, watch } = this;
     const leaseReads = hasLeaseReads(node);
     const store = createLogStore(node, directory?.disk, instruments.wal, (damage) =>
-      watch?.note(damage),
+      watch?.noteDamage(damage),
     );
     this.#store = store;
     const starting = { id, backup, nodes, machineVersion, machine, ledger };
@@ -135,7 +147,11 @@ export class Incarnation<Query> {
       ...(maxOpenRequests === undefined ? {} : { maxOpenRequests }),
     });
     upkeep.begin(replica);
-    if (store instanceof FileStore) watch?.begin(replica, store);
+    if (store instanceof FileStore && guard !== null) {
+      const owners = [store, guard, ...(directory?.ofMachine ? [directory.ofMachine] : [])];
+      const checks = owners.map((owner) => (bytes: number) => owner.scrub(bytes));
+      watch?.begin({ guard, replica, checks, onLook: this.#options.onLook });
+    }
     return replica;
   }
 

@@ -45,8 +45,13 @@ const none: Instruments = {
   end() {},
 };
 
-/** Returns the last message about the damage of a node, or null while it is intact. */
-type Damage = () => string | null;
+export type Readiness = { readonly [Check in 'undamaged' | 'rejoined']: string | null };
+
+/** The state of a node's directory. */
+interface Damage {
+  isDamaged(): boolean;
+  readiness(): Readiness;
+}
 
 /**
  * @param damage null for a node without a directory
@@ -111,11 +116,14 @@ function registerDamage(registry: Registry, damage: Damage): void {
       name: 'raft_damaged',
       help: 'Whether this node has found a damaged file and has not healed yet, 0 or 1. Normally 0.',
     },
-    () => Number(damage() !== null),
+    () => Number(damage.isDamaged()),
   );
-  const check = (): HealthResult => {
-    const reason = damage();
-    return reason === null ? { ok: true } : { ok: false, reason };
-  };
-  registry.addHealthChecks({ livez: [], readyz: [{ name: 'undamaged', check }] });
+  const readyz = (['undamaged', 'rejoined'] as const).map((name) => ({
+    name,
+    check(): HealthResult {
+      const reason = damage.readiness()[name];
+      return reason === null ? { ok: true } : { ok: false, reason };
+    },
+  }));
+  registry.addHealthChecks({ livez: [], readyz });
 }

@@ -8,12 +8,11 @@ export interface NodeGuardOptions
   extends Required<Pick<GuardOptions, 'disk' | 'clock' | 'checkFiles'>> {
   /** Stops the node. */
   readonly halt: (reason: string) => void;
-  readonly onAdmitted: () => void;
 }
 
 export function createGuard(
   { id, nodes, observer, rejoinAs }: CommonOptions,
-  { disk, clock, checkFiles, halt, onAdmitted }: NodeGuardOptions,
+  { disk, clock, checkFiles, halt }: NodeGuardOptions,
 ): Guard {
   const guard: Guard = new Guard({
     node: id,
@@ -27,7 +26,6 @@ export function createGuard(
     rejoinsAs: rejoinAs ?? null,
     onChange(standing) {
       observer?.onStanding?.(standing);
-      if (standing.kind === 'admitted') onAdmitted();
       if (standing.kind === 'lost' && guard.leadsAlone) halt(standing.reason);
     },
     onSaveFailed: (error) => error !== null && halt(error.message),

@@ -1,19 +1,18 @@
-/**
- * Runs the incarnations of a node, one after the other, until the node stops or halts. The next one follows when a damaged
- * node has the consent to heal, or has waited for it in vain, because a disk may fail only for a while.
- */
+/** Keeps one node object usable while its incarnations come and go: see startup/life-cycle.ts. */
 
 import { Ending } from '../common/ending.ts';
 import { messageOf } from '../common/message-of.ts';
-import type { Consent } from '../identity/index.ts';
+import { nodeHealth } from '../observe/instruments/health.ts';
 import { asNodeId, membershipOf, Raft, type RoleChange } from '../raft/index.ts';
 import { joinObservers, type Observer } from '../replica/index.ts';
-import { damageOf, type FileDamage } from '../storage/file-damage.ts';
+import { LifeCycle, type Step } from '../startup/life-cycle.ts';
+import { damageOf } from '../storage/file-damage.ts';
+import { nodeDisk } from '../storage/index.ts';
 import { CurrentReplica, isOfStop } from './current-replica.ts';
 import { Incarnation, type Lasting } from './incarnation.ts';
-import type { NodeDirectory } from './node-directory.ts';
+import type { Readiness } from './instruments.ts';
 import { exclusionOf } from './node-guard.ts';
-import { Petitioning } from './petitioning.ts';
+import { petitionerOf } from './petitioner.ts';
 import { Recovery } from './recovery.ts';
 import { noted } from './text-machine.ts';
 
@@ -25,11 +24,7 @@ export interface NodeLifeOptions<Query> extends Lasting<Query> {
   readonly onEnding: () => Promise<void> | undefined;
 }
 
-/** Why an incarnation has ended, if the node goes on. */
-type Cause =
-  | { readonly kind: 'consent'; readonly consent: Consent }
-  /** `error` is that of a start. */
-  | { readonly kind: 'damage'; readonly damage: FileDamage; readonly error?: unknown };
+const readyLookMs = 20;
 
 export class NodeLife<Query> {
   readonly replica: CurrentReplica<Query>;
@@ -38,8 +33,10 @@ export class NodeLife<Query> {
   /** The one that runs, or the last one. */
   incarnation: Incarnation<Query> | null = null;
   readonly #options: NodeLifeOptions<Query>;
-  #cause: Cause | null = null;
-  #petitioning: Petitioning | null = null;
+  readonly #cycle: LifeCycle;
+  /** What follows the incarnation, if the node goes on. */
+  #next: Step | null = null;
+  #incarnations = 0;
   #running: Promise<void> | undefined;
   /** The last one that the replica has reported. */
   #role: RoleChange | null = null;
@@ -47,12 +44,32 @@ export class NodeLife<Query> {
   #onStarted = (): void => {};
 
   constructor(options: NodeLifeOptions<Query>) {
-    const { node, clock, seed, reports } = options;
+    const { node, clock, seed, reports, directory } = options;
     const membership = membershipOf(node.nodes.map(asNodeId));
     const blank = Raft.create({ id: asNodeId(node.id), membership, seed }).status();
     this.#options = options;
     this.replica = new CurrentReplica({ clock, blank, observer: node.observer ?? {} });
     this.recovery = new Recovery(clock, reports);
+    this.#cycle = new LifeCycle({
+      clock,
+      diskOf: nodeDisk,
+      incarnate: (onStarted) => this.#incarnate(onStarted),
+      petitioner: async () => directory && petitionerOf(node, directory),
+      async setAside(consent) {
+        if (directory !== null) reports.setAside(await directory.setAside(consent));
+      },
+      onDamaged: (damaged) => {
+        reports.damaged(damaged);
+        if (damaged.petition !== null) this.#onStarted();
+      },
+      onUnreadable: (failure) => reports.unreadable(failure),
+      refusal(damage, prospect, error) {
+        const description = reports.damaged({ damage, prospect, petition: null });
+        if (!(error instanceof Error)) return new Error(description);
+        const verify = `\`raftwright wal verify ${directory?.disk.path}\` says what can be read`;
+        return withMessage(error, `${description}. Nothing was changed, and ${verify}`);
+      },
+    });
   }
 
   /**
@@ -81,7 +98,7 @@ export class NodeLife<Query> {
     void this.ending.end([onEnding, () => this.#running, async () => instruments.end()]);
     this.replica.stop(reason);
     this.recovery.stop();
-    this.#petitioning?.stop();
+    this.#cycle.stop();
   }
 
   /** Why the node takes no part in its cluster, and what helps; null if it does, or has stopped. */
@@ -91,59 +108,80 @@ export class NodeLife<Query> {
     return damage ?? exclusionOf(this.incarnation?.guard ?? null);
   }
 
+  /** The checks of readiness that need the node's directory. Each has its reason, or null if it passes. */
+  get readiness(): Readiness {
+    const guard = this.incarnation?.guard;
+    const isNoWorse = this.recovery.hasState && guard?.isTroubleShared;
+    return {
+      undamaged: isNoWorse ? null : (this.#options.reports.current?.message ?? null),
+      rejoined: guard?.isRejoining ? 'this node rejoins, and is not back in its role yet' : null,
+    };
+  }
+
+  /** See `RaftNode.ready`. */
+  whenReady(): Promise<boolean> {
+    const { readyz } = nodeHealth(() => this.replica.status());
+    return new Promise((resolve) => {
+      const end = (isReady: boolean): void => {
+        cancel();
+        resolve(isReady);
+      };
+      const cancel = this.#options.clock.every(readyLookMs, () => {
+        const hasReason = Object.values(this.readiness).some(Boolean);
+        if (!hasReason && readyz.every(({ check }) => check().ok)) end(true);
+      });
+      void this.ending.ended.then(() => end(false));
+    });
+  }
+
   /** See `RaftNode.commandVersion`. */
   get commandVersion(): number {
     return Math.max(this.recovery.commandVersion, this.incarnation?.upkeep.commandVersion ?? 0);
   }
 
   async #run(): Promise<void> {
-    const { directory, reports, resetMachine } = this.#options;
+    const { directory, reports } = this.#options;
     const folder = directory && (await directory.unfinishedHealing());
     if (folder !== null) {
       this.recovery.begin(0, 0);
       reports.setAside(folder);
     }
-    for (let count = 0; !this.ending.hasBegun; count++) {
-      if (count > 0) resetMachine();
-      const cause = await this.#runIncarnation(count);
-      if (cause === null || directory === null) return;
-      await directory.ofMachine?.close();
-      const consent =
-        cause.kind === 'consent' ? cause.consent : await this.#petition(directory, cause);
-      if (consent !== null) reports.setAside(await directory.setAside(consent));
-    }
+    await this.#cycle.run();
   }
 
-  /** Resolves when it is closed: to null if the node ends with it. */
-  async #runIncarnation(count: number): Promise<Cause | null> {
-    const { node, directory, seed } = this.#options;
-    const incarnation = new Incarnation({
+  async #incarnate(onStarted: () => void): Promise<Step> {
+    const { node, directory, seed, resetMachine } = this.#options;
+    const count = this.#incarnations++;
+    if (count > 0) resetMachine();
+    const incarnation: Incarnation<Query> = new Incarnation({
       ...this.#options,
       seed: seed + count,
       // The cluster has moved on since, and the file may be another one by now.
       backup: this.recovery.hasState ? (node.backup ?? null) : null,
       observer: this.#observer(),
       onHalted: (reason, cause) => this.#onHalted(incarnation, reason, cause),
-      onConsent: (consent) => this.#retire({ kind: 'consent', consent }),
+      onConsent: (consent) => this.#retire({ kind: 'setAside', consent }),
+      onLook: () => incarnation.watch && this.recovery.report(incarnation.watch),
     });
     this.incarnation = incarnation;
-    this.#cause = null;
+    this.#next = null;
     try {
       const replica = await incarnation.start();
       this.replica.set(replica);
       this.recovery.follow(incarnation, replica);
+      onStarted();
       this.#onStarted();
       await incarnation.stopped;
     } catch (error) {
-      const damage = damageOf(error);
-      if (damage === null || directory === null) throw error;
-      this.#retire({ kind: 'damage', damage, error });
+      this.#retire({ kind: 'start' });
+      throw error;
     } finally {
       const failure = await incarnation.close();
       // Damaged files may fail to close.
-      if (failure !== null && this.#cause === null) this.ending.note(failure);
+      if (this.#next !== null) await directory?.ofMachine?.close();
+      else if (failure !== null) this.ending.note(failure);
     }
-    return this.#cause;
+    return this.#next ?? { kind: 'stop' };
   }
 
   /** The observers of a replica. They hear of a halt only if the node ends, and of each operation once. */
@@ -164,7 +202,7 @@ export class NodeLife<Query> {
       onAnswered: (kind, outcome, durationMs) => {
         // Nodes write notes for themselves.
         const isNote = outcome.kind === 'done' && outcome.result === noted;
-        const goesOn = this.#cause !== null && isOfStop(outcome);
+        const goesOn = this.#next !== null && isOfStop(outcome);
         if (!isNote && !goesOn) onAnswered(kind, outcome, durationMs);
       },
     };
@@ -172,15 +210,18 @@ export class NodeLife<Query> {
 
   #onHalted({ watch }: Incarnation<Query>, reason: string, cause: unknown): void {
     const { directory, reports } = this.#options;
-    const { replica } = this.replica;
-    if (this.#cause !== null) return;
-    if (!directory || !replica || !watch?.damage) return this.#halt(reason);
-    const { damage } = watch;
-    const prospect = directory.prospectAtOnce(watch.companyOf(replica));
-    if (prospect === 'heals') return this.#retire({ kind: 'damage', damage });
-    const description = directory.describe(damage, prospect);
-    reports.found(damage, description);
-    this.#halt(watch.explains(cause) ? description : reason);
+    if (this.#next !== null) return;
+    if (!directory || !watch || !this.replica.replica) return this.#halt(reason);
+    const { damaged } = watch;
+    const next = watch.stepAfter(cause);
+    // A machine may use further files, which the node cannot open again.
+    const goesOn =
+      next.kind === 'reread'
+        ? directory.isHealable && directory.has(next.failure.path)
+        : damaged?.prospect === 'heals';
+    if (goesOn) return this.#retire(next);
+    const description = damaged && reports.damaged(damaged);
+    this.#halt((damageOf(cause) && description) ?? reason);
   }
 
   #halt(reason: string): void {
@@ -196,9 +237,9 @@ export class NodeLife<Query> {
   }
 
   /** Stops the replica, if one runs, while the node goes on. */
-  #retire(cause: Cause): void {
+  #retire(next: Step): void {
     const { node, instruments } = this.#options;
-    this.#cause = cause;
+    this.#next = next;
     this.recovery.begin(this.replica.status().appliedIndex, this.commandVersion);
     if (this.replica.replica === null) return;
     instruments.observer.onHalted?.('it heals', null);
@@ -207,25 +248,6 @@ export class NodeLife<Query> {
     const { role: previousRole } = this.#role;
     this.#role = { ...this.#role, role: 'follower', leader: null, previousRole, reason: 'removed' };
     node.observer?.onRoleChange?.(this.#role);
-  }
-
-  /** @throws Error with the remedy, when the node cannot heal */
-  async #petition(
-    directory: NodeDirectory,
-    { damage, error }: Extract<Cause, { kind: 'damage' }>,
-  ): Promise<Consent | null> {
-    if (this.ending.hasBegun) return null;
-    this.#petitioning = new Petitioning({
-      ...this.#options,
-      directory,
-      onWaiting: this.#onStarted,
-    });
-    const result = await this.#petitioning.run(damage);
-    if (result.kind !== 'hopeless') return result.kind === 'consent' ? result.consent : null;
-    const description = directory.describe(damage, result.prospect);
-    if (!(error instanceof Error)) throw new Error(description);
-    const verify = `\`raftwright wal verify ${directory.disk.path}\` says what can be read`;
-    throw withMessage(error, `${description}. Nothing was changed, and ${verify}`);
   }
 }
 

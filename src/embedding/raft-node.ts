@@ -49,6 +49,7 @@ interface Life<Query> {
   readonly recovery: { readonly hasState: boolean };
   readonly exclusion: string | null;
   readonly commandVersion: number;
+  whenReady(): Promise<boolean>;
   stop(): void;
 }
 
@@ -69,6 +70,7 @@ export interface NodeParts<Command, Query, Result> {
 /** A running node, created by `startNode`. It keeps the process alive until it has stopped. */
 export class RaftNode<Command, Query, Result> {
   readonly #parts: NodeParts<Command, Query, Result>;
+  #ready: Promise<void> | null = null;
   /** This node's name. */
   readonly id: string;
   /**
@@ -82,6 +84,19 @@ export class RaftNode<Command, Query, Result> {
     this.id = id;
     this.#parts = parts;
     this.stopped = parts.life.ending.ended;
+  }
+
+  /**
+   * Resolves when the next node may be stopped: this one knows a leader and has caught up, and after
+   * a loss of its data it has its vote again. `/readyz` makes the same checks.
+   *
+   * @throws OperationError when the node stops first
+   */
+  get ready(): Promise<void> {
+    this.#ready ??= this.#parts.life.whenReady().then((isReady) => {
+      if (!isReady) throw this.#error('stopped', false, refusals.stopped);
+    });
+    return this.#ready;
   }
 
   /**

@@ -3,15 +3,15 @@
 import type { Guard } from '../identity/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import type { Cancel, Clock } from '../replica/index.ts';
+import type { FileWatch } from '../startup/file-watch.ts';
 import type { DamageReports } from './damage-reports.ts';
-import type { DamageWatch } from './damage-watch.ts';
 
 /** How often to look whether the node has caught up, in milliseconds. */
 const lookMs = 100;
 
 interface Followed {
   readonly guard: Guard | null;
-  readonly watch: DamageWatch | null;
+  readonly watch: FileWatch | null;
 }
 
 export class Recovery {
@@ -19,6 +19,8 @@ export class Recovery {
   hasState = true;
   /** The version for commands until then, because an empty ledger would say 0. */
   commandVersion = 0;
+  /** False until the node has its state, and has checked its files. */
+  #isOver = true;
   readonly #clock: Clock;
   readonly #reports: DamageReports;
   #appliedIndex = 0;
@@ -34,6 +36,7 @@ export class Recovery {
   begin(appliedIndex: number, commandVersion: number): void {
     this.#stopLooking();
     this.hasState = false;
+    this.#isOver = false;
     this.commandVersion = commandVersion;
     this.#appliedIndex = Math.max(this.#appliedIndex, appliedIndex);
   }
@@ -56,8 +59,16 @@ export class Recovery {
       this.commandVersion = 0;
       if (!isChecked) return;
       this.#stopLooking();
-      if (watch.damage === null) this.#reports.healed();
+      this.#isOver = true;
+      this.report(watch);
     });
+  }
+
+  /** Reports the present state of the files. */
+  report({ damaged, unreadable }: FileWatch): void {
+    if (damaged !== null) this.#reports.damaged(damaged);
+    else if (unreadable !== null) this.#reports.unreadable(unreadable);
+    else if (this.#isOver) this.#reports.healed();
   }
 
   stop(): void {

@@ -27,8 +27,8 @@ import { TextMachine } from './text-machine.ts';
 
 /**
  * Starts a node of a cluster that replicates `machine`. Resolves when the stored data is loaded and
- * the node takes part. There may be no leader yet. A damaged node with `rejoinAs` also starts, and
- * waits for the others to heal.
+ * the node takes part. There may be no leader yet: see `RaftNode.ready`. A damaged node with
+ * `rejoinAs` also starts, and waits for the others to heal.
  *
  * @throws TypeError when the options or the machine are not valid
  * @throws StoreRefusal when the directory is in use, belongs to another node, or is damaged and
@@ -47,17 +47,14 @@ export async function startNode<Command, Query, Result, Snapshot>(
   const onApplied = commandEvents(observer, formats, () => appliedIndexOf(life));
   const machine = new TextMachine(created.machine, formats, machineVersion > 0, onApplied);
   const path = typeof storage === 'object' && 'directory' in storage ? storage.directory : null;
-  const reports = new DamageReports((event) => observer.onDamage?.(event));
-  const damage = path === null ? null : () => reports.current?.message ?? null;
-  const instruments = createInstruments(options.metrics, clock, damage);
+  const reports = new DamageReports(path ?? '', (event) => observer.onDamage?.(event));
+  const damage = {
+    isDamaged: () => reports.current !== null && reports.current.kind !== 'unreadable',
+    readiness: () => life.readiness,
+  };
+  const instruments = createInstruments(options.metrics, clock, path === null ? null : damage);
   const directory =
-    path === null
-      ? null
-      : new NodeDirectory({
-          disk: nodeDisk(path, instruments.wal),
-          machineFiles: machine.files,
-          mayRejoin: Boolean(options.rejoinAs),
-        });
+    path === null ? null : new NodeDirectory(nodeDisk(path, instruments.wal), machine.files);
   let tools: OperatorTools<Query> | null = null;
   const life: NodeLife<Query> = new NodeLife({
     node: options,

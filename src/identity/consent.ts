@@ -26,9 +26,12 @@ export const hasConsented = (heard: Heard, run: string): boolean =>
 
 const hasData = ({ loss, cluster }: Greeting): boolean => loss === null && cluster !== null;
 
+export const isIntact = (greeting: Greeting): boolean =>
+  greeting.damage === null && !greeting.isUnreadable && greeting.loss === null;
+
 /** Whether a member is still reading its files for this petition. */
 export const isChecking = (greeting: Greeting | null, run: string): boolean =>
-  greeting?.checked?.includes(run) === false && greeting.damage === null && hasData(greeting);
+  greeting?.checked?.includes(run) === false && isIntact(greeting) && hasData(greeting);
 
 /**
  * Why a petition has no consent yet.
@@ -42,6 +45,7 @@ export function obstacleOf(peers: readonly string[], heard: Heard, run: string):
     if (greeting === null || greeting.checked === null)
       return `${peer} runs a version before 0.4.0`;
     if (greeting.damage !== null) return `${peer} is damaged too`;
+    if (greeting.isUnreadable) return `${peer} cannot read its files`;
     if (!hasData(greeting)) return `${peer} has no data`;
     return isChecking(greeting, run) ? `${peer} checks its files` : `${peer} is intact`;
   });

@@ -20,6 +20,10 @@ export type Contents = 'empty' | 'restored' | 'unidentified';
 export interface Health {
   /** The damage that it has met. */
   readonly damage: string | null;
+  /** Whether its disk fails to read a file. False before 0.5.0. */
+  readonly isUnreadable: boolean;
+  /** The voters, for a damaged node that cannot read them in its log. Empty if none is connected, and before 0.5.0. */
+  readonly voters: readonly string[];
   /** Whether it asks for the consent to set its files aside. */
   readonly isPetitioning: boolean;
   /** The runs of the petitioners for which it has found all its files sound. Null before 0.4.0. */
@@ -87,11 +91,22 @@ export function parseGreeting(json: string): Greeting {
 }
 
 function parseHealth(fields: Fields): Health {
+  const isUnreadable = fields['isUnreadable'] === true;
+  const voters = fields['voters'] === undefined ? [] : texts(fields, 'voters');
   if ((fields['checked'] ?? null) === null) {
-    return { damage: null, isPetitioning: false, checked: null, consents: [] };
+    return {
+      damage: null,
+      isUnreadable,
+      voters,
+      isPetitioning: false,
+      checked: null,
+      consents: [],
+    };
   }
   return {
     damage: textOrNull(fields, 'damage'),
+    isUnreadable,
+    voters,
     isPetitioning: flag(fields, 'isPetitioning'),
     checked: texts(fields, 'checked'),
     consents: texts(fields, 'consents'),

@@ -23,7 +23,7 @@ import { readIdentity } from '../storage/identity.ts';
 import type { StoredLog } from '../storage/store.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
 import { Checkpoints, type OwnCheckpoint, type Told } from './checkpoints.ts';
-import { type Consent, obstacleOf } from './consent.ts';
+import { type Consent, isIntact, obstacleOf } from './consent.ts';
 import type { Greeting, RejoinRole } from './greeting.ts';
 import { HealthKeeper } from './health-keeper.ts';
 import { Knowledge, type Standing } from './knowledge.ts';
@@ -51,7 +51,7 @@ export interface GuardOptions {
   /** The file cannot be saved; null when that is over. It is tried again. */
   readonly onSaveFailed: (error: Error | null) => void;
   /**
-   * Reads all files of the node, because a damaged member asks whether they are sound. It calls `noteDamage` before it
+   * Reads all files of the node, because a damaged member asks whether they are sound. It calls `noteFiles` before it
    * resolves, if they are not. Default: the node has no files that could be damaged.
    */
   readonly checkFiles?: () => Promise<void>;
@@ -185,10 +185,11 @@ export class Guard implements Gate {
     return this.#loaded?.knowledge.state.isRejoining ?? false;
   }
 
-  /** Tells the others that this node is damaged, or with null that it is not any more. That ends a petition. */
-  noteDamage(damage: string | null): void {
-    if (damage === this.#health.damage) return;
+  /** Tells the others the state of this node's files. A petition ends with the damage. */
+  noteFiles(damage: string | null, isUnreadable: boolean): void {
+    if (damage === this.#health.damage && isUnreadable === this.#health.isUnreadable) return;
     this.#health.damage = damage;
+    this.#health.isUnreadable = isUnreadable;
     if (damage === null) this.#health.onConsent = null;
     this.#look();
   }
@@ -212,15 +213,39 @@ export class Guard implements Gate {
     return obstacleOf(peers, this.#checkpoints.heard(), this.#parts.knowledge.run);
   }
 
-  /** A connected voter without damage, to which a damaged leader can hand over. Null if there is none. */
-  get intactVoter(): NodeId | null {
+  /** The other voters that take part, and report no trouble with their files. */
+  get #intactVoters(): NodeId[] {
+    const heard = this.#checkpoints.heard();
+    const voters = this.#core === null ? [] : membershipOf(this.#core).voters;
+    return voters.filter((voter) => {
+      const greeting = heard.get(voter);
+      return this.connectedMs(voter) !== null && (!greeting || isIntact(greeting));
+    });
+  }
+
+  /** Whether other members have trouble with their files, and no voter is better off. */
+  get isTroubleShared(): boolean {
+    const greetings = [...this.#checkpoints.heard().values()];
+    const hasOthers = greetings.some((greeting) => greeting?.damage || greeting?.isUnreadable);
+    return hasOthers && this.#intactVoters.length === 0;
+  }
+
+  /** For a leader: an intact voter that has all committed entries on its disk, or null. */
+  get successor(): NodeId | null {
     if (this.#core?.role.kind !== 'leader') return null;
-    const { voters } = membershipOf(this.#core);
-    const [best] = this.#core.role.progress
-      .filter(({ peer }) => voters.includes(peer))
-      .filter(({ peer }) => this.connectedMs(peer) !== null && this.damageOf(peer) === null)
+    const { role, commitIndex } = this.#core;
+    const intact = this.#intactVoters;
+    const [best] = role.progress
+      .filter(({ peer, matchIndex }) => intact.includes(peer) && matchIndex >= commitIndex)
       .sort((a, b) => b.matchIndex - a.matchIndex);
     return best?.peer ?? null;
+  }
+
+  /** Whether a node runs, and says that it lacks the data that it had. */
+  hasLostData(node: string): boolean {
+    if (node === this.#options.node) return this.standing.kind === 'lost';
+    const greeting = this.#checkpoints.heard().get(node);
+    return Boolean(greeting?.loss) && greeting?.damage === null;
   }
 
   /** For how long messages to a peer have passed without a break, in milliseconds; null if they do not. */

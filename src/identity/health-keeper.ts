@@ -20,6 +20,7 @@ export class HealthKeeper {
   /** What each member has last told of its damage. It may have stopped since. */
   readonly damageOfPeers: Map<string, string> = new Map();
   damage: string | null = null;
+  isUnreadable = false;
   /** Not null while this node petitions. */
   onConsent: ((consent: Consent) => void) | null = null;
 
@@ -78,6 +79,8 @@ export class HealthKeeper {
       hasQuorum(membershipOf(core), (voter) => voter === core.id || hasChecked(voter, run));
     return {
       damage: this.damage && shortened(this.damage),
+      isUnreadable: this.isUnreadable,
+      voters: core !== null && this.damageOfPeers.size > 0 ? membershipOf(core).voters : [],
       isPetitioning: this.onConsent !== null,
       checked,
       consents: checked.filter(isAgreed),

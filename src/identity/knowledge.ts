@@ -208,7 +208,12 @@ export class Knowledge {
       core.role.kind === 'leader' ? this.#lead(cluster, saved.cluster, core, heard) : [];
     this.#setCluster(withBindings(cluster, [...claims(cluster, core, heard), ...decided]));
     if (!isRejoining || core.commitIndex < (this.#takeover?.index ?? 0)) return;
-    if (role === null || hasRole(committedMembership(core), this.#node, role)) {
+    // A joint configuration still needs a majority of the voters without this node.
+    const committed = committedMembership(core);
+    if (
+      role === null ||
+      (hasRole(committed, this.#node, role) && committed.outgoing.length === 0)
+    ) {
       this.state = { ...this.state, isRejoining: false };
     }
   }

@@ -8,6 +8,7 @@ import type { Clock } from '../replica/index.ts';
 import type { Disk } from '../storage/disk.ts';
 import { examineIdentity } from '../storage/examine.ts';
 import type { Identity } from '../storage/identity.ts';
+import { readFailureOf } from '../storage/read-failure.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
 import type { Network } from '../transport/network.ts';
 import { Checkpoints, type OwnCheckpoint } from './checkpoints.ts';
@@ -17,16 +18,18 @@ import { bindingOf, type ClusterRecord, mergeRecords } from './record.ts';
 import { examineState } from './state-file.ts';
 import { strangeness } from './verdicts.ts';
 
-/** What a damaged directory still says about its node. Each is null if it cannot be read. */
+/** What a damaged directory still says about its node. Each is null if it is lost. */
 export interface Remains {
   readonly identity: Identity | null;
   readonly cluster: ClusterRecord | null;
 }
 
+/** @throws ReadFailure */
 export async function readRemains(disk: Disk): Promise<Remains> {
+  const lost = (error: unknown) => (readFailureOf(error) === null ? null : Promise.reject(error));
   const readIdentity = async () => (await examineIdentity(disk, await disk.list())).identity;
-  const identity = await readIdentity().catch(() => null);
-  const state = await examineState(disk).catch(() => null);
+  const identity = await readIdentity().catch(lost);
+  const state = await examineState(disk).catch(lost);
   return { identity, cluster: state === null || 'problem' in state ? null : state.cluster };
 }
 
@@ -60,6 +63,8 @@ const patienceMs = 30_000;
 const tellingMs = 1000;
 
 export class Petition implements Gate {
+  /** As a member has last told them; null if none has. */
+  voters: readonly string[] | null = null;
   readonly #options: PetitionOptions;
   readonly #checkpoints = new Checkpoints();
   readonly #greeting: Greeting;
@@ -88,6 +93,8 @@ export class Petition implements Gate {
       mayRejoin: true,
       rejoinsAs: null,
       damage,
+      isUnreadable: false,
+      voters: [],
       isPetitioning,
       checked: [],
       consents: [],
@@ -146,6 +153,7 @@ export class Petition implements Gate {
     if (isFirst && greeting !== null && !connection.isOutgoing)
       connection.tell(checkpoint.greeting());
     const cluster = this.#ownCluster(greeting?.cluster ?? null);
+    if (cluster !== null && greeting?.voters.length) this.voters = greeting.voters;
     if (cluster !== null && hasConsented(new Map([[peer, greeting]]), run))
       this.#end({ damage, cluster });
   }

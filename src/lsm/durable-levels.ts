@@ -52,7 +52,7 @@ export class DurableLevels {
   /** Called when the levels have changed. */
   onChange: () => void = () => {};
   /** Called for each damage that a read of a table meets. */
-  onDamage: (fault: EngineFault) => void = () => {};
+  onFault: Table['onFault'] = () => {};
   readonly #disk: Disk;
   readonly #cache: BlockCache;
   #current: Levels;
@@ -131,7 +131,7 @@ export class DurableLevels {
   }
 
   #add(table: Table): void {
-    table.onDamage = (fault) => this.onDamage(fault);
+    table.onFault = (fault) => this.onFault(fault);
     this.#open.add(table);
   }
 

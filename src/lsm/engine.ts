@@ -95,7 +95,10 @@ export class Engine {
     const memtables = (): readonly Memtable[] => [this.#memtable, ...this.#flusher.memtables];
     this.#contents = new Contents({ cache, levels, memtables, pause: options.pauseRead });
     levels.onChange = () => this.#refresh();
-    levels.onDamage = ({ where, what }) => options.onDamage({ where, what });
+    levels.onFault = (fault) =>
+      fault instanceof EngineFault
+        ? options.onDamage({ where: fault.where, what: fault.what })
+        : options.onReadFailure(fault);
   }
 
   /**
@@ -499,7 +502,7 @@ export class Engine {
     if (this.#isClosed || this.#isReplacing) return this.#ending();
     const what = `${messageOf(error)}. What was durable still is. No write is accepted until \`flush\` succeeds`;
     const isKnown = error instanceof EngineFault;
-    if (isKnown && damageOf(error) !== null) this.#levels.onDamage(error);
+    if (isKnown && damageOf(error) !== null) this.#levels.onFault(error);
     this.#failure = isKnown ? error : new EngineFault('failed', this.#disk.path, what, error);
     this.#room.fail(this.#failure);
     return this.#failure;

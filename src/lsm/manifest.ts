@@ -140,7 +140,7 @@ export function decodeManifest(encoded: Uint8Array): Manifest {
 /**
  * Reads the manifest of a directory. Null for a new one.
  *
- * @throws EngineFault when it is missing or cannot be read
+ * @throws EngineFault when it is missing or damaged
  */
 export async function readManifest(disk: Disk, names: readonly string[]): Promise<Manifest | null> {
   const where = placeIn(disk.path, manifestName);
@@ -149,6 +149,7 @@ export async function readManifest(disk: Disk, names: readonly string[]): Promis
     throw new EngineFault('missing', where, 'the file is missing, and there are tables');
   }
   const bytes = await readingOrDamage(
+    where,
     () => disk.read(manifestName),
     (problem, what) => new EngineFault(problem, where, what),
   );

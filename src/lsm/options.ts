@@ -21,6 +21,8 @@ export interface EngineOptions {
   readonly space?: EngineSpace;
   /** Called when a read, a merge or a snapshot of the open engine meets damage, before it fails. */
   readonly onDamage?: (damage: FileDamage) => void;
+  /** Called when the disk fails a read of a table. The reader gets the same error. */
+  readonly onReadFailure?: (error: Error) => void;
 }
 
 const mebibyte = 2 ** 20;
@@ -47,6 +49,7 @@ export function withDefaults(options: EngineOptions): Required<EngineOptions> {
     pauseRead: 'function',
     space: 'object',
     onDamage: 'function',
+    onReadFailure: 'function',
   } as const;
   checkOptionalsOf('an engine', options, kinds);
   const {
@@ -57,13 +60,14 @@ export function withDefaults(options: EngineOptions): Required<EngineOptions> {
     pauseRead = pause,
     space = endlessSpace,
     onDamage = () => {},
+    onReadFailure = () => {},
   } = options;
   const sizes = { memtableBytes, cacheBytes, tableBytes };
   for (const [name, bytes] of Object.entries(sizes)) {
     if (!(bytes >= 0))
       throw new TypeError(`an engine: ${name} must be at least 0, and not ${shown(bytes)}`);
   }
-  return { pause, pauseRead, space, onDamage, ...sizes };
+  return { pause, pauseRead, space, onDamage, onReadFailure, ...sizes };
 }
 
 export function shapeFor({ memtableBytes, space }: Required<EngineOptions>): Shape {

@@ -46,7 +46,7 @@ export class StoredSnapshot implements Snapshot {
     // The check before the first part saves a useless transfer. The one before the last part covers the time between.
     if (isWhole && offset > 0 && offset + length < bytes) return data;
     const fault = await faultOf(this.#disk, table.info);
-    if (fault !== null) table.onDamage(fault);
+    if (fault !== null) table.onFault(fault);
     if (fault !== null || data instanceof Error) throw fault ?? data;
     return data;
   }

@@ -6,6 +6,7 @@
 import { crc32c } from '../storage/crc32c.ts';
 import { type Disk, openToRead, type ReadableFile } from '../storage/disk.ts';
 import { readingOrDamage } from '../storage/file-damage.ts';
+import { ReadFailure } from '../storage/read-failure.ts';
 import { Block } from './block.ts';
 import { BlockIndex } from './block-index.ts';
 import { mayHave } from './bloom.ts';
@@ -33,7 +34,7 @@ export class Table {
   /** The path of the file. */
   readonly #where: string;
   /** Called for each damage that a read meets. */
-  onDamage: (fault: EngineFault) => void = () => {};
+  onFault: (fault: EngineFault | ReadFailure) => void = () => {};
   readonly #file: ReadableFile;
   readonly #cache: BlockCache;
   readonly #filter: Uint8Array;
@@ -72,9 +73,9 @@ export class Table {
     const where = placeIn(disk.path, name);
     const damaged = (problem: EngineProblem, what: string): Error =>
       new EngineFault(problem, where, what);
-    const file = await readingOrDamage(() => openToRead(disk, name), damaged);
+    const file = await readingOrDamage(where, () => openToRead(disk, name), damaged);
     try {
-      const parts = await readingOrDamage(() => readParts(file, info), damaged);
+      const parts = await readingOrDamage(where, () => readParts(file, info), damaged);
       return new Table(where, file, info, parts, cache);
     } catch (error) {
       await file.close();
@@ -161,14 +162,18 @@ export class Table {
 
   #readLater(start: number, length: number, into: Uint8Array): Promise<Uint8Array> {
     return readingOrDamage(
+      this.#where,
       () => this.#file.read(start, length, into),
       (problem, what) => this.#fault(problem, start, what),
-    );
+    ).catch((error: unknown) => {
+      if (error instanceof ReadFailure) this.onFault(error);
+      throw error;
+    });
   }
 
   #fault(problem: EngineProblem, byte: number, what: string): EngineFault {
     const fault = new EngineFault(problem, `${this.#where}, byte ${byte}`, what);
-    this.onDamage(fault);
+    this.onFault(fault);
     return fault;
   }
 

@@ -59,7 +59,9 @@ export class DamagedFiles {
 
   /** False after `healingsPerDay` healings within 24 hours. */
   async mayHeal(): Promise<boolean> {
-    const recent = (await this.#healings()).filter((it) => it.isRecent && it.isFinished);
+    // If the folder cannot be read, `setAside` fails too, and says why.
+    const healings = await this.#healings().catch(() => []);
+    const recent = healings.filter((it) => it.isRecent && it.isFinished);
     return recent.length < healingsPerDay;
   }
 

@@ -32,8 +32,8 @@ export interface ScrubOptions {
   /** A damaged file was written again from memory. */
   readonly onRepaired: (damage: FileDamage) => void;
   /** A pass has found all files intact. */
-  readonly onIntact?: () => void;
-  /** A pass has failed for a reason that says nothing about the files, such as a limit of open files. */
+  readonly onIntact?: (beganMs: number) => void;
+  /** A pass has failed for a reason that says nothing about the files, such as an error of the disk. */
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -132,7 +132,8 @@ export class Scrub {
     const { clock, onDamage, onRepaired, onFailure } = this.#options;
     const { scrubStepBytes } = this.#pace;
     const isOver = (): boolean => this.#isStopped || (!isQuick && this.#callers.length > 0);
-    let rested = { atMs: clock.now(), atBytes: this.#readBytes };
+    const beganMs = clock.now();
+    let rested = { atMs: beganMs, atBytes: this.#readBytes };
     try {
       for (const check of checks) {
         for await (const { bytes, repaired } of check(scrubStepBytes)) {
@@ -150,7 +151,7 @@ export class Scrub {
       }
       this.#passes++;
       this.#lastPassMs = clock.now();
-      this.#options.onIntact?.();
+      this.#options.onIntact?.(beganMs);
       return true;
     } catch (error) {
       if (this.#isStopped) return false;

@@ -1,6 +1,9 @@
 /** Damage of a file, whichever part of the program has found it. */
 
-/** A file has changed, was cut, is missing, or cannot be read. */
+import { systemCodeOf } from '../common/system-remedy.ts';
+import { ReadFailure } from './read-failure.ts';
+
+/** A file has changed, was cut, or is missing. */
 export interface FileDamage {
   /** The path of the file, and the position in it if that is known. */
   readonly where: string;
@@ -38,34 +41,37 @@ export interface ScrubStep {
   readonly repaired?: FileDamage;
 }
 
-const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? '';
+type Damaged = (problem: 'damaged' | 'missing', what: string) => Error;
 
-/** Whether the system says that a file's contents are lost. */
-export const isUnreadable = (error: unknown): boolean =>
-  ['EIO', 'EISDIR', 'EBADMSG', 'EUCLEAN'].includes(codeOf(error));
-
-export const unreadableText = (error: unknown): string =>
-  `the system cannot read it (${codeOf(error)})`;
-
-/** How often such a read is tried before its file counts as damaged. */
-export const readAttempts = 3;
+/** Limits, permissions and wrong paths. They say nothing about the file or its disk. */
+const ofSetup: readonly string[] = ['EMFILE', 'ENFILE', 'EACCES', 'EPERM', 'ENOTDIR', 'ELOOP'];
 
 /**
- * Reads a file that must exist. A failure that says nothing about the file, such as a limit, passes unchanged.
+ * What the error of a read means, for a file that must exist.
  *
- * @param damaged creates the error for a file that is missing, or that the system fails to read again and again
+ * @param damaged creates the error for a file that is gone
  */
+export function errorOfRead(path: string, error: unknown, damaged: Damaged): unknown {
+  const code = systemCodeOf(error);
+  if (code === 'ENOENT') return damaged('missing', missingText);
+  if (code === 'EISDIR') return damaged('damaged', 'a directory has taken its place');
+  return code === null || ofSetup.includes(code) ? error : new ReadFailure(path, error as Error);
+}
+
+const readAttempts = 3;
+
+/** Reads a file that must exist, and repeats a read that the disk fails. @throws see `errorOfRead` */
 export async function readingOrDamage<Result>(
+  path: string,
   read: () => Promise<Result>,
-  damaged: (problem: 'damaged' | 'missing', what: string) => Error,
+  damaged: Damaged,
 ): Promise<Result> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await read();
-    } catch (error) {
-      if (codeOf(error) === 'ENOENT') throw damaged('missing', missingText);
-      if (!isUnreadable(error)) throw error;
-      if (attempt === readAttempts) throw damaged('damaged', unreadableText(error));
+    } catch (cause) {
+      const error = errorOfRead(path, cause, damaged);
+      if (!(error instanceof ReadFailure) || attempt === readAttempts) throw error;
     }
   }
 }

@@ -3,7 +3,7 @@
 import { either, joined, phrase, raftwright, rejoinSetting, type Text } from '../common/phrase.ts';
 import { systemRemedy } from '../common/system-remedy.ts';
 import { type DiskReading, pathIn } from './disk.ts';
-import { isUnreadable, problemText, readingOrDamage } from './file-damage.ts';
+import { problemText, readingOrDamage } from './file-damage.ts';
 
 /** The kind of problem that prevents a store from being opened or written. */
 export type StoreProblem =
@@ -56,18 +56,19 @@ export class StoreRefusal extends Error {
 }
 
 /**
- * Whether the system has refused a read for a reason that says nothing about the file, such as a limit or a
- * permission. Such a file is not damaged, and a repair must not give it up.
+ * Whether the system has refused a read for a reason that says nothing about the file, such as a limit or an
+ * error of the disk. Such a file is not damaged, and a repair must not give it up.
  */
 export function isSystemRefusal(error: unknown): boolean {
   const { code, syscall } = error as NodeJS.ErrnoException;
-  return syscall !== undefined && code !== 'ENOENT' && !isUnreadable(error);
+  return syscall !== undefined && code !== 'ENOENT' && code !== 'EISDIR';
 }
 
 /**
  * Reads a file that must exist: see `Disk.read`.
  *
- * @throws StoreRefusal when it is missing, or the system cannot read it
+ * @throws StoreRefusal when it is missing
+ * @throws ReadFailure
  */
 export function readOrRefuse(
   disk: DiskReading,
@@ -85,6 +86,7 @@ export function orRefusal<Result>(
   read: () => Promise<Result>,
 ): Promise<Result> {
   return readingOrDamage(
+    pathIn(disk, name),
     read,
     (problem, what) => new StoreRefusal(problem, pathIn(disk, name), what, disk.path),
   );

@@ -154,6 +154,8 @@ const greeting: Greeting = {
   mayRejoin: false,
   rejoinsAs: null,
   damage: 'a file is damaged',
+  isUnreadable: false,
+  voters: ['a'],
   isPetitioning: true,
   checked: ['r'],
   consents: ['r'],

@@ -10,7 +10,7 @@ import { byRole, identityOf, leaderOf, Story, standingOf, wipe } from './world.t
 /** Lets a running node petition. The result fills when it gets the consent. */
 function petitionOf({ process }: Machine): Consent[] {
   const consents: Consent[] = [];
-  process?.guard.noteDamage('a table is damaged');
+  process?.guard.noteFiles('a table is damaged', false);
   process?.guard.petition((consent) => consents.push(consent));
   return consents;
 }
@@ -77,9 +77,9 @@ test('two damaged members do not consent to each other among three, and both hea
 test('a damaged leader knows an intact voter to hand over to', async () => {
   const story = new Story();
   const [leader, damaged, intact] = byRole(await story.cluster());
-  damaged.process?.guard.noteDamage('a table is damaged');
+  damaged.process?.guard.noteFiles('a table is damaged', false);
   await story.clock.advance(100);
-  assert.equal(leader.process?.guard.intactVoter, intact.node);
+  assert.equal(leader.process?.guard.successor, intact.node);
 });
 
 test('a node that cannot run gets the consent with either its record or the id of its directory', async () => {

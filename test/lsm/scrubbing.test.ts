@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { Engine, type FileDamage } from '../../src/lsm/index.ts';
+import { readFailureOf } from '../../src/storage/read-failure.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
 import { damagesOf, scrubbed, systemError } from '../storage/scrubbed.ts';
 
@@ -105,7 +106,7 @@ for (const [name, use] of Object.entries(uses)) {
     assert.equal(reported[0]?.where, `/data/n1/${table}, byte 0`);
   });
 
-  test(`${name} reports a table that the system cannot read`, async () => {
+  test(`${name} names a table that the system cannot read, and reports no damage`, async () => {
     const disk = new MemoryDisk();
     const openToRead = disk.openToRead.bind(disk);
     let broken = '';
@@ -118,8 +119,11 @@ for (const [name, use] of Object.entries(uses)) {
     };
     const { engine, table, reported } = await usedEngine(disk);
     broken = table;
-    await assert.rejects(use(engine, table), { problem: 'damaged' });
-    assert.equal(reported[0]?.what, 'the system cannot read it (EIO)');
+    await assert.rejects(
+      use(engine, table),
+      (error) => readFailureOf(error)?.path === `/data/n1/${table}`,
+    );
+    assert.deepEqual(reported, []);
   });
 }
 

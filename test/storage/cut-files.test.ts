@@ -67,12 +67,12 @@ test('the only segment with records is named when it is missing, and not the bla
   assert.equal(await damagedIn(disk), '0000000001.wal');
 });
 
-test('a file that the system cannot read is damaged', async () => {
+test('a file that the system cannot read is named, and is not damaged', async () => {
   for (const file of ['store.json', '0000000002.wal']) {
     const disk = await written();
     const read = disk.read.bind(disk);
     disk.read = (name, ...part) =>
       name === file ? Promise.reject(systemError('EIO')) : read(name, ...part);
-    await assert.rejects(storeOn(disk).load(), { problem: 'damaged', where: `/data/n1/${file}` });
+    await assert.rejects(storeOn(disk).load(), { code: 'EIO', path: `/data/n1/${file}` });
   }
 });

@@ -106,7 +106,7 @@ test('a segment that a full disk has left short is intact', async () => {
   assert.equal(await scrubbed(store.scrub(4096)), 'intact');
 });
 
-test('a lasting EIO is damage, and a single one, a limit or a permission is not', async () => {
+test('an error of the disk, a limit or a permission is no damage, and a single EIO does not count', async () => {
   const disk = diskByNames();
   const store = await usedStore(disk);
   const read = disk.read.bind(disk);
@@ -118,7 +118,7 @@ test('a lasting EIO is damage, and a single one, a limit or a permission is not'
   };
   for (const file of ['0000000001.wal', '0000000001.snapshot']) {
     assert.equal(await failing(file, 'EIO', 1), 'intact');
-    assert.equal(await failing(file, 'EIO', 100), `damaged ${file}`);
+    await assert.rejects(failing(file, 'EIO', 100), { code: 'EIO', path: `/data/n1/${file}` });
     for (const code of ['EMFILE', 'EACCES'])
       await assert.rejects(failing(file, code, 100), { code });
   }

@@ -210,7 +210,7 @@ export class Accidents {
     const isUnsafe = this.clones.size > 0 && this.#site.some((it) => it.hasForgotten);
     if (!process?.replica || machine.hasForgotten || (isUnsafe && !this.#isReckless)) return;
     tell(`${machine.address} finds damage`);
-    process.guard.noteDamage('a file is damaged');
+    process.guard.noteFiles('a file is damaged', false);
     process.guard.petition(async (consent) => {
       const disk = machine.newDisk();
       await writeState(mountDisk(disk), {

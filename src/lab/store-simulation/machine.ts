@@ -160,7 +160,9 @@ export class Machine {
       followHealing: (settingAside) => {
         this.onSetAside();
         world.reach(
-          life.running?.running.consent ? 'a running member heals' : 'a member heals at its start',
+          life.running?.running.next.kind === 'setAside'
+            ? 'a running member heals'
+            : 'a member heals at its start',
         );
         return this.health.follow(settingAside);
       },

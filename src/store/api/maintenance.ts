@@ -176,11 +176,14 @@ export const memberListRequest: MessageType<MemberListRequest> = new MessageType
 export interface MemberListResponse {
   readonly header: ResponseHeader | undefined;
   readonly members: readonly Member[];
+  /** Not in etcd: whether the member that answers a linearizable request is not ready. */
+  readonly notReady?: boolean;
 }
 
 export const memberListResponse: MessageType<MemberListResponse> = new MessageType({
   header: message(1, () => responseHeader),
   members: repeated(message(2, () => member)),
+  notReady: bool(1000),
 });
 
 export interface MemberAddRequest {
@@ -193,7 +196,7 @@ export const memberAddRequest: MessageType<MemberAddRequest> = new MessageType(
   'as here',
 );
 
-export interface MemberAddResponse extends MemberListResponse {
+export interface MemberAddResponse extends Omit<MemberListResponse, 'notReady'> {
   readonly member: Member | undefined;
 }
 

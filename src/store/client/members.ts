@@ -2,6 +2,7 @@
 
 import { codes } from '../../rpc/grpc/status.ts';
 import {
+  type MemberListResponse,
   type Member as MemberMessage,
   memberAddRequest,
   memberAddResponse,
@@ -34,6 +35,8 @@ export interface Member {
 export interface Health {
   /** Whether a majority of the members has answered during this call. */
   readonly hasMajority: boolean;
+  /** Whether, besides, the member that has answered is ready, so that the next one may be stopped. */
+  readonly isReady: boolean;
   /** Null without a majority, and if the server does not tell this user. */
   readonly leader: Member | null;
   /** Without a majority, the members that the server last knew. Empty if no server answers. */
@@ -60,15 +63,16 @@ export async function healthOf(channel: Channel, given: ArrayLike<unknown>): Pro
   });
   const known = listMembers(channel, false, inTime()).catch(() => []);
   try {
-    const members = await listMembers(channel, true, inTime());
+    const list = await askForList(channel, true, inTime());
+    const members = list.members.map(toMember);
     const leaderId = await leaderIdOf(channel, inTime()).catch(() => null);
     // etcd 3.4 lists its members without asking the others.
     if (leaderId === '0') throw new StoreError(codes.unavailable, 'etcdserver: no leader', false);
     const leader = members.find(({ id }) => id === leaderId) ?? null;
-    return { hasMajority: true, leader, members, error: null };
+    return { hasMajority: true, isReady: !list.notReady, leader, members, error: null };
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
-    return { hasMajority: false, leader: null, members: await known, error };
+    return { hasMajority: false, isReady: false, leader: null, members: await known, error };
   }
 }
 
@@ -78,15 +82,18 @@ async function leaderIdOf(channel: Channel, options: CallOptions): Promise<strin
 }
 
 /** @param linearizable whether a majority must confirm the list */
-async function listMembers(
+async function askForList(
   channel: Channel,
   linearizable: boolean,
   options: CallOptions = { isRepeatable: true },
-): Promise<Member[]> {
+): Promise<MemberListResponse> {
   const request = memberListRequest.encode({ linearizable });
   const answer = await channel.call('/etcdserverpb.Cluster/MemberList', request, options);
-  return memberListResponse.decode(answer).members.map(toMember);
+  return memberListResponse.decode(answer);
 }
+
+const listMembers = async (...asked: Parameters<typeof askForList>): Promise<Member[]> =>
+  (await askForList(...asked)).members.map(toMember);
 
 const toMember = ({ ID, name, peerURLs, clientURLs, isLearner }: MemberMessage): Member => ({
   id: ID.toString(16),

@@ -22,7 +22,7 @@ import { prepareDirectory } from './start/prepare-directory.ts';
 import { type Running, startMember } from './start/running.ts';
 
 export interface RunningMember {
-  /** Resolves when the member has joined a cluster that has a quorum, and serves clients. */
+  /** Resolves when the member serves clients, and the next one may be stopped. */
   readonly ready: Promise<void>;
   /** Resolves when the member has ended, with the failure if there was one. */
   readonly ended: Promise<Failure | null>;

@@ -22,6 +22,7 @@ import { PreferredLeader } from './cluster/preferred-leader.ts';
 import type { MemberFlags } from './config/flags.ts';
 import { Doctor } from './doctor/doctor.ts';
 import { Reporter, type ReporterOptions } from './doctor/reporter.ts';
+import { Health, type HealthOptions } from './health/health.ts';
 import type { Host } from './host.ts';
 import { compactRegularly } from './kv/auto-compaction.ts';
 import { kvService } from './kv/kv-service.ts';
@@ -45,7 +46,6 @@ import { leaseExpiry } from './machine/lease-expiry.ts';
 import { CorruptionCheck } from './maintenance/corruption-check.ts';
 import { healthService } from './maintenance/health-service.ts';
 import { maintenanceServices } from './maintenance/maintenance-service.ts';
-import { watchSpace } from './maintenance/space-watch.ts';
 import { watchRestoreClock } from './member/after-restore.ts';
 import { Isolation, withRequiredLeader } from './member/isolation.ts';
 import type { Member } from './member/member.ts';
@@ -82,7 +82,8 @@ export interface ServicesOptions {
   /** Null: there is no audit log. */
   readonly auditFile: OpenFile | null;
   /** What only the doctor needs. */
-  readonly vitals: Pick<ReporterOptions, 'version' | 'levels' | 'syncs' | 'isDrained'>;
+  readonly vitals: Pick<ReporterOptions, 'version' | 'levels' | 'isDrained'>;
+  readonly evidence: Pick<HealthOptions, 'peers' | 'leadership' | 'files' | 'logDisk'>;
   /** Null: members remember tokens. */
   readonly signedTokens: SignedTokens | null;
   /** Resolves when this member has stopped serving clients. */
@@ -96,6 +97,7 @@ export class Services {
   readonly methods: ReadonlyMap<string, Method>;
   readonly hub: WatchHub;
   readonly quota: Quota;
+  readonly health: Health;
   readonly leaseClock: LeaseClock;
   readonly leaseTimes: LeaseTimes;
   readonly preferredLeader: PreferredLeader;
@@ -122,6 +124,7 @@ export class Services {
     problems,
     auditFile: file,
     vitals,
+    evidence,
     signedTokens,
     drain,
   }: ServicesOptions) {
@@ -221,9 +224,11 @@ export class Services {
       : null;
     const quota = new Quota(member, quotaBytes, clock, diskSpace.gate, history);
     this.quota = quota;
-    watchSpace({ member, quota, clock, problems });
+    const shared = { member, flags, clock, log, problems };
+    const health = new Health({ ...shared, ...evidence, quota, space: diskSpace });
+    this.health = health;
     const ask = (leader: string): void => tell(leader, Uint8Array.of(channels.leadership));
-    this.preferredLeader = new PreferredLeader({ member, flags, clock, ask, log, problems });
+    this.preferredLeader = new PreferredLeader({ ...shared, ask });
     // The last lines are written when all other timers have ended.
     const lasting = {
       now: () => clock.now(),
@@ -251,7 +256,8 @@ export class Services {
         problems,
       });
     this.backups = backups;
-    const reporter = new Reporter({ member, flags, guard, clock, problems, backups, ...vitals });
+    const syncs = evidence.logDisk;
+    const reporter = new Reporter({ ...shared, ...vitals, guard, backups, health, syncs });
     this.#doctor = new Doctor({ member, reporter, clock, tell: tellOn(channels.doctor) });
     const tokens = new Tokens(clock, flags.tokenTtlMs);
     machine.onToken = (note) => {
@@ -299,6 +305,7 @@ export class Services {
         randomBytes: host.randomBytes,
         isChecked: flags.isReconfigChecked,
         maxLearners: flags.maxLearners,
+        isReady: () => health.obstacles.length === 0,
       }),
       ...healthService,
       this.#doctor.method,
@@ -306,6 +313,7 @@ export class Services {
         compareKeys: () => this.#corruptionCheck.compareSoon(),
         clock,
         quota,
+        health,
         freeSpace: () => diskSpace.keeper.free(),
         drain,
         onMoved: () => this.preferredLeader.noteMoved(),

@@ -16,7 +16,6 @@ import {
 } from '../../../src/common/phrase.ts';
 import { StoreRefusal } from '../../../src/storage/index.ts';
 import { embeddingOf, type StoreOptions } from '../../../src/store/embedded/options.ts';
-import { remedyOf } from '../../../src/store/server/cluster/damage-remedies.ts';
 import { linkProblem } from '../../../src/store/server/cluster/link-problems.ts';
 import {
   lostData,
@@ -28,8 +27,9 @@ import {
 } from '../../../src/store/server/cluster/remedies.ts';
 import { defaults, switches } from '../../../src/store/server/config/flag-table.ts';
 import { parseMemberFlags } from '../../../src/store/server/config/flags.ts';
+import { makeRoom } from '../../../src/store/server/health/conditions.ts';
+import { remedyOf } from '../../../src/store/server/health/file-problems.ts';
 import { failureOf } from '../../../src/store/server/log/advice.ts';
-import { makeRoom } from '../../../src/store/server/maintenance/space-watch.ts';
 import { forProgrammer } from '../../../src/store/thread/wording.ts';
 import { ConnectionFault } from '../../../src/transport/index.ts';
 import { repositoryFile } from '../../process.ts';
@@ -105,7 +105,7 @@ function* remedies(): Iterable<Text> {
     yield linkProblem({ kind: 'unreachable', ...fault }, other, true).remedy;
   }
   const flags = parseMemberFlags(['--data-dir=d'], {});
-  for (const prospect of ['noFlag', 'alone', 'noMajority', 'unknown'] as const) {
+  for (const prospect of ['noOption', 'alone', 'noMajority', 'unknown'] as const) {
     yield remedyOf(prospect, flags);
   }
   yield failureOf(new StoreRefusal('damaged', 'd/f', 'it has changed', 'd'), 'd').text;

@@ -70,7 +70,7 @@ export function nodesOf({ replica, machine: { roster } }: Member): string[] {
 }
 
 /** Whether a node is a voter now, and stays one after the current change. */
-const isVoter = ({ voters, outgoing }: Membership, node: string): boolean =>
+export const isVoter = ({ voters, outgoing }: Membership, node: string): boolean =>
   isIn(voters, node) && (outgoing.length === 0 || isIn(outgoing, node));
 
 const isIn = (group: readonly string[], node: string): boolean => group.includes(node);
@@ -83,11 +83,12 @@ export interface ClusterServiceOptions extends Pick<Host, 'randomBytes'> {
   readonly isChecked: boolean;
   /** The most members that clients have added as learners, and not promoted. */
   readonly maxLearners: number;
+  readonly isReady: () => boolean;
 }
 
 export function clusterService(
   member: Member,
-  { clock, guard, levels, isChecked, maxLearners, randomBytes }: ClusterServiceOptions,
+  { clock, guard, levels, isChecked, maxLearners, isReady, randomBytes }: ClusterServiceOptions,
 ): [path: string, method: Method][] {
   const { replica } = member;
   /** The voters that stay, as this member sees them. */
@@ -137,8 +138,10 @@ export function clusterService(
     if (learners.size >= maxLearners) throw apiError('tooManyLearners');
     coming.set(node, call);
   };
-  const replyList = (call: UnaryCall): void =>
-    call.reply(member.header(0), memberListResponse.encode({ members: listedMembers(member) }));
+  const replyList = (call: UnaryCall, notReady = false): void => {
+    const members = listedMembers(member);
+    call.reply(member.header(0), memberListResponse.encode({ members, notReady }));
+  };
   /** @throws GrpcError when there is no such member */
   const nodeOf = (id: bigint): string => {
     const found = nodesOf(member).find((node) => member.idOfMember(node) === id);
@@ -166,7 +169,8 @@ export function clusterService(
     [
       '/etcdserverpb.Cluster/MemberList',
       unary((bytes, call) => {
-        if (memberListRequest.decode(bytes).linearizable) member.query(() => replyList(call), call);
+        if (memberListRequest.decode(bytes).linearizable)
+          member.query(() => replyList(call, !isReady()), call);
         else replyList(call);
       }),
     ],

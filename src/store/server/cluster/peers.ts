@@ -4,13 +4,14 @@ import { systemRemedy } from '../../../common/system-remedy.ts';
 import { bindingOf, Guard, type Standing } from '../../../identity/index.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
-import type { Disk } from '../../../storage/index.ts';
+import type { Disk, FileDamage } from '../../../storage/index.ts';
 import type { TcpObserver } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialled, hasAnyPort, isSecure, listened } from '../config/urls.ts';
 import type { Host, PeerNetwork } from '../host.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
+import { commandKinds } from '../machine/commands.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 import type { Member } from '../member/member.ts';
 import { quorumWaitMs } from '../member/waits.ts';
@@ -18,7 +19,6 @@ import { peerConnections } from '../net/descriptors.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { AddressBook, peerUrlsOf } from './address-book.ts';
 import type { Bootstrap } from './bootstrap.ts';
-import { DamageWatch, type DamageWatchOptions } from './damage-watch.ts';
 import { ask } from './introduction.ts';
 import { Levels, urlIn } from './levels.ts';
 import { type LinkState, LinkWatch } from './link-watch.ts';
@@ -26,7 +26,7 @@ import { PeerDiscovery } from './peer-discovery.ts';
 import { keepPublished } from './publish.ts';
 import { lostData } from './remedies.ts';
 
-export interface PeersOptions extends Pick<DamageWatchOptions, 'damage' | 'heal'> {
+export interface PeersOptions {
   readonly bootstrap: Bootstrap;
   readonly flags: MemberFlags;
   readonly host: Host;
@@ -68,12 +68,13 @@ export class Peers {
   readonly #addressBook: AddressBook;
   readonly #discovery: PeerDiscovery;
   readonly #links: LinkWatch;
-  readonly #damageWatch: DamageWatch;
   #tls: Certificates | null;
   #member: Member | null = null;
   #standing: Standing['kind'] | null = null;
   #timers: Cancel[] = [];
   #isStopped = false;
+  /** Whether this member's copy knows of this incarnation. Before that, an alarm is about the previous one. */
+  #isCurrent = false;
 
   constructor(options: PeersOptions) {
     this.#options = options;
@@ -149,24 +150,33 @@ export class Peers {
       isDispensable: () => this.#isDispensable(),
       startOver: options.startOver,
     });
-    this.#damageWatch = new DamageWatch({
-      ...options,
-      guard: this.guard,
-      files: host.damagedFiles(flags),
-      isPublished: () => {
-        const generation = bindingOf(this.guard.cluster, bootstrap.node)?.generation;
-        return !this.guard.isRejoining && this.#addressBook.published?.generation === generation;
-      },
-    });
   }
 
   get #status(): RaftStatus | null {
     return this.#member?.replica.status() ?? null;
   }
 
-  /** Called as soon as a file is found to be damaged. */
-  noteDamage(): void {
-    if (!this.#isStopped) this.#damageWatch.look(this.#member);
+  /** Whether the cluster has yet to record that this member has a new directory or address. */
+  get isRenewalDue(): boolean {
+    const { bootstrap, flags } = this.#options;
+    if (!this.#member?.supports(commandKinds.renewal)) return false;
+    const { generation = 0, peerURLs = flags.advertisePeerUrls } =
+      this.#addressBook.published ?? {};
+    const isReplaced =
+      generation < (bindingOf(this.guard.cluster, bootstrap.node)?.generation ?? 0);
+    return isReplaced || peerURLs.join() !== flags.advertisePeerUrls.join();
+  }
+
+  /** Not null if a comparison has found other keys here, and the renewal after a healing would end that alarm. */
+  otherKeys(): FileDamage | null {
+    const member = this.#member;
+    if (!member?.hasCaughtUp || !member.supports(commandKinds.renewal)) return null;
+    this.#isCurrent ||= !this.guard.isRejoining && !this.isRenewalDue && member.hasAcknowledged;
+    if (!this.#isCurrent || !member.machine.roster.corrupt.has(member.node)) return null;
+    return {
+      where: this.#options.flags.dataDir,
+      what: 'its keys differ from those of the majority',
+    };
   }
 
   /** Uses other certificates for new links, and for requests for an introduction. */
@@ -196,7 +206,6 @@ export class Peers {
       this.#addressBook.tidy();
       this.#discovery.look();
       this.#links.look();
-      this.#damageWatch.look(member);
     };
     this.#timers = [
       clock.every(lookMs, look),

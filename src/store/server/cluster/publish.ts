@@ -18,11 +18,13 @@ export interface PublishOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly hasEnded: () => boolean;
+  readonly whenReady: () => Promise<void>;
   readonly onReady: () => void;
 }
 
 /** Tries until it succeeds, or the member has ended. */
-export function publish({ member, flags, clock, log, hasEnded, onReady }: PublishOptions): void {
+export function publish(options: PublishOptions): void {
+  const { member, flags, clock, log, hasEnded, whenReady, onReady } = options;
   const { name, advertiseClientUrls: clientURLs, initialCluster } = flags;
   const { node } = member;
   const peerURLs = member.firstPeerURLs.get(flags.founder) ?? initialCluster.get(flags.founder);
@@ -44,13 +46,14 @@ export function publish({ member, flags, clock, log, hasEnded, onReady }: Publis
       commandKinds.member,
       request,
       call,
-      () => void catchUp(member, clock).then(ready),
+      () => void catchUp(member, clock).then(whenReady).then(ready),
     );
   };
   attempt();
 }
 
-export interface KeepPublishedOptions extends Omit<PublishOptions, 'hasEnded' | 'onReady'> {
+export interface KeepPublishedOptions
+  extends Pick<PublishOptions, 'member' | 'flags' | 'clock' | 'log'> {
   readonly guard: Pick<Guard, 'cluster'>;
   readonly addressBook: Pick<AddressBook, 'published' | 'notePublished'>;
 }

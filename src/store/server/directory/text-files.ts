@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { isUnreadable, readAttempts, unreadableText } from '../../../storage/file-damage.ts';
+import { errorOfRead } from '../../../storage/file-damage.ts';
 import { StoreRefusal } from '../../../storage/index.ts';
 import { createDirectory } from '../../../storage/node-disk.ts';
 import { rename } from '../../../storage/windows-files.ts';
@@ -13,7 +13,7 @@ export interface TextFiles {
   /**
    * Null if there is no such file.
    *
-   * @throws StoreRefusal when the system says that its contents are lost
+   * @throws see `errorOfRead`
    */
   read(path: string): string | null;
   /** Replaces a file in one step, and durably. */
@@ -26,19 +26,17 @@ export interface TextFiles {
 export const damagedFile = (path: string, what: string): StoreRefusal =>
   new StoreRefusal('damaged', path, what, dirname(path));
 
-function read(path: string, attempt = 1): string | null {
+function read(path: string): string | null {
   try {
     return readFileSync(path, 'utf8');
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    if (!isUnreadable(error)) throw error;
-    if (attempt < readAttempts) return read(path, attempt + 1);
-    throw damagedFile(path, unreadableText(error));
+    throw errorOfRead(path, error, (_, what) => damagedFile(path, what));
   }
 }
 
 export const realFiles: TextFiles = {
-  read: (path) => read(path),
+  read,
   replace: replaceFile,
   async replaceSoon(path, text) {
     await writeFile(`${path}.tmp`, text);

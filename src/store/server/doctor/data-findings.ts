@@ -5,17 +5,9 @@ import { sizeText } from '../../../common/size-text.ts';
 import type { Finding, Report } from '../../api/doctor.ts';
 import { isAbout } from './member-findings.ts';
 import type { Picture, Seen } from './picture.ts';
-import {
-  counted,
-  groupsOf,
-  type Reason,
-  reasonsOf,
-  subject,
-  type Take,
-  timeText,
-} from './wording.ts';
+import { counted, groupsOf, reasonsOf, subject, type Take } from './wording.ts';
 
-/** At this share of the quota, the operator should make room. */
+/** At this share of the quota, the operator of etcd should make room. Members of this store say so themselves. */
 const fullShare = 0.8;
 
 /** A history that is never compacted gets a note at this length, in revisions. */
@@ -26,9 +18,6 @@ const longHistory = { revisions: 100_000, share: 0.25 };
 
 /** After this time without a compaction, the doctor assumes that clients have stopped compacting. In seconds. */
 const abandonedSeconds = 24 * 3600;
-
-/** A disk is slow if half of its syncs take this long. Fewer syncs may all be from the start, when the process is busy. */
-const slowDisk = { micros: 50_000, syncs: 20 };
 
 /** A quota of at least this size means that there is none. */
 const unlimitedBytes = 1e15;
@@ -58,12 +47,12 @@ const fullestOf = (picture: Picture): Report =>
   );
 
 export function quotaFindings(picture: Picture, take: Take): Finding[] {
-  take(({ kind }) => kind === 'quota');
+  const isWarned = take(({ kind }) => kind === 'quota').length > 0;
   const all = reporting(picture);
   const fullest = fullestOf(picture);
   const over = all.filter(({ report }) => report.isFull);
   const findings: Finding[] = [];
-  if (over.length > 0 || shareOf(fullest) >= fullShare) {
+  if (over.length > 0 || isWarned || (fullest.isBrief && shareOf(fullest) >= fullShare)) {
     findings.push({
       severity: over.length > 0 ? 'broken' : 'attention',
       what:
@@ -130,7 +119,9 @@ export function corruptionFindings({ members }: Picture, take: Take): Finding[] 
       ];
     }
     if (state !== 'up') take((complaint) => isAbout(one, complaint));
-    const what = `${name} is damaged, and ${state === 'up' ? 'is not ready' : 'takes no part'}`;
+    const what =
+      own?.what.replace('this member', name) ??
+      `${name} is damaged, and ${state === 'up' ? 'is not ready' : 'takes no part'}`;
     const usual =
       'check its disk ("dmesg"). With --rejoin, it heals itself as soon as an intact majority consents. Its log says what it waits for';
     return [{ severity, what, cause: damage, remedy: own?.remedy ?? usual }];
@@ -162,19 +153,8 @@ export function historyFindings(picture: Picture): Finding[] {
   ];
 }
 
-export function diskFindings(picture: Picture, take: Take): Finding[] {
-  const logged = take(({ kind }) => kind === 'disk');
-  const measured = reporting(picture).flatMap(({ name, report }): Reason[] => {
-    const { syncCount, usualSyncMicros: usual, slowSyncMicros: slow } = report;
-    const isSlow = syncCount >= slowDisk.syncs && usual >= slowDisk.micros;
-    if (!isSlow || logged.some((complaint) => complaint.name === name)) return [];
-    const cause = `half of the last ${syncCount} syncs took ${timeText(usual)} or more, and some ${timeText(slow)}`;
-    const remedy = 'move other work off the disk, or move the data directory to an SSD of its own';
-    return [{ name, cause, remedy }];
-  });
-  const slow = picture.members.flatMap(({ name }) =>
-    [...logged, ...measured].filter((it) => it.name === name),
-  );
+export function diskFindings(_: Picture, take: Take): Finding[] {
+  const slow = take(({ kind }) => kind === 'disk');
   if (slow.length === 0) return [];
   const what = subject(slow, 'has a slow disk', 'have slow disks');
   return [{ severity: 'attention', what, ...reasonsOf(slow) }];

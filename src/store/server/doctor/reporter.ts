@@ -11,10 +11,11 @@ import { listedMembers, nodesOf } from '../cluster/cluster-service.ts';
 import type { Levels } from '../cluster/levels.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { ownLevel } from '../config/version.ts';
+import type { Health } from '../health/health.ts';
+import type { LogDisk } from '../health/log-disk.ts';
 import type { OpenProblem, Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 import { Backlogs, lookMs } from './backlogs.ts';
-import type { SyncTimes } from './sync-times.ts';
 
 export interface ReporterOptions {
   readonly member: Member;
@@ -35,7 +36,8 @@ export interface ReporterOptions {
   /** The package version. */
   readonly version: string;
   readonly levels: Pick<Levels, 'toldBy'>;
-  readonly syncs: Pick<SyncTimes, 'summary'>;
+  readonly syncs: Pick<LogDisk, 'summary'>;
+  readonly health: Pick<Health, 'examine'>;
   readonly isDrained: () => boolean;
   readonly backups: Pick<BackupSchedule, 'ageMs' | 'intervalMs'> | null;
 }
@@ -79,6 +81,7 @@ export class Reporter {
 
   report(): Report {
     const { member, flags, guard, clock, problems, syncs, isDrained, backups } = this.#options;
+    const conditions = this.#options.health.examine();
     const { keyspace, access } = member.machine;
     const status = member.replica.status();
     const { currentTerm: term, commitIndex, appliedIndex } = status;
@@ -99,7 +102,7 @@ export class Reporter {
       earlierCommitIndex: earlier?.commitIndex ?? 0,
       isStuck: earlier?.currentTerm === term && earlier.lastIndex > commitIndex,
       ...syncs.summary(),
-      isFull: keyspace.databaseBytes > flags.quotaBytes,
+      isFull: conditions.has('alarm:NOSPACE'),
       stateBytes: keyspace.databaseBytes,
       quotaBytes: flags.quotaBytes,
       revision: keyspace.revision,

@@ -7,9 +7,9 @@ import { type Registry, textFormat } from '../../../observe/metrics/index.ts';
 import { renderStorePage } from '../../../observe/pages/store.ts';
 import type { HttpFlags } from '../config/http-flags.ts';
 import { apiVersion, clusterVersion } from '../config/version.ts';
-import type { Quota } from '../kv/quota.ts';
+import { type Check, checks } from '../health/conditions.ts';
+import type { Health } from '../health/health.ts';
 import type { Problems } from '../log/problems.ts';
-import { alarmsOf } from '../maintenance/alarms.ts';
 import { queryAfterRestore } from '../member/after-restore.ts';
 import type { Member } from '../member/member.ts';
 import { type Answer, type HttpExchange, send, textAnswer as text } from '../net/http-exchange.ts';
@@ -25,8 +25,7 @@ export interface HttpOptions extends GatewayOptions {
   readonly member: Member;
   readonly registry: Registry;
   readonly recent: RecentFigures;
-  /** How large the state may become, in bytes. */
-  readonly quota: Quota;
+  readonly health: Health;
 }
 
 const json = (status: number, body: unknown): Answer => ({
@@ -97,18 +96,21 @@ function placeOf(target: string): { readonly url: URL; readonly path: string } |
 }
 
 function routeOf(
-  { member, registry, recent, quota, flags }: HttpOptions,
+  { member, registry, recent, health, flags }: HttpOptions,
   path: string,
   query: URLSearchParams,
 ): (() => Answer | Promise<Answer>) | null {
   const [, kind, only] = /^\/(livez|readyz)(?:\/(\w+))?$/.exec(path) ?? [];
   if (kind !== undefined) {
     const excluded = query.getAll('exclude');
-    const checks = (kind === 'livez' ? liveChecks : readyChecks(member)).filter(([name]) =>
+    const asked = (kind === 'livez' ? liveChecks : checks).filter((name) =>
       only === undefined ? !excluded.includes(name) : name === only,
     );
-    if (only !== undefined && checks.length === 0) return null;
-    return () => probe(checks, query.has('verbose'));
+    if (only !== undefined && asked.length === 0) return null;
+    return async () => {
+      const failed = kind === 'livez' ? new Map() : await failedChecks(member, health, asked);
+      return probe(asked, failed, query.has('verbose'));
+    };
   }
   switch (path) {
     case '/version':
@@ -118,7 +120,7 @@ function routeOf(
       };
     case '/health':
       return async () => {
-        const reason = await faultOf(member, quota, query);
+        const reason = await faultOf(member, health, query);
         return json(reason === '' ? 200 : 503, { health: String(reason === ''), reason });
       };
     case '/metrics':
@@ -151,37 +153,36 @@ function routeOf(
 }
 
 /** Why a member is not healthy; empty if it is. */
-async function faultOf(member: Member, quota: Quota, parameters: URLSearchParams): Promise<string> {
-  const excluded = parameters.getAll('exclude');
-  // A corrupt member does not make the others unhealthy.
-  const own = alarmsOf(member, quota).filter(({ memberID }) => memberID === member.id);
-  const alarm = own.find(({ name }) => !excluded.includes(name));
+async function faultOf(member: Member, health: Health, query: URLSearchParams): Promise<string> {
+  const fails = (check: Check): boolean => health.obstacles.some((it) => it.fails === check);
+  const alarm = health.alarms
+    .filter(({ name }) => !query.getAll('exclude').includes(name))
+    .find(({ name }) => name === 'NOSPACE' || fails('data_corruption'));
   if (alarm !== undefined) return `ALARM ${alarm.name}`;
-  if (parameters.get('serializable') !== 'true') {
-    return (await isLinearizable(member)) ? '' : 'RAFT NO LEADER';
-  }
-  return member.machine.isRestorePending ? 'RESTORE NOT FINISHED' : '';
+  // Liveness probes ask in this way.
+  if (query.get('serializable') === 'true')
+    return health.examine().has('restore') ? 'RESTORE NOT FINISHED' : '';
+  if (!(await isLinearizable(member))) return 'RAFT NO LEADER';
+  return health.obstacles.find(({ alarm }) => alarm === undefined)?.what ?? '';
 }
 
-type Check = readonly [name: string, isOk: () => boolean | Promise<boolean>];
+/** A restart ends no condition, so none fails /livez. */
+const liveChecks: readonly Check[] = ['serializable_read'];
 
-/** The checks of /livez. */
-const liveChecks: readonly Check[] = [['serializable_read', () => true]];
+/** The reason for each check that fails. The read comes first, so that the conditions are those of the newest state. */
+async function failedChecks(member: Member, health: Health, asked: readonly Check[]) {
+  const failed = new Map<Check, string>();
+  if (asked.includes('linearizable_read') && !(await isLinearizable(member)))
+    failed.set('linearizable_read', 'no quorum has confirmed a read in time');
+  for (const { fails, what } of health.examine().values()) if (fails) failed.set(fails, what);
+  return failed;
+}
 
-/** The checks of /readyz. */
-const readyChecks = (member: Member): readonly Check[] => [
-  ['data_corruption', () => !member.isCorrupt()],
-  ['serializable_read', () => !member.machine.isRestorePending],
-  ['linearizable_read', () => isLinearizable(member)],
-  ['non_learner', () => !member.isLearner],
-];
-
-async function probe(checks: readonly Check[], isVerbose: boolean): Promise<Answer> {
-  const results = await Promise.all(
-    checks.map(async ([name, check]) => [name, await check()] as const),
+function probe(asked: readonly Check[], failed: Map<Check, string>, isVerbose: boolean): Answer {
+  const isOk = !asked.some((name) => failed.has(name));
+  const lines = asked.map((name) =>
+    failed.has(name) ? `[-]${name} failed\n   ${failed.get(name)}\n` : `[+]${name} ok\n`,
   );
-  const isOk = results.every(([, ok]) => ok);
-  const lines = results.map(([name, ok]) => `[${ok ? '+' : '-'}]${name} ${ok ? 'ok' : 'failed'}\n`);
   if (isOk && !isVerbose) return text(200, 'ok\n');
   return text(isOk ? 200 : 503, `${lines.join('')}${isOk ? 'ok' : 'not ok'}\n`);
 }

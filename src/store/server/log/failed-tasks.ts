@@ -9,6 +9,7 @@ import { systemCodeOf, systemRemedy } from '../../../common/system-remedy.ts';
 import { reasonOf } from '../../../replica/applier.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { damageOf } from '../../../storage/file-damage.ts';
+import { readFailureOf } from '../../../storage/read-failure.ts';
 import type { Problems } from './problems.ts';
 
 /**
@@ -52,7 +53,7 @@ export function surviveSystemErrors(
 /** Reports the error of a task. Errors of one kind are a series. */
 export function noteFailedTask(problems: Pick<Problems, 'note'>, error: unknown): void {
   // The log store or the engine has reported it, and the remedy is another one.
-  if (damageOf(error) !== null) return;
+  if (damageOf(error) !== null || readFailureOf(error) !== null) return;
   const code = systemCodeOf(error);
   const stack = code === null && error instanceof Error ? error.stack : undefined;
   problems.note(`task:${code ?? 'error'}`, {

@@ -55,7 +55,7 @@ const quietMs = 60_000;
 const maxSeries = 20;
 
 /** A key is `kind` or `kind:subject`. */
-const kindOf = (key: string): string => key.split(':', 1).join();
+export const kindOf = (key: string): string => key.split(':', 1).join();
 
 export class Problems {
   readonly #clock: Clock;

@@ -1,11 +1,13 @@
 /**
- * Conditions that need the operator's attention. An alarm ends with its cause, or when a client disarms it. If the cause
+ * etcd's view of the conditions. An alarm ends with its cause, or when a client disarms it. If the cause
  * is still there, the alarm returns as in etcd: NOSPACE with the next refused write, CORRUPT with the next comparison.
  */
 
+import type { Clock } from '../../../replica/index.ts';
 import type { Method } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { alarmRequest, alarmResponse } from '../../api/maintenance.ts';
+import type { Alarm, Health } from '../health/health.ts';
 import type { Quota } from '../kv/quota.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Renewal } from '../machine/roster.ts';
@@ -13,51 +15,49 @@ import type { Member } from '../member/member.ts';
 import { quorumWaitMs } from '../member/waits.ts';
 import { unary } from '../net/unary.ts';
 
-export interface Alarm {
-  readonly node: string;
-  readonly memberID: bigint;
-  readonly name: keyof typeof alarmTypes;
-}
-
 const actions = { get: 0, activate: 1, deactivate: 2 } as const;
 const alarmTypes = { NOSPACE: 1, CORRUPT: 2 } as const;
 
-export function alarmsOf(member: Member, quota: Pick<Quota, 'isFull' | 'alarm'>): readonly Alarm[] {
-  const { roster } = member.machine;
-  const nodes = roster.nodesWith(member.replica.status().membership);
-  const corrupt = nodes.filter((node) => member.isCorrupt(node));
-  const isFull = quota.isFull && quota.alarm !== 'disarmed';
-  return [
-    ...(isFull ? [{ node: member.node, memberID: member.id, name: 'NOSPACE' } as const] : []),
-    ...corrupt.map((node): Alarm => {
-      return { node, memberID: member.idOfMember(node), name: 'CORRUPT' };
-    }),
-  ];
-}
+/** How long NOSPACE is still listed when there is room again, unless a put comes sooner. In seconds. */
+const listedSeconds = 5;
 
 export interface AlarmOptions {
   readonly quota: Quota;
+  readonly health: Pick<Health, 'alarms'>;
+  readonly clock: Clock;
   /** Makes the members compare their keys soon. */
   readonly compareKeys: () => void;
 }
 
 /** Lists alarms, and disarms them. As in etcd, the answer to a disarming has only the alarm that it has ended. */
-export function alarmMethod(member: Member, { quota, compareKeys }: AlarmOptions): Method {
+export function alarmMethod(member: Member, options: AlarmOptions): Method {
+  const { quota, health, clock, compareKeys } = options;
   const { machine, replica } = member;
   machine.onSpaceDisarmed = () => {
     // Commands from before the start say nothing about the present.
     if (member.hasCaughtUp) quota.alarm = 'disarmed';
   };
+  let seconds = 0;
+  clock.every(1000, () => {
+    seconds = !quota.isFull && quota.alarm !== null ? seconds + 1 : 0;
+    if (seconds >= listedSeconds) quota.alarm = null;
+  });
   return unary((bytes, call) => {
     const { action, memberID, alarm: type } = alarmRequest.decode(bytes);
     const { timeoutMs } = call;
     const reply = (found: readonly Alarm[], revision = machine.keyspace.revision): void => {
-      const alarms = found.map(({ memberID, name }) => ({ memberID, alarm: alarmTypes[name] }));
+      const alarms = found.map(({ node, name }) => ({
+        memberID: member.idOfMember(node),
+        alarm: alarmTypes[name],
+      }));
       call.reply(member.header(revision), alarmResponse.encode({ alarms }));
     };
     // Scripts make room and then disarm, and expect the alarm in the answer. So it is listed a little longer.
-    const listed = (): readonly Alarm[] =>
-      alarmsOf(member, quota.alarm === 'raised' ? { isFull: true, alarm: null } : quota);
+    const listed = (): readonly Alarm[] => {
+      const { alarms } = health;
+      const lingers = quota.alarm === 'raised' && !quota.isFull;
+      return lingers ? [{ node: member.node, name: 'NOSPACE' }, ...alarms] : alarms;
+    };
     const ofType = (): Alarm[] =>
       listed().filter(({ name }) => type === 0 || alarmTypes[name] === type);
     if (action === actions.get) {
@@ -94,7 +94,7 @@ export function alarmMethod(member: Member, { quota, compareKeys }: AlarmOptions
         own,
         (_, revision) => {
           if (isReplaced) compareKeys();
-          reply([{ node, memberID, name }], revision);
+          reply([{ node, name }], revision);
         },
       );
     };

@@ -21,13 +21,12 @@ import type { Member } from '../member/member.ts';
 import { quorumWaitMs } from '../member/waits.ts';
 import { grpcErrorOf, unary } from '../net/unary.ts';
 import { sharedPauses, wait } from '../pauses.ts';
-import { type AlarmOptions, alarmMethod, alarmsOf } from './alarms.ts';
+import { type AlarmOptions, alarmMethod } from './alarms.ts';
 import { hashOf } from './hash.ts';
 
 export interface MaintenanceOptions extends AlarmOptions {
   /** Resolves when the last compaction has freed what it can. */
   readonly freeSpace: () => Promise<void>;
-  readonly clock: Clock;
   /** Resolves when the member may be stopped. */
   readonly drain: () => Promise<void>;
   /** Called when a client has moved leadership away from this member. */
@@ -146,7 +145,7 @@ async function moveLeader(member: Member, target: NodeId, clock: Clock): Promise
   return replica.leader === target;
 }
 
-function statusOf(member: Member, { quota }: MaintenanceOptions): Uint8Array {
+function statusOf(member: Member, { quota, health }: MaintenanceOptions): Uint8Array {
   const { leader, currentTerm, commitIndex, appliedIndex } = member.replica.status();
   return statusResponse.encode({
     version: apiVersion,
@@ -159,7 +158,9 @@ function statusOf(member: Member, { quota }: MaintenanceOptions): Uint8Array {
     raftAppliedIndex: appliedIndex,
     errors: [
       ...(leader === null ? ['etcdserver: no leader'] : []),
-      ...alarmsOf(member, quota).map(({ memberID, name }) => `memberID:${memberID} alarm:${name} `),
+      ...health.alarms.map(
+        ({ node, name }) => `memberID:${member.idOfMember(node)} alarm:${name} `,
+      ),
     ],
     isLearner: member.isLearner,
     storageVersion: clusterVersion(member.machine.roster.level),

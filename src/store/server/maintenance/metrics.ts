@@ -22,8 +22,10 @@ import {
 import type { BackupSchedule } from '../backup-schedule/schedule.ts';
 import type { Peers } from '../cluster/peers.ts';
 import { apiVersion } from '../config/version.ts';
+import type { Health } from '../health/health.ts';
 import type { LeaseClock } from '../leases/lease-clock.ts';
 import type { LeaseTimes } from '../leases/lease-times.ts';
+import { kindOf, type Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 import type { MemberSpace } from '../space/member-space.ts';
 import type { WatchHub } from '../watches/watch-hub.ts';
@@ -32,6 +34,7 @@ import type { WatchHub } from '../watches/watch-hub.ts';
 const slowApplyMs = 100;
 
 interface MeasuredServices {
+  readonly health: Pick<Health, 'examine'>;
   readonly hub: WatchHub;
   readonly leaseClock: LeaseClock;
   readonly leaseTimes: LeaseTimes;
@@ -39,6 +42,7 @@ interface MeasuredServices {
 }
 
 export interface MeasuredParts {
+  readonly problems: Problems;
   readonly member: Member;
   readonly services: MeasuredServices;
   readonly peers: Pick<Peers, 'links'>;
@@ -168,7 +172,7 @@ export function registerStoreMetrics(
         };
       },
     }),
-    attach({ member, services, peers, state, space, flags }) {
+    attach({ member, services, peers, state, space, flags, problems }) {
       raft.attach(member.replica);
       const { gauge } = collectorsOf(registry);
       gauge('etcd_server_quota_backend_bytes', 'The limit of the state.', () => flags.quotaBytes);
@@ -178,6 +182,7 @@ export function registerStoreMetrics(
         () => state.keyCount,
       );
       gauge('raftwright_tables_bytes', "The size of the state's files.", () => state.diskBytes);
+      registerHealth(registry, services, problems);
       registerSpace(registry, space);
       registerEtcdFamilies(registry, member, () => leaderChanges);
       registerLinks(registry, member, peers);
@@ -320,6 +325,25 @@ function registerLinks(registry: Registry, member: Member, peers: MeasuredParts[
         labels: [idOf(member.node), idOf(node)],
         value: Number(isUp),
       })),
+  );
+}
+
+function registerHealth(
+  registry: Registry,
+  { health }: MeasuredServices,
+  problems: Problems,
+): void {
+  collectorsOf(registry).gauge(
+    'raftwright_damaged',
+    'Whether this member is damaged: 1 or 0.',
+    () => Number(health.examine().has('damage')),
+  );
+  registry.collectGauge(
+    { name: 'raftwright_condition', help: '1 for each kind that holds now.', labels: ['kind'] },
+    () => {
+      const keys = [...health.examine().keys(), ...problems.open.map(({ key }) => key)];
+      return [...new Set(keys.map(kindOf))].map((kind) => ({ labels: [kind], value: 1 }));
+    },
   );
 }
 

@@ -5,6 +5,7 @@ import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
 import { damageOf, damageText } from '../../../storage/file-damage.ts';
+import { readFailureOf } from '../../../storage/read-failure.ts';
 import { apiError } from '../../api/errors.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 
@@ -28,9 +29,9 @@ export function grpcErrorOf(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error;
   if (error instanceof RefusedRequest) return apiError(error.refusal);
   const damage = damageOf(error);
+  const ofFiles = damage === null ? readFailureOf(error)?.message : damageText(damage);
   // Clients try another member after this code.
-  if (damage !== null)
-    return new GrpcError(codes.unavailable, `${damageText(damage)}; ask another member`);
+  if (ofFiles) return new GrpcError(codes.unavailable, `${ofFiles}; ask another member`);
   const isMalformed = error instanceof ProtobufFault;
   const what = isMalformed ? 'grpc: error unmarshalling request' : 'internal error';
   return new GrpcError(codes.internal, `${what}: ${messageOf(error)}`);

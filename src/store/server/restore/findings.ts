@@ -4,7 +4,7 @@ import { sizeText } from '../../../common/size-text.ts';
 import { root } from '../../mvcc/access.ts';
 import type { RestoredState } from '../backup/restoring.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { makeRoom, quotaShares } from '../maintenance/space-watch.ts';
+import { makeRoom, quotaShares } from '../health/conditions.ts';
 import { canCheck } from '../passwords/passwords.ts';
 import type { EtcdFacts } from '../takeover/etcd-directory.ts';
 import type { Plan } from './plan.ts';

@@ -1,13 +1,13 @@
 /** Keeps the member's own work from filling its disk: docs/store/disk-space.md. This file connects the parts. */
 
 import type { Clock } from '../../../replica/index.ts';
-import type { Problems } from '../log/problems.ts';
+import type { Problem, Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 import { SpaceGate } from './gate.ts';
 import type { Intake } from './intake.ts';
 import { type KeeperOptions, SpaceKeeper } from './keeper.ts';
 import { SpaceReports } from './reports.ts';
-import { SpaceProblems } from './space-problems.ts';
+import { refusedPuts, SpaceProblems } from './space-problems.ts';
 import { Stragglers, type StragglersOptions } from './stragglers.ts';
 
 export interface DiskSpaceOptions extends Omit<KeeperOptions, 'member' | 'lacksRoom'> {
@@ -53,18 +53,24 @@ export class DiskSpace {
     clock.every(reportMs, () => this.#report());
   }
 
-  #report(): void {
-    const { member, space, intake } = this.#options;
-    const { node, replica, machine } = member;
+  /** Why puts are refused, or null. */
+  get refusal(): Problem | null {
+    const { node, machine } = this.#options.member;
     const short = this.gate.shortMembers;
     const shortPeers = short.filter((other) => other !== node);
-    const lack = intake.lastingLack;
-    this.#problems.report({
-      accounts: space.accounts,
+    return refusedPuts({
+      accounts: this.#options.space.accounts,
       shortPeers: shortPeers.map((other) => machine.roster.get(other)?.name || other),
       isShort: short.includes(node),
-      lack,
     });
+  }
+
+  #report(): void {
+    const { member, space, intake } = this.#options;
+    const { node, replica } = member;
+    const shortPeers = this.gate.shortMembers.filter((other) => other !== node);
+    const lack = intake.lastingLack;
+    this.#problems.report(space.accounts, lack);
     const { leader } = replica;
     if (lack === null || leader === null) return;
     if (leader !== node) this.reports.tellRoom(leader, intake.tableRoomBytes);

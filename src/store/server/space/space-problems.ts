@@ -34,8 +34,10 @@ export interface Shortage {
   readonly shortPeers: readonly string[];
   /** Whether they are refused for the sake of this member. */
   readonly isShort: boolean;
-  readonly lack: Lack | null;
 }
+
+const fullestOf = (accounts: readonly SpaceAccount[]): SpaceAccount =>
+  accounts.reduce((a, b) => (b.spareBytes < a.spareBytes ? b : a));
 
 export class SpaceProblems {
   readonly #problems: Problems;
@@ -46,10 +48,8 @@ export class SpaceProblems {
     this.#problems = problems;
   }
 
-  report(shortage: Shortage): void {
-    const { accounts, lack } = shortage;
-    const fullest = accounts.reduce((a, b) => (b.spareBytes < a.spareBytes ? b : a));
-    this.#problems.set('nospace', refusedPuts(fullest, shortage));
+  report(accounts: readonly SpaceAccount[], lack: Lack | null): void {
+    const fullest = fullestOf(accounts);
     this.#problems.set('space:reserve', lostReserve(fullest));
     this.#problems.set('space:intake', lack && noIntake(fullest, lack));
     for (const account of accounts) this.#reportFreeBytes(account);
@@ -78,10 +78,11 @@ const moreSpaceFor = ({ path, isDistrusted }: SpaceAccount): string =>
     ? `raise the disk quota for ${path}, or free inodes if "df -i" shows none`
     : addSpace(`the file system of ${path}`);
 
-function refusedPuts(account: SpaceAccount, { isShort, shortPeers }: Shortage): Problem | null {
+export function refusedPuts({ accounts, isShort, shortPeers }: Shortage): Problem | null {
   const what = 'alarm NOSPACE: a disk is full, and puts are refused';
   const end = 'The alarm then ends by itself';
   if (isShort) {
+    const account = fullestOf(accounts);
     const { path, availableBytes, margins } = account;
     const left = sizeText(Math.max(0, availableBytes));
     return {

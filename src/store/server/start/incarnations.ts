@@ -1,16 +1,23 @@
-/**
- * Keeps a member running in one process although its files are replaced: when it has bootstrapped into the wrong
- * cluster, and when it heals itself after damage.
- */
+/** Runs a member in the life cycle of startup/life-cycle.ts. */
 
+import { phrase } from '../../../common/phrase.ts';
 import type { Consent } from '../../../identity/index.ts';
-import { damageOf, damageText, type FileDamage } from '../../../storage/file-damage.ts';
+import { TimerScope } from '../../../replica/timer-scope.ts';
+import { LifeCycle, type LifeCycleOptions, type Step } from '../../../startup/life-cycle.ts';
+import { damageText } from '../../../storage/file-damage.ts';
 import type { Bootstrap } from '../cluster/bootstrap.ts';
-import { intactBootstrap, Petitioning, type PetitioningOptions } from '../cluster/petitioning.ts';
+import { intactBootstrap, type PetitionerOptions, petitionerOf } from '../cluster/petitioner.ts';
+import { DataFault } from '../directory/data-fault.ts';
 import { membersFile } from '../directory/files.ts';
+import { damaged, remedyOf, unreadable, withoutConsent } from '../health/file-problems.ts';
+import type { Log } from '../log/logger.ts';
+import { Problems } from '../log/problems.ts';
 import type { Running } from './running.ts';
 
-export interface IncarnationsOptions extends PetitioningOptions {
+export interface IncarnationsOptions
+  extends PetitionerOptions,
+    Pick<LifeCycleOptions, 'onPetition'> {
+  readonly log: Log;
   /** @param callers more addresses at which to ask for the cluster, besides those in the flags */
   readonly start: (callers: readonly string[]) => Promise<Running>;
   /** Deletes the files of a member that holds nothing of value. @param next replaces its bootstrap */
@@ -31,79 +38,75 @@ export interface Incarnations {
 /** Resolves when the member has started, which may need a healing first. */
 export async function startIncarnations(options: IncarnationsOptions): Promise<Incarnations> {
   const { flags, host, log } = options;
+  const timers = new TimerScope(host.clock);
+  // The conditions of a member between two incarnations.
+  const problems = new Problems(timers, log);
+  const urls = new Map<string, string>();
   let callers: readonly string[] = [];
-  let petitioning: Petitioning | null = null;
-  let isStopped = false;
+  let running: Running;
+  let failure: string | null = null;
+  let onFirstStart = (): void => {};
 
-  const setAside = async (consent: Consent): Promise<void> => {
-    const kept = intactBootstrap(flags, host) === null ? [] : ([membersFile] as const);
-    const folder = await host.damagedFiles(flags).setAside(consent, kept);
-    log(
-      'warn',
-      'this member has set its damaged files aside, and gets a new copy from the others',
-      {
-        cause: consent.damage,
-        folder,
-      },
-    );
+  const incarnate = async (onStarted: () => void): Promise<Step> => {
+    const heard = [...urls.values()].filter((url) => !flags.advertisePeerUrls.includes(url));
+    running = await options.start([...callers, ...heard]);
+    urls.clear();
+    for (const { key } of problems.open) problems.set(key, null);
+    onStarted();
+    onFirstStart();
+    if (cycle.isStopped) await running.stop();
+    const reason = await running.ended;
+    const { next, wrongCluster } = running;
+    failure = next.kind === 'stop' ? reason : null;
+    if (wrongCluster === null || reason !== null || cycle.isStopped) return next;
+    options.discard(wrongCluster.next);
+    callers = wrongCluster.callers;
+    return { kind: 'start' };
   };
 
-  const petition = async (damage: FileDamage): Promise<void> => {
-    petitioning = new Petitioning(options);
-    const consent = await petitioning.run(damageText(damage));
-    callers = [...petitioning.urls.values()].filter(
-      (url) => !flags.advertisePeerUrls.includes(url),
-    );
-    if (consent !== null) await setAside(consent);
-  };
-
-  /** Null if the member was stopped meanwhile. */
-  const start = async (): Promise<Running | null> => {
-    while (!isStopped) {
-      try {
-        return await options.start(callers);
-      } catch (error) {
-        const damage = damageOf(error);
-        if (damage === null) throw error;
-        if (!isStopped) await petition(damage);
-      }
-    }
-    return null;
-  };
-
-  // Nobody can stop it before this returns.
-  let running = (await start()) as Running;
-
-  const run = async (): Promise<string | null> => {
-    for (;;) {
-      const failure = await running.ended;
-      const { consent, damage, wrongCluster } = running;
-      if (isStopped) return failure;
-      if (consent !== null) await setAside(consent);
-      else if (failure !== null && damage !== null) await petition(damage);
-      else if (failure !== null || wrongCluster === null) return failure;
-      else {
-        options.discard(wrongCluster.next);
-        callers = wrongCluster.callers;
-      }
-      const next = await start();
-      if (next === null) return null;
-      running = next;
-      if (isStopped) await running.stop();
-    }
-  };
-
-  const ended = run();
+  const cycle = new LifeCycle({
+    clock: host.clock,
+    diskOf: (folder) => host.disk(folder, undefined, true),
+    incarnate,
+    petitioner: () => petitionerOf(options, urls),
+    setAside: (consent) => setAside(options, consent),
+    onDamaged(state) {
+      problems.set('damage', damaged(state, flags));
+      const waiting = withoutConsent(state);
+      if (waiting !== null) problems.set('consent', waiting);
+    },
+    onPetition: options.onPetition,
+    onUnreadable: (failed) => problems.set('unreadable', unreadable(failed)),
+    refusal: (damage, prospect) =>
+      new DataFault(
+        phrase`${damageText(damage)}. Nothing was changed. To go on, ${remedyOf(prospect, flags)}`,
+        { code: 'DIRECTORY_DAMAGED' },
+      ),
+  });
+  const ended = cycle.run().finally(() => timers.end());
+  await new Promise<void>((resolve, reject) => {
+    onFirstStart = resolve;
+    ended.catch(reject);
+  });
   return {
-    ended,
+    ended: ended.then(() => failure),
     get running() {
       return running;
     },
     async stop(waitMs) {
-      isStopped = true;
-      petitioning?.stop();
+      cycle.stop();
       await running.stop(waitMs);
       await ended.catch(() => {});
     },
   };
+}
+
+async function setAside(
+  { flags, host, log }: IncarnationsOptions,
+  consent: Consent,
+): Promise<void> {
+  const kept = intactBootstrap(flags, host) === null ? [] : ([membersFile] as const);
+  const folder = await host.damagedFiles(flags).setAside(consent, kept);
+  const what = 'this member has set its damaged files aside, and gets a new copy from the others';
+  log('warn', what, { cause: consent.damage, folder });
 }

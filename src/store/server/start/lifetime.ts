@@ -1,10 +1,9 @@
 /** What all phases of a start share: the timers, the problems, and the way in which the member ends. */
 
 import { Ending } from '../../../common/ending.ts';
-import type { Consent } from '../../../identity/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
-import type { FileDamage } from '../../../storage/file-damage.ts';
+import type { Step } from '../../../startup/life-cycle.ts';
 import type { Bootstrap } from '../cluster/bootstrap.ts';
 import { type Failure, failureOfHalt } from '../log/advice.ts';
 import { surviving } from '../log/failed-tasks.ts';
@@ -43,14 +42,10 @@ export class Lifetime {
     readonly callers: readonly string[];
     readonly next: Bootstrap | undefined;
   } | null = null;
-  /** The first damage that the member has met. */
-  damage: FileDamage | null = null;
-  /** Not null if the member ends in order to heal. */
-  consent: Consent | null = null;
+  /** What follows this incarnation in the life cycle. */
+  next: Step = { kind: 'stop' };
   /** The first failure that `noteFailure` has got. */
   failure: Failure | null = null;
-  /** The phase that creates the network sets it. */
-  onDamage: () => void = () => {};
   readonly #setup: Pick<Setup, 'flags' | 'log'>;
   readonly #ending = new Ending();
   readonly #closers = new Map<Part, () => Promise<void> | void>();
@@ -82,20 +77,13 @@ export class Lifetime {
     this.#closers.set(part, close);
   }
 
-  /** A file is damaged. The member goes on as far as it can. */
-  noteDamage(damage: FileDamage): void {
-    if (this.damage !== null) return;
-    this.damage = damage;
-    this.onDamage();
-  }
-
   /** Logs why the member cannot continue. */
   noteFailure(reason: string, cause: unknown): void {
     const { flags, log } = this.#setup;
     const failure = failureOfHalt(reason, cause, flags.dataDir);
     this.failure ??= failure;
-    // A damaged member may still heal: see incarnations.ts.
-    if (this.damage !== null) log('error', 'the damaged member cannot go on', { reason });
+    if (this.next.kind === 'reread') log('error', 'the member waits for its disk');
+    else if (this.next.kind !== 'stop') log('error', 'the damaged member cannot go on', { reason });
     else
       log('fatal', 'the member has stopped', { reason: failure.text, 'data-dir': flags.dataDir });
     this.#ending.note(reason);

@@ -103,7 +103,7 @@ export class Listeners implements Front {
       problems,
       recent,
       observer,
-      quota: services.quota,
+      health: services.health,
       flags: methods.size > 0 ? flags.http : undefined,
     };
     const listener = await listen({

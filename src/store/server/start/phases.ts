@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { version } from '../../../common/version.ts';
 import type { RoleChange } from '../../../raft/index.ts';
 import { joinObservers, type SessionCommand } from '../../../replica/index.ts';
-import type { Scrub } from '../../../startup/scrub.ts';
+import type { FileWatch } from '../../../startup/file-watch.ts';
 import { type ReplicaConnection, startReplica } from '../../../startup/start-replica.ts';
 import {
   type Disk,
@@ -13,7 +13,6 @@ import {
   FileStore,
 } from '../../../storage/index.ts';
 import { caughtUp } from '../cluster/caught-up.ts';
-import { DiskWatch } from '../cluster/disk-watch.ts';
 import { Leadership } from '../cluster/leadership.ts';
 import { Peers } from '../cluster/peers.ts';
 import { publish } from '../cluster/publish.ts';
@@ -21,7 +20,7 @@ import { raftSettings } from '../config/raft-settings.ts';
 import { logStoreDisk } from '../directory/log-directory.ts';
 import type { SmallFiles } from '../directory/small-files.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
-import { SyncTimes } from '../doctor/sync-times.ts';
+import { LogDisk } from '../health/log-disk.ts';
 import { checkCommand } from '../machine/check-command.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import type { StoreMachine, StoreQuery } from '../machine/store-machine.ts';
@@ -37,15 +36,14 @@ import { MemberSpace } from '../space/member-space.ts';
 import { MemberState } from '../state/member-state.ts';
 import { withoutSync } from '../state/without-sync.ts';
 import type { Lifetime } from './lifetime.ts';
-import { createScrub } from './scrubbing.ts';
+import { createFileWatch } from './scrubbing.ts';
 import type { Offer, Setup } from './setup.ts';
 
 /** What each phase returns. */
 interface Parts {
   readonly monitors: {
     readonly metrics: StoreMetrics;
-    readonly syncs: SyncTimes;
-    readonly diskWatch: DiskWatch;
+    readonly logDisk: LogDisk;
   };
   readonly storage: {
     readonly state: MemberState;
@@ -55,7 +53,7 @@ interface Parts {
     readonly disk: Disk;
     readonly space: MemberSpace;
     readonly intake: Intake;
-    readonly scrub: Scrub;
+    readonly files: FileWatch;
   };
   readonly network: {
     readonly clients: Clients;
@@ -76,10 +74,9 @@ interface Parts {
 }
 
 /** Phase 1: the metrics, and the observers of the disk. */
-export function createMonitors({ host, log, registry }: Setup, life: Lifetime): Parts['monitors'] {
+export function createMonitors({ host, registry }: Setup): Parts['monitors'] {
   return {
-    syncs: new SyncTimes(host.clock),
-    diskWatch: new DiskWatch({ clock: life.timers, log, problems: life.problems }),
+    logDisk: new LogDisk(host.clock),
     metrics: registerStoreMetrics(registry, version, host.clock),
   };
 }
@@ -88,11 +85,12 @@ export function createMonitors({ host, log, registry }: Setup, life: Lifetime): 
 export async function createStorage(
   setup: Setup,
   life: Lifetime,
-  { metrics, syncs, diskWatch }: Parts['monitors'],
+  { metrics, logDisk }: Parts['monitors'],
 ): Promise<Parts['storage']> {
   const { flags, host, bootstrap } = setup;
   const { dataDir, thresholds } = flags;
-  const onDamage = (damage: FileDamage): void => life.noteDamage(damage);
+  const files = createFileWatch(setup, life);
+  const onDamage = (damage: FileDamage): void => files.noteDamage(damage);
   const space = await MemberSpace.open(flags, host, life.timers);
   life.atEnd('space', () => space.close());
   const tablesDir = join(dataDir, stateDirectory);
@@ -107,9 +105,10 @@ export async function createStorage(
     loop: host.loop,
     space: space.data,
     onDamage,
+    onReadFailure: (error) => files.noteFailure(error),
   });
   life.atEnd('state', () => state.close());
-  const logObserver = diskWatch.observing(syncs.beside(metrics.wal));
+  const logObserver = logDisk.beside(metrics.wal);
   const logStore = new FileStore({
     disk: logStoreDisk(dataDir, (path) => diskOf(path, logObserver), host.files),
     node: bootstrap.node,
@@ -124,7 +123,6 @@ export async function createStorage(
   metrics.wal.onOpen?.(() => logStore.logUsage);
   space.count({ state, logBytes: () => logStore.logUsage?.bytes ?? 0 });
   const intake = new Intake(space, state, host.clock, thresholds);
-  const scrub = createScrub(setup, life);
   return {
     state,
     machine: state.createMachine(),
@@ -132,7 +130,7 @@ export async function createStorage(
     disk: diskOf(dataDir),
     space,
     intake,
-    scrub,
+    files,
   };
 }
 
@@ -140,7 +138,7 @@ export async function createStorage(
 export function createNetwork(
   setup: Setup,
   life: Lifetime,
-  { state, machine, disk, scrub }: Parts['storage'],
+  { state, machine, disk, files }: Parts['storage'],
 ): Parts['network'] {
   const { flags, log, maxFiles } = setup;
   const { timers, problems } = life;
@@ -159,7 +157,7 @@ export function createNetwork(
     disk,
     machine,
     problems,
-    checkFiles: () => scrub.checkNow(),
+    checkFiles: () => files.scrub.checkNow(),
     leave: () => void life.stop(),
     fail: (error) => {
       life.noteFailure(error.message, error);
@@ -178,16 +176,10 @@ export function createNetwork(
       life.wrongCluster = { callers: url === null ? [] : [url], next };
       life.stopReplica();
     },
-    damage: () => life.damage,
-    heal: (consent) => {
-      life.consent = consent;
-      void life.stop();
-    },
   });
-  life.onDamage = () => peers.noteDamage();
   life.atEnd('peers', () => peers.stop());
   life.atEnd('guard', () => peers.guard.close());
-  return { clients, peers, leadership: new Leadership({ clock: timers, log, problems, peers }) };
+  return { clients, peers, leadership: new Leadership({ clock: timers, log, peers }) };
 }
 
 /** Phase 4: loads the log and the state, opens the peer port, and starts the replica. */
@@ -237,7 +229,10 @@ export async function startRaft(
       },
       onSnapshotLoaded: (bytes) => storage.space.noteSnapshot(bytes),
       onSnapshotTaken: (bytes) => storage.space.noteSnapshot(bytes),
-      onHalted: (reason, _, cause) => life.noteFailure(reason, cause),
+      onHalted: (reason, _, cause) => {
+        if (life.next.kind === 'stop') life.next = storage.files.stepAfter(cause);
+        life.noteFailure(reason, cause);
+      },
     }),
     onConnected: (connection) => {
       links = connection;
@@ -254,7 +249,7 @@ export function startServices(
   life: Lifetime,
   { monitors, storage, network, raft }: Omit<Parts, 'serving'>,
 ): Parts['serving'] {
-  const { state, machine, logStore, space, intake } = storage;
+  const { state, machine, logStore, space, intake, files } = storage;
   const { peers } = network;
   const { replica, handlers } = raft;
   const member = new Member({
@@ -290,7 +285,8 @@ export function startServices(
       },
     },
     problems: life.problems,
-    vitals: { version, levels: peers.levels, syncs: monitors.syncs, isDrained: () => isDrained },
+    vitals: { version, levels: peers.levels, isDrained: () => isDrained },
+    evidence: { peers, leadership: network.leadership, files, logDisk: monitors.logDisk },
     guard: peers.guard,
     clusterName: bootstrap.cluster,
     tell: raft.tell,
@@ -323,24 +319,32 @@ export function startServices(
   };
   const { role, currentTerm } = replica.status();
   if (role === 'leader') leaseClock.lead(currentTerm);
-  monitors.metrics.attach({ member, services, peers, state, space, flags });
+  monitors.metrics.attach({
+    member,
+    services,
+    peers,
+    state,
+    space,
+    flags,
+    problems: life.problems,
+  });
   peers.begin(member);
-  network.leadership.begin(replica);
-  monitors.diskWatch.begin(replica);
   return { member, services, maxMessageBytes };
 }
 
 /** Begins to check all files. The log comes first, so that nothing is written into a directory that was emptied. */
-export function startScrub(
-  files: SmallFiles,
-  { storage, network }: Pick<Parts, 'storage' | 'network'>,
+export function watchFiles(
+  smallFiles: SmallFiles,
+  { storage, network: { peers }, serving }: Pick<Parts, 'storage' | 'network' | 'serving'>,
 ): void {
-  storage.scrub.begin([
-    (stepBytes) => storage.logStore.scrub(stepBytes),
-    () => network.peers.guard.scrub(),
-    () => files.scrub(),
-    (stepBytes) => storage.state.scrub(stepBytes),
-  ]);
+  const owners = [storage.logStore, peers.guard, smallFiles, storage.state];
+  storage.files.begin({
+    guard: peers.guard,
+    replica: serving.member.replica,
+    checks: owners.map((owner) => (stepBytes) => owner.scrub(stepBytes)),
+    otherDamage: () => peers.otherKeys(),
+    onLook: () => serving.services.health.examine(),
+  });
 }
 
 /** Transfers leadership to another voter, if this member leads. */
@@ -372,5 +376,6 @@ export async function openFront(
     hasFailed: () => life.hasFailed,
   });
   const published = { ...flags, advertiseClientUrls };
-  publish({ member, flags: published, clock: life.tasks, log, hasEnded, onReady });
+  const whenReady = () => serving.services.health.whenReady();
+  publish({ member, flags: published, clock: life.tasks, log, hasEnded, whenReady, onReady });
 }

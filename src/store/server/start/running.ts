@@ -12,15 +12,15 @@ import {
   createStorage,
   openFront,
   startRaft,
-  startScrub,
   startServices,
+  watchFiles,
 } from './phases.ts';
 import { smallFilesOf } from './scrubbing.ts';
 import type { Setup } from './setup.ts';
 
 /** A member that has started. */
 export interface Running
-  extends Readonly<Pick<Lifetime, 'ended' | 'failure' | 'wrongCluster' | 'damage' | 'consent'>> {
+  extends Readonly<Pick<Lifetime, 'ended' | 'failure' | 'wrongCluster' | 'next'>> {
   readonly problems: Problems;
   /** Whether it leads, and a majority confirms that within this time. */
   leads(timeoutMs: number): Promise<boolean>;
@@ -47,12 +47,12 @@ async function runPhases(given: Setup, life: Lifetime): Promise<Running> {
   if (auditFile !== null) life.atEnd('auditLog', () => auditFile.handle.close());
   const files = smallFilesOf(given);
   const setup = { ...given, host: { ...given.host, files } };
-  const monitors = createMonitors(setup, life);
+  const monitors = createMonitors(setup);
   const storage = await createStorage(setup, life, monitors);
   const network = createNetwork(setup, life, storage);
   const raft = await startRaft(setup, life, { monitors, storage, network });
   const serving = startServices(setup, life, { monitors, storage, network, raft });
-  startScrub(files, { storage, network });
+  watchFiles(files, { storage, network, serving });
   await openFront(setup, life, { monitors, network, serving });
   // The member may have failed or ended during a phase, before all its parts were open.
   if (life.hasFailed) life.stopReplica();
@@ -67,11 +67,8 @@ async function runPhases(given: Setup, life: Lifetime): Promise<Running> {
     get wrongCluster() {
       return life.wrongCluster;
     },
-    get damage() {
-      return life.damage;
-    },
-    get consent() {
-      return life.consent;
+    get next() {
+      return life.next;
     },
     leads: (timeoutMs) =>
       new Promise((resolve) => {

@@ -1,7 +1,7 @@
 /** The scrub of a member: which files it reads, and where its findings go. */
 
 import { join } from 'node:path';
-import { Scrub } from '../../../startup/scrub.ts';
+import { FileWatch } from '../../../startup/file-watch.ts';
 import { forcedMark, membersFile, samplesFile } from '../directory/files.ts';
 import { dataPointer, logPointer } from '../directory/log-directory.ts';
 import { SmallFiles } from '../directory/small-files.ts';
@@ -17,13 +17,21 @@ export function smallFilesOf({ flags: { dataDir, walDir }, host }: Setup): Small
   ]);
 }
 
-export function createScrub({ flags, host, registry }: Setup, life: Lifetime): Scrub {
+export function createFileWatch({ flags, host, log, registry }: Setup, life: Lifetime): FileWatch {
   const { clock } = host;
   let repairs = 0;
-  const scrub = new Scrub({
+  const watch = new FileWatch({
     clock,
     pace: flags.thresholds,
-    onDamage: (damage) => life.noteDamage(damage),
+    diskOf: (folder) => host.disk(folder, undefined, true),
+    files: host.damagedFiles(flags),
+    isSupported: true,
+    mayRejoin: flags.isRejoining,
+    onConsent(consent) {
+      life.next = { kind: 'setAside', consent };
+      void life.stop();
+    },
+    onTidied: () => log('info', 'the files of earlier healings are deleted'),
     onRepaired(damage) {
       repairs++;
       noteRepairedFile(life.problems, damage);
@@ -31,14 +39,8 @@ export function createScrub({ flags, host, registry }: Setup, life: Lifetime): S
     onIntact: () => flags.thresholds.onMode?.('a scrub finds all files intact'),
     onFailure: (error) => noteFailedTask(life.problems, error),
   });
-  life.atEnd('scrub', () => scrub.stop());
-  registry.collectGauge(
-    {
-      name: 'raftwright_damaged',
-      help: 'Whether this member has found a damaged file that it cannot write again: 1 or 0.',
-    },
-    () => Number(life.damage !== null),
-  );
+  life.atEnd('scrub', () => watch.stop());
+  const { scrub } = watch;
   registry.collectCounter(
     {
       name: 'raftwright_repaired_files_total',
@@ -65,5 +67,5 @@ export function createScrub({ flags, host, registry }: Setup, life: Lifetime): S
     },
     () => (clock.now() - (scrub.lastPassMs ?? startMs)) / 1000,
   );
-  return scrub;
+  return watch;
 }

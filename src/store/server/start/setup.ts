@@ -51,7 +51,7 @@ export interface Setup extends Pick<KeyMaterial, 'peerTls' | 'signedTokens'> {
   /** How many files this process may open. */
   readonly maxFiles: number;
   readonly auditFile: OpenFile | null;
-  /** Called when the member has joined a cluster that has a quorum, and serves clients. */
+  /** Called when the member serves clients, and the next one may be stopped. */
   readonly onReady: () => void;
   /** Comes between this member and the others, for partitions in tests. */
   readonly wrapNetwork?: (network: Network) => Network;

@@ -48,6 +48,7 @@ const whileOthersWait: Pace = { workMs: 4, restMs: 0 };
 export interface StateOptions extends Partial<Thresholds> {
   /** See `EngineOptions`. */
   readonly onDamage?: (damage: FileDamage) => void;
+  readonly onReadFailure?: (error: Error) => void;
   readonly loop?: EventLoop;
   /** Default: there is always enough. */
   readonly space?: StateSpace;
@@ -77,7 +78,13 @@ export class MemberState implements KeyStorage, MachineFiles {
 
   constructor(
     disk: Disk,
-    { onDamage = () => {}, loop = realLoop, space = endlessStateSpace, ...given }: StateOptions,
+    {
+      onDamage = () => {},
+      onReadFailure = () => {},
+      loop = realLoop,
+      space = endlessStateSpace,
+      ...given
+    }: StateOptions,
   ) {
     const thresholds = { ...defaultThresholds, ...given };
     const { memtableBytes, tableBytes, cacheBytes } = thresholds;
@@ -90,6 +97,7 @@ export class MemberState implements KeyStorage, MachineFiles {
       pause: async () => void (await rest()),
       pauseRead: async () => void (await takeTurns()),
       onDamage,
+      onReadFailure,
       space,
     });
     this.#space = space;

@@ -10,6 +10,7 @@ import { messageOf } from '../../../common/message-of.ts';
 import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { damageOf } from '../../../storage/file-damage.ts';
+import { readFailureOf } from '../../../storage/read-failure.ts';
 import {
   bytesOfEvent,
   eventsOf,
@@ -241,11 +242,11 @@ export class WatchHub {
   }
 
   /**
-   * Damage ends the watches, so that their clients go to another member. Of other failures, it logs only the second: a
-   * single one may be transient, or come from this member's shutdown.
+   * Damage and a failing disk end the watches, so that their clients go to another member. Of other failures, only the
+   * second is logged: a single one may be transient, or come from this member's shutdown.
    */
   #noteFailure(error: unknown, watches: readonly Watch[]): null {
-    if (damageOf(error) !== null) {
+    if (damageOf(error) !== null || readFailureOf(error) !== null) {
       for (const watch of watches) if (this.#behind.delete(watch)) watch.failed?.(error);
       return null;
     }

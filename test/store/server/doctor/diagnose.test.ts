@@ -123,10 +123,13 @@ test('a member lags if it lacks what was committed seconds ago, and not because 
   assert.deepEqual(outline(three({}, stalled)), ['attention', 0, 'n3 lags 30 entries behind']);
 });
 
-test('a slow disk is found by enough syncs or by the log, and said once', () => {
+test('a slow disk is what its member calls one', () => {
   const slow = { syncCount: 20, usualSyncMicros: 60_000, slowSyncMicros: 90_000 };
-  assert.deepEqual(outline(three({ ...slow, syncCount: 5 })), ['well', 1]);
-  const reports = three({}, { n2: slow, n3: { ...slow, problems: [problem('disk')] } });
+  assert.deepEqual(outline(three(slow)), ['well', 1]);
+  const reports = three(
+    {},
+    { n2: { problems: [problem('disk')] }, n3: { ...slow, problems: [problem('disk')] } },
+  );
   assert.deepEqual(outline(reports), ['attention', 1, 'n2 and n3 have slow disks']);
 });
 
@@ -177,7 +180,8 @@ test('a corrupt member is named once', () => {
 
 test('a damaged member is named with its file, also if it only petitions', () => {
   const damage = '/d/0000000001.wal, byte 7 is damaged: a record has changed';
-  const running = three({ sees: { n2: { damage } } }, { n2: { problems: [problem('damage')] } });
+  const own = { ...problem('damage'), what: 'this member is damaged, and is not ready' };
+  const running = three({ sees: { n2: { damage } } }, { n2: { problems: [own] } });
   assert.deepEqual(outline(running), ['attention', 1, 'n2 is damaged, and is not ready']);
   const petitioning = ['n1', 'n3'].map((node) =>
     reportOf(node, { sees: { n2: { ...gone, damage } } }),

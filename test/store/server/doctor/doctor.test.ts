@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
 import { type Diagnosis, diagnosis, type Report } from '../../../../src/store/api/doctor.ts';
 import { Doctor, type DoctorOptions } from '../../../../src/store/server/doctor/doctor.ts';
-import { SyncTimes } from '../../../../src/store/server/doctor/sync-times.ts';
+import { LogDisk } from '../../../../src/store/server/health/log-disk.ts';
 import { earlier, gone, reportOf, three } from './reports.ts';
 
 /** Members that have these reports. Their messages take a millisecond, unless they are far. */
@@ -108,7 +108,7 @@ test('only root sees causes from the logs, also at a member that does not know o
 
 test('only recent syncs count, and a single slow one does not decide', async () => {
   const clock = new VirtualClock();
-  const syncs = new SyncTimes(clock);
+  const syncs = new LogDisk(clock);
   const { onPersisted } = syncs.beside({});
   for (const ms of [...Array<number>(200).fill(900), ...Array<number>(127).fill(2)]) {
     onPersisted(1, 0, ms);

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { realClock } from '../../../../src/replica/index.ts';
 import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
 import { alarmRequest, alarmResponse } from '../../../../src/store/api/maintenance.ts';
@@ -58,7 +59,6 @@ test('a disarmed CORRUPT ends, and the members compare their keys again', async 
   const roster = new Roster({ members: [], removed: [], corrupt: ['b'] });
   const member = {
     node: 'a',
-    isCorrupt: (node: string) => roster.corrupt.has(node),
     idOfMember: (node: string) => (node === 'a' ? 1n : 2n),
     machine: { roster, keyspace: { databaseBytes: 0 } },
     replica: { status: () => ({ membership: { voters: ['a', 'b'], learners: [] } }) },
@@ -73,6 +73,12 @@ test('a disarmed CORRUPT ends, and the members compare their keys again', async 
   const events: unknown[] = [];
   const method = alarmMethod(member, {
     quota: new Quota(member, 1, realClock),
+    clock: new VirtualClock(),
+    health: {
+      get alarms() {
+        return [...roster.corrupt].map((node) => ({ node, name: 'CORRUPT' }) as const);
+      },
+    },
     compareKeys: () => events.push('compare'),
   });
   const reply = (_: unknown, body: Uint8Array) =>

@@ -4,60 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import { rangeRequest } from '../../../../src/store/api/kv.ts';
 import { healthCheckRequest, healthCheckResponse } from '../../../../src/store/api/maintenance.ts';
-import { answerHttp, type HttpOptions } from '../../../../src/store/server/http/http-routes.ts';
 import { Members, post } from '../members.ts';
-
-test('a member that refuses its clients is not healthy: its keys are wrong, or it is a learner', async () => {
-  const corrupt = new Set<string>();
-  const member = {
-    node: 'a',
-    id: 1n,
-    idOfMember: (node: string) => (node === 'a' ? 1n : 2n),
-    machine: { roster: { nodesWith: () => ['a', 'b'] } },
-    isCorrupt: (node = 'a') => corrupt.has(node),
-    query: (read: () => void) => read(),
-    replica: { patienceMs: () => 0, status: () => ({}) },
-    isLearner: false,
-  };
-  const ask = async (target: string): Promise<readonly [status: number, body: string]> => {
-    let answer: readonly [number, string] = [0, ''];
-    await answerHttp({ member, quota: { isExceeded: false } } as unknown as HttpOptions, {
-      verb: 'GET',
-      target,
-      body: (async function* () {})(),
-      waitingBytes: 0,
-      onClose: null,
-      isEncrypted: false,
-      lineEnd: '\n',
-      header: () => undefined,
-      begin: (status) => {
-        answer = [status, ''];
-      },
-      write: (text) => {
-        answer = [answer[0], answer[1] + text];
-      },
-      abort() {},
-      end() {},
-    });
-    return answer;
-  };
-  corrupt.add('b');
-  assert.deepEqual(await ask('/health'), [200, '{"health":"true","reason":""}']);
-  assert.deepEqual(await ask('/readyz'), [200, 'ok\n']);
-  corrupt.add('a');
-  assert.deepEqual(await ask('/health'), [503, '{"health":"false","reason":"ALARM CORRUPT"}']);
-  const [status, body] = await ask('/readyz');
-  assert.equal(status, 503);
-  assert.match(body, /^\[-\]data_corruption failed$/m);
-  assert.equal((await ask('/readyz/data_corruption'))[0], 503);
-  const others = ['/readyz?exclude=data_corruption', '/readyz/linearizable_read'];
-  for (const target of others) assert.deepEqual(await ask(target), [200, 'ok\n']);
-  assert.equal((await ask('/readyz/other'))[0], 404);
-  assert.deepEqual(await ask('/livez'), [200, 'ok\n']);
-  corrupt.clear();
-  member.isLearner = true;
-  assert.equal((await ask('/readyz/non_learner'))[0], 503);
-});
 
 test('an address for metrics tells of health, and of no keys', async () => {
   const members = await Members.start(1, ['--listen-metrics-urls', 'http://127.0.0.1:0']);

@@ -1,0 +1,35 @@
+/** What a node that is too damaged to run knows about itself. */
+
+import { randomBytes } from 'node:crypto';
+import { readRemains } from '../identity/index.ts';
+import type { Petitioner } from '../startup/life-cycle.ts';
+import { TcpNetwork } from '../transport/index.ts';
+import type { NodeDirectory } from './node-directory.ts';
+import { type CommonOptions, clusterOf, clusterOnNetwork } from './node-options.ts';
+
+export async function petitionerOf(
+  node: CommonOptions,
+  directory: NodeDirectory,
+): Promise<Petitioner> {
+  const { id, nodes, network, rejoinAs } = node;
+  const remains = await readRemains(directory.disk);
+  const { identity, cluster } = remains;
+  const isTcp = network instanceof TcpNetwork;
+  const holders = cluster?.bindings.flatMap((it) => (it.directory === null ? [] : it.node));
+  const members = network === undefined ? [] : (holders ?? (isTcp ? network.nodes : nodes));
+  const others = members.filter((member) => member !== id);
+  return {
+    node: id,
+    name: clusterOnNetwork(node),
+    remains,
+    run: randomBytes(16).toString('hex'),
+    voters: rejoinAs === 'learner' ? others : [id, ...others],
+    isSupported: directory.isHealable && (isTcp || cluster !== null),
+    isIdentified: identity
+      ? identity.node === id && identity.cluster === clusterOf(node)
+      : cluster !== null,
+    mayRejoin: Boolean(rejoinAs),
+    mayHeal: await directory.damagedFiles.mayHeal(),
+    network: async () => network ?? null,
+  };
+}

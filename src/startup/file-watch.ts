@@ -1,0 +1,173 @@
+/**
+ * Looks after the files of a running node, for the library and the store. It knows two conditions:
+ *
+ * - *Unreadable*: a read has failed. That ends when the file can be read again.
+ * - *Damaged*: bytes were read, and are wrong. That ends when a later scrub finds all files intact. Until then, the
+ *   node hands over leadership, and petitions if it can heal.
+ *
+ * In both, the node votes and serves as far as it can, because checksums keep wrong data out.
+ */
+
+import type { Consent, Guard } from '../identity/index.ts';
+import type { Cancel, Replica } from '../replica/index.ts';
+import type { Disk } from '../storage/disk.ts';
+import { damageText, type FileDamage } from '../storage/file-damage.ts';
+import { type ReadFailure, readFailureOf } from '../storage/read-failure.ts';
+import type { DamagedFiles } from './damaged-files.ts';
+import type { Step } from './life-cycle.ts';
+import { type Circumstances, type Damaged, prospectOf } from './prospect.ts';
+import { type FileCheck, Scrub, type ScrubOptions } from './scrub.ts';
+import { whenReadable } from './when-readable.ts';
+
+export interface FileWatchOptions
+  extends Omit<ScrubOptions, 'onDamage'>,
+    Pick<Circumstances, 'isSupported' | 'mayRejoin'> {
+  readonly diskOf: (folder: string) => Disk;
+  readonly files: Pick<DamagedFiles, 'mayHeal' | 'deleteBut'>;
+  /** The callee ends the incarnation, so that its files can be set aside. */
+  readonly onConsent: (consent: Consent) => void;
+  /** The files of earlier healings are deleted. */
+  readonly onTidied?: () => void;
+}
+
+export interface Watched {
+  readonly guard: Guard;
+  readonly replica: Pick<Replica<never, never, never>, 'status' | 'transferLeadership'>;
+  readonly checks: readonly FileCheck[];
+  /** The conditions were examined, and the reactions follow. */
+  readonly onLook: () => void;
+  /** Damage that no checksum shows. */
+  readonly otherDamage?: () => FileDamage | null;
+}
+
+const lookMs = 1000;
+
+export class FileWatch {
+  readonly scrub: Scrub;
+  unreadable: ReadFailure | null = null;
+  readonly #options: FileWatchOptions;
+  #watched: Watched | null = null;
+  /** The first damage, and when damage was last seen. */
+  #found: { readonly damage: FileDamage; readonly atMs: number } | null = null;
+  #mayHeal = true;
+  #petitionedMs: number | null = null;
+  #tidying: Promise<unknown> | null = null;
+  #isStopped = false;
+  #stopLooking: Cancel = () => {};
+  #stopRereading: Cancel = () => {};
+
+  constructor(options: FileWatchOptions) {
+    this.#options = options;
+    this.scrub = new Scrub({
+      ...options,
+      onDamage: (damage) => this.noteDamage(damage),
+      onFailure: (error) => this.noteFailure(error),
+      onIntact: (beganMs) => {
+        if (this.#found !== null && this.#found.atMs < beganMs) this.#found = null;
+        this.#tell();
+        options.onIntact?.(beganMs);
+      },
+    });
+  }
+
+  /** Call it when all files are open. */
+  begin(watched: Watched): void {
+    if (this.#isStopped) return;
+    this.#watched = watched;
+    this.scrub.begin(watched.checks);
+    this.#stopLooking = this.#options.clock.every(lookMs, () => this.#look(watched));
+    this.#tell();
+  }
+
+  /** Resolves when no file is in use any more. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#stopLooking();
+    this.#stopRereading();
+    await this.scrub.stop();
+    await this.#tidying;
+  }
+
+  noteDamage(damage: FileDamage): void {
+    const first = this.#found?.damage;
+    this.#found = { damage: first ?? damage, atMs: this.#options.clock.now() };
+    if (first !== undefined) return;
+    this.#tell();
+    // Otherwise the next examination could be an hour away.
+    void this.scrub.checkNow();
+  }
+
+  noteFailure(error: unknown): void {
+    const failure = readFailureOf(error);
+    if (failure === null) return this.#options.onFailure(error);
+    if (this.unreadable !== null || this.#isStopped) return;
+    this.unreadable = failure;
+    this.#stopRereading = whenReadable(failure.path, this.#options, () => {
+      this.unreadable = null;
+      this.#tell();
+    });
+    this.#tell();
+  }
+
+  get damaged(): Damaged | null {
+    const damage = this.#found?.damage ?? this.#watched?.otherDamage?.();
+    if (!damage || this.#watched === null) return null;
+    const { guard, replica } = this.#watched;
+    const { clock, isSupported, mayRejoin } = this.#options;
+    const { id, membership } = replica.status();
+    const prospect = prospectOf(damage, {
+      node: id,
+      voters: membership.voters,
+      isSupported: isSupported && guard.isRunning,
+      isIdentified: true,
+      mayRejoin,
+      mayHeal: this.#mayHeal,
+    });
+    if (this.#petitionedMs === null) return { damage, prospect, petition: null };
+    const waitedMs = clock.now() - this.#petitionedMs;
+    return { damage, prospect, petition: { obstacle: guard.obstacle, waitedMs } };
+  }
+
+  /** What follows in the life cycle when the replica has halted. */
+  stepAfter(cause: unknown): Step {
+    const failure = readFailureOf(cause);
+    if (failure !== null) return { kind: 'reread', failure };
+    return this.#found ? { kind: 'petition', damage: this.#found.damage } : { kind: 'stop' };
+  }
+
+  /** The others must know at once, because a check for their petition may end now. The reactions can wait. */
+  #tell(): void {
+    const watched = this.#watched;
+    if (watched === null) return;
+    this.#inform(watched.guard);
+    this.#options.clock.defer(() => this.#look(watched));
+  }
+
+  #inform(guard: Guard): void {
+    const { damaged } = this;
+    guard.noteFiles(damaged && damageText(damaged.damage), this.unreadable !== null);
+    if (damaged === null) this.#petitionedMs = null;
+  }
+
+  async #look({ guard, replica, onLook }: Watched): Promise<void> {
+    const { clock, files, onConsent, onTidied } = this.#options;
+    if (this.damaged !== null) this.#mayHeal = await files.mayHeal();
+    if (this.#isStopped) return;
+    this.#inform(guard);
+    onLook();
+    const { damaged } = this;
+    if (damaged === null) {
+      if (guard.standing.kind !== 'admitted') return;
+      // After a failure, the next start tries again.
+      this.#tidying ??= files.deleteBut(1).then(
+        (wereAny) => wereAny && onTidied?.(),
+        () => {},
+      );
+      return;
+    }
+    if (guard.successor !== null) void replica.transferLeadership(guard.successor);
+    if (damaged.prospect !== 'heals' || this.#petitionedMs !== null) return;
+    this.#petitionedMs = clock.now();
+    guard.petition(onConsent);
+  }
+}

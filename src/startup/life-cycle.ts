@@ -1,0 +1,165 @@
+/**
+ * The life cycle of a node, for the library and the store. An *incarnation* is a replica with all that it has opened.
+ *
+ *     ┌─▶ start ─▶ run ─▶ stop
+ *     │     └───────┤
+ *     │             ├─ a read fails ─────────▶ wait until the file can be read ─┐
+ *     │             ├─ too damaged to run ───▶ petition ─ no consent ───────────┤
+ *     │             │                             ▼                             │
+ *     │             └─ damaged, with consent ▶ set the files aside ─────────────┤
+ *     └─────────────────────────────────────────────────────────────────────────┘
+ *
+ * A start without files rejoins: see identity/admission.ts. file-watch.ts looks after a node while it runs.
+ */
+
+import { systemCodeOf } from '../common/system-remedy.ts';
+import { type Consent, Petition, type Remains } from '../identity/index.ts';
+import type { Clock } from '../replica/index.ts';
+import type { Disk } from '../storage/disk.ts';
+import { damageOf, damageText, type FileDamage } from '../storage/file-damage.ts';
+import { ReadFailure, readFailureOf } from '../storage/read-failure.ts';
+import type { Network } from '../transport/index.ts';
+import { type Circumstances, type Damaged, type Prospect, prospectOf } from './prospect.ts';
+import { whenReadable } from './when-readable.ts';
+
+export type Step =
+  | { readonly kind: 'start' }
+  | { readonly kind: 'reread'; readonly failure: ReadFailure }
+  /** `error` is that of a start. */
+  | { readonly kind: 'petition'; readonly damage: FileDamage; readonly error?: unknown }
+  | { readonly kind: 'setAside'; readonly consent: Consent }
+  | { readonly kind: 'stop' };
+
+/** What is known of a node whose log cannot be loaded. The membership is in the log, so `voters` is a guess. */
+export interface Petitioner extends Circumstances {
+  /** The cluster's name on the network. */
+  readonly name: string;
+  readonly remains: Remains;
+  /** Random. */
+  readonly run: string;
+  /** Null if the node has none. */
+  network(): Promise<Network | null>;
+}
+
+export interface LifeCycleOptions {
+  readonly clock: Clock;
+  readonly diskOf: (folder: string) => Disk;
+  /** Starts an incarnation, calls `onStarted`, and resolves when all of it is closed again. */
+  readonly incarnate: (onStarted: () => void) => Promise<Step>;
+  /** Null for a node that cannot heal, because it has no directory. */
+  readonly petitioner: () => Promise<Petitioner | null>;
+  readonly setAside: (consent: Consent) => Promise<void>;
+  /** Called before a petition, and regularly during it. */
+  readonly onDamaged: (damaged: Damaged) => void;
+  /** Awaited before each petition that may get a consent. */
+  readonly onPetition?: (() => Promise<void>) | undefined;
+  readonly onUnreadable: (failure: ReadFailure) => void;
+  /** The error of a node that cannot heal, with the remedy. */
+  readonly refusal: (damage: FileDamage, prospect: Prospect, error: unknown) => Error;
+}
+
+const start = { kind: 'start' } as const;
+
+export class LifeCycle {
+  readonly #options: LifeCycleOptions;
+  #hasRun = false;
+  isStopped = false;
+  /** Ends the present wait. */
+  #interrupt = (): void => {};
+  /** The file that could not be read, until a start has succeeded. */
+  #unreadable: string | null = null;
+
+  constructor(options: LifeCycleOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves when the node has stopped. Rejects when it cannot start, or cannot heal. */
+  async run(): Promise<void> {
+    for (let step: Step = start; step.kind !== 'stop' && !this.isStopped; ) {
+      const { kind }: Step = step;
+      step = await this.#take(step).catch((error: unknown) => this.#stepAfter(error, kind));
+    }
+  }
+
+  /** No further step begins. The caller stops the incarnation, if one runs. */
+  stop(): void {
+    this.isStopped = true;
+    this.#interrupt();
+  }
+
+  async #take(step: Exclude<Step, { kind: 'stop' }>): Promise<Step> {
+    const { incarnate, setAside, onUnreadable } = this.#options;
+    switch (step.kind) {
+      case 'start':
+        return await incarnate(() => {
+          this.#hasRun = true;
+          this.#unreadable = null;
+        });
+      case 'reread':
+        this.#unreadable = step.failure.path;
+        return await new Promise((resolve) => {
+          const cancel = whenReadable(step.failure.path, this.#options, () => resolve(start));
+          this.#interrupt = () => {
+            cancel();
+            resolve(start);
+          };
+          onUnreadable(step.failure);
+        });
+      case 'petition':
+        return await this.#petition(step.damage, step.error);
+      case 'setAside':
+        await setAside(step.consent);
+        return start;
+    }
+  }
+
+  #stepAfter(error: unknown, failed: Step['kind']): Step {
+    const damage = damageOf(error);
+    if (damage !== null && failed === 'start') return { kind: 'petition', damage, error };
+    const failure = readFailureOf(error);
+    // The first start fails instead, because its caller waits for an answer.
+    if (failure !== null && this.#hasRun) return { kind: 'reread', failure };
+    // A disk that has failed one read may fail any call.
+    if (this.#unreadable === null || systemCodeOf(error) === null) throw error;
+    return { kind: 'reread', failure: new ReadFailure(this.#unreadable, error as Error) };
+  }
+
+  async #petition(damage: FileDamage, error: unknown): Promise<Step> {
+    const { petitioner, onDamaged, refusal } = this.#options;
+    let self = await petitioner();
+    if (self === null) throw error;
+    if (prospectOf(damage, self) !== 'heals') {
+      // The others can then report the damage. They also know better who votes.
+      const told = await this.#ask(self, damage, false).catch(() => null);
+      self = { ...self, voters: told?.voters ?? self.voters };
+    }
+    const prospect = prospectOf(damage, self);
+    if (prospect !== 'heals') throw refusal(damage, prospect, error);
+    onDamaged({ damage, prospect, petition: null });
+    await this.#options.onPetition?.();
+    const consent = (await this.#ask(self, damage, true))?.consent;
+    return consent ? { kind: 'setAside', consent } : start;
+  }
+
+  /** Null if nobody can be asked. */
+  async #ask(self: Petitioner, damage: FileDamage, isPetitioning: boolean) {
+    const { clock, onDamaged } = this.#options;
+    const hasOthers = self.voters.some((voter) => voter !== self.node);
+    const network = hasOthers && self.isSupported && self.isIdentified && (await self.network());
+    if (!network || this.isStopped) return null;
+    const sinceMs = clock.now();
+    const petition: Petition = new Petition({
+      ...self,
+      damage: damageText(damage),
+      isPetitioning,
+      network,
+      clock,
+      onWaiting(obstacle) {
+        const prospect = prospectOf(damage, { ...self, voters: petition.voters ?? self.voters });
+        onDamaged({ damage, prospect, petition: { obstacle, waitedMs: clock.now() - sinceMs } });
+      },
+    });
+    this.#interrupt = () => petition.stop();
+    return { consent: await petition.run(), voters: petition.voters };
+  }
+}

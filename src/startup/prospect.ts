@@ -1,0 +1,51 @@
+/** Whether a damaged node heals itself, or why not. */
+
+import { basename } from 'node:path';
+import { stateFile } from '../identity/index.ts';
+import type { FileDamage } from '../storage/file-damage.ts';
+
+export type Prospect =
+  | 'heals'
+  /** The node is not allowed to rejoin. */
+  | 'noOption'
+  | 'tooOften'
+  /** There is no other voter. */
+  | 'alone'
+  /** The other voters are no majority. */
+  | 'noMajority'
+  /** Like these two, but the node can start without the damaged file. */
+  | 'dispensable'
+  /** The network, or the files of the machine, do not support a healing. */
+  | 'unsupported'
+  /** The files do not say whose they are. */
+  | 'unknown';
+
+export interface Circumstances {
+  readonly node: string;
+  readonly voters: readonly string[];
+  readonly isSupported: boolean;
+  readonly isIdentified: boolean;
+  readonly mayRejoin: boolean;
+  /** See `DamagedFiles.mayHeal`. */
+  readonly mayHeal: boolean;
+}
+
+export interface Damaged {
+  readonly damage: FileDamage;
+  readonly prospect: Prospect;
+  /** Null unless the node petitions. `obstacle` gives the state of each other node. */
+  readonly petition: { readonly obstacle: string; readonly waitedMs: number } | null;
+}
+
+export function prospectOf({ where }: FileDamage, circumstances: Circumstances): Prospect {
+  const { node, voters, isSupported, isIdentified, mayRejoin, mayHeal } = circumstances;
+  const others = voters.filter((voter) => voter !== node).length;
+  if (others > 0 && !isSupported) return 'unsupported';
+  if (2 * others <= voters.length) {
+    if (basename(where) === stateFile) return 'dispensable';
+    return others === 0 ? 'alone' : 'noMajority';
+  }
+  if (!isIdentified) return 'unknown';
+  if (!mayRejoin) return 'noOption';
+  return mayHeal ? 'heals' : 'tooOften';
+}

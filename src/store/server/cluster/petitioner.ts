@@ -1,0 +1,98 @@
+/** What a member that is too damaged to run knows about itself, and how it reaches the others. */
+
+import { join } from 'node:path';
+import { version } from '../../../common/version.ts';
+import { readRemains } from '../../../identity/index.ts';
+import type { Petitioner } from '../../../startup/life-cycle.ts';
+import type { Disk } from '../../../storage/index.ts';
+import type { Network } from '../../../transport/index.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import { dialled, listened } from '../config/urls.ts';
+import { forcedMark } from '../directory/files.ts';
+import { logStoreDisk } from '../directory/log-directory.ts';
+import type { Host } from '../host.ts';
+import type { Certificates } from '../tls/certificates.ts';
+import { peerUrlsOf } from './address-book.ts';
+import { type Bootstrap, readBootstrap } from './bootstrap.ts';
+import { Levels, urlIn } from './levels.ts';
+
+export interface PetitionerOptions {
+  readonly flags: MemberFlags;
+  readonly host: Host;
+  readonly readPeerTls: () => Promise<Certificates | null>;
+  readonly wrapNetwork?: (network: Network) => Network;
+}
+
+/** Anyone who reaches the port can use another name. */
+const maxPeers = 64;
+
+/** @param urls gets the URL of each member, also of those that call later */
+export async function petitionerOf(
+  options: PetitionerOptions,
+  urls: Map<string, string>,
+): Promise<Petitioner> {
+  const { flags, host } = options;
+  const remains = await readRemains(diskOf(options));
+  const bootstrap = intactBootstrap(flags, host);
+  const { node = flags.founder, cluster: name = '' } = remains.identity ?? bootstrap ?? {};
+  const stated = [...flags.initialCluster].map(([member, [url = '']]) => [member, url] as const);
+  for (const [member, url] of bootstrap ? peerUrlsOf(bootstrap, flags) : stated)
+    urls.set(member, url);
+  const holders = remains.cluster?.bindings.flatMap((it) => (it.directory === null ? [] : it.node));
+  const isForced =
+    flags.forcesNewCluster && host.files.read(join(flags.dataDir, forcedMark)) === null;
+  return {
+    node,
+    name,
+    remains,
+    run: host.randomBytes(16).toString('hex'),
+    voters: isForced ? [node] : [...new Set([node, ...urls.keys(), ...(holders ?? [])])],
+    isSupported: true,
+    isIdentified: remains.identity !== null || (bootstrap !== null && remains.cluster !== null),
+    mayRejoin: flags.isRejoining,
+    mayHeal: await host.damagedFiles(flags).mayHeal(),
+    network: () => networkOf(options, node, urls),
+  };
+}
+
+function diskOf({ flags, host }: PetitionerOptions): Disk {
+  const diskAt = (path: string): Disk => host.disk(path, undefined, false);
+  try {
+    return logStoreDisk(flags.dataDir, diskAt, host.files);
+  } catch {
+    return diskAt(flags.dataDir);
+  }
+}
+
+async function networkOf(
+  options: PetitionerOptions,
+  node: string,
+  urls: Map<string, string>,
+): Promise<Network> {
+  const { flags, host, readPeerTls, wrapNetwork } = options;
+  const tls = await readPeerTls();
+  const others = [...urls].filter(([member]) => member !== node);
+  const network = host.network({
+    addresses: Object.fromEntries(others.map(([member, url]) => [member, dialled(url)])),
+    listen: listened(flags.listenPeerUrls),
+    about: new Levels(version, () => 0, flags.advertisePeerUrls[0]).about,
+    ...(tls && { tls }),
+    // The damaged files may be those that had the addresses.
+    admit: (peer, about) => {
+      const url = urlIn(about);
+      if (url === null || peer === node || urls.has(peer) || urls.size >= maxPeers) return;
+      urls.set(peer, url);
+      network.addNode(peer, dialled(url));
+    },
+  });
+  return wrapNetwork?.(network) ?? network;
+}
+
+/** Null if members.json is missing or damaged. */
+export function intactBootstrap(flags: MemberFlags, host: Host): Bootstrap | null {
+  try {
+    return readBootstrap(flags, host.files);
+  } catch {
+    return null;
+  }
+}

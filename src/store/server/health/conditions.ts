@@ -1,0 +1,227 @@
+/**
+ * The table of conditions. Each row is a function from the present evidence to a condition, or to null. So no verdict
+ * outlives its evidence. Only these rows take a member out of service, or raise an alarm: see health.ts for the views.
+ *
+ * Other parts add warnings without such an effect to the same `Problems`, for example on certificates and backups.
+ */
+
+import { etcdctl, phrase, rejoinSetting, setting, type Text } from '../../../common/phrase.ts';
+import { sizeText } from '../../../common/size-text.ts';
+import { hasQuorum, type RaftStatus } from '../../../raft/index.ts';
+import type { FileWatch } from '../../../startup/file-watch.ts';
+import { isVoter } from '../cluster/cluster-service.ts';
+import type { Leadership } from '../cluster/leadership.ts';
+import { patienceMs } from '../cluster/link-watch.ts';
+import type { Peers } from '../cluster/peers.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import type { Quota } from '../kv/quota.ts';
+import { compactedShare } from '../kv/space-compaction.ts';
+import type { Problem } from '../log/problems.ts';
+import { commandKinds } from '../machine/commands.ts';
+import type { Member } from '../member/member.ts';
+import type { DiskSpace } from '../space/disk-space.ts';
+import { compactCommand } from '../space/space-problems.ts';
+import { damaged, unreadable, withoutConsent } from './file-problems.ts';
+import { leaderless, lostMajority } from './leader-problems.ts';
+import type { LogDisk } from './log-disk.ts';
+
+/** The checks of /readyz, as etcd names them. */
+export const checks = [
+  'data_corruption',
+  'serializable_read',
+  'linearizable_read',
+  'non_learner',
+] as const;
+
+export type Check = (typeof checks)[number];
+
+export interface Condition extends Problem {
+  /** The member is not ready. */
+  readonly fails?: Check | false;
+  readonly alarm?: { readonly name: 'NOSPACE' | 'CORRUPT'; readonly nodes: readonly string[] };
+  /** The condition is normal for this time, and becomes a warning only then. Its effects begin at once. */
+  readonly quietMs?: number;
+}
+
+export interface Evidence {
+  readonly member: Member;
+  readonly status: RaftStatus;
+  readonly flags: MemberFlags;
+  readonly peers: Pick<Peers, 'guard' | 'nameOf' | 'reaches' | 'isRenewalDue'>;
+  readonly leadership: Pick<Leadership, 'series'>;
+  readonly files: Pick<FileWatch, 'damaged' | 'unreadable'>;
+  readonly logDisk: LogDisk;
+  readonly quota: Pick<Quota, 'bytes' | 'alarm' | 'isUsedUp' | 'history'>;
+  readonly space: Pick<DiskSpace, 'refusal'>;
+}
+
+/** @param isOpen whether the last examination has found the condition */
+type Row = (evidence: Evidence, isOpen: boolean) => Condition | null;
+
+const always = Number.POSITIVE_INFINITY;
+
+/** The parts of the quota at which its warning begins and ends. They differ, so that it does not come and go. */
+export const quotaShares = { begin: 0.8, end: 0.75 } as const;
+
+export const makeRoom: Text = phrase`compact the history ("${compactCommand}", or ${setting('auto-compaction-retention')}), delete keys, or raise ${setting('quota-backend-bytes')}`;
+
+export const conditions: { readonly [key: string]: Row } = {
+  leader({ member, status, peers }) {
+    if (status.leader !== null) return null;
+    const quietMs = Math.max(patienceMs, 4 * member.replica.patienceMs());
+    return { ...leaderless(status, peers), fails: 'linearizable_read', quietMs };
+  },
+
+  /** The voters that still have their data are no quorum, so they cannot let the others rejoin. */
+  majority({ status, peers }) {
+    const hasData = (node: string): boolean => !peers.guard.hasLostData(node);
+    const isLost = status.leader === null && !hasQuorum(status.membership, hasData);
+    return isLost ? lostMajority(status, peers) : null;
+  },
+
+  elections: ({ leadership: { series } }) =>
+    series && {
+      what: 'the leader changes often',
+      cause: `${series.count} elections within ${Math.ceil(series.spanMs / 1000)} s`,
+      remedy: phrase`look for members that restart, or lack processor time, and for slow disks and lost packets. On a slow network, raise ${setting('election-timeout')}`,
+    },
+
+  learner({ member }) {
+    if (!member.machine.roster.get(member.node)?.isLearner) return null;
+    return {
+      what: 'this member is a learner',
+      cause: 'it was added as one',
+      remedy: phrase`to give it a vote, run "${etcdctl} member promote"`,
+      fails: 'non_learner',
+      quietMs: always,
+    };
+  },
+
+  /** The others cannot count on this member yet, so none of them may be stopped. */
+  joining({ member: { machine, node }, status, peers }) {
+    const hasRole =
+      machine.roster.get(node)?.isLearner || isVoter(status.committedMembership, node);
+    if (hasRole && !peers.guard.isRejoining && !peers.isRenewalDue) return null;
+    return {
+      what: 'this member has not finished joining',
+      cause: 'it needs the data before it gets its vote, and the others must record its address',
+      remedy: 'keep all other members running until this one is ready',
+      fails: 'non_learner',
+      quietMs: 60_000,
+    };
+  },
+
+  restore({ member }) {
+    if (!member.machine.isRestorePending) return null;
+    return {
+      what: 'the restore is not finished',
+      cause: 'a majority must agree on the first revision',
+      remedy: 'start a majority of the members',
+      fails: 'serializable_read',
+      quietMs: always,
+    };
+  },
+
+  /** A disk that is as slow as those of the majority only gets the warning. */
+  disk({ logDisk }) {
+    if (logDisk.slowness === null) return null;
+    return {
+      what: 'the disk is slow',
+      cause: logDisk.slowness,
+      remedy:
+        'look for other users of the disk ("iostat -x 1") and for its errors ("dmesg"), or move the data directory to an SSD of its own',
+      fails: logDisk.isBehindMajority && 'linearizable_read',
+    };
+  },
+
+  unreadable: ({ files, peers }) =>
+    files.unreadable && {
+      ...unreadable(files.unreadable),
+      fails: !peers.guard.isTroubleShared && 'serializable_read',
+    },
+
+  damage({ member, flags, files, peers }) {
+    if (files.damaged === null) return null;
+    const serves = peers.guard.isTroubleShared && !member.machine.roster.corrupt.has(member.node);
+    return {
+      ...damaged(files.damaged, flags),
+      ...(serves && { what: 'this member is damaged, and serves because no voter is intact' }),
+      fails: !serves && 'data_corruption',
+      alarm: { name: 'CORRUPT', nodes: [member.node] },
+    };
+  },
+
+  consent: ({ files }) => files.damaged && withoutConsent(files.damaged),
+
+  /** The damaged member logs the warning itself. */
+  'alarm:peer'({ member, status, peers }) {
+    const nodes = member.machine.roster
+      .nodesWith(status.membership)
+      .filter((node) => node !== member.node && member.damageOf(node) !== null);
+    if (nodes.length === 0) return null;
+    return {
+      what: 'another member reports damage',
+      cause: nodes.map((node) => `${peers.nameOf(node)}: ${member.damageOf(node)}`).join('; '),
+      remedy: 'read its log',
+      alarm: { name: 'CORRUPT', nodes },
+      quietMs: always,
+    };
+  },
+
+  'alarm:CORRUPT'({ member, peers }) {
+    const nodes = [...member.machine.roster.corrupt];
+    if (nodes.length === 0) return null;
+    const peer = nodes.map((node) => peers.nameOf(node)).join(', ');
+    // Only a renewal ends this alarm.
+    const when = member.supports(commandKinds.renewal)
+      ? ''
+      : ', as soon as all members and learners have started with 0.3.0 or newer';
+    return {
+      what: 'alarm CORRUPT: the keys of a member differ from those of the majority',
+      peer,
+      cause: `the hash of the keys of ${peer} differs, so it serves no clients`,
+      remedy: phrase`check the disk and the memory of ${peer}, and restart it with ${rejoinSetting}, unless it has that flag. It then replaces itself${when}`,
+      fails: nodes.includes(member.node) && 'data_corruption',
+      alarm: { name: 'CORRUPT', nodes },
+      quietMs: whileReplaying(member),
+    };
+  },
+
+  quota({ member, quota }, isOpen) {
+    const share = member.machine.keyspace.databaseBytes / quota.bytes;
+    const least = quota.history ? compactedShare : quotaShares[isOpen ? 'end' : 'begin'];
+    if (share < least || (share > 1 && !isOpen)) return null;
+    return {
+      what: 'the quota is nearly used up',
+      ...quotaReasons(member, quota),
+      // A member that compacts for space gets the time for that.
+      quietMs: whileReplaying(member) + (quota.history ? 10_000 : 0),
+    };
+  },
+
+  'alarm:NOSPACE'({ member, quota }) {
+    if (!quota.isUsedUp) return null;
+    const { cause, remedy } = quotaReasons(member, quota);
+    return {
+      what: 'alarm NOSPACE: the quota is used up, and puts are refused',
+      cause,
+      remedy: phrase`${remedy}. The alarm then ends by itself`,
+      alarm: noSpace(member, quota),
+      quietMs: whileReplaying(member),
+    };
+  },
+
+  nospace: ({ member, quota, space: { refusal } }) =>
+    refusal && { ...refusal, alarm: noSpace(member, quota) },
+};
+
+/** A member that applies its log passes through earlier states. */
+const whileReplaying = ({ hasCaughtUp }: Member): number => (hasCaughtUp ? 0 : always);
+
+const noSpace = ({ node }: Member, { alarm }: Evidence['quota']) =>
+  ({ name: 'NOSPACE', nodes: alarm === 'disarmed' ? [] : [node] }) as const;
+
+const quotaReasons = ({ machine }: Member, { bytes, history }: Evidence['quota']) => ({
+  cause: `the keys and their history take ${sizeText(machine.keyspace.databaseBytes)}, and the quota is ${sizeText(bytes)}`,
+  remedy: history ? phrase`delete keys, or raise ${setting('quota-backend-bytes')}` : makeRoom,
+});

@@ -1,0 +1,63 @@
+/** The words for the conditions of files, also while no incarnation runs. Each remedy names the harmless steps first. */
+
+import { join } from 'node:path';
+import { phrase, raftwright, rejoinSetting, type Text } from '../../../common/phrase.ts';
+import { shellWord } from '../../../common/shell-word.ts';
+import { stateFile } from '../../../identity/index.ts';
+import { damagedFolder, healingsPerDay } from '../../../startup/damaged-files.ts';
+import type { Damaged, Prospect } from '../../../startup/prospect.ts';
+import { damageText } from '../../../storage/file-damage.ts';
+import type { ReadFailure } from '../../../storage/read-failure.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import type { Problem } from '../log/problems.ts';
+
+/** A petition that has no consent after this time is a problem, in milliseconds. */
+const consentMs = 10_000;
+
+export function remedyOf(prospect: Prospect, flags: MemberFlags): Text {
+  const { dataDir } = flags;
+  const verify = phrase`"${raftwright} wal verify ${shellWord(dataDir)}" says what can be read`;
+  switch (prospect) {
+    case 'heals':
+      return 'check its disk ("dmesg"). It heals itself as soon as an intact majority consents';
+    case 'noOption':
+      return phrase`start it with ${rejoinSetting}, so that it gets a new copy from the others. Check its disk ("dmesg"). ${verify}`;
+    case 'tooOften':
+      return (
+        `replace its disk, because it has healed ${healingsPerDay} times within 24 hours. ` +
+        `To let it heal again sooner, delete ${shellWord(join(dataDir, damagedFolder))}`
+      );
+    case 'alone':
+      return phrase`keep its directory, because no other member has a copy. While it runs, take a backup. Check its disk ("dmesg"). ${verify}, and what a repair would lose. Only then restore a backup`;
+    case 'noMajority':
+      return phrase`${rejoinSetting} needs three voters. If another member is rejoining, wait for it. While this one runs, add a third voter. If it cannot run, the other voter has all acknowledged writes: see "When a majority is lost" in docs/store/backup.md`;
+    case 'dispensable':
+      return `delete ${shellWord(join(dataDir, stateFile))}, and start it again. It loses no write by that`;
+    case 'unsupported':
+    case 'unknown':
+      return phrase`move ${shellWord(dataDir)} away, and start it with ${rejoinSetting}: too little is left to recognise its cluster. ${verify}`;
+  }
+}
+
+export const damaged = ({ damage, prospect }: Damaged, flags: MemberFlags): Problem => ({
+  what: 'this member is damaged, and is not ready',
+  cause: damageText(damage),
+  remedy: remedyOf(prospect, flags),
+});
+
+export function withoutConsent({ prospect, petition }: Damaged): Problem | null {
+  if (prospect !== 'heals' || petition === null || petition.waitedMs < consentMs) return null;
+  return {
+    what: 'this member waits for the consent of an intact majority to heal',
+    cause: petition.obstacle,
+    remedy:
+      'start the members that do not answer. If no majority is intact, keep all files, and see docs/store/damage.md#when-no-majority-is-intact',
+  };
+}
+
+export const unreadable = ({ message }: ReadFailure): Problem => ({
+  what: 'the disk fails to read a file',
+  cause: message,
+  remedy:
+    'check the disk ("dmesg"), and keep all files. The member goes on when the file can be read. If that does not happen, see docs/store/damage.md#errors-of-the-disk',
+});

@@ -1,0 +1,87 @@
+/**
+ * Examines the table of conditions: regularly, and again for each view. So the log, the probes, the alarms, the metrics
+ * and the doctor show the same state.
+ */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { Log } from '../log/logger.ts';
+import type { Problems } from '../log/problems.ts';
+import { wait } from '../pauses.ts';
+import { type Condition, conditions, type Evidence } from './conditions.ts';
+import { lookMs } from './log-disk.ts';
+
+export interface HealthOptions extends Omit<Evidence, 'status'> {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly problems: Pick<Problems, 'set'>;
+}
+
+export interface Alarm {
+  readonly node: string;
+  readonly name: 'NOSPACE' | 'CORRUPT';
+}
+
+export class Health {
+  readonly #options: HealthOptions;
+  readonly #open = new Map<string, Condition & { readonly sinceMs: number }>();
+  #nextHandOverMs = 0;
+
+  constructor(options: HealthOptions) {
+    const { clock, member, logDisk } = options;
+    this.#options = options;
+    clock.every(lookMs, () => {
+      logDisk.look(member.replica.status(), member.replica.patienceMs());
+      this.examine();
+      if (logDisk.isBehindMajority) this.#handOver();
+    });
+  }
+
+  /** Returns the conditions that hold now, and logs their changes. */
+  examine(): ReadonlyMap<string, Condition> {
+    const { clock, member, problems } = this.#options;
+    const evidence = { ...this.#options, status: member.replica.status() };
+    const nowMs = clock.now();
+    for (const [key, row] of Object.entries(conditions)) {
+      const condition = row(evidence, this.#open.has(key));
+      const sinceMs = this.#open.get(key)?.sinceMs ?? nowMs;
+      if (condition === null) this.#open.delete(key);
+      else this.#open.set(key, { ...condition, sinceMs });
+      problems.set(key, nowMs - sinceMs >= (condition?.quietMs ?? 0) ? condition : null);
+    }
+    return this.#open;
+  }
+
+  get alarms(): Alarm[] {
+    const all = [...this.examine().values()].flatMap(({ alarm }) => alarm ?? []);
+    return (['NOSPACE', 'CORRUPT'] as const).flatMap((name) => {
+      const nodes = new Set(all.flatMap((alarm) => (alarm.name === name ? alarm.nodes : [])));
+      return [...nodes].sort().map((node) => ({ node, name }));
+    });
+  }
+
+  /**
+   * Why the next member must not be stopped now. Ask after a linearizable read, because the log has earlier
+   * memberships, too. The quorum never needs a member that is meant to be a learner.
+   */
+  get obstacles(): Condition[] {
+    return [...this.examine()].flatMap(([key, it]) => (it.fails && key !== 'learner' ? it : []));
+  }
+
+  /** Resolves when there is no obstacle, or no other voter. Call it when the member has caught up. */
+  async whenReady(): Promise<void> {
+    const { clock, member } = this.#options;
+    const isAlone = (): boolean => member.replica.status().membership.voters.join() === member.node;
+    while (!isAlone() && this.obstacles.length > 0) await wait(clock, lookMs / 5);
+  }
+
+  #handOver(): void {
+    const { clock, log, member, peers } = this.#options;
+    const { successor } = peers.guard;
+    if (successor === null || clock.now() < this.#nextHandOverMs) return;
+    // Writes wait during an attempt, for up to one election timeout.
+    this.#nextHandOverMs = clock.now() + 4 * member.replica.patienceMs();
+    const peer = peers.nameOf(successor);
+    log('info', 'leadership is handed over, because the disk stalls', { peer });
+    void member.replica.transferLeadership(successor);
+  }
+}

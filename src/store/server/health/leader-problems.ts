@@ -1,0 +1,62 @@
+/** The words for the conditions of a member without a leader. */
+
+import { bareSetting, phrase, setting } from '../../../common/phrase.ts';
+import { majority, type RaftStatus } from '../../../raft/index.ts';
+import type { Peers } from '../cluster/peers.ts';
+import type { Problem } from '../log/problems.ts';
+
+type Others = Pick<Peers, 'guard' | 'nameOf' | 'reaches'>;
+
+const page = 'see "When a majority is lost" in docs/store/backup.md';
+const lastResort = `If they are lost for good, ${page}`;
+
+export function leaderless({ id, membership }: RaftStatus, peers: Others): Problem {
+  const { voters } = membership;
+  const missing = voters.filter((node) => node !== id && !peers.reaches(node));
+  const names = missing.map((node) => peers.nameOf(node)).join(', ');
+  const needed = majority(voters.length);
+  const reached = `this member reaches ${voters.length - missing.length} of ${voters.length} voters, and ${needed} are needed`;
+  const count = missing.length === 0 ? reached : `${reached}. Missing: ${names}`;
+  const { standing } = peers.guard;
+  const outside = { what: 'this member is not admitted to a cluster yet' };
+  switch (standing.kind) {
+    case 'founding':
+      return {
+        ...outside,
+        cause: `the cluster is not founded: ${count}`,
+        remedy: phrase`start a majority of the members, all with the same ${bareSetting('initial-cluster')}`,
+      };
+    case 'waiting':
+      return {
+        ...outside,
+        cause: `the others have not admitted it: ${count}`,
+        remedy: `a majority of the members must run without this one. ${lastResort}`,
+      };
+    case 'lost':
+      return {
+        ...outside,
+        cause: standing.reason,
+        remedy: `to rejoin, a majority of the members must run without this one, and its previous incarnation must be stopped. ${lastResort}`,
+      };
+  }
+  const hasMajority = voters.length - missing.length >= needed;
+  return {
+    what: 'there is no leader',
+    cause: hasMajority ? `no election succeeds, although ${count}` : count,
+    remedy: hasMajority
+      ? 'read the logs of the other members: they may not be admitted yet, their disks may stall, or they may not reach this one'
+      : `start the missing members, or repair the connections with them. ${lastResort}`,
+  };
+}
+
+export function lostMajority({ membership }: RaftStatus, peers: Others): Problem {
+  const voters = [...new Set([...membership.voters, ...membership.outgoing])];
+  const namesOf = (nodes: readonly string[]): string =>
+    nodes.map((node) => peers.nameOf(node)).join(', ');
+  const lost = namesOf(voters.filter((node) => peers.guard.hasLostData(node)));
+  return {
+    what: 'too many voters have lost their data',
+    cause: `the voters are ${namesOf(voters)}, and the data of ${lost} is gone. The rest is no majority, so nobody can rejoin. That happens when a member is replaced before the previous one is ready`,
+    remedy: phrase`replace no further member. If the old directory of ${lost} still exists, start on it. Otherwise restart a voter that has its data with ${setting('force-new-cluster')}, and add the others again: ${page}`,
+  };
+}

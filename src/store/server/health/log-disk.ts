@@ -1,0 +1,111 @@
+/** Measures the disk of the log: how long its syncs take, and how it compares with the disks of the majority. */
+
+import type { RaftStatus } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { DiskObserver } from '../../../storage/index.ts';
+import type { Report } from '../../api/doctor.ts';
+
+/** How many syncs are kept. */
+const kept = 128;
+
+/** An older sync says nothing about the disk. In milliseconds. */
+const recentMs = 5 * 60_000;
+
+export const lookMs = 250;
+
+/** The disk is slow after this many syncs in a row of this length. Single ones also come from a busy process. */
+const slow = { syncs: 10, ms: 50 };
+
+/** An entry that waits this long for the disk has stalled. In milliseconds. */
+const stallMs = 1500;
+
+/** Among equal disks, one may need twice as long for an entry, because it has just begun another sync. */
+const worseFactor = 4;
+
+/** The disk counts as slow for this long after the last sign, so that a series of stalls is one condition. */
+const calmMs = 10_000;
+
+/** An entry that is not durable here. The times count looks, so a pause of the process adds nothing. */
+interface Waiting {
+  readonly index: number;
+  ownMs: number;
+  /** Until it was committed. */
+  majorityMs: number;
+}
+
+export class LogDisk {
+  /** Whether this disk stalls, while a majority writes the same entries several times faster. */
+  isBehindMajority = false;
+  #waiting: Waiting[] = [];
+  #slowSyncs = 0;
+  #sign: { readonly cause: string; readonly atMs: number } | null = null;
+  readonly #clock: Pick<Clock, 'now'>;
+  readonly #tookMs = new Float64Array(kept);
+  readonly #endedMs = new Float64Array(kept).fill(Number.NEGATIVE_INFINITY);
+  #next = 0;
+
+  constructor(clock: Pick<Clock, 'now'>) {
+    this.#clock = clock;
+  }
+
+  /** An observer that notes each sync here, and passes it on. */
+  beside(other: DiskObserver): Required<DiskObserver> {
+    return {
+      onPersisted: (bytes, writeMs, syncMs) => {
+        this.#tookMs[this.#next] = writeMs + syncMs;
+        this.#endedMs[this.#next] = this.#clock.now();
+        this.#next = (this.#next + 1) % kept;
+        this.#slowSyncs = writeMs + syncMs < slow.ms ? 0 : this.#slowSyncs + 1;
+        if (this.#slowSyncs >= slow.syncs) {
+          const lastMs = Math.round(writeMs + syncMs);
+          this.#note(
+            `${this.#slowSyncs} syncs of the log in a row were slow, and the last took ${lastMs} ms`,
+          );
+        }
+        other.onPersisted?.(bytes, writeMs, syncMs);
+      },
+    };
+  }
+
+  /** Call it every `lookMs`. */
+  look(
+    { lastIndex, durableIndex, commitIndex, leaderCommit }: RaftStatus,
+    electionMs: number,
+  ): void {
+    const waiting = this.#waiting.filter(({ index }) => index > durableIndex && index <= lastIndex);
+    const isNew = lastIndex > (waiting.at(-1)?.index ?? durableIndex);
+    if (isNew && waiting.length < kept) waiting.push({ index: lastIndex, ownMs: 0, majorityMs: 0 });
+    this.#waiting = waiting;
+    const ownMs = waiting[0]?.ownMs ?? 0;
+    for (const entry of waiting) {
+      entry.ownMs += lookMs;
+      if (entry.index > Math.max(commitIndex, leaderCommit)) entry.majorityMs += lookMs;
+    }
+    const limits = waiting.map(({ majorityMs }) => worseFactor * majorityMs);
+    this.isBehindMajority = ownMs >= Math.max(stallMs, electionMs, ...limits);
+    if (ownMs >= stallMs) this.#note(`a write to the log has stalled for ${ownMs / 1000} s`);
+  }
+
+  #note(cause: string): void {
+    this.#sign = { cause, atMs: this.#clock.now() };
+  }
+
+  /** Why the disk counts as slow, or null. */
+  get slowness(): string | null {
+    return this.#sign && this.#clock.now() - this.#sign.atMs < calmMs ? this.#sign.cause : null;
+  }
+
+  /** The metrics count since the start, and so hide a disk that has become slow. */
+  summary(): Pick<Report, 'syncCount' | 'usualSyncMicros' | 'slowSyncMicros'> {
+    const sinceMs = this.#clock.now() - recentMs;
+    const recent = this.#tookMs.filter((_, at) => (this.#endedMs[at] ?? 0) > sinceMs).sort();
+    // The rank is rounded down, so that a single slow sync does not decide.
+    const quantile = (share: number): number =>
+      Math.ceil(1000 * (recent[Math.floor((recent.length - 1) * share)] ?? 0));
+    return {
+      syncCount: recent.length,
+      usualSyncMicros: quantile(0.5),
+      slowSyncMicros: quantile(0.99),
+    };
+  }
+}

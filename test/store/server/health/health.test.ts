@@ -1,0 +1,255 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { asNodeId, membershipOf } from '../../../../src/raft/index.ts';
+import type { Damaged } from '../../../../src/startup/prospect.ts';
+import { ReadFailure } from '../../../../src/storage/read-failure.ts';
+import { Leadership } from '../../../../src/store/server/cluster/leadership.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { Health, type HealthOptions } from '../../../../src/store/server/health/health.ts';
+import { LogDisk } from '../../../../src/store/server/health/log-disk.ts';
+import { answerHttp, type HttpOptions } from '../../../../src/store/server/http/http-routes.ts';
+import { Quota } from '../../../../src/store/server/kv/quota.ts';
+import { Roster } from '../../../../src/store/server/machine/roster.ts';
+import type { Member } from '../../../../src/store/server/member/member.ts';
+import { ended, told } from '../log/told.ts';
+
+const nodes = (names: string) => [...names].map(asNodeId);
+
+/** The member a, which leads b and c. A test changes the evidence. */
+function examined(electionMs = 1000) {
+  const world = told();
+  const membership = membershipOf(nodes('abc'));
+  const indices = { lastIndex: 5, durableIndex: 5, commitIndex: 5, leaderCommit: 0 };
+  const status = {
+    id: 'a',
+    leader: 'a' as string | null,
+    membership,
+    committedMembership: membership,
+    ...indices,
+  };
+  const transfers: string[] = [];
+  const machine = { keyspace: { databaseBytes: 0, deferred: {} }, roster: new Roster() };
+  const member = {
+    node: 'a',
+    hasCaughtUp: true,
+    machine,
+    query: (read: () => void) => read(),
+    supports: () => false,
+    damageOf: () => null,
+    replica: {
+      status: () => status,
+      patienceMs: () => electionMs,
+      transferLeadership: (to: string) => transfers.push(to),
+    },
+  } as unknown as Member;
+  const guard = {
+    standing: { kind: 'admitted' },
+    isTroubleShared: false,
+    successor: 'b',
+    hasLostData: (_: string): boolean => false,
+  };
+  const peers = {
+    guard,
+    isRenewalDue: false,
+    reaches: () => false,
+    nameOf: (node: string) => node,
+  };
+  const evidence = {
+    member,
+    peers,
+    flags: parseMemberFlags([], {}),
+    leadership: new Leadership({ ...world, peers }),
+    files: { damaged: null as Damaged | null, unreadable: null as ReadFailure | null },
+    logDisk: new LogDisk(world.clock),
+    quota: new Quota(member, 100, world.clock),
+    space: { refusal: null },
+  };
+  const health = new Health({ ...world, ...evidence } as unknown as HealthOptions);
+  const failing = (): string => health.obstacles.map(({ fails }) => fails).join();
+  return { ...world, ...evidence, status, machine, guard, transfers, health, failing };
+}
+
+test('a member without a leader is not ready at once, and warns only after a while', async () => {
+  const { clock, lines, textOf, status, failing } = examined();
+  status.leader = null;
+  assert.deepEqual([failing(), lines], ['linearizable_read', []]);
+  await clock.advance(30_000);
+  assert.match(textOf('leader'), /reaches 1 of 3 voters, and 2 are needed. Missing: b, c/);
+  status.leader = 'c';
+  assert.deepEqual([failing(), lines], ['', ['warn: there is no leader', ended]]);
+});
+
+test('a member that waits for the founding says that', async () => {
+  const { clock, textOf, status, guard } = examined();
+  status.leader = null;
+  guard.standing.kind = 'founding';
+  await clock.advance(11_000);
+  assert.match(textOf('leader'), /not admitted to a cluster yet.*not founded/);
+});
+
+test('one empty voter of three can rejoin, but not while another one still gets its vote', async () => {
+  const { clock, textOf, status, guard } = examined();
+  status.leader = null;
+  guard.hasLostData = (node) => node === 'b';
+  await clock.advance(30_000);
+  assert.equal(textOf('majority'), '');
+  status.membership = { ...status.membership, outgoing: nodes('ab') };
+  await clock.advance(30_000);
+  assert.match(textOf('majority'), /data of b is gone.*old directory.*--force-new-cluster/);
+});
+
+test('frequent elections are reported until they stop, and rare ones are not', async () => {
+  const { clock, textOf, leadership } = examined();
+  for (let term = 1; term <= 20; term++) {
+    leadership.follow('b', term);
+    await clock.advance(term < 15 ? 100_000 : 1000);
+    if (term < 15) assert.equal(textOf('elections'), '');
+  }
+  assert.match(textOf('elections'), /5 elections within 4 s/);
+  await clock.advance(150_000);
+  assert.equal(textOf('elections'), '');
+});
+
+test('a member is ready only after the joint configuration, and when its address is recorded', async () => {
+  const { clock, status, peers, health } = examined();
+  const whole = status.membership;
+  let isReady = false;
+  status.committedMembership = { ...whole, voters: nodes('bc'), learners: nodes('a') };
+  void health.whenReady().then(() => {
+    isReady = true;
+  });
+  await clock.advance(1000);
+  status.committedMembership = { ...whole, outgoing: nodes('bc') };
+  await clock.advance(1000);
+  status.committedMembership = whole;
+  peers.isRenewalDue = true;
+  await clock.advance(1000);
+  assert.equal(isReady, false);
+  peers.isRenewalDue = false;
+  await clock.advance(1000);
+  assert.equal(isReady, true);
+});
+
+for (const electionMs of [2000, 10_000]) {
+  test(`a leader whose disk alone stalls hands over after an election timeout of ${electionMs} ms`, async () => {
+    const { clock, status, transfers, lines, failing } = examined(electionMs);
+    status.commitIndex = ++status.lastIndex;
+    await clock.advance(electionMs);
+    assert.deepEqual([transfers, failing()], [[], '']);
+    await clock.advance(1000);
+    assert.deepEqual([transfers, failing()], [['b'], 'linearizable_read']);
+    status.durableIndex = status.lastIndex;
+    await clock.advance(500);
+    assert.equal(failing(), '');
+    await clock.advance(10_000);
+    assert.equal(lines.at(-1), ended);
+  });
+}
+
+test('among equally slow disks, the leader stays, is ready, and warns once', async () => {
+  const { clock, status, transfers, lines, failing } = examined();
+  for (let at = 0; at < 20; at++) {
+    status.lastIndex++;
+    await clock.advance(2500);
+    status.commitIndex = status.lastIndex;
+    // The entry has come just after the leader had begun another sync.
+    await clock.advance(2500);
+    assert.equal(failing(), '');
+    status.durableIndex = status.lastIndex;
+  }
+  assert.deepEqual([transfers, lines], [[], ['warn: the disk is slow']]);
+});
+
+test('a leader stays if the other disks have frozen one entry later than its own', async () => {
+  const { clock, status, transfers, failing } = examined();
+  status.commitIndex = ++status.lastIndex;
+  await clock.advance(500);
+  status.lastIndex++;
+  await clock.advance(60_000);
+  assert.deepEqual([transfers, failing()], [[], '']);
+});
+
+test('many slow syncs in a row are a condition, and single ones are not', async () => {
+  const { clock, logDisk, health } = examined();
+  const { onPersisted } = logDisk.beside({});
+  for (let at = 0; at < 100; at++) onPersisted(1, 0, at % 5 === 4 ? 1 : 400);
+  assert.equal(health.examine().size, 0);
+  for (let at = 0; at < 10; at++) onPersisted(1, 50, 150);
+  assert.match(`${health.examine().get('disk')?.cause}`, /10 syncs .* 200 ms/);
+  await clock.advance(11_000);
+  assert.equal(health.examine().size, 0);
+});
+
+test('trouble with files takes a member out of service only while another one is better off', () => {
+  const { files, guard, health, failing } = examined();
+  files.unreadable = new ReadFailure('a.table', new Error('EIO'));
+  assert.deepEqual([failing(), health.alarms], ['serializable_read', []]);
+  const damage = { where: 'b.table', what: 'its checksum is wrong' };
+  files.damaged = { damage, prospect: 'noOption', petition: null };
+  assert.equal(failing(), 'serializable_read,data_corruption');
+  guard.isTroubleShared = true;
+  assert.deepEqual([failing(), health.alarms], ['', [{ node: 'a', name: 'CORRUPT' }]]);
+});
+
+test('the quota and alarms are reported while they last', async () => {
+  const { clock, machine, problems } = examined();
+  const openAt = async (bytes: number): Promise<string> => {
+    machine.keyspace.databaseBytes = bytes;
+    await clock.advance(1000);
+    return problems.open.map(({ key }) => key).join();
+  };
+  assert.equal(await openAt(79), '');
+  assert.equal(await openAt(80), 'quota');
+  assert.equal(await openAt(101), 'quota,alarm:NOSPACE');
+  assert.equal(await openAt(79), 'quota');
+  assert.equal(await openAt(74), '');
+  machine.roster = new Roster({ members: [], removed: [], corrupt: ['b'] });
+  assert.equal(await openAt(0), 'alarm:CORRUPT');
+  assert.match(problems.open[0]?.remedy ?? '', /as soon as all members and learners/);
+});
+
+test('a member that refuses its clients is not healthy: its keys are wrong, or it is a learner', async () => {
+  const { member, machine, health } = examined();
+  const roster = (corrupt: string[], isLearner = false): void => {
+    const members = [{ node: 'a', name: 'a', peerURLs: [], clientURLs: [], isLearner }];
+    machine.roster = new Roster({ members, removed: [], corrupt });
+  };
+  const ask = async (target: string): Promise<readonly [status: number, body: string]> => {
+    let answer: readonly [number, string] = [0, ''];
+    await answerHttp({ member, health } as unknown as HttpOptions, {
+      verb: 'GET',
+      target,
+      body: (async function* () {})(),
+      waitingBytes: 0,
+      onClose: null,
+      isEncrypted: false,
+      lineEnd: '\n',
+      header: () => undefined,
+      begin: (status) => {
+        answer = [status, ''];
+      },
+      write: (text) => {
+        answer = [answer[0], answer[1] + text];
+      },
+      abort() {},
+      end() {},
+    });
+    return answer;
+  };
+  roster(['b']);
+  assert.deepEqual(await ask('/health'), [200, '{"health":"true","reason":""}']);
+  assert.deepEqual(await ask('/readyz'), [200, 'ok\n']);
+  roster(['a', 'b']);
+  assert.deepEqual(await ask('/health'), [503, '{"health":"false","reason":"ALARM CORRUPT"}']);
+  const [status, body] = await ask('/readyz');
+  assert.equal(status, 503);
+  assert.match(body, /^\[-\]data_corruption failed$/m);
+  assert.equal((await ask('/readyz/data_corruption'))[0], 503);
+  const others = ['/readyz?exclude=data_corruption', '/readyz/linearizable_read'];
+  for (const target of others) assert.deepEqual(await ask(target), [200, 'ok\n']);
+  assert.equal((await ask('/readyz/other'))[0], 404);
+  assert.deepEqual(await ask('/livez'), [200, 'ok\n']);
+  roster([], true);
+  await health.whenReady();
+  assert.equal((await ask('/readyz/non_learner'))[0], 503);
+});

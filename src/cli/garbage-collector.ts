@@ -1,6 +1,6 @@
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { ifStillRunning } from '../rpc/timers.ts';
+import { ifStillRunning } from '../common/timers.ts';
 
 /**
  * Sets V8's garbage collector up for a busy node.

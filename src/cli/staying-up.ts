@@ -2,7 +2,7 @@
 
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { ifStillRunning } from '../rpc/timers.ts';
+import { ifStillRunning } from '../common/timers.ts';
 import type { LogOutput } from '../store/server/log/log-outputs.ts';
 import type { Log } from '../store/server/log/logger.ts';
 import type { Problems } from '../store/server/log/problems.ts';

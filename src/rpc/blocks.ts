@@ -3,7 +3,7 @@
  * allocated outside its heap. With many long answers, that would be most of the work.
  */
 
-import { ifStillRunning } from './timers.ts';
+import { ifStillRunning } from '../common/timers.ts';
 
 export const blockBytes: number = 64 * 1024;
 

@@ -1,10 +1,10 @@
 /** Gets the reports of as many members as possible, quickly: from all endpoints, and then from the missing members. */
 
 import { addressText, urlAddress } from '../../common/socket-address.ts';
+import { after } from '../../common/timers.ts';
 import type { GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import type { Headers } from '../../rpc/http2/header-table.ts';
-import { after } from '../../rpc/timers.ts';
 import {
   diagnosis,
   doctorMethod,

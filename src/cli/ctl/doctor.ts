@@ -2,7 +2,7 @@
 
 import { escapeControls } from '../../common/escape-controls.ts';
 import { sizeText } from '../../common/size-text.ts';
-import { after } from '../../rpc/timers.ts';
+import { after } from '../../common/timers.ts';
 import type { Diagnosis, Finding, MemberHealth } from '../../store/api/doctor.ts';
 import { diagnose } from '../../store/server/doctor/diagnose.ts';
 import { pictureOf } from '../../store/server/doctor/picture.ts';

@@ -1,11 +1,11 @@
 /** The client side of gRPC calls, on one connection. */
 
 import { connect, type Socket } from 'node:net';
+import { after } from '../../common/timers.ts';
 import { Connection } from '../http2/connection.ts';
 import type { Headers } from '../http2/header-table.ts';
 import { errors } from '../http2/protocol.ts';
 import { headerOf } from '../http2/requests.ts';
-import { after } from '../timers.ts';
 import { MessageStream, sendMessage } from './message-stream.ts';
 import { codes, decodeMessage, formatTimeout, GrpcError } from './status.ts';
 

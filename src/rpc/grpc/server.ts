@@ -1,11 +1,11 @@
 /** The server side of gRPC calls, on streams of HTTP/2. */
 
+import { after } from '../../common/timers.ts';
 import type { Headers } from '../http2/header-table.ts';
 import { errors } from '../http2/protocol.ts';
 import { headerOf } from '../http2/requests.ts';
 import type { Stream, StreamReceiver } from '../http2/stream.ts';
 import { type Account, unlimited } from '../shares.ts';
-import { after } from '../timers.ts';
 import { beginMessage, MessageStream, sendMessage, wholeMessage } from './message-stream.ts';
 import { codes, encodeMessage, GrpcError, parseTimeout } from './status.ts';
 

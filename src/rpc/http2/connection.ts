@@ -6,9 +6,9 @@
  */
 
 import type { Socket } from 'node:net';
+import { after } from '../../common/timers.ts';
 import { TransientMap } from '../../common/transient-map.ts';
 import { callBytes, type Share } from '../shares.ts';
-import { after } from '../timers.ts';
 import { FloodMeter } from './flood-meter.ts';
 import { checkDependency, checkFrame, checkSetting, withoutPadding } from './frame-checks.ts';
 import { type Frame, FrameReader } from './frame-reader.ts';

@@ -7,10 +7,10 @@
  */
 
 import { onAbort } from '../../common/on-abort.ts';
+import { after } from '../../common/timers.ts';
 import type { ClientStream, GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import type { Headers } from '../../rpc/http2/header-table.ts';
-import { after } from '../../rpc/timers.ts';
 import {
   isFaultOfServer,
   isLasting,

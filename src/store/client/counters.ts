@@ -4,8 +4,8 @@
  */
 
 import { shown } from '../../common/options.ts';
+import { after } from '../../common/timers.ts';
 import { codes } from '../../rpc/grpc/status.ts';
-import { after } from '../../rpc/timers.ts';
 import {
   compare,
   type KeyValue,

@@ -1,7 +1,7 @@
 /** Takes a lock or a leadership with a lease of its own, and leaves nothing behind if it fails. */
 
 import { onAbort, withAnySignal } from '../../common/on-abort.ts';
-import { after } from '../../rpc/timers.ts';
+import { after } from '../../common/timers.ts';
 import { grantHold, type Hold, releaseMs } from './lease.ts';
 import type { OwnershipOptions } from './ownership.ts';
 

@@ -1,8 +1,8 @@
 /** Detects a server that is paused, or gone without closing its connection. */
 
 import type { Socket } from 'node:net';
+import { after } from '../../common/timers.ts';
 import type { GrpcClient } from '../../rpc/grpc/client.ts';
-import { after } from '../../rpc/timers.ts';
 
 /**
  * The length of a tick. After a stall of this process, waiting input is read before the next tick, so

@@ -1,8 +1,8 @@
 /** Leases that renew themselves. */
 
 import { onAbort } from '../../common/on-abort.ts';
+import { after } from '../../common/timers.ts';
 import { codes } from '../../rpc/grpc/status.ts';
-import { after } from '../../rpc/timers.ts';
 import {
   leaseGrantRequest,
   leaseGrantResponse,

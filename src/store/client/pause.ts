@@ -2,7 +2,7 @@
 
 import { randomInt } from 'node:crypto';
 import { onAbort } from '../../common/on-abort.ts';
-import { after } from '../../rpc/timers.ts';
+import { after } from '../../common/timers.ts';
 
 /**
  * Waits for a random time of up to `ms`, so that waiting clients do not all retry together.

@@ -3,10 +3,10 @@
  * behind the last event that each has seen. If that server belongs to another store, they fail.
  */
 
+import { after } from '../../common/timers.ts';
 import type { ClientStream, GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import type { Headers } from '../../rpc/http2/header-table.ts';
-import { after } from '../../rpc/timers.ts';
 import { isApiError } from '../api/errors.ts';
 import { rangeRequest, rangeResponse } from '../api/kv.ts';
 import { type Event, watchCreateRequest, watchRequest, watchResponse } from '../api/watch.ts';

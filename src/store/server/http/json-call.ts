@@ -1,5 +1,6 @@
 /** A call through the JSON gateway, as its method sees it. It turns the answers into text. */
 
+import { after } from '../../../common/timers.ts';
 import {
   cancellation,
   type LongReply,
@@ -11,7 +12,6 @@ import { codes, type GrpcError } from '../../../rpc/grpc/status.ts';
 import { JsonText, jsonText } from '../../../rpc/protobuf/json-text.ts';
 import type { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import type { Account } from '../../../rpc/shares.ts';
-import { after } from '../../../rpc/timers.ts';
 import { type Answer, type Fields, type HttpExchange, send } from '../net/http-exchange.ts';
 import { isShort, MessageWriter } from './message-writer.ts';
 

@@ -6,7 +6,7 @@
 import { constants, fstatSync, openSync, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { messageOf } from '../../../common/message-of.ts';
-import { ifStillRunning } from '../../../rpc/timers.ts';
+import { ifStillRunning } from '../../../common/timers.ts';
 
 export interface OutputOptions {
   /** Returns how many of the bytes it has written, or throws. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { after } from '../../src/rpc/timers.ts';
+import { after } from '../../src/common/timers.ts';
 
 test('a time that is too long for a timer does not end at once', (context) => {
   const { mock } = context.mock.method(globalThis, 'setTimeout');

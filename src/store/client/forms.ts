@@ -68,7 +68,7 @@ const starts = ['revision', 'rev', 'startRevision', 'start_revision', 'fromRevis
 
 type Name =
   | ('connect' | 'auth' | 'tls' | 'withCodec' | 'json')
-  | ('health' | 'addMember' | 'removeMember')
+  | ('health' | 'addMember' | 'removeMember' | 'updateMember')
   | ('get' | 'entry' | 'range' | 'count' | 'put' | 'delete' | 'compact' | 'watch' | 'follow')
   | ('commit' | 'condition' | 'bounds' | 'operation')
   | ('transaction' | 'txGet' | 'txRange' | 'txPut' | 'txDelete')
@@ -103,6 +103,7 @@ export const forms: { readonly [name in Name]: Form } = {
   },
   health: { usage: 'health({ timeoutMs })', names: ['timeoutMs'] },
   addMember: call('addMember(address)'),
+  updateMember: call('updateMember(nameOrId, address)'),
   removeMember: call('removeMember(nameOrId)'),
   withCodec: call('withCodec(codec)'),
   json: call('json()'),

@@ -1,6 +1,7 @@
 /** The members of a store: whether a majority of them works, who leads, and changes of them. */
 
 import { codes } from '../../rpc/grpc/status.ts';
+import { isApiError } from '../api/errors.ts';
 import {
   type MemberListResponse,
   type Member as MemberMessage,
@@ -11,7 +12,7 @@ import {
   memberUpdateRequest,
   statusResponse,
 } from '../api/maintenance.ts';
-import { notA, numberOf, optionsAt } from './arguments.ts';
+import { type Form, notA, numberOf, optionsAt } from './arguments.ts';
 import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
 import { StoreError } from './errors.ts';
@@ -72,7 +73,13 @@ export async function healthOf(channel: Channel, given: ArrayLike<unknown>): Pro
     return { hasMajority: true, isReady: !list.notReady, leader, members, error: null };
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
-    return { hasMajority: false, isReady: false, leader: null, members: await known, error };
+    return {
+      hasMajority: false,
+      isReady: false,
+      leader: null,
+      members: (await known).map(toMember),
+      error,
+    };
   }
 }
 
@@ -92,8 +99,8 @@ async function askForList(
   return memberListResponse.decode(answer);
 }
 
-const listMembers = async (...asked: Parameters<typeof askForList>): Promise<Member[]> =>
-  (await askForList(...asked)).members.map(toMember);
+const listMembers = async (...asked: Parameters<typeof askForList>) =>
+  (await askForList(...asked)).members;
 
 const toMember = ({ ID, name, peerURLs, clientURLs, isLearner }: MemberMessage): Member => ({
   id: ID.toString(16),
@@ -103,10 +110,92 @@ const toMember = ({ ID, name, peerURLs, clientURLs, isLearner }: MemberMessage):
   isLearner,
 });
 
+/** The changes that each client has sent: the ids and names that it has removed, and URLs whose addition is in doubt. */
+const sent = new WeakMap<Channel, Set<string>>();
+
+function sentBy(channel: Channel): Set<string> {
+  const changes = sent.get(channel) ?? new Set();
+  sent.set(channel, changes);
+  return changes;
+}
+
 export async function addMember(channel: Channel, address: unknown): Promise<Member> {
+  checkAddress(forms.addMember, address);
+  const known = await listMembers(channel, false);
+  // etcd has no majority until its second member starts, so its first one has the latest list.
+  const isAlone = known.length === 2 && known.some((it) => it.name === '' && !it.isLearner);
+  const members = isAlone ? known : await listMembers(channel, true);
+  const url = peerUrlOf(address, members);
+  const doubts = sentBy(channel);
+  const isAdded = ({ peerURLs, name, isLearner, pending }: MemberMessage): boolean =>
+    peerURLs.includes(url) &&
+    pending === (isLearner ? 'promotion' : '') &&
+    (name === '' || doubts.has(url));
+  let member = members.find(isAdded);
+  try {
+    const request = memberAddRequest.encode({ peerURLs: [url] });
+    member ??= memberAddResponse.decode(await change(channel, 'MemberAdd', request)).member;
+  } catch (error) {
+    if (!(error instanceof StoreError)) throw error;
+    if (error.mayHaveHappened && !members.some((it) => it.peerURLs.includes(url))) doubts.add(url);
+    // An earlier call may have taken effect just now.
+    if (isApiError(error, 'peerURLsExist'))
+      member = (await listMembers(channel, true)).find(isAdded);
+    if (member === undefined) throw error;
+  }
+  if (member === undefined) throw new StoreError(codes.internal, 'the answer has no member', true);
+  doubts.delete(url);
+  return { ...toMember(member), isLearner: false };
+}
+
+export async function removeMember(
+  channel: Channel,
+  nameOrId: unknown,
+  isRetry = false,
+): Promise<void> {
+  checkName(forms.removeMember, nameOrId);
+  const members = await listMembers(channel, true);
+  // Any other unknown name is probably misspelt.
+  const mayBeGone = sentBy(channel).has(nameOrId) || /^[\da-f]{12,16}$/.test(nameOrId);
+  if (mayBeGone && !members.some(isCalled(nameOrId))) return;
+  const { ID } = memberCalled(nameOrId, members);
+  sentBy(channel).add(nameOrId);
+  try {
+    await change(channel, 'MemberRemove', memberUpdateRequest.encode({ ID }));
+  } catch (error) {
+    if (!isApiError(error as Error, 'memberNotFound')) throw error;
+    // An earlier call has taken effect just now, and its removal may not be complete yet.
+    if (!isRetry) await removeMember(channel, nameOrId, true);
+  }
+}
+
+export async function updateMember(
+  channel: Channel,
+  nameOrId: unknown,
+  address: unknown,
+): Promise<Member> {
+  checkName(forms.updateMember, nameOrId);
+  checkAddress(forms.updateMember, address);
+  const members = await listMembers(channel, true);
+  const member = memberCalled(nameOrId, members);
+  const peerURLs = [peerUrlOf(address, [member, ...members])];
+  await change(channel, 'MemberUpdate', memberUpdateRequest.encode({ ID: member.ID, peerURLs }));
+  return toMember({ ...member, peerURLs });
+}
+
+function checkAddress(form: Form, address: unknown): asserts address is string {
   if (typeof address !== 'string' || !/^(?:\w+:\/\/)?[^\s/=,]+:\d+$|^unixs?:\S+$/.test(address))
-    throw notA(forms.addMember, 'the address', "a peer address such as '10.0.0.4:2380'", address);
-  const [otherUrl = ''] = (await listMembers(channel, true)).flatMap(({ peerUrls }) => peerUrls);
+    throw notA(form, 'the address', "a peer address such as '10.0.0.4:2380'", address);
+}
+
+function checkName(form: Form, nameOrId: unknown): asserts nameOrId is string {
+  if (typeof nameOrId !== 'string' || nameOrId === '')
+    throw notA(form, 'the argument', "a member's name or id", nameOrId);
+}
+
+/** An address without a scheme gets that of the first member. */
+function peerUrlOf(address: string, members: readonly MemberMessage[]): string {
+  const [otherUrl = ''] = members.flatMap(({ peerURLs }) => peerURLs);
   if (otherUrl.endsWith(':0')) {
     const message = 'this store was started without peers, so no other member can reach it';
     throw new StoreError(codes.failedPrecondition, message, false);
@@ -114,31 +203,21 @@ export async function addMember(channel: Channel, address: unknown): Promise<Mem
   const scheme = /^(?:https|unixs):/.test(otherUrl) ? 'https' : 'http';
   const url = /^(?:\w+:\/\/|unixs?:\D)/.test(address) ? address : `${scheme}://${address}`;
   // A URL escapes the % before a zone.
-  const request = memberAddRequest.encode({
-    peerURLs: [url.replace(/(?<=\[[^%]*)%(?!25[^\]])/, '%25')],
-  });
-  const { member } = memberAddResponse.decode(await change(channel, 'MemberAdd', request));
-  if (member === undefined) throw new StoreError(codes.internal, 'the answer has no member', true);
-  return toMember(member);
+  return url.replace(/(?<=\[[^%]*)%(?!25[^\]])/, '%25');
 }
 
-export async function removeMember(channel: Channel, nameOrId: unknown): Promise<void> {
-  if (typeof nameOrId !== 'string' || nameOrId === '')
-    throw notA(forms.removeMember, 'the argument', "a member's name or id", nameOrId);
-  const members = await listMembers(channel, true);
-  const [member, namesake] = members.filter(({ id, name }) => [id, name].includes(nameOrId));
-  const all = members.map(({ id, name }) => `${name} (${id})`.trim()).join(', ');
+const isCalled = (nameOrId: string) => (member: MemberMessage) =>
+  [member.ID.toString(16), member.name].includes(nameOrId);
+
+/** @throws StoreError unless there is exactly one */
+function memberCalled(nameOrId: string, members: readonly MemberMessage[]): MemberMessage {
+  const [member, namesake] = members.filter(isCalled(nameOrId));
+  const all = members.map(({ ID, name }) => `${name} (${ID.toString(16)})`.trim()).join(', ');
   if (member === undefined)
     throw new StoreError(codes.notFound, `there is no member ${nameOrId} among ${all}`, false);
-  if (namesake !== undefined) {
-    const message = `several members are named ${nameOrId}, so give the id: ${all}`;
-    throw new StoreError(codes.invalidArgument, message, false);
-  }
-  await change(
-    channel,
-    'MemberRemove',
-    memberUpdateRequest.encode({ ID: BigInt(`0x${member.id}`) }),
-  );
+  if (namesake === undefined) return member;
+  const message = `several members are named ${nameOrId}, so give the id: ${all}`;
+  throw new StoreError(codes.invalidArgument, message, false);
 }
 
 const change = (channel: Channel, method: string, request: Uint8Array): Promise<Buffer> =>

@@ -62,7 +62,14 @@ import {
   putOptionsOf,
   secondsOf,
 } from './lease.ts';
-import { addMember, type Health, healthOf, type Member, removeMember } from './members.ts';
+import {
+  addMember,
+  type Health,
+  healthOf,
+  type Member,
+  removeMember,
+  updateMember,
+} from './members.ts';
 import { NameTaken, tryOwnership, waitForOwnership } from './ownership.ts';
 import { limitOf, pagesOf, type Range, withRevision } from './range.ts';
 import { claimTick, tickOf } from './ticks.ts';
@@ -494,7 +501,7 @@ export class StoreClient<Value> {
   }
 
   /**
-   * Adds a member. Start it afterwards, with an empty directory.
+   * Adds a member. Start it afterwards, with an empty directory. The call can be repeated after a timeout.
    *
    * @param address where it will listen to the other members, such as `10.0.0.4:2380`
    */
@@ -503,10 +510,16 @@ export class StoreClient<Value> {
     return addMember(this.#channel, address);
   }
 
-  /** Removes a member for good. If it runs, it ends. */
+  /** Removes a member for good. If it runs, it ends. The call can be repeated after a timeout. */
   async removeMember(nameOrId: string): Promise<void> {
     lastArgument(forms.removeMember, arguments, 0);
     return removeMember(this.#channel, nameOrId);
+  }
+
+  /** Changes the address at which the other members reach a member. Restart it there afterwards. */
+  async updateMember(nameOrId: string, address: string): Promise<Member> {
+    lastArgument(forms.updateMember, arguments, 1);
+    return updateMember(this.#channel, nameOrId, address);
   }
 
   #call(

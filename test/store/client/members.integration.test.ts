@@ -1,4 +1,4 @@
-/** `health`, `addMember` and `removeMember`, with this store and with etcd. */
+/** `health` and the changes of members, with this store and with etcd. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -94,7 +94,53 @@ test(
     const { hasMajority, leader, members } = await client.health(patient);
     assert.deepEqual([hasMajority, members], [true, [leader]]);
     const [port] = await freePorts(1);
-    await client.addMember(`127.0.0.1:${port}`);
+    const added = await client.addMember(`127.0.0.1:${port}`);
+    assert.deepEqual(await client.addMember(`127.0.0.1:${port}`), added);
     assert.equal((await client.health()).hasMajority, false);
   },
 );
+
+test('a change whose answer was lost can be repeated, and a replica moves as the docs say', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-members-'));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  const [a = '', b = '', moved = '', listen = ''] = (await freePorts(4)).map(
+    (port) => `127.0.0.1:${port}`,
+  );
+  const start = (name: string, peers: string, more = {}) =>
+    startStore({ ...patient, name, peers, directory: join(directory, name), log() {}, ...more });
+  await using first = await start('a', `a=${a}`, { listen });
+  const relay = await Relay.start(Number(listen.split(':')[1]));
+  using client = connect({ endpoints: [relay.endpoint], ...patient });
+
+  relay.loseAnswerTo(/MemberAdd/);
+  await assert.rejects(client.addMember(b), { mayHaveHappened: true });
+  const { id } = await first.client.addMember(b);
+  await using second = await start('b', `a=${a},b=${b}`);
+  await second.ready;
+  assert.equal((await client.addMember(b)).id, id);
+  await assert.rejects(first.client.addMember(b), /already exists/);
+
+  await assert.rejects(client.updateMember('b', a), /already exists/);
+  await assert.rejects(client.updateMember('c', moved), { code: 5 });
+  assert.deepEqual((await client.updateMember('b', moved)).peerUrls, [`http://${moved}`]);
+  await second.stop();
+  await using third = await start('b', `a=${a},b=${moved}`);
+  await third.client.put('k', 'v');
+  assert.equal((await client.updateMember(id, moved)).name, 'b');
+
+  relay.loseAnswerTo(/MemberRemove/);
+  await assert.rejects(client.removeMember('b'), { mayHaveHappened: true });
+  await client.removeMember('b');
+  await first.client.removeMember(id);
+  assert.deepEqual(await namesOf(client), ['a']);
+});
+
+test('a repetition may meet the first call', async () => {
+  const [port] = (await Members.start(1)).ports;
+  using client = connect({ endpoints: [`127.0.0.1:${port}`], ...patient });
+  const address = `127.0.0.1:${await freePorts(1)}`;
+  const [one, other] = await Promise.all([client.addMember(address), client.addMember(address)]);
+  assert.deepEqual(one, other);
+  await Promise.all([client.removeMember(one.id), client.removeMember(one.id)]);
+  assert.deepEqual(await namesOf(client), ['n0']);
+});

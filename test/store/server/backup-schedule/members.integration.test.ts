@@ -82,6 +82,22 @@ test('backups outlive the leader, end without a majority, and restore a cluster'
   client.close();
 });
 
+test('a member that is cut off takes no backup, although it had caught up', async () => {
+  const directory = join(root, 'cut-off');
+  const members = await Members.start(2);
+  await members.kill(0);
+  members.setFlags(0, `--backup-dir=${directory}`, '--backup-interval=200ms');
+  await members.restart(0, /saved a backup/);
+  await members.kill(1);
+  const newest = (): number => backupsIn(directory)[0]?.timeMs ?? 0;
+  // One may be under way.
+  const seen = new Set([newest()]);
+  while (!/a backup is overdue.*this member reaches no majority/.test(await doctor(members))) {
+    assert.ok(seen.add(newest()).size <= 2, 'it takes backups without a majority');
+    await setTimeout(20);
+  }
+});
+
 test('a member that rejoins saves nothing until it has the keys', async () => {
   const directory = join(root, 'rejoined');
   const members = await Members.start(3, ['--rejoin']);

@@ -27,7 +27,7 @@ export function watchLogOutput(member: { readonly problems: Problems }, output: 
     const cause = output.fault;
     const what = 'log lines cannot be written';
     const remedy =
-      'make room for the file of the log, check its permissions, or restart its reader';
+      'make room for the file of the log, check its permissions and its volume, or restart its reader';
     // A reader may be behind for a moment.
     member.problems.set('log', cause !== null && hasFailed ? { what, cause, remedy } : null);
     hasFailed = cause !== null;

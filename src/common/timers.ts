@@ -16,3 +16,20 @@ export function after(ms: number, action: () => void): () => void {
 export function ifStillRunning(ms: number, action: () => void): void {
   setTimeout(action, ms).unref();
 }
+
+export interface Timers {
+  now(): number;
+  /** Returns a function that cancels the timer. */
+  after(ms: number, action: () => void): () => void;
+}
+
+const { setTimeout: set, clearTimeout: clear } = process.getBuiltinModule('node:timers');
+
+/** For state of the whole process, which the fake timers of one test must not stop. */
+export const systemTimers: Timers = {
+  now: () => performance.now(),
+  after(ms, action) {
+    const timer = set(action, ms);
+    return () => clear(timer);
+  },
+};

@@ -3,6 +3,7 @@
  * other nodes still have it. (ZFS calls this a scrub.)
  */
 
+import { type SideWork, sideWork } from '../common/side-work.ts';
 import type { Clock } from '../replica/index.ts';
 import { damageOf, type FileDamage, type ScrubStep } from '../storage/file-damage.ts';
 
@@ -26,6 +27,8 @@ export type FileCheck = (stepBytes: number) => AsyncIterable<ScrubStep>;
 
 export interface ScrubOptions {
   readonly clock: Clock;
+  /** Default: that of this process. */
+  readonly budget?: SideWork;
   readonly pace?: ScrubPace;
   /** Called in each pass that finds damage. */
   readonly onDamage: (damage: FileDamage) => void;
@@ -129,14 +132,14 @@ export class Scrub {
 
   /** @returns whether it has read all files, or found damage */
   async #pass(checks: readonly FileCheck[], isQuick: boolean): Promise<boolean> {
-    const { clock, onDamage, onRepaired, onFailure } = this.#options;
+    const { clock, budget = sideWork, onDamage, onRepaired, onFailure } = this.#options;
     const { scrubStepBytes } = this.#pace;
     const isOver = (): boolean => this.#isStopped || (!isQuick && this.#callers.length > 0);
     const beganMs = clock.now();
     let rested = { atMs: beganMs, atBytes: this.#readBytes };
     try {
       for (const check of checks) {
-        for await (const { bytes, repaired } of check(scrubStepBytes)) {
+        for await (const { bytes, repaired } of budget.steps(check(scrubStepBytes))) {
           this.#readBytes += bytes;
           if (repaired !== undefined) onRepaired(repaired);
           // Small files share a step.

@@ -1,6 +1,7 @@
 /** The host of one life of a member, on virtual time. */
 
 import { dirname } from 'node:path';
+import { SideWork } from '../../common/side-work.ts';
 import { addressText } from '../../common/socket-address.ts';
 import type { Clock } from '../../replica/index.ts';
 import type { Folders } from '../../startup/folders.ts';
@@ -76,6 +77,7 @@ export function simulatedHost({
       nextTurn: (action) => void clock.after(turnMs(), action),
       afterRequests: (action) => void clock.after(0, action),
     },
+    sideWork: new SideWork(clock),
     randomBytes: (length) => dice.bytes(length),
     hashPassword: (password) => later(`plain:${password}`),
     isPassword: (password, hash) => later(hash === `plain:${password}`),

@@ -2,6 +2,7 @@
 
 import { connect as connectTcp } from 'node:net';
 import { addAbortSignal } from 'node:stream';
+import { lookup } from '../../common/host-names.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { addressText } from '../../common/socket-address.ts';
 import { after } from '../../common/timers.ts';
@@ -81,7 +82,7 @@ async function connectTo(endpoint: Endpoint, closed: AbortSignal): Promise<GrpcC
   const { path } = address;
   const name = addressText(address);
   return new Promise((resolve, reject) => {
-    const socket = tls ? connectSecurely(address, tls) : connectTcp(address);
+    const socket = tls ? connectSecurely(address, tls) : connectTcp({ lookup, ...address });
     addAbortSignal(closed, socket);
     const fail = (code: number, text: string, Fault = GrpcError): void => {
       cancelTimer();

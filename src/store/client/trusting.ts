@@ -7,6 +7,7 @@ import {
   type DetailedPeerCertificate,
   type TLSSocket,
 } from 'node:tls';
+import { lookup } from '../../common/host-names.ts';
 import type { SocketAddress } from '../../common/socket-address.ts';
 import { timeOfDayMs } from '../../common/time-of-day.ts';
 import {
@@ -30,6 +31,7 @@ export function connectSecurely(address: SocketAddress, tls: Tls): TLSSocket {
   const { servername = address.host } = tls.options;
   const host = servername || address.host;
   const options = {
+    lookup,
     ...tls.options,
     ...address,
     // RFC 6066 allows no address, and no final dot. Go's servers refuse one.

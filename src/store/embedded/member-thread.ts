@@ -5,7 +5,9 @@
 
 import { Worker } from 'node:worker_threads';
 import { messageOf } from '../../common/message-of.ts';
+import { sharedBudget, sideWork } from '../../common/side-work.ts';
 import { systemCodeOf } from '../../common/system-remedy.ts';
+import { ifStillRunning } from '../../common/timers.ts';
 import type { Access, LogLevel, Report, Request, ThreadData } from './messages.ts';
 
 export interface MemberThreadOptions extends ThreadData {
@@ -15,6 +17,9 @@ export interface MemberThreadOptions extends ThreadData {
 /** An error for the program. docs/store/in-your-program.md lists the codes. */
 export const codedError = (code: string, message: string, options?: ErrorOptions): Error =>
   Object.assign(new Error(message, options), { code });
+
+/** A thread cannot exit while one of its calls hangs. The wait for that of a closed member, in milliseconds. */
+const exitMs = 1000;
 
 export class MemberThread {
   /** Rejects if the member cannot start: with a TypeError if a flag is wrong, otherwise with a `code`. */
@@ -28,10 +33,13 @@ export class MemberThread {
   readonly #waiting: ((isTrue: boolean) => void)[] = [];
   #state: 'starting' | 'running' | 'ended' = 'starting';
 
-  constructor({ onLog, ...workerData }: MemberThreadOptions) {
+  constructor({ onLog, ...data }: MemberThreadOptions) {
+    const workerData = { ...data, ...sharedBudget };
     // The program's own flags, such as --input-type or a loader, do not fit this code.
     const worker = new Worker(memberCode(), { workerData, execArgv: [] });
     this.#worker = worker;
+    const { threadId } = worker;
+    worker.on('exit', () => sideWork.releaseAll(threadId));
     let failure: Error | null = null;
     const on = <Kind extends Report['kind']>(
       kind: Kind,
@@ -43,11 +51,13 @@ export class MemberThread {
     on('failed', ({ code, message }) => (failure = codedError(code, message)));
     worker.on('error', (error) => (failure = threadFault(error)));
     this.ended = new Promise((resolve) => {
-      worker.on('exit', () => {
+      const end = (): void => {
         this.#state = 'ended';
         for (const answer of this.#waiting.splice(0)) answer(false);
         resolve(failure?.message ?? null);
-      });
+      };
+      worker.on('exit', end);
+      on('closed', () => ifStillRunning(exitMs, end));
     });
     const unlessEnded = <Value>(
       wait: (resolve: (value: Value) => void) => void,
@@ -99,7 +109,7 @@ export class MemberThread {
 
   /** Ends the member at once, as a crash does. */
   async kill(): Promise<void> {
-    await this.#worker.terminate();
+    void this.#worker.terminate();
     await this.ended;
   }
 

@@ -39,6 +39,8 @@ export type Report =
   | { readonly kind: 'wrongFlag'; readonly message: string }
   | { readonly kind: 'listening'; readonly access: Access }
   | { readonly kind: 'ready' }
+  /** The member has closed its data and its ports. */
+  | { readonly kind: 'closed' }
   /** Requests are answered in their order. */
   | { readonly kind: 'answer'; readonly isTrue: boolean }
   | { readonly kind: 'failed'; readonly code: string; readonly message: string };

@@ -7,6 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { stat, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { working } from '../../common/end-of-turn.ts';
+import { type SideWork, sideWork } from '../../common/side-work.ts';
 import { type EventLoop, realLoop } from '../../replica/event-loop.ts';
 import { type Clock, realClock } from '../../replica/index.ts';
 import { type Disk, type DiskObserver, nodeDisk } from '../../storage/index.ts';
@@ -23,6 +24,7 @@ export interface Host {
   /** A busy member handles the requests of all its clients, and then writes and sends once, by `defer`. */
   readonly clock: Clock;
   readonly loop: EventLoop;
+  readonly sideWork: SideWork;
   readonly randomBytes: (length: number) => Buffer;
   /** These two are slow, and do not block the event loop. */
   readonly hashPassword: typeof hashPassword;
@@ -40,8 +42,8 @@ export interface Host {
 /** A directory that does not exist yet will be on the file system of its parent. */
 async function fileSystemOf(path: string): ReturnType<Host['statfs']> {
   try {
-    const [{ bsize, blocks, bavail }, { dev }] = await Promise.all([statfs(path), stat(path)]);
-    return { bsize, blocks, bavail, device: dev };
+    const { bsize, blocks, bavail } = await statfs(path);
+    return { bsize, blocks, bavail, device: (await stat(path)).dev };
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     if (!isMissing || dirname(path) === path) throw error;
@@ -52,6 +54,7 @@ async function fileSystemOf(path: string): ReturnType<Host['statfs']> {
 export const realHost: Host = {
   clock: { ...realClock, defer: working.add },
   loop: realLoop,
+  sideWork,
   randomBytes,
   hashPassword,
   isPassword,

@@ -1,8 +1,10 @@
 /** A worker thread that runs one member. ../embedded/member-thread.ts starts it. */
 
-import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
+import { type MessagePort, parentPort, threadId, workerData } from 'node:worker_threads';
 import { Phrase, type Text } from '../../common/phrase.ts';
 import { textOf } from '../../common/phrased-error.ts';
+import { sideWork } from '../../common/side-work.ts';
+import { after } from '../../common/timers.ts';
 import type { Access, Report, Request, ThreadData } from '../embedded/messages.ts';
 import { type MemberFlags, parseMemberFlags } from '../server/config/flags.ts';
 import { isSecure } from '../server/config/urls.ts';
@@ -110,5 +112,8 @@ surviveSystemErrors(member, (reason) => {
 announce(member.clientUrls);
 void member.ready.then(() => report({ kind: 'ready' }));
 const failure = await member.ended;
-if (failure !== null) fail(failure);
+if (failure !== null) report({ kind: 'failed', code: failure.code, message: worded(failure.text) });
+report({ kind: 'closed' });
+// An exit would wait for a call that hangs, and keep the slots of all other calls meanwhile.
+while (sideWork.slotsOf(threadId).length > 0) await new Promise<void>((look) => after(10, look));
 end(null);

@@ -1,8 +1,8 @@
 /** The handshake, in which two nodes check that they belong together. */
 
-import { lookup as systemLookup } from 'node:dns';
 import { connect as connectTcp, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
+import { lookup } from '../../common/host-names.ts';
 import {
   ipv6Host,
   type SocketAddress,
@@ -12,7 +12,6 @@ import {
 } from '../../common/socket-address.ts';
 import { callOptions } from './call-options.ts';
 import type { TcpNetworkOptions } from './options.ts';
-import { sharedLookup } from './shared-lookup.ts';
 
 /**
  * The protocol between nodes. Neighbouring versions form one cluster: a node says which versions it
@@ -42,8 +41,6 @@ export interface Hello {
   /** The caller's greeting: see `Gate`. Versions before 0.3.0 do not know it. */
   readonly credentials?: string | undefined;
 }
-
-const lookup = sharedLookup(systemLookup, () => performance.now());
 
 /**
  * How long one address of a host name is tried before the next, in milliseconds. Node.js gives it up after 250,

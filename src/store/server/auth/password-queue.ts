@@ -1,5 +1,5 @@
 /**
- * Hashes passwords one at a time, because the hashes share the thread pool with file I/O.
+ * Chooses the password to hash next.
  *
  * A crowd of logins takes longer than its clients wait. So equal logins share one hash, nothing is hashed for callers
  * who have left, and callers who are about to leave do not come first.

@@ -1,20 +1,13 @@
-/**
- * The directory of a schedule. It may be on a network, and hang. So no call blocks the event loop, each has a deadline,
- * and none begins while an earlier one hangs: the log needs the threads of Node.js's pool.
- */
+/** The directory of a schedule. Each call has a deadline, because a backup that hangs would keep old tables in use. */
 
 import { createHash } from 'node:crypto';
 import { constants } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { SideVolume } from '../../../common/side-volume.ts';
 import { systemCodeOf } from '../../../common/system-remedy.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { syncFlags, unlessDeclined } from '../../../storage/windows-files.ts';
-
-/** A call of the file system has not returned in time. */
-export class Hanging extends Error {
-  override readonly name: string = 'Hanging';
-}
 
 /** How long a call may take, in milliseconds. */
 export const hangingMs = 30_000;
@@ -31,30 +24,9 @@ export function nullIfGone(error: unknown): null {
   throw error;
 }
 
-export class BackupDirectory {
-  readonly path: string;
-  readonly #clock: Pick<Clock, 'after'>;
-  #hangingCalls = 0;
-
-  constructor(path: string, clock: Pick<Clock, 'after'>) {
-    this.path = path;
-    this.#clock = clock;
-  }
-
-  /** Makes a call of the file system. @throws Hanging */
-  async call<Result>(begin: () => Promise<Result>): Promise<Result> {
-    const hanging = (): Hanging =>
-      new Hanging(`${this.path} has not answered for more than ${hangingMs / 1000} seconds`);
-    if (this.#hangingCalls > 0) throw hanging();
-    const running = begin();
-    return new Promise((resolve, reject) => {
-      const cancel = this.#clock.after(hangingMs, () => {
-        this.#hangingCalls++;
-        void Promise.allSettled([running]).then(() => this.#hangingCalls--);
-        reject(hanging());
-      });
-      running.finally(cancel).then(resolve, reject);
-    });
+export class BackupDirectory extends SideVolume {
+  constructor(path: string, clock: Clock) {
+    super(path, { clock, limitMs: hangingMs });
   }
 
   /** The names of its plain files. It creates a missing directory. */
@@ -114,8 +86,8 @@ export class BackupDirectory {
       return await use(file);
     } finally {
       // A file is also closed if it opens after its deadline. What matters in it is synced.
-      const closing = Promise.allSettled([opening?.then((file) => file.close())]);
-      if (this.#hangingCalls === 0) await this.call(() => closing);
+      const closing = Promise.allSettled([opening?.then((file) => this.run(() => file.close()))]);
+      await this.inTime(() => closing);
     }
   }
 

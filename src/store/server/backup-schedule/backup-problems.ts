@@ -3,13 +3,13 @@
 import { durationText } from '../../../common/duration-text.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import { bareSetting, phrase, setting, type Text } from '../../../common/phrase.ts';
+import { Hanging } from '../../../common/side-volume.ts';
 import { systemCodeOf } from '../../../common/system-remedy.ts';
 import { damageOf } from '../../../storage/file-damage.ts';
 import { NoRoom } from '../backup/room.ts';
 import { ScratchFault } from '../backup/scratch.ts';
 import { remedyFor } from '../log/failed-tasks.ts';
 import type { Problem } from '../log/problems.ts';
-import { Hanging } from './backup-directory.ts';
 
 /** A new backup was not read back as it was written. */
 export class Unverified extends Error {

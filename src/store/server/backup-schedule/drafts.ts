@@ -72,13 +72,10 @@ export class Drafts {
 
   /** Returns a function that ends it. */
   #keepTouching(file: FileHandle): () => void {
-    let isTouching = false;
-    return this.#options.clock.every(touchMs, async () => {
-      if (isTouching) return;
-      isTouching = true;
+    const { clock, directory } = this.#options;
+    return clock.every(touchMs, () => {
       const seconds = timeOfDayMs() / 1000;
-      await file.utimes(seconds, seconds).catch(() => {});
-      isTouching = false;
+      return directory.call(() => file.utimes(seconds, seconds)).catch(() => {});
     });
   }
 

@@ -3,6 +3,7 @@
 import type { SrvRecord } from 'node:dns';
 import dns from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
+import { addressesOf, searched } from '../../../common/host-names.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import { joined, phrase, setting } from '../../../common/phrase.ts';
 import { PhrasedError } from '../../../common/phrased-error.ts';
@@ -20,7 +21,7 @@ export interface Names {
 
 const systemNames: Names = {
   resolveSrv: (name) => dns.resolveSrv(name),
-  lookup: async (host) => (await dns.lookup(host, { all: true })).map(({ address }) => address),
+  lookup: addressesOf,
   settings: () => readFile('/etc/resolv.conf', 'utf8').catch(() => ''),
 };
 
@@ -62,15 +63,6 @@ export async function membersInDns(
   const founder = await ownOf([...members.values()], advertised, names);
   const nodes = [...members].sort(([a], [b]) => (a < b ? -1 : 1));
   return { founder, initialCluster: new Map(nodes.map(([node, url]) => [node, [url]])) };
-}
-
-/** The names to try, in order (resolv.conf(5)). Node.js only uses the search list for addresses. */
-function searched(name: string, settings: string): string[] {
-  if (name.endsWith('.')) return [name];
-  const list = [...settings.matchAll(/^(?:search|domain)\s+(.*)/gm)].at(-1)?.[1] ?? '';
-  const longer = (list.match(/\S*[^\s.]/g) ?? []).map((domain) => `${name}.${domain}`);
-  const leastDots = Number(/^options.*\bndots:(\d+)/m.exec(settings)?.[1] ?? 1);
-  return name.split('.').length > leastDots ? [name, ...longer] : [...longer, name];
 }
 
 /** The node whose record has an advertised address, or else resolves to one. */

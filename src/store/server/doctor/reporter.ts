@@ -1,11 +1,9 @@
 /** Makes a member's report on itself, which the doctor joins with others. It needs no leader. */
 
-import { readFileSync } from 'node:fs';
 import type { Guard } from '../../../identity/index.ts';
 import { asNodeId, type RaftStatus } from '../../../raft/index.ts';
 import { type Clock, defaultTickMs, type LinkMeasures } from '../../../replica/index.ts';
 import type { KnownMember, Link, Report, ReportedProblem } from '../../api/doctor.ts';
-import { certificatesIn } from '../../x509/index.ts';
 import type { BackupSchedule } from '../backup-schedule/schedule.ts';
 import { listedMembers, nodesOf } from '../cluster/cluster-service.ts';
 import type { Levels } from '../cluster/levels.ts';
@@ -15,6 +13,7 @@ import type { Health } from '../health/health.ts';
 import type { LogDisk } from '../health/log-disk.ts';
 import type { OpenProblem, Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
+import { firstEnd } from '../tls/certificates.ts';
 import { Backlogs, lookMs } from './backlogs.ts';
 
 export interface ReporterOptions {
@@ -208,17 +207,4 @@ function reported(open: readonly OpenProblem[]): ReportedProblem[] {
     if (count >= maxOfKind) return [];
     return { kind, peer, what, cause: cause.slice(0, maxTextLength), remedy };
   });
-}
-
-/** When the first of these certificates expires, in seconds since 1970; 0 if none can be read. */
-function firstEnd(files: readonly string[]): number {
-  const ends = files.flatMap((file) => {
-    try {
-      return certificatesIn(readFileSync(file, 'utf8'))[0].toMs / 1000;
-    } catch {
-      // The member reports such a file as a problem.
-      return [];
-    }
-  });
-  return ends.length === 0 ? 0 : Math.min(...ends);
 }

@@ -4,12 +4,14 @@
  */
 
 import { constants, type Stats, writeSync } from 'node:fs';
-import { type FileHandle, open, stat } from 'node:fs/promises';
+import { type FileHandle, mkdir, open, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { Hanging, SideVolume } from '../../../common/side-volume.ts';
 import type { Clock } from '../../../replica/index.ts';
 
 /** An open file, and which one it is. */
 export interface OpenFile {
-  readonly path: string;
+  readonly volume: SideVolume;
   /** The permissions with which it is created. */
   readonly mode: number;
   readonly handle: Pick<FileHandle, 'fd' | 'datasync' | 'close'> & {
@@ -44,16 +46,53 @@ const stallMs = 3000;
 
 const newline = 0x0a;
 
-/** @throws Error when it cannot be opened for writing */
-export async function openFile(path: string, mode: number): Promise<OpenFile> {
+/** Stands for a file that is not open yet. No name belongs to it, so the first write opens the real one. */
+export const unopened: Omit<OpenFile, 'volume' | 'mode'> = {
+  handle: {
+    fd: -1,
+    write: async () => ({ bytesWritten: 0 }),
+    datasync: async () => {},
+    close: async () => {},
+  },
+  stats: { dev: -1, ino: -1, isFile: () => false },
+  isCutOff: false,
+};
+
+/** Does not wait for a volume that hangs. @throws Error when it cannot be opened for writing */
+export async function openFile(
+  path: string,
+  mode: number,
+  makesDirectory = false,
+): Promise<OpenFile> {
+  const volume = new SideVolume(path, { limitMs: stallMs });
+  const opening = volume.run(async () => {
+    if (makesDirectory) await mkdir(dirname(path), { recursive: true, mode: 0o755 });
+    return openNow(volume, mode);
+  });
+  try {
+    return await volume.inTime(() => opening);
+  } catch (error) {
+    if (!(error instanceof Hanging)) throw error;
+    opening.then(closeLater, () => {});
+    return { volume, mode, ...unopened };
+  }
+}
+
+/** Never waits and never throws. */
+export function closeLater({ volume, handle }: OpenFile): void {
+  volume.run(() => handle.close()).catch(() => {});
+}
+
+async function openNow(volume: SideVolume, mode: number): Promise<OpenFile> {
+  const { path } = volume;
   const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK, O_NOCTTY } = constants;
-  // Without O_NONBLOCK, a pipe that nobody reads would hold one of the threads that Raft's log needs.
+  // Without O_NONBLOCK, a pipe that nobody reads would hold up all files of its volume.
   const handle = await open(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK | O_NOCTTY, mode);
   try {
     const stats = await handle.stat();
     // This user may be allowed to write the file, and not to read it.
     const isCutOff = await endsWithinLine(path, stats).catch(() => false);
-    return { path, mode, handle, stats, isCutOff };
+    return { volume, mode, handle, stats, isCutOff };
   } catch (error) {
     await handle.close();
     throw error;
@@ -81,6 +120,7 @@ export class LineFile {
   /** When the current write began, or last made progress. */
   #progressMs = 0;
   #failure: Error | null = null;
+  #isPipeFull = false;
   #isSynced = true;
   #isSyncDue = false;
   #isClosed = false;
@@ -129,12 +169,14 @@ export class LineFile {
       void this.#write().then(cancel).then(resolve);
     });
     this.#isClosed = true;
-    this.#file.handle.close().catch(() => {});
+    closeLater(this.#file);
   }
 
   #look(): void {
     const isStalled = this.#writing !== null && this.#clock.now() - this.#progressMs >= stallMs;
-    this.#report(this.#failure ?? (isStalled ? new Error('the file does not accept data') : null));
+    const stall = (): Error =>
+      this.#isPipeFull ? new Error('the file does not accept data') : this.#file.volume.hanging();
+    this.#report(this.#failure ?? (isStalled ? stall() : null));
     this.#isSyncDue = !this.#isSynced;
     if (this.#isSyncDue || this.#failure !== null) void this.#write();
   }
@@ -149,10 +191,14 @@ export class LineFile {
     this.#progressMs = this.#clock.now();
     try {
       do {
-        await this.#announceGrowth();
-        await this.#followName();
-        await this.#writeSome();
-        if (this.#isSyncDue) await this.#sync();
+        await this.#file.volume.run(async () => {
+          await this.#announceGrowth();
+          await this.#followName();
+          await this.#writeSome();
+          if (this.#isSyncDue) await this.#sync();
+        });
+        if (this.#isPipeFull)
+          await new Promise<void>((resolve) => this.#clock.after(pipeMs, resolve));
         this.#failure = null;
       } while (this.#lines.length + this.#chunk.length > 0 && !this.#isClosed);
     } catch (error) {
@@ -164,20 +210,21 @@ export class LineFile {
   async #announceGrowth(): Promise<void> {
     if (this.#beforeGrowth === undefined || this.#linesBytes === 0 || this.#chunk.length > 0)
       return;
-    const named = await stat(this.#file.path).catch(() => null);
+    const named = await stat(this.#file.volume.path).catch(() => null);
     if (named?.isFile() && named.size > 0) await this.#beforeGrowth(named.size + this.#linesBytes);
   }
 
   /** Opens the file again if it was renamed or deleted. */
   async #followName(): Promise<void> {
-    const { path, mode, stats, handle } = this.#file;
-    const named = await stat(path).catch(() => null);
+    const { volume, mode, stats, handle } = this.#file;
+    const named = await stat(volume.path).catch(() => null);
     const isSame = named?.ino === stats.ino && named.dev === stats.dev;
     if (isSame && (named.size > 0 || !stats.isFile())) return;
     // The start of a line that was written in part is gone with the earlier contents.
     this.#offset = this.#chunk.subarray(0, this.#offset).lastIndexOf(newline) + 1;
     if (isSame) return;
-    this.#file = await openFile(path, mode);
+    this.#file = await openNow(volume, mode);
+    if (handle === unopened.handle && this.#file.isCutOff) this.#lines.unshift('');
     // `close` does not wait for a stalled disk.
     if (this.#isClosed) await this.#file.handle.close();
     await handle.datasync().catch(() => {});
@@ -196,8 +243,10 @@ export class LineFile {
       this.#offset += bytesWritten;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
-      return await new Promise((resolve) => this.#clock.after(pipeMs, resolve));
+      this.#isPipeFull = true;
+      return;
     }
+    this.#isPipeFull = false;
     this.#progressMs = this.#clock.now();
     this.#isSynced = !this.#file.stats.isFile();
     if (this.#offset < this.#chunk.length) return;

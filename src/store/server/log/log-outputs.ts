@@ -1,12 +1,12 @@
 /** The places to which the log goes. One that fails holds up neither the member nor the others. */
 
-import { fstatSync } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { existsSync, fstatSync, write } from 'node:fs';
+import { promisify } from 'node:util';
 import { messageOf } from '../../../common/message-of.ts';
+import { SideVolume } from '../../../common/side-volume.ts';
 import { type Clock, realClock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
-import { LineFile, openFile } from './line-file.ts';
+import { LineFile, type OpenFile, openFile, unopened } from './line-file.ts';
 import { type LogFormat, type LogLevel, lineOf } from './logger.ts';
 import { type OutputOptions, standardOutput } from './output.ts';
 import { type Rotation, Rotator } from './rotation.ts';
@@ -45,10 +45,14 @@ export async function openLogOutputs(
   };
   try {
     for (const name of logOutputs) {
-      const isStream = name === 'stdout' || name === 'stderr' || name === 'systemd/journal';
-      outputs.push(
-        isStream ? toStream(name, lossLine) : await toFile(name, logRotation, clock, lossLine),
-      );
+      if (name === 'stdout' || name === 'stderr' || name === 'systemd/journal') {
+        const file = redirected(name === 'stdout' ? 1 : 2);
+        outputs.push(file ? toFile(file, null, clock, lossLine) : toStream(name, lossLine));
+      } else {
+        // As in etcd, only a rotated file gets its directory, and is private.
+        const file = await openFile(name, logRotation ? 0o600 : 0o666, logRotation !== null);
+        outputs.push(toFile(file, logRotation, clock, lossLine));
+      }
     }
   } catch (error) {
     await close();
@@ -93,16 +97,27 @@ function isJournal(fd: number): boolean {
   return process.env['JOURNAL_STREAM'] === `${dev}:${ino}`;
 }
 
-async function toFile(
-  path: string,
+/** The regular file behind a standard output, if any. A write to it cannot be made non-blocking. */
+function redirected(fd: number): OpenFile | null {
+  const [stats, path] = [fstatSync(fd), `/proc/self/fd/${fd}`];
+  if (!stats.isFile() || !existsSync(path)) return null;
+  // Node.js writes its own warnings to stderr, and the file may be full.
+  process.stderr.on('error', () => {});
+  const handle: OpenFile['handle'] = {
+    ...unopened.handle,
+    fd,
+    write: (bytes, offset) => promisify(write)(fd, bytes, offset),
+  };
+  return { volume: new SideVolume(path), mode: 0, handle, stats, isCutOff: false };
+}
+
+function toFile(
+  opened: OpenFile,
   rotation: Rotation | null,
   clock: Clock,
   lossLine: LossLine,
-): Promise<LogOutput> {
-  // As in etcd, only a rotated file gets its directory, and is private.
-  if (rotation !== null) await mkdir(dirname(path), { recursive: true, mode: 0o755 });
-  const opened = await openFile(path, rotation === null ? 0o666 : 0o600);
-  const rotator = rotation && new Rotator(path, rotation);
+): LogOutput {
+  const rotator = rotation && new Rotator(opened.volume.path, rotation);
   const timers = new TimerScope(clock);
   let fault: string | null = null;
   let loss: { count: number; readonly cause: string } | null = null;

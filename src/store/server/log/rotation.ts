@@ -1,11 +1,11 @@
 /** Rotates a log file. Earlier files have the names that etcd gives them: etcd-2026-01-31T23-59-59.999.log.gz. */
 
-import { createReadStream, createWriteStream } from 'node:fs';
-import { chmod, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { appendFile, chmod, open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join, parse } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { messageOf } from '../../../common/message-of.ts';
+import { SideVolume } from '../../../common/side-volume.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
 
 export interface Rotation {
@@ -19,10 +19,13 @@ export interface Rotation {
   readonly isCompressed: boolean;
 }
 
+const partBytes = 64 * 1024;
+
 const stampPattern = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}$/;
 
 export class Rotator {
   readonly #path: string;
+  readonly #volume: SideVolume;
   readonly #rotation: Rotation;
   readonly #nowMs: () => number;
   #rotatedMs = 0;
@@ -34,12 +37,13 @@ export class Rotator {
   /** @param nowMs the time of day */
   constructor(path: string, rotation: Rotation, nowMs: () => number = timeOfDayMs) {
     this.#path = path;
+    this.#volume = new SideVolume(path);
     this.#rotation = rotation;
     this.#nowMs = nowMs;
     this.#tidyLater();
   }
 
-  /** Replaces the file with an empty one, if it may not have this many bytes. */
+  /** Replaces the file with an empty one, if it may not have this many bytes. Its caller has the volume's turn. */
   readonly beforeGrowth = async (bytes: number): Promise<void> => {
     if (bytes <= this.#rotation.maxBytes) return;
     const { dir, name, ext } = parse(this.#path);
@@ -72,7 +76,7 @@ export class Rotator {
     const { maxAgeMs, maxBackups, isCompressed } = this.#rotation;
     const { dir, name, ext } = parse(this.#path);
     const nameOf = (stamp: string): string => `${name}-${stamp}${ext}`;
-    const files = await readdir(dir);
+    const files = await this.#volume.run(() => readdir(dir));
     const stamps = files.flatMap((file) => {
       const stamp = file.slice(name.length + 1, name.length + 24);
       const isOwn = file === nameOf(stamp) || file === `${nameOf(stamp)}.gz`;
@@ -82,18 +86,33 @@ export class Rotator {
     const newestFirst = [...new Set(stamps)].sort().reverse();
     const kept = newestFirst.slice(0, maxBackups).filter((stamp) => stamp >= oldest);
     for (const stamp of newestFirst.slice(kept.length)) {
-      for (const end of ['', '.gz']) await rm(join(dir, nameOf(stamp) + end), { force: true });
+      for (const end of ['', '.gz'])
+        await this.#volume.run(() => rm(join(dir, nameOf(stamp) + end), { force: true }));
     }
     for (const file of kept.map(nameOf)) {
-      if (isCompressed && files.includes(file)) await compress(join(dir, file));
+      if (isCompressed && files.includes(file)) await compress(this.#volume, join(dir, file));
     }
   }
 }
 
 /** After a crash, both files are there, and the next start compresses it again. */
-async function compress(path: string): Promise<void> {
-  const { mode } = await stat(path);
-  await pipeline(createReadStream(path), createGzip(), createWriteStream(`${path}.gz`, { mode }));
-  await chmod(`${path}.gz`, mode);
-  await rm(path);
+async function compress(volume: SideVolume, path: string): Promise<void> {
+  const { mode } = await volume.run(() => stat(path));
+  await volume.run(() => writeFile(`${path}.gz`, '', { mode }));
+  await pipeline(partsOf(volume, path), createGzip({ chunkSize: partBytes }), async (packed) => {
+    for await (const part of packed) await volume.run(() => appendFile(`${path}.gz`, part));
+  });
+  await volume.run(() => chmod(`${path}.gz`, mode).then(() => rm(path)));
+}
+
+/** Each read has a turn of its own, so that new lines do not wait for the whole file. */
+async function* partsOf(volume: SideVolume, path: string): AsyncIterable<Buffer> {
+  const file = await volume.run(() => open(path));
+  const read = () => volume.run(() => file.read(Buffer.allocUnsafe(partBytes), 0, partBytes));
+  try {
+    for (let part = await read(); part.bytesRead > 0; part = await read())
+      yield part.buffer.subarray(0, part.bytesRead);
+  } finally {
+    await volume.run(() => file.close());
+  }
 }

@@ -1,6 +1,7 @@
 /** Passwords as hashes by scrypt: the method, its cost, the salt and the key, with colons between. */
 
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
+import { briefLane, sideWork } from '../../../common/side-work.ts';
 import { bcryptHash, isBcrypt, isBcryptPassword, type OnStep } from './bcrypt.ts';
 
 const method = 'scrypt';
@@ -11,12 +12,14 @@ const costBits = 14;
 const keyBytes = 32;
 
 function derive(password: string, salt: Buffer, bits: number): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    scrypt(password.normalize('NFC'), salt, keyBytes, { N: 2 ** bits }, (error, key) => {
-      if (error) reject(error);
-      else resolve(key);
+  const hash = (): Promise<Buffer> =>
+    new Promise((resolve, reject) => {
+      scrypt(password.normalize('NFC'), salt, keyBytes, { N: 2 ** bits }, (error, key) => {
+        if (error) reject(error);
+        else resolve(key);
+      });
     });
-  });
+  return sideWork.run(briefLane, hash);
 }
 
 /** @param bcryptCost above 10, bcrypt takes longer than this scrypt, and is used instead */

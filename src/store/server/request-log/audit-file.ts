@@ -32,7 +32,7 @@ export function openAuditFile(path: string): Promise<OpenFile> {
 export class AuditFile extends LineFile {
   constructor({ file, clock, problems }: AuditFileOptions) {
     const report = (error: Error | null): void =>
-      problems.set('audit-log', error && problemOf(error, file.path));
+      problems.set('audit-log', error && problemOf(error, file.volume.path));
     super({ file, clock, report });
   }
 }

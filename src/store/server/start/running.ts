@@ -4,6 +4,7 @@
  * Each phase returns what later phases need, and tells the `Lifetime` how to close what it has opened.
  */
 
+import { closeLater } from '../log/line-file.ts';
 import type { Problems } from '../log/problems.ts';
 import { Lifetime } from './lifetime.ts';
 import {
@@ -44,7 +45,7 @@ export async function startMember(setup: Setup): Promise<Running> {
 
 async function runPhases(given: Setup, life: Lifetime): Promise<Running> {
   const { auditFile } = given;
-  if (auditFile !== null) life.atEnd('auditLog', () => auditFile.handle.close());
+  if (auditFile !== null) life.atEnd('auditLog', () => closeLater(auditFile));
   const files = smallFilesOf(given);
   const setup = { ...given, host: { ...given.host, files } };
   const monitors = createMonitors(setup);

@@ -22,6 +22,7 @@ export function createFileWatch({ flags, host, log, registry }: Setup, life: Lif
   let repairs = 0;
   const watch = new FileWatch({
     clock,
+    budget: host.sideWork,
     pace: flags.thresholds,
     diskOf: (folder) => host.disk(folder, undefined, true),
     files: host.damagedFiles(flags),

@@ -1,6 +1,6 @@
 /** Compares the names in a caller's certificate with its address, by etcd's rules. */
 
-import { lookup, lookupService } from 'node:dns/promises';
+import { addressesOf, nameOf } from '../../../common/host-names.ts';
 import { withoutZone } from '../../../common/socket-address.ts';
 import { isFor, type Names } from '../../x509/index.ts';
 
@@ -10,11 +10,6 @@ export interface Resolver {
   nameOf(address: string): Promise<string>;
 }
 
-const system: Resolver = {
-  addressesOf: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
-  nameOf: async (address) => (await lookupService(address, 0)).hostname,
-};
-
 /**
  * Whether a caller with this certificate may come from this IP address: the certificate names no host, or has the
  * address, or a name that leads to the address, or the name to which the address leads.
@@ -22,7 +17,7 @@ const system: Resolver = {
 export async function mayCallFrom(
   certificate: Names,
   caller: string,
-  resolver: Resolver = system,
+  resolver: Resolver = { addressesOf, nameOf },
 ): Promise<boolean> {
   const address = withoutZone(caller);
   const names = certificate.hosts;

@@ -1,7 +1,8 @@
 /** Loads a member's certificates when their files change, and reports what is wrong with them. */
 
-import { statSync } from 'node:fs';
+import { readFile, stat } from 'node:fs/promises';
 import { messageOf } from '../../../common/message-of.ts';
+import { Hanging, SideVolume } from '../../../common/side-volume.ts';
 import { systemRemedy } from '../../../common/system-remedy.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import type { Clock } from '../../../replica/index.ts';
@@ -22,7 +23,7 @@ export interface WatchedSide extends Place {
 
 export interface CertificateWatchOptions {
   readonly sides: readonly WatchedSide[];
-  readonly clock: Clock;
+  readonly clock: Pick<Clock, 'every'>;
   readonly log: Log;
   readonly problems: Problems;
 }
@@ -34,8 +35,8 @@ export function watchCertificates(options: CertificateWatchOptions): void {
   const { clock, log, problems } = options;
   const sides = options.sides.map((side) => new Side(side, log));
   let reported = new Map<string, Problem>();
-  const look = (): void => {
-    const unusable = sides.flatMap((side) => side.look());
+  const report = (): void => {
+    const unusable = sides.flatMap((side) => side.unusable());
     const found = certificateProblems(
       sides.flatMap(({ uses }) => uses),
       timeOfDayMs(),
@@ -49,8 +50,8 @@ export function watchCertificates(options: CertificateWatchOptions): void {
     }
     reported = found;
   };
-  look();
-  clock.every(lookMs, look);
+  report();
+  clock.every(lookMs, () => Promise.all(sides.map((side) => side.look())).then(report));
 }
 
 class Side {
@@ -59,6 +60,8 @@ class Side {
   readonly #place: Place;
   readonly #renew: (renewed: Certificates) => void;
   readonly #log: Log;
+  readonly #volumes: readonly SideVolume[];
+  #problem: Problem | null = null;
   /** The state of the files when they were last loaded. */
   #seen = '';
   #hasFailed = false;
@@ -70,13 +73,14 @@ class Side {
     this.#place = place;
     this.#renew = renew;
     this.#log = log;
+    this.#volumes = namesOf(place.files).map((file) => new SideVolume(file));
   }
 
-  /** Uses the files if they have changed. Returns those that cannot be used, each with its problem. */
-  look(): (readonly [file: string, problem: Problem])[] {
+  /** The files that cannot be used, each with its problem. */
+  unusable(): (readonly [file: string, problem: Problem])[] {
     const { files } = this.#place;
     const [first = ''] = namesOf(files);
-    const problem = this.#load();
+    const problem = this.#problem;
     const serials = this.#certificates.revocations?.serials;
     return [
       ...(problem === null ? [] : [[first, problem] as const]),
@@ -84,29 +88,43 @@ class Side {
     ];
   }
 
-  #load(): Problem | null {
-    const { files } = this.#place;
-    const hadFailed = this.#hasFailed;
+  /** Uses the files if they have changed. */
+  async look(): Promise<void> {
     try {
-      const now = stateOf(files);
+      const hanging = await this.#certificates.revocations?.refresh();
+      await this.#load();
+      if (hanging) throw hanging;
       this.#hasFailed = false;
-      if (now === this.#seen) return null;
-      const certificates = readCertificates(files, true);
-      if (JSON.stringify(certificates) !== JSON.stringify(this.#certificates)) {
-        this.#use(certificates);
-      }
-      this.#seen = now;
-      return null;
+      this.#problem = null;
     } catch (error) {
-      this.#hasFailed = true;
-      // A certificate and its key are not replaced at the same moment.
-      if (!hadFailed) return null;
-      const cause = messageOf(error);
       const remedy =
-        systemRemedy(error) ??
-        'put complete PEM files there, and the key that matches the certificate';
-      return { what: 'the earlier certificate stays in use', cause, remedy };
+        error instanceof Hanging
+          ? 'check that disk or file server'
+          : (systemRemedy(error) ??
+            'put complete PEM files there, and the key that matches the certificate');
+      // A certificate and its key are not replaced at the same moment.
+      if (this.#hasFailed)
+        this.#problem = {
+          what: 'the earlier certificate stays in use',
+          cause: messageOf(error),
+          remedy,
+        };
+      this.#hasFailed = true;
     }
+  }
+
+  async #load(): Promise<void> {
+    const stats = await Promise.all(this.#volumes.map((it) => it.call(() => stat(it.path))));
+    const now = stats.map(({ ino, mtimeMs, size }) => [ino, mtimeMs, size]).join();
+    if (now === this.#seen) return;
+    const texts = new Map<string, string>();
+    for (const volume of this.#volumes)
+      texts.set(volume.path, await volume.call(() => readFile(volume.path, 'utf8')));
+    const { revocations } = this.#certificates;
+    const certificates = readCertificates(this.#place.files, { texts, revocations });
+    if (JSON.stringify(certificates) !== JSON.stringify(this.#certificates))
+      this.#use(certificates);
+    this.#seen = now;
   }
 
   #use(certificates: Certificates): void {
@@ -124,10 +142,3 @@ class Side {
 
 const namesOf = ({ pair, callerPair, ca }: CertificateFiles): string[] =>
   [pair?.cert, pair?.key, callerPair?.cert, callerPair?.key, ca].flatMap((file) => file ?? []);
-
-/** @throws Error of the file system */
-const stateOf = (files: CertificateFiles): string =>
-  namesOf(files)
-    .map((file) => statSync(file))
-    .map(({ ino, mtimeMs, size }) => [ino, mtimeMs, size].join())
-    .join(' ');

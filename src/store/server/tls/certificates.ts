@@ -80,16 +80,29 @@ export interface Certificates extends Partial<Identity>, Protocol {
   readonly secureOptions: number;
 }
 
-/**
- * @param isRenewal whether the files have just changed. One that is cut off is refused, because it may still be written
- * @throws Error naming the file that cannot be used
- */
-export function readCertificates(files: CertificateFiles, isRenewal = false): Certificates {
+/** What a running member has read already, because its thread must not wait for a file. */
+export interface Renewal {
+  /** By file. One that is cut off is refused, because it may still be written. */
+  readonly texts: ReadonlyMap<string, string>;
+  readonly revocations: RevocationList | undefined;
+}
+
+/** When the certificate that was last read from a file expires, in seconds since 1970. */
+const ends = new Map<string, number>();
+
+/** When the first of these certificates expires, in seconds since 1970; 0 if none was read. */
+export function firstEnd(files: readonly string[]): number {
+  const known = files.flatMap((file) => ends.get(file) ?? []);
+  return known.length === 0 ? 0 : Math.min(...known);
+}
+
+/** @throws Error naming the file that cannot be used */
+export function readCertificates(files: CertificateFiles, renewal?: Renewal): Certificates {
   const { pair, callerPair, isDemanded, ca, crl, own } = files;
-  const read = readerOf(isRenewal);
+  const read = readerOf(renewal);
   const authorities =
     ca !== null ? read(ca, certificatesIn) : files.trustsSystem ? systemAuthorities() : [];
-  const revocations = crl === null ? null : new RevocationList(crl);
+  const revocations = crl === null ? null : (renewal?.revocations ?? new RevocationList(crl));
   const ciphers = withLevel(files.protocol.ciphers ?? DEFAULT_CIPHERS);
   const asCalled = pair && readPair(pair, ciphers, read);
   const asCaller = callerPair ? readPair(callerPair, ciphers, read) : asCalled;
@@ -115,11 +128,11 @@ export function readCertificates(files: CertificateFiles, isRenewal = false): Ce
 type Read = <Result>(file: string, take: (contents: string) => Result) => Result;
 
 const readerOf =
-  (isRenewal: boolean): Read =>
+  (renewal?: Renewal): Read =>
   (file, take) => {
     try {
-      const contents = readFileSync(file, 'utf8');
-      if (isRenewal && isCutOff(contents)) throw new Error('it ends within a block of PEM');
+      const contents = renewal?.texts.get(file) ?? readFileSync(file, 'utf8');
+      if (renewal && isCutOff(contents)) throw new Error('it ends within a block of PEM');
       return take(contents);
     } catch (error) {
       throw new Error(`cannot use ${file}: ${messageOf(error)}`, { cause: error });
@@ -144,6 +157,7 @@ function readPair(files: KeyPair, ciphers: string, read: Read): Identity {
   } catch (error) {
     throw unusable(own.signatureFault ?? `is refused by OpenSSL (${messageOf(error)})`);
   }
+  ends.set(files.cert, own.toMs / 1000);
   return { ...pair, chain };
 }
 

@@ -5,6 +5,7 @@ import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import type { Verifier } from '../../../transport/index.ts';
 import {
   type Certificate,
+  type Chain,
   type Fault,
   hostsOf,
   isFor,
@@ -40,19 +41,27 @@ export function verifierOf(
   });
   return {
     async ofCaller(socket) {
-      let own: Certificate | undefined;
-      const fault = shownChains.faultOf(socket, (shown) => {
-        [own] = shown;
-        return judgeCaller(shown, trust()).fault ?? nameFault(own, rules);
-      });
+      let chain: Chain | undefined;
+      const judge = (shown: Chain): Fault | null => {
+        chain = shown;
+        return judgeCaller(shown, trust()).fault ?? nameFault(shown[0], rules);
+      };
+      // The socket must be asked before anything is awaited.
+      let fault = shownChains.faultOf(socket, judge);
+      const address = rules.checksCallerAddress ? remoteHostOf(socket) : undefined;
+      const judgedBy = list?.serials;
+      await list?.refresh();
+      if (chain !== undefined && list?.serials !== judgedBy) fault = judge(chain);
+      const own = chain?.[0];
       if (fault?.kind === 'missing') return 'the caller has no certificate';
       if (fault !== null || own === undefined)
         return `the certificate of the caller ${fault?.text}`;
-      const address = rules.checksCallerAddress ? remoteHostOf(socket) : undefined;
       if (address === undefined || (await mayCallFrom(own.names, address))) return null;
       return `the certificate of the caller is not for the address ${address}, but for ${hostsOf(own)}`;
     },
     ofCalled(socket, host) {
+      // This verdict cannot wait, so a new list applies to the next attempt.
+      void list?.refresh();
       const called = rules.checksCalledHost ? host : null;
       const fault = shownChains.faultOf(
         socket,

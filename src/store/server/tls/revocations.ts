@@ -1,43 +1,57 @@
 /** A file with revoked certificates (RFC 5280, section 5). It may be replaced at any time. */
 
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
+import { readFile, stat } from 'node:fs/promises';
 import { messageOf } from '../../../common/message-of.ts';
+import { Hanging, SideVolume } from '../../../common/side-volume.ts';
 import { type Revoked, revokedIn } from '../../x509/index.ts';
 
 export class RevocationList {
-  readonly #file: string;
+  readonly #volume: SideVolume;
   #seen = '';
-  #serials: Revoked | Error = new Map();
+  #serials: Revoked | Error;
 
   constructor(file: string) {
-    this.#file = file;
+    this.#volume = new SideVolume(file);
+    this.#serials = this.#parse(() => readFileSync(file));
   }
 
-  /** The serial numbers that the file has now, as in a `Certificate`, or why it cannot be used. */
+  /** The serial numbers that the file had when it was last read, as in a `Certificate`, or why it cannot be used. */
   get serials(): Revoked | Error {
-    try {
-      const { ino, ctimeMs, size } = statSync(this.#file);
-      const now = [ino, ctimeMs, size].join();
-      if (now === this.#seen) return this.#serials;
-      const contents = readFileSync(this.#file);
-      this.#seen = now;
-      this.#serials = this.#parse(contents);
-      return this.#serials;
-    } catch (error) {
-      // A failure of the file system may pass while the file stays the same.
-      return this.#fault(error);
-    }
+    return this.#serials;
   }
 
-  #parse(contents: Buffer): Revoked | Error {
+  /** Reads the file if it has changed. While its volume hangs, the last list stays, and this resolves to the reason. */
+  async refresh(): Promise<Hanging | null> {
     try {
-      return revokedIn(contents);
+      await this.#volume.call(() => this.#read());
+    } catch (error) {
+      if (error instanceof Hanging) return error;
+      // A failure of the file system may pass while the file stays the same.
+      this.#seen = '';
+      this.#serials = this.#fault(error);
+    }
+    return null;
+  }
+
+  async #read(): Promise<void> {
+    const { ino, ctimeMs, size } = await stat(this.#volume.path);
+    const now = [ino, ctimeMs, size].join();
+    if (now === this.#seen) return;
+    const contents = await readFile(this.#volume.path);
+    this.#seen = now;
+    this.#serials = this.#parse(() => contents);
+  }
+
+  #parse(read: () => Buffer): Revoked | Error {
+    try {
+      return revokedIn(read());
     } catch (error) {
       return this.#fault(error);
     }
   }
 
   #fault(cause: unknown): Error {
-    return new Error(`cannot use ${this.#file}: ${messageOf(cause)}`, { cause });
+    return new Error(`cannot use ${this.#volume.path}: ${messageOf(cause)}`, { cause });
   }
 }

@@ -248,13 +248,14 @@ test('a directory that hangs ends the backup, and gets no more calls until it an
     spare: () =>
       new Promise((resolve) => {
         answers.push(resolve);
-        setImmediate(() => all.leaveCallsHanging());
+        all.isHanging = true;
       }),
   });
   await all.pass(8 * minute);
   assert.match(`${problems.get('backup-failed')?.cause}`, /has not answered for more than 30/);
   assert.equal(answers.length, 1);
   traits.spare = async () => 1e9;
+  all.isHanging = false;
   answers[0]?.(1e9);
   await all.pass(minute);
   assert.deepEqual([all.numbers, all.names().length, [...problems]], [[1], 1, []]);

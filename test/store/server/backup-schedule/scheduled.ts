@@ -54,17 +54,14 @@ export class Schedules {
   readonly directory: string = join(this.root, 'some', 'backups');
   /** The node of each backup that was begun. */
   readonly authors: string[] = [];
+  /** Lets time pass, although the calls that are open have not returned. */
+  isHanging = false;
   readonly #clock = new VirtualClock();
   /** The deadlines of the open calls of the file system. Time stands still meanwhile. */
   readonly #calls = new Set<object>();
 
   constructor(t: TestContext) {
     t.after(() => rmSync(this.root, { recursive: true }));
-  }
-
-  /** Lets time pass, although the calls that are open have not returned. */
-  leaveCallsHanging(): void {
-    this.#calls.clear();
   }
 
   start(changes: Partial<Traits> = {}): Scheduled {
@@ -133,7 +130,7 @@ export class Schedules {
     const endMs = this.#clock.now() + ms;
     do {
       do await nextTurn();
-      while (this.#calls.size > 0);
+      while (this.#calls.size > 0 && !this.isHanging);
     } while (this.#clock.runNext(endMs));
   }
 

@@ -51,8 +51,18 @@ function watched(t: TestContext, first: Pair, authorities = root.cert) {
   const urls = ['https://db.example:1', 'https://[::1]:1', 'https://0.0.0.0:1', 'http://other:1'];
   const certificates = readCertificates(clientTls);
   const renew = (): void => {};
+  // Time stands still while real files are read.
+  let look = (): unknown => null;
+  const every = (_: number, action: () => void) => {
+    look = action;
+    return () => {};
+  };
+  const advance = async (ms: number): Promise<void> => {
+    for (let at = 0; at < ms; at += 5000) await world.clock.advance(5000).then(look);
+  };
   watchCertificates({
     ...world,
+    clock: { every },
     sides: [
       { side: 'peer', files: peerTls, urls: [], certificates: readCertificates(peerTls), renew },
       { side: 'client', files: clientTls, urls, certificates, renew },
@@ -61,6 +71,7 @@ function watched(t: TestContext, first: Pair, authorities = root.cert) {
   const textAbout = (file: string) => (): string => world.textOf(`certificate:${file}`);
   return {
     ...world,
+    clock: { advance },
     certificates,
     write,
     key,

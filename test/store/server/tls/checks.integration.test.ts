@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
@@ -103,6 +104,20 @@ test('a revoked client is refused as soon as the list has it, and all are while 
   rmSync(file);
   assert.equal(await call(good), null);
   assert.match(textOf('client-tls:revocation-list'), /repair/);
+});
+
+test('the last list stays in use while its file hangs', async (t) => {
+  const file = written('hanging.crl', listsBad);
+  const { call } = await clientPort(t, [`--client-crl-file=${file}`]);
+  rmSync(file);
+  // A read of a pipe waits for a writer.
+  execFileSync('mkfifo', [file]);
+  const outcomes = [await call(good), await call(bad)];
+  const pipe = openSync(file, 'w');
+  renameSync(written('next.crl', root.revoke()), file);
+  closeSync(pipe);
+  assert.deepEqual(outcomes.map(Boolean), [true, false]);
+  while (!(await call(bad)));
 });
 
 test('a revoked authority revokes its clients, also in a session that they resume', async (t) => {

@@ -83,7 +83,7 @@ test('a running member does not use files that are empty, cut off, or do not bel
         'client',
         flagsOf('client', { certFile: file('cert'), keyFile: file('key') }, file('ca')),
       ),
-      true,
+      { texts: new Map(), revocations: undefined },
     );
   };
   read({});

@@ -1,0 +1,111 @@
+/**
+ * Resolves host names, so that a name that gets no answer delays no other.
+ *
+ * The system's resolver is asked first, because it knows all sources of names. But it needs a thread, so its lookups
+ * wait for each other. When one is late, /etc/hosts and DNS are also asked directly, which needs no thread.
+ */
+
+import dns, { type LookupAddress } from 'node:dns';
+import { readFileSync } from 'node:fs';
+import { isIP, type LookupFunction } from 'node:net';
+import { promisify } from 'node:util';
+import { namesLane, type SideWork, sideWork } from './side-work.ts';
+import { systemTimers, type Timers } from './timers.ts';
+
+type Ask = () => Promise<readonly string[]>;
+
+/** The system's resolver is late after this time, in milliseconds. */
+const lateMs = 100;
+
+export class Lookups {
+  readonly #budget: SideWork;
+  readonly #clock: Timers;
+  /** Attempts share the lookup that is under way. Otherwise a slow name server would get an ever longer queue. */
+  readonly #running = new Map<string, ReturnType<Ask>>();
+  /** An answer may come too late for its attempt, so it is used for as long as it has taken. */
+  readonly #found = new Map<string, { untilMs: number; answer: readonly string[] }>();
+
+  constructor(budget: SideWork, clock: Timers) {
+    this.#budget = budget;
+    this.#clock = clock;
+  }
+
+  /** Resolves to the first answer. Only the system decides that there is none. */
+  async find(key: string, system: Ask, direct: Ask): ReturnType<Ask> {
+    const sinceMs = this.#clock.now();
+    for (const [it, { untilMs }] of this.#found) if (untilMs <= sinceMs) this.#found.delete(it);
+    const known = this.#found.get(key);
+    if (known !== undefined) return known.answer;
+    const running =
+      this.#running.get(key) ??
+      this.#budget.run(namesLane, system).finally(() => this.#running.delete(key));
+    this.#running.set(key, running);
+    const answer = await new Promise<readonly string[]>((resolve, reject) => {
+      const cancel = this.#clock.after(lateMs, async () => {
+        const found = await direct().catch(() => []);
+        if (found.length > 0) resolve(found);
+      });
+      running.finally(cancel).then(resolve, reject);
+    });
+    if (!this.#found.has(key))
+      this.#found.set(key, { untilMs: 2 * this.#clock.now() - sinceMs, answer });
+    return answer;
+  }
+}
+
+const lookups = new Lookups(sideWork, systemTimers);
+
+/** The IP addresses of a host. Rejects as `dns.lookup` does, and takes its `hints`. */
+export function addressesOf(host: string, hints = 0): ReturnType<Ask> {
+  const system: Ask = async () =>
+    (await promisify(dns.lookup)(host, { all: true, hints })).map(({ address }) => address);
+  return lookups.find(`${host} ${hints}`, system, () => askDirectly(host));
+}
+
+/** The name of an IP address. Rejects as `dns.lookupService` does. */
+export async function nameOf(address: string): Promise<string> {
+  const system: Ask = async () => [(await dns.promises.lookupService(address, 0)).hostname];
+  const [name = ''] = await lookups.find(address, system, () => newResolver().reverse(address));
+  return name;
+}
+
+/** For the options of `net.connect`. */
+export const lookup: LookupFunction = (host, { all, hints }, callback) => {
+  const withFamily = (address: string): LookupAddress => ({ address, family: isIP(address) });
+  addressesOf(host, hints).then(
+    ([first = '', ...rest]) =>
+      all ? callback(null, [first, ...rest].map(withFamily)) : callback(null, first, isIP(first)),
+    (error) => callback(error, ''),
+  );
+};
+
+/** Each question has its own, because a resolver reads resolv.conf only once. */
+const newResolver = () => new dns.promises.Resolver({ timeout: 5000, tries: 1 });
+
+async function askDirectly(host: string): Promise<string[]> {
+  const lines = readFileSync('/etc/hosts', 'utf8').replace(/#.*/g, '').split('\n');
+  const listed = lines.flatMap((line) => {
+    const [address = '', ...names] = line.toLowerCase().trim().split(/\s+/);
+    return isIP(address) !== 0 && names.includes(host.toLowerCase()) ? address : [];
+  });
+  if (listed.length > 0 || host === 'localhost') return listed;
+  const resolver = newResolver();
+  for (const name of searched(host, readFileSync('/etc/resolv.conf', 'utf8'))) {
+    const answers = await Promise.allSettled([resolver.resolve4(name), resolver.resolve6(name)]);
+    const isAbsent = answers.every(
+      (it) => it.status === 'rejected' && [dns.NOTFOUND, dns.NODATA].includes(it.reason.code),
+    );
+    // After silence, the next domain might have another host of this name.
+    if (!isAbsent) return answers.flatMap((it) => (it.status === 'fulfilled' ? it.value : []));
+  }
+  return [];
+}
+
+/** The names to try, in order (resolv.conf(5)). Only the system's resolver does this by itself. */
+export function searched(name: string, settings: string): string[] {
+  if (name.endsWith('.')) return [name];
+  const list = [...settings.matchAll(/^(?:search|domain)\s+(.*)/gm)].at(-1)?.[1] ?? '';
+  const longer = (list.match(/\S*[^\s.]/g) ?? []).map((domain) => `${name}.${domain}`);
+  const leastDots = Number(/^options.*\bndots:(\d+)/m.exec(settings)?.[1] ?? 1);
+  return name.split('.').length > leastDots ? [name, ...longer] : [...longer, name];
+}

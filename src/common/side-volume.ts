@@ -1,0 +1,93 @@
+/** The volume of backups, a log file or a certificate. It may be on a network, and hang for ever. */
+
+import { createHash } from 'node:crypto';
+import { stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { type Lane, type SideWork, sideWork, volumeLane } from './side-work.ts';
+import { systemTimers, type Timers } from './timers.ts';
+
+/** A call of the file system has not returned in time. */
+export class Hanging extends Error {
+  override readonly name: string = 'Hanging';
+}
+
+export interface SideVolumeOptions {
+  /** The deadline of `call`, in milliseconds. */
+  readonly limitMs: number;
+  readonly clock: Timers;
+  readonly budget: SideWork;
+  readonly deviceOf: (path: string) => Promise<number>;
+}
+
+/** The device of a path is checked again after this time, because a volume may be mounted later. In milliseconds. */
+const deviceMs = 10_000;
+
+/** A file that does not exist yet will be on the device of its directory. */
+async function deviceOf(path: string): Promise<number> {
+  const found = await stat(path).catch(() => null);
+  return found?.dev ?? (dirname(path) === path ? 0 : deviceOf(dirname(path)));
+}
+
+const laneOf = (name: string | number): Lane =>
+  volumeLane(createHash('sha256').update(`${name}`).digest().readUInt32BE() || 1);
+
+export class SideVolume {
+  readonly path: string;
+  readonly #options: SideVolumeOptions;
+  /** All paths on a device have one lane. A path has its own until its device is known. */
+  #lane: Lane;
+  #locating: Promise<void> | null = null;
+  #locatedMs = Number.NEGATIVE_INFINITY;
+  #lateCalls = 0;
+
+  constructor(path: string, options: Partial<SideVolumeOptions> = {}) {
+    this.path = path;
+    this.#options = { limitMs: 3000, clock: systemTimers, budget: sideWork, deviceOf, ...options };
+    this.#lane = laneOf(path);
+  }
+
+  /** Runs work in its turn, however long that takes: see `SideWork.run`. */
+  async run<Result>(work: () => Promise<Result>): Promise<Result> {
+    const { budget, clock, deviceOf } = this.#options;
+    if (clock.now() - this.#locatedMs >= deviceMs) {
+      this.#locating ??= budget.run(this.#lane, async () => {
+        this.#lane = laneOf(await deviceOf(this.path));
+        this.#locatedMs = clock.now();
+        this.#locating = null;
+      });
+      await this.#locating;
+    }
+    return budget.run(this.#lane, work);
+  }
+
+  /** Like `run`, with a deadline, after which the work does not begin. @throws Hanging */
+  call<Result>(work: () => Promise<Result>): Promise<Result> {
+    return this.inTime(() =>
+      this.run(() => (this.#lateCalls > 0 ? Promise.reject(this.hanging()) : work())),
+    );
+  }
+
+  /** Waits for work of `run`. @throws Hanging after the deadline, and at once while earlier work is late */
+  async inTime<Result>(begin: () => Promise<Result>): Promise<Result> {
+    if (this.#lateCalls > 0) throw this.hanging();
+    const running = begin();
+    return new Promise((resolve, reject) => {
+      const cancel = this.#options.clock.after(this.#options.limitMs, () => {
+        this.#lateCalls++;
+        void Promise.allSettled([running]).then(() => this.#lateCalls--);
+        reject(this.hanging());
+      });
+      running.finally(cancel).then(resolve, reject);
+    });
+  }
+
+  /** The reason why work is late. */
+  hanging(): Hanging {
+    const { budget, limitMs } = this.#options;
+    const what =
+      budget.heldBy(this.#lane) > 0
+        ? `the volume of ${this.path} has not answered`
+        : `${this.path} has waited for other volumes that hang`;
+    return new Hanging(`${what} for more than ${limitMs / 1000} seconds`);
+  }
+}

@@ -1,0 +1,148 @@
+/**
+ * The budget of side work: backups, log files, certificates, name lookups, passwords and the scrub.
+ *
+ * Node.js has one pool of four threads for a process and all its workers, and Raft's log writes through it. A call that
+ * hangs keeps its thread, and cannot be cancelled. The pool gets its size at its first use, before this code is loaded.
+ * So each call of side work needs one of three slots, and the fourth thread stays free:
+ *
+ * | work                 | slots   | at a time         | may take                   |
+ * |----------------------|---------|-------------------|----------------------------|
+ * | a side volume        | 0, 1    | one call a volume | for ever                   |
+ * | name lookups         | 2       | one               | the timeout of resolv.conf |
+ * | passwords, the scrub | 0, 1, 2 | any               | a moment                   |
+ *
+ * So one volume that hangs delays no other work, and any number of them delay only other side volumes.
+ */
+
+import { threadId, workerData } from 'node:worker_threads';
+import { systemTimers, type Timers } from './timers.ts';
+
+export interface Lane {
+  readonly slots: readonly number[];
+  /** Calls with the same id run one at a time. An unsigned integer of 32 bits; 0 for no such limit. */
+  readonly id: number;
+}
+
+export const namesLane: Lane = { slots: [2], id: 0 };
+export const briefLane: Lane = { slots: [2, 1, 0], id: 0 };
+export const volumeLane = (id: number): Lane => ({ slots: [0, 1], id });
+
+/** A slot's cell is 0, or has its thread in the upper half and the id of its lane in the lower. Two more cells follow. */
+export const newCells = (): BigUint64Array => new BigUint64Array(new SharedArrayBuffer(5 * 8));
+const cell = { hasWorkers: 3, lastWaiter: 4 } as const;
+const markOf = (thread: number): bigint => BigInt(thread + 1) << 32n;
+
+/** How often a thread looks whether another one has freed a slot, in milliseconds. */
+const pollMs = 2;
+
+/** The budget, as one JavaScript thread sees it. */
+export class SideWork {
+  readonly #timers: Timers;
+  readonly #cells: BigUint64Array;
+  readonly #mark: bigint;
+  /** The oldest is first. */
+  readonly #waiting = new Set<{ readonly lane: Lane; readonly begin: (slot: number) => void }>();
+  #cancelPoll = (): void => {};
+  #isYielding = false;
+
+  /** @param cells the same for all threads of a process */
+  constructor(timers: Timers, cells: BigUint64Array = newCells(), thread = 0) {
+    this.#timers = timers;
+    this.#cells = cells;
+    this.#mark = markOf(thread);
+    if (thread !== 0) Atomics.store(cells, cell.hasWorkers, 1n);
+  }
+
+  /** @param work must use one thread of the pool at a time, and must not wait for other side work */
+  async run<Result>(lane: Lane, work: () => Promise<Result>): Promise<Result> {
+    const slot = await new Promise<number>((begin) => {
+      this.#waiting.add({ lane, begin });
+      this.#admit();
+    });
+    try {
+      return await work();
+    } finally {
+      Atomics.store(this.#cells, slot, 0n);
+      const waiter = Atomics.exchange(this.#cells, cell.lastWaiter, 0n);
+      // A busy thread would take its slot again before any other looks.
+      this.#isYielding ||= waiter !== 0n && waiter !== this.#mark;
+      if (this.#isYielding) this.#pollAfter(2 * pollMs);
+      else this.#admit();
+    }
+  }
+
+  /** Runs each step of a check of the scrub as brief work. */
+  async *steps<Step>(source: AsyncIterable<Step>): AsyncIterable<Step> {
+    const steps = source[Symbol.asyncIterator]();
+    const next = () => this.run(briefLane, () => steps.next());
+    try {
+      for (let step = await next(); !step.done; step = await next()) yield step.value;
+    } finally {
+      await steps.return?.();
+    }
+  }
+
+  /** How many slots the calls of a lane with an id have, in all threads. */
+  heldBy({ slots, id }: Lane): number {
+    const idAt = (slot: number): bigint => BigInt.asUintN(32, Atomics.load(this.#cells, slot));
+    return id === 0 ? 0 : slots.filter((slot) => idAt(slot) === BigInt(id)).length;
+  }
+
+  /** The slots that a thread has. */
+  slotsOf(thread: number): number[] {
+    const markAt = (slot: number): bigint => (Atomics.load(this.#cells, slot) >> 32n) << 32n;
+    return briefLane.slots.filter((slot) => markAt(slot) === markOf(thread));
+  }
+
+  /** Frees the slots of a worker that has ended. */
+  releaseAll(thread: number): void {
+    for (const slot of this.slotsOf(thread)) Atomics.store(this.#cells, slot, 0n);
+  }
+
+  #admit(): void {
+    if (this.#isYielding) return;
+    const full = new Set<Lane>();
+    for (const call of this.#waiting) {
+      const slot = full.has(call.lane) ? null : this.#take(call.lane);
+      if (slot === null) {
+        full.add(call.lane);
+      } else {
+        this.#waiting.delete(call);
+        call.begin(slot);
+      }
+    }
+    if (full.size === 0 || Atomics.load(this.#cells, cell.hasWorkers) === 0n) return;
+    Atomics.store(this.#cells, cell.lastWaiter, this.#mark);
+    this.#pollAfter(pollMs);
+  }
+
+  #take(lane: Lane): number | null {
+    const own = this.#mark | BigInt(lane.id);
+    const slot = lane.slots.find((it) => Atomics.compareExchange(this.#cells, it, 0n, own) === 0n);
+    if (slot === undefined) return null;
+    // The check comes second, so that two threads cannot both pass it.
+    if (this.heldBy(lane) <= 1) return slot;
+    Atomics.store(this.#cells, slot, 0n);
+    return null;
+  }
+
+  #pollAfter(ms: number): void {
+    this.#cancelPoll();
+    this.#cancelPoll = this.#timers.after(ms, () => {
+      this.#isYielding = false;
+      this.#admit();
+    });
+  }
+}
+
+/** To be spread into the `workerData` of a member. */
+export const sharedBudget: { readonly raftwrightSideWork: BigUint64Array } = {
+  raftwrightSideWork: workerData?.raftwrightSideWork ?? newCells(),
+};
+
+/** The budget of this process. Only the workers of members share it, because their slots are freed when they end. */
+export const sideWork: SideWork = new SideWork(
+  systemTimers,
+  sharedBudget.raftwrightSideWork,
+  threadId,
+);

@@ -1,0 +1,59 @@
+/** Attempts to connect while a name server is slow or silent. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Lookups } from '../../src/common/host-names.ts';
+import { SideWork } from '../../src/common/side-work.ts';
+import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+
+/** The system takes five seconds, and knows only `slow`. DNS knows only `near`. */
+function slowServer() {
+  const clock = new VirtualClock();
+  const asked: string[] = [];
+  const answers: string[] = [];
+  const lookups = new Lookups(new SideWork(clock), clock);
+  const attempt = (host: string): void => {
+    const system = async (): Promise<string[]> => {
+      asked.push(host);
+      await new Promise<void>((resolve) => clock.after(5000, resolve));
+      if (host !== 'slow') throw new Error('not found');
+      return ['10.0.0.1'];
+    };
+    lookups
+      .find(host, system, async () => (host === 'near' ? ['10.0.0.2'] : []))
+      .then(
+        (found) => answers.push(...found),
+        (error) => answers.push(error.message),
+      );
+  };
+  return { clock, asked, answers, attempt };
+}
+
+test('attempts share the lookup of their name, and a failure is not remembered', async () => {
+  const { clock, asked, answers, attempt } = slowServer();
+  for (const host of ['a', 'a', 'b']) attempt(host);
+  await clock.advance(5000);
+  assert.deepEqual(answers, ['not found', 'not found']);
+  attempt('a');
+  await clock.advance(20_000);
+  assert.deepEqual(asked, ['a', 'b', 'a']);
+});
+
+test('an address that came too late serves the next attempt, but a name can still move', async () => {
+  const { clock, asked, answers, attempt } = slowServer();
+  attempt('slow');
+  await clock.advance(9999);
+  attempt('slow');
+  await clock.advance(1);
+  assert.deepEqual([answers, asked.length], [['10.0.0.1', '10.0.0.1'], 1]);
+  attempt('slow');
+  await clock.advance(0);
+  assert.equal(asked.length, 2);
+});
+
+test('silent names take one thread, and a name behind them is found without one', async () => {
+  const { clock, asked, answers, attempt } = slowServer();
+  for (const host of ['a', 'b', 'c', 'near']) attempt(host);
+  await clock.advance(100);
+  assert.deepEqual([asked, answers], [['a'], ['10.0.0.2']]);
+});

@@ -7,29 +7,25 @@ import {
   requestOp,
   txnRequest,
 } from '../../store/api/kv.ts';
-import {
-  alarmRequest,
-  alarmResponse,
-  hashKvRequest,
-  hashKvResponse,
-} from '../../store/api/maintenance.ts';
+import { hashKvRequest, hashKvResponse } from '../../store/api/maintenance.ts';
 import { watchCreateRequest } from '../../store/api/watch.ts';
 import { everything } from '../../store/mvcc/ordered-map.ts';
 import { commandKinds } from '../../store/server/machine/commands.ts';
 import { EngineVersions } from '../../store/server/state/engine-versions.ts';
-import { Client, type Scene } from './client.ts';
+import { type Attempt, attemptAt } from './attempt.ts';
+import type { Scene } from './client.ts';
 import type { Cluster } from './cluster.ts';
-import { Connection } from './connection.ts';
 import { Dice } from './dice.ts';
 import type { Machine } from './machine.ts';
 import { aftermathMs, transferMs } from './network.ts';
 import { type Answer, compaction, type Operation, put, range, transaction } from './operations.ts';
-import { askStatus, disarm, plainCall } from './other-calls.ts';
+import { addMember, askStatus, disarm, hasNoAlarm, plainCall } from './other-calls.ts';
 import { hasNetwork } from './plan.ts';
+import { Recovery } from './recovery.ts';
 import { clear, clearAndPut, clearWithLeases, keepRelieving } from './relief.ts';
 import { Trial } from './trial.ts';
 import { WatchStream } from './watch-stream.ts';
-import { allKeys as all, asRoot, type Workload } from './workload.ts';
+import { allKeys as all, type Workload } from './workload.ts';
 import { show } from './world.ts';
 
 /** The response of an operation, in which these fields are not compared. */
@@ -42,9 +38,6 @@ const ignoring = <Response extends Answer>(
 });
 
 const defragmentation = plainCall('Maintenance/Defragment', new Uint8Array(0), headerResponse);
-
-/** Some calls at a member. Resolves to whether they have succeeded. */
-type Attempt = (root: Client) => Promise<boolean>;
 
 export class Audit {
   readonly #scene: Scene;
@@ -65,7 +58,8 @@ export class Audit {
     world.calmDown();
     this.#cluster.heal();
     if (plan.capacities !== null) {
-      const clearAt = (machine: Machine) => this.#attempt(machine, 'the relief', clearAndPut);
+      const clearAt = (machine: Machine) =>
+        attemptAt(this.#scene, machine, 'the relief', clearAndPut);
       keepRelieving(world, this.#cluster, clearAt).catch((error) => world.noteThrown(error));
     }
     this.#releaseLocks().catch((error) => world.noteThrown(error));
@@ -86,6 +80,7 @@ export class Audit {
     for (const machine of this.#cluster.machines) machine.kill(this.#dice.chance(0.5));
     this.#cluster.heal();
     await this.#checkMembers();
+    if (plan.passingFaults.length > 0) await this.#tryPassingFaults();
     if (plan.capacities === null) await this.#spoilCounts();
     else await this.#takeLastByte();
     await this.#makeRoom();
@@ -101,8 +96,11 @@ export class Audit {
     const { locks } = this.#workload;
     const dice = new Dice(this.#scene.plan.seed + 3);
     while (locks.isWaiting) {
-      await this.#attempt(dice.one(this.#cluster.machines), 'the release of locks', (root) =>
-        locks.release(root),
+      await attemptAt(
+        this.#scene,
+        dice.one(this.#cluster.machines),
+        'the release of locks',
+        (root) => locks.release(root),
       );
       await world.sleep(100);
     }
@@ -124,24 +122,13 @@ export class Audit {
     world.break('the cluster comes to rest', what());
   }
 
-  /** False if the member takes no calls. */
-  async #attempt({ life }: Machine, what: string, attempt: Attempt): Promise<boolean> {
-    if (!life?.offer || !life.isReady) return false;
-    const connection = new Connection(life, life.offer, 1e9);
-    const caller = this.#scene.plan.hasUsers ? asRoot : null;
-    const isDone =
-      connection.isOpen && (await attempt(new Client(this.#scene, connection, caller, what)));
-    connection.destroy();
-    return isDone;
-  }
-
   /** Repeats an attempt at a member, until it succeeds. */
   async #at(machine: Machine, what: string, attempt: Attempt): Promise<void> {
     const { world } = this.#scene;
     let isDone = false;
     let cancel = (): void => {};
     const tryNow = async (): Promise<void> => {
-      isDone = await this.#attempt(machine, what, attempt);
+      isDone = await attemptAt(this.#scene, machine, what, attempt);
       if (!isDone) cancel = world.clock.after(100, begin);
     };
     const begin = (): void => void tryNow().catch((error: unknown) => world.noteThrown(error));
@@ -169,18 +156,31 @@ export class Audit {
       () => lacking().length === 0,
       () => `${lacking()[0]?.name} does not become whole`,
     );
-    const listing = plainCall(
-      'Maintenance/Alarm',
-      alarmRequest.encode({ alarm: 2 }),
-      alarmResponse,
-    );
     for (const machine of machines)
-      await this.#at(
-        machine,
-        'the alarm CORRUPT',
-        async (root) => (await root.call(listing)).answer?.alarms.length === 0,
-      );
+      await this.#at(machine, 'the alarm CORRUPT', (root) => hasNoAlarm(root, 2));
     if (machines.every(({ health }) => health.hasHealed)) world.reach('all members have healed');
+  }
+
+  async #tryPassingFaults(): Promise<void> {
+    const { passingFaults, founders, seed } = this.#scene.plan;
+    const { machines, spare } = this.#cluster;
+    const needsLearner = passingFaults.some((it) => 'target' in it && it.target === 'learner');
+    // A step may have added the spare without getting an answer.
+    await this.#at(machines[0] as Machine, 'the last member', async (root) => {
+      const { voters, learners } = root.connection.offer.member.replica.status().membership;
+      const isAdded = voters.length + learners.length > founders;
+      if (isAdded && !machines.includes(spare)) this.#cluster.startSpare();
+      if (isAdded || !needsLearner) return true;
+      spare.isVoter = false;
+      await addMember(root, spare.peerUrl, true);
+      return false;
+    });
+    const recovery = new Recovery(this.#scene, this.#cluster, new Dice(seed + 4));
+    for (const fault of passingFaults) {
+      await recovery.try(fault);
+      for (const machine of machines) await this.#at(machine, 'its alarms', hasNoAlarm);
+    }
+    await this.#checkMembers();
   }
 
   /** Nothing need work after a majority was damaged. But whatever the members do must be right, also after a restart. */

@@ -6,16 +6,16 @@ import { Copies } from './copies.ts';
 import { Dice } from './dice.ts';
 import { Elections } from './elections.ts';
 import type { Ledger } from './ledger.ts';
-import { Machine, peerUrlOf } from './machine.ts';
+import { Machine } from './machine.ts';
 import { aftermathMs, linkName } from './network.ts';
 import { hasNetwork, nameOf, type Plan } from './plan.ts';
 import { Troubles } from './troubles.ts';
 import type { World } from './world.ts';
 
-const clusterOf = (machines: readonly { readonly name: string }[]): string =>
-  `--initial-cluster=${machines.map(({ name }) => `${name}=${peerUrlOf(name)}`)}`;
+const clusterOf = (machines: readonly Machine[]): string =>
+  `--initial-cluster=${machines.map(({ name, peerUrl }) => `${name}=${peerUrl}`)}`;
 
-const nameAt = (address: string): string => address.replace(/^tcp:\/\/|:\d+$/g, '');
+const nameAt = (address: string): string => address.replace(/^tcp:\/\/|(\.new)*:\d+$/g, '');
 
 export class Cluster {
   /** Those that are meant to run. */
@@ -23,10 +23,10 @@ export class Cluster {
   /** It runs only when a client has added it. */
   readonly spare: Machine;
   readonly troubles: Troubles;
+  readonly elections: Elections;
   readonly #world: World;
   readonly #plan: Plan;
   readonly #hosts: Hosts;
-  readonly #elections: Elections;
   /** What ends each fault that lasts. */
   readonly #endings = new Set<() => void>();
   readonly #sentBytes = new Map<string, number>();
@@ -37,7 +37,7 @@ export class Cluster {
     this.#world = world;
     this.#plan = plan;
     this.troubles = new Troubles(world.clock, aftermathMs(plan.network));
-    this.#elections = new Elections(world, this.troubles);
+    this.elections = new Elections(world, this.troubles);
     // With the tiny thresholds of other seeds, members drop large things on purpose.
     const copies = hasNetwork(plan) ? new Copies(world) : null;
     this.#hosts = new Hosts(world.clock, dice.random, plan.latencyMs, {
@@ -64,8 +64,7 @@ export class Cluster {
         onEffects: (effects) => {
           ledger.follow(effects);
           for (const effect of effects)
-            if (effect.kind === 'roleChange')
-              this.#elections.follow(machine, effect, this.machines);
+            if (effect.kind === 'roleChange') this.elections.follow(machine, effect, this.machines);
         },
       });
       machine.volume.capacityBytes = plan.capacities?.[at] ?? machine.volume.capacityBytes;
@@ -83,7 +82,7 @@ export class Cluster {
 
   /** Null during an election. */
   get leader(): Machine | null {
-    return this.#elections.leader;
+    return this.elections.leader;
   }
 
   /** The size of all messages that were sent to a machine. */
@@ -138,14 +137,16 @@ export class Cluster {
     this.#afterAWhile(dice, () => machine.start());
   }
 
-  /** As by SIGTERM. The machine starts it again. */
   stop(dice: Dice): void {
-    const { name, life } = dice.one(this.machines);
-    if (!life?.isReady) return;
-    this.#world.tell(`${name} is told to stop`);
-    life.isStopping = true;
-    life.closers.add(this.troubles.begin(name));
-    life.clock.perform(() => void life.running?.stop());
+    dice.one(this.machines).stop();
+  }
+
+  /** Gives a stopped member a new address. The others have it in their flags from their next start on. */
+  move(machine: Machine, peerUrl: string): void {
+    this.#world.tell(`${machine.name} moves to ${peerUrl}`);
+    for (const each of [...this.machines, this.spare])
+      each.ownFlags = each.ownFlags.map((flag) => flag.replace(machine.peerUrl, peerUrl));
+    machine.peerUrl = peerUrl;
   }
 
   pause(dice: Dice): void {
@@ -179,17 +180,15 @@ export class Cluster {
     const machine = dice.one(this.machines);
     const fault = dice.one(['full', 'diskFailure', 'syncFailure', 'readFailure'] as const);
     if (fault === 'full') return this.#afterAWhile(dice, this.fillDisk(machine, dice.chance(0.3)));
-    // Reads that fail again and again are damage.
-    if (fault === 'readFailure' && !this.mayLose(machine)) return;
-    if (fault === 'readFailure') machine.health.isWhole = false;
-    const part = fault === 'readFailure' || dice.chance(0.7) ? 'tables' : 'log';
-    const disk = machine.volume[part];
-    this.#world.tell(`the disk with the ${part} of ${machine.name} has a fault: ${fault}`);
-    if (fault === 'readFailure') machine.volume.reads.chance = dice.one([0.02, 0.2]);
-    else disk.faults = { ...disk.faults, [fault]: 0.2 };
-    const endTrouble = this.troubles.begin(machine.name);
+    const { name, volume } = machine;
+    const part = fault === 'readFailure' ? 'files' : dice.chance(0.7) ? 'tables' : 'log';
+    this.#world.tell(`the disk with the ${part} of ${name} has a fault: ${fault}`);
+    if (part === 'files') volume.failReads(dice.one([0.02, 0.2, 1]));
+    else volume[part].faults = { ...volume[part].faults, [fault]: 0.2 };
+    const endTrouble = this.troubles.begin(name);
     this.#afterAWhile(dice, () => {
-      machine.volume.repair();
+      volume.failReads(0);
+      volume.repair();
       endTrouble();
     });
   }
@@ -216,9 +215,7 @@ export class Cluster {
     const machine = dice.one(founders);
     if (this.#hasWiped || founders.length < 3 || !isWhole || !this.mayLose(machine)) return;
     this.#hasWiped = true;
-    machine.wipe();
-    this.#world.tell(`${machine.name} gets an empty directory`);
-    machine.ownFlags = [...machine.ownFlags, '--rejoin'];
+    machine.loseDirectory();
     this.#afterAWhile(dice, () => machine.start());
   }
 

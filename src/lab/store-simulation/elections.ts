@@ -11,9 +11,11 @@ import type { World } from './world.ts';
 export class Elections {
   /** The leader of the newest term; null while it has none. */
   leader: Machine | null = null;
+  term = 0;
+  /** How many terms have had a leader. */
+  won = 0;
   readonly #world: World;
   readonly #troubles: Troubles;
-  #term = 0;
 
   constructor(world: World, troubles: Troubles) {
     this.#world = world;
@@ -22,12 +24,14 @@ export class Elections {
 
   /** @param machines all that are meant to run */
   follow(machine: Machine, { role, term }: RoleChange, machines: readonly Machine[]): void {
-    if (term > this.#term) {
+    if (term > this.term) {
       if (this.leader !== null) this.#judge(this.leader, machine, term, machines);
-      this.#term = term;
+      this.term = term;
       this.leader = null;
     }
-    if (role === 'leader' && term === this.#term) this.leader = machine;
+    if (role !== 'leader' || term !== this.term) return;
+    this.leader = machine;
+    this.won++;
   }
 
   #judge(leader: Machine, first: Machine, term: number, machines: readonly Machine[]): void {

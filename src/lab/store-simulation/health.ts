@@ -81,9 +81,8 @@ export class Health {
     this.#harms = [];
   }
 
-  /** @param hasCause whether something beside a harm explains it */
-  noteReport(text: string, hasCause: boolean): void {
-    if (!this.isHarmed && !hasCause)
+  noteReport(text: string): void {
+    if (!this.isHarmed)
       this.#world.break('no intact member is called damaged', `${this.#name}: ${text}`);
     this.isWhole = false;
     this.reportedMs ??= this.#world.clock.now();

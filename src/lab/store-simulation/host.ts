@@ -5,15 +5,13 @@ import { SideWork } from '../../common/side-work.ts';
 import { addressText } from '../../common/socket-address.ts';
 import type { Clock } from '../../replica/index.ts';
 import type { Folders } from '../../startup/folders.ts';
-import type { Disk } from '../../storage/index.ts';
 import { dialled } from '../../store/server/config/urls.ts';
 import { damagedFilesOf } from '../../store/server/directory/damaged-files.ts';
 import type { TextFiles } from '../../store/server/directory/text-files.ts';
 import type { Host } from '../../store/server/host.ts';
 import type { Hosts } from '../simulation/hosts.ts';
-import { mountDisk } from '../simulation/mounted-disk.ts';
 import type { Dice } from './dice.ts';
-import { mountTableDisk } from './table-disk.ts';
+import { mountFolder, mountTables } from './member-disk.ts';
 import type { Volume } from './volume.ts';
 
 export interface HostOptions {
@@ -48,22 +46,15 @@ export function simulatedHost({
   const busyTurnMs = lookMs === 5 ? dice.one([0.1, 2, 5]) : 0.1;
   const turnMs = (): number => (isBusy() ? busyTurnMs : 0.1);
   let workedMs = 0;
-  const disk = (path: string): Disk => {
-    const folder = volume.folder(path);
-    const hasTables = dirname(path) === volume.dataDir;
-    const mounted = hasTables
-      ? mountTableDisk(folder, volume.reads, clock, dice, turnMs)
-      : mountDisk(folder);
-    return Object.assign(mounted, { path });
-  };
+  const mount = { volume, clock, dice, turnMs };
   // A crash can come between any two of these.
   const turn = (): Promise<void> => new Promise((resolve) => void clock.after(turnMs(), resolve));
   const folders: Folders = {
-    namesIn: async (folder) => volume.namesIn(folder),
+    namesIn: async (folder) => volume.read(volume.namesIn(folder), 'scandir'),
     create: (folder) => turn().then(() => volume.folder(folder)),
     rename: (from, to) => turn().then(() => volume.rename(from, to)),
     remove: (path) => turn().then(() => volume.remove(path)),
-    disk: (folder) => mountDisk(volume.folder(folder)),
+    disk: (folder) => mountFolder(mount, folder),
     timeOfDayMs,
   };
   return {
@@ -86,7 +77,10 @@ export function simulatedHost({
       const files = damagedFilesOf(flags, folders);
       return { ...files, setAside: (...parts) => followHealing(() => files.setAside(...parts)) };
     },
-    disk,
+    disk: (path, observer) =>
+      dirname(path) === volume.dataDir
+        ? mountTables(mount, path)
+        : mountFolder(mount, path, observer),
     statfs: async () => ({ bsize: 1, blocks: volume.capacityBytes, bavail: volume.freeBytes }),
     network: (options) => ({
       ...hosts.networkAt(address, new Map(Object.entries(options.addresses)), options),
@@ -107,7 +101,7 @@ function textFiles(volume: Volume): TextFiles {
   return {
     read(path) {
       const file = volume.file(path);
-      return file ? Buffer.from(file.read(0, file.length)).toString() : null;
+      return file ? Buffer.from(volume.read(file.read(0, file.length))).toString() : null;
     },
     replace,
     replaceSoon: async (path, text) => replace(path, text),

@@ -9,6 +9,7 @@ import { parseMemberFlags } from '../../store/server/config/flags.ts';
 import { dialled } from '../../store/server/config/urls.ts';
 import { storeFilesAmong } from '../../store/server/directory/files.ts';
 import type { Log } from '../../store/server/log/logger.ts';
+import type { OpenProblem } from '../../store/server/log/problems.ts';
 import { type Incarnations, startIncarnations } from '../../store/server/start/incarnations.ts';
 import { type Running, startMember } from '../../store/server/start/running.ts';
 import type { Offer, Setup } from '../../store/server/start/setup.ts';
@@ -66,7 +67,7 @@ const restartMs = 500;
 
 export class Machine {
   readonly name: string;
-  readonly address: string;
+  peerUrl: string;
   readonly #options: MachineOptions;
   readonly #dice: Dice;
   readonly volume: Volume;
@@ -78,6 +79,8 @@ export class Machine {
   isVoter = true;
   onSetAside: () => void = () => {};
   isBusy = true;
+  /** Whether it must not start. */
+  isHeld = false;
   /** A member has a trouble until it has joined its cluster. */
   #endTrouble: () => void;
 
@@ -86,7 +89,7 @@ export class Machine {
     this.#dice = new Dice(options.seed);
     this.name = options.name;
     this.#endTrouble = options.troubles.begin(options.name);
-    this.address = dialled(peerUrlOf(options.name));
+    this.peerUrl = peerUrlOf(options.name);
     const { name, world, diskMs } = options;
     this.health = new Health(name, world);
     this.volume = new Volume(`/nonexistent/${name}`, {
@@ -97,23 +100,30 @@ export class Machine {
     });
   }
 
+  get address(): string {
+    return dialled(this.peerUrl);
+  }
+
+  get conditions(): readonly OpenProblem[] {
+    return this.life?.running?.running.problems.open ?? [];
+  }
+
   /** Whether it serves clients, is in the membership as it is meant to be, and knows of no damage. */
   get isInItsRole(): boolean {
     const member = this.life?.offer?.member;
     if (!this.life?.isReady || !member?.takesPart || member.isCorrupt()) return false;
     const { voters, outgoing, learners } = member.replica.status().membership;
     const peers: readonly string[] = this.isVoter ? voters : learners;
-    return outgoing.length === 0 && peers.includes(member.node) && this.volume.reads.chance === 0;
+    return outgoing.length === 0 && peers.includes(member.node);
   }
 
   /** For how long it has reported that it has no room for what the others send, in milliseconds. */
   get lackingMs(): number | null {
-    const problems = this.life?.running?.running.problems.open ?? [];
-    return problems.find(({ key }) => key === 'space:intake')?.ageMs ?? null;
+    return this.conditions.find(({ key }) => key === 'space:intake')?.ageMs ?? null;
   }
 
   start(): void {
-    if (this.life !== null) return;
+    if (this.life !== null || this.isHeld) return;
     const { name, world, thresholds } = this.#options;
     world.tell(`${name} starts`);
     const life: Life = {
@@ -134,7 +144,11 @@ export class Machine {
       isReady: false,
       isStopping: false,
       closers: new Set(),
-      isTroubled: () => this.life !== life || life.isStopping || this.volume.hasFailed,
+      isTroubled: () =>
+        this.life !== life ||
+        life.isStopping ||
+        this.volume.hasFailedWrite ||
+        this.volume.hasFailedRead,
       counts: { snapshots: 0, largeRevisions: 0 },
     };
     this.life = life;
@@ -170,8 +184,8 @@ export class Machine {
     const args = [
       `--name=${name}`,
       `--data-dir=${volume.dataDir}`,
-      `--initial-advertise-peer-urls=${peerUrlOf(name)}`,
-      `--listen-peer-urls=${peerUrlOf(name)}`,
+      `--initial-advertise-peer-urls=${this.peerUrl}`,
+      `--listen-peer-urls=${this.peerUrl}`,
     ];
     const parsed = parseMemberFlags([...args, ...this.#options.flags, ...this.ownFlags], {});
     const flags = { ...parsed, thresholds: life.thresholds };
@@ -249,7 +263,7 @@ export class Machine {
     if (message === 'this member is admitted to its cluster')
       this.#options.onAdmitted?.(`${fields?.['identity']}`);
     if (/member is damaged|damaged file is/.test(message))
-      this.#noteReport(`${message}: ${fields?.['cause']}`);
+      this.health.noteReport(`${message}: ${fields?.['cause']}`);
     if (/damaged.*written again/.test(message)) world.reach('a member writes a damaged file again');
     if (/do not show that it belongs/.test(`${fields?.['cause']}`) && !this.health.hasJoined)
       world.clock.defer(() => this.#startAfresh(life));
@@ -274,10 +288,6 @@ export class Machine {
     this.#options.world.break('a member does not fill its disk', detail);
   }
 
-  #noteReport(text: string): void {
-    this.health.noteReport(text, this.volume.reads.hasFailed);
-  }
-
   #noteEnd(life: Life, failure: string | null): void {
     const { world } = this.#options;
     if (this.life !== life) return;
@@ -291,9 +301,19 @@ export class Machine {
   #judgeFailure(failure: string): void {
     const { name, world } = this.#options;
     world.tell(`  ${name} fails: ${failure}`);
-    if (/ is damaged/.test(failure)) this.#noteReport(failure);
-    else if (this.volume.hasFailed) world.reach('a failing disk ends a member');
-    else world.break('only its disk ends a member', `${name}: ${failure}`);
+    if (/ is damaged/.test(failure)) this.health.noteReport(failure);
+    else if (this.volume.hasFailedWrite) world.reach('a failing disk ends a member');
+    else world.break('only a failed write ends a member', `${name}: ${failure}`);
+  }
+
+  /** As by SIGTERM. The machine starts it again. */
+  stop(): void {
+    const { name, life } = this;
+    if (!life?.isReady) return;
+    this.#options.world.tell(`${name} is told to stop`);
+    life.isStopping = true;
+    life.closers.add(this.#options.troubles.begin(name));
+    life.clock.perform(() => void life.running?.stop());
   }
 
   kill(isPowerCut: boolean): void {
@@ -309,6 +329,13 @@ export class Machine {
     for (const close of life.closers) close();
     hosts.leave(this.address, isPowerCut);
     this.volume.kill(isPowerCut);
+  }
+
+  /** The member will have to rejoin. */
+  loseDirectory(): void {
+    this.wipe();
+    this.#options.world.tell(`${this.name} gets an empty directory`);
+    this.ownFlags = [...this.ownFlags, '--rejoin'];
   }
 
   wipe(): void {

@@ -50,6 +50,25 @@ export async function askHash(client: Client, method: 'Hash' | 'HashKV'): Promis
   client.scene.world.break('each header is true', detail);
 }
 
+/** @param alarm its type, or 0 for all */
+export async function hasNoAlarm(client: Client, alarm = 0): Promise<boolean> {
+  const listing = plainCall(
+    'Maintenance/Alarm',
+    api.alarmRequest.encode({ alarm }),
+    api.alarmResponse,
+  );
+  return (await client.call(listing)).answer?.alarms.length === 0;
+}
+
+export function addMember(
+  client: Client,
+  peerUrl: string,
+  isLearner: boolean,
+): Promise<Reply<unknown>> {
+  const request = api.memberAddRequest.encode({ peerURLs: [peerUrl], isLearner });
+  return client.call(plainCall('Cluster/MemberAdd', request, api.memberAddResponse));
+}
+
 /** Ends the alarm NOSPACE, if there is one. */
 export function disarm(client: Client): Promise<Reply<unknown>> {
   const memberID = client.connection.offer.member.id;

@@ -6,6 +6,7 @@
 import { defaultThresholds, type ThresholdName } from '../../store/tuning/thresholds.ts';
 import { Dice } from './dice.ts';
 import { drawNetwork, type Network, perfectNetwork, timerFlags, worst } from './network.ts';
+import { drawPassingFault, type PassingFault } from './passing-faults.ts';
 import { alwaysDrawn, type DrawnThresholds, drawThresholds } from './thresholds.ts';
 
 /** The kinds of steps, and how frequent each is in a run that has it. */
@@ -105,6 +106,8 @@ export interface Plan {
   /** The time between the starts of the founders is at most this. */
   readonly spreadMs: number;
   readonly steps: readonly Step[];
+  /** They come one at a time, after the steps. */
+  readonly passingFaults: readonly PassingFault[];
 }
 
 /** The parts of a plan to keep. */
@@ -210,6 +213,11 @@ export function drawPlan(seed: number): Plan {
       floods: hasSmallDisks ? 3 : 0,
       corruptions: { none: 0, any: 5, inTurn: 2 * founders, same: 8, majority: 3 }[victims],
     }).map((step) => ({ ...step, atMs: pace * step.atMs })),
+    // Their clients need room for puts.
+    passingFaults:
+      hasSmallDisks || quotaBytes < 2 ** 31
+        ? []
+        : dice.some(dice.one([0, 1, 1, 2]), () => drawPassingFault(dice)),
   };
 }
 

@@ -3,12 +3,13 @@
  *
  *     plan.ts, thresholds.ts, network.ts      what the seed decides
  *     cluster.ts, machine.ts, host.ts         the members, which run the code of `serve`, and their faults
- *     volume.ts, table-disk.ts                their files
+ *     volume.ts, member-disk.ts               their files
  *     corruption.ts, harm.ts, health.ts       damage these files, and judge what the members do about it
  *     workload.ts, requests.ts, audit.ts      what clients do during the faults, and after them
  *     model.ts, *-model.ts, ledger.ts         the right answers, in the order of the log
  *     client.ts, watch-stream.ts, *-calls.ts  compare each answer with these
  *     trial.ts, steady-clients.ts             demand progress on the drawn links
+ *     passing-faults.ts, recovery.ts          faults that end by themselves, and must leave nothing
  *     elections.ts, copies.ts                 find needless elections, and large things that are sent twice
  */
 

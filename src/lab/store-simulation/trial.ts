@@ -51,7 +51,11 @@ export class Trial {
     await this.#restart();
     world.tell('the trial begins');
     await this.#missValues();
-    if (!plan.steps.some(({ kind }) => kind === 'addMember')) await this.#changeMembers();
+    if (
+      !this.#cluster.machines.includes(this.#cluster.spare) &&
+      !plan.steps.some(({ kind }) => kind === 'addMember')
+    )
+      await this.#changeMembers();
     await this.#loseLeader();
     if (plan.founders === 5) world.reach('five members pass the trial');
     if (plan.network.electionMs > 0) world.reach('members with timer flags pass the trial');

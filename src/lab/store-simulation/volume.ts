@@ -4,10 +4,12 @@
  */
 
 import { basename, dirname, join } from 'node:path';
+import { nextFraction } from '../../raft/index.ts';
+import type { Clock } from '../../replica/index.ts';
 import { stateDirectory } from '../../store/server/directory/state-directory.ts';
+import { NodeClock } from '../simulation/node-clock.ts';
 import { SimulatedDisk, type SimulatedDiskOptions } from '../simulation/simulated-disk.ts';
 import { SimulatedFile } from '../simulation/simulated-file.ts';
-import type { ReadFaults } from './table-disk.ts';
 
 /** The capacity of a disk that no run can fill. */
 const hugeBytes = 2 ** 41;
@@ -16,17 +18,23 @@ const isWithin = (path: string, folder: string): boolean => `${path}/`.startsWit
 
 export class Volume {
   readonly dataDir: string;
-  readonly reads: ReadFaults = { chance: 0, hasFailed: false };
+  /** Syncs and the reads of tables wait while it is paused. */
+  readonly clock: NodeClock;
+  /** The chance that a read fails. */
+  readFailure = 0;
+  /** In the present life of the process. */
+  hasFailedRead = false;
   capacityBytes: number = hugeBytes;
-  readonly #options: SimulatedDiskOptions;
+  #options: SimulatedDiskOptions;
   /** Null unless another program fills the disk. It leaves this much to the member's files, or takes each free byte. */
   #left: number | 'nothing' | null = null;
   /** By their paths. */
   readonly #folders = new Map<string, SimulatedDisk>();
 
-  constructor(dataDir: string, options: SimulatedDiskOptions) {
+  constructor(dataDir: string, options: SimulatedDiskOptions & { readonly clock: Clock }) {
     this.dataDir = dataDir;
-    this.#options = { ...options, roomBytes: () => this.freeBytes };
+    this.clock = new NodeClock({ clock: options.clock, rate: 1, deferMs: 0 });
+    this.#options = { ...options, clock: this.clock, roomBytes: () => this.freeBytes };
   }
 
   get log(): SimulatedDisk {
@@ -64,9 +72,46 @@ export class Volume {
     this.#left = null;
   }
 
-  /** Whether an operation has failed in the present life of the process. */
-  get hasFailed(): boolean {
-    return this.reads.hasFailed || [...this.#folders.values()].some(({ hasFailed }) => hasFailed);
+  /** Whether a write or a sync has failed in the present life of the process. */
+  get hasFailedWrite(): boolean {
+    return [...this.#folders.values()].some(({ hasFailed }) => hasFailed);
+  }
+
+  /** The result of each read passes here. @throws Error when the read fails */
+  read<Result>(result: Result, syscall = 'read'): Result {
+    if (this.readFailure === 0 || nextFraction(this.#options.random) >= this.readFailure)
+      return result;
+    this.hasFailedRead = true;
+    throw Object.assign(new Error(`EIO: i/o error, ${syscall}`), {
+      code: 'EIO',
+      errno: -5,
+      syscall,
+    });
+  }
+
+  // The next three return a function that ends the fault.
+
+  failReads(chance: number): () => void {
+    this.readFailure = chance;
+    return () => void this.failReads(0);
+  }
+
+  /** @param diskMs the mean time of a sync */
+  slowDown(diskMs: number): () => void {
+    const { faults } = this.#options;
+    this.#options = { ...this.#options, faults: { ...faults, diskMs } };
+    this.repair();
+    return () => void this.slowDown(faults.diskMs);
+  }
+
+  freeze(): () => void {
+    // A sync that takes no time would not ask the clock.
+    const speedUp = this.slowDown(1);
+    this.clock.pause();
+    return () => {
+      speedUp();
+      this.clock.resume();
+    };
   }
 
   /** Creates it if necessary. */
@@ -126,7 +171,7 @@ export class Volume {
 
   /** The process has ended. */
   kill(isPowerCut: boolean): void {
-    this.reads.hasFailed = false;
+    this.hasFailedRead = false;
     for (const disk of this.#folders.values()) {
       // A file system reuses blocks only when their release is durable. Otherwise files would return and not fit.
       if (this.capacityBytes < hugeBytes) disk.syncNames(disk.nameChanges);
@@ -135,9 +180,8 @@ export class Volume {
     }
   }
 
-  /** Ends the faults of the disk. */
+  /** Ends the failures of writes and syncs. */
   repair(): void {
-    this.reads.chance = 0;
     for (const disk of this.#folders.values()) disk.faults = this.#options.faults;
   }
 }

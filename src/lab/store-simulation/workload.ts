@@ -9,10 +9,18 @@ import { Dice } from './dice.ts';
 import { LeaseCalls } from './lease-calls.ts';
 import { LockCalls } from './lock-calls.ts';
 import { lockNames } from './locks-model.ts';
-import { type Life, peerUrlOf } from './machine.ts';
+import type { Life } from './machine.ts';
 import { operationsIn } from './model.ts';
 import * as operations from './operations.ts';
-import { askHash, askStatus, disarm, logIn, plainCall, streamedRange } from './other-calls.ts';
+import {
+  addMember,
+  askHash,
+  askStatus,
+  disarm,
+  logIn,
+  plainCall,
+  streamedRange,
+} from './other-calls.ts';
 import type { Step, StepKind } from './plan.ts';
 import { Requests } from './requests.ts';
 import { WatchStream } from './watch-stream.ts';
@@ -268,10 +276,7 @@ export class Workload {
     const { spare } = this.#cluster;
     const isLearner = dice.chance(0.5) || !this.#cluster.mayLose(spare);
     spare.isVoter = !isLearner;
-    const request = api.memberAddRequest.encode({ peerURLs: [peerUrlOf(spare.name)], isLearner });
-    const { answer } = await root.call(
-      plainCall('Cluster/MemberAdd', request, api.memberAddResponse),
-    );
+    const { answer } = await addMember(root, spare.peerUrl, isLearner);
     if (answer === undefined) return;
     this.#scene.world.reach('a member is added');
     this.#cluster.startSpare();

@@ -28,6 +28,7 @@ function planWith(link: Partial<Link>, largeValueBytes = 30_000): Plan {
     network: { links, electionMs: 0 },
     largeValueBytes,
     steps: [],
+    passingFaults: [],
   };
 }
 

@@ -1,0 +1,47 @@
+/** The faults that end by themselves. recovery.ts tries a cluster with them. */
+
+import type { Dice } from './dice.ts';
+import type { Machine } from './machine.ts';
+
+/** Begins a fault, and returns a function that ends it. All machines that share a fault get equal dice. */
+type Begin = (machine: Machine, dice: Dice) => () => void;
+
+export type FaultKind = 'failing reads' | 'a slow disk' | 'a frozen disk';
+
+export const faults: { readonly [kind in FaultKind]: Begin } = {
+  'failing reads': ({ volume }, dice) => volume.failReads(dice.one([0.2, 1, 1])),
+  'a slow disk': ({ volume }, dice) => volume.slowDown(dice.one([200, 1000, 2500])),
+  'a frozen disk': ({ volume }) => volume.freeze(),
+};
+
+export interface Fault {
+  readonly kind: FaultKind;
+  readonly target: 'leader' | 'follower' | 'learner' | 'all';
+  /** Whether its members start again while it lasts. */
+  readonly restarts: boolean;
+}
+
+/** All members are replaced, each as soon as the one before it says that it is ready. */
+export interface Replacement {
+  readonly kind: 'a rolling replacement';
+  readonly isGraceful: boolean;
+  readonly keepsDisks: boolean;
+  readonly keepsAddresses: boolean;
+}
+
+export type PassingFault = Fault | Replacement;
+
+export function drawPassingFault(dice: Dice): PassingFault {
+  if (dice.chance(0.3))
+    return {
+      kind: 'a rolling replacement',
+      isGraceful: dice.chance(0.5),
+      keepsDisks: dice.chance(0.4),
+      keepsAddresses: dice.chance(0.6),
+    };
+  return {
+    kind: dice.one(Object.keys(faults) as FaultKind[]),
+    target: dice.one(['leader', 'leader', 'follower', 'learner', 'all', 'all'] as const),
+    restarts: dice.chance(0.25),
+  };
+}

@@ -58,12 +58,14 @@ export class Hosts {
     address: string,
     first: ReadonlyMap<string, string>,
     options: HostOptions = {},
+    afterLookup = (_name: string, connect: () => void): void => connect(),
   ): HostNetwork {
     const addresses = new Map(first);
     const outgoing = new Map<string, Connection>();
     const meters = new Map<string, LinkMeter>();
     let host: Host | null = null;
-    const call = (peer: string): void => {
+    const call = (peer: string): void => afterLookup(peer, () => connect(peer));
+    const connect = (peer: string): void => {
       const [caller, at] = [host, addresses.get(peer)];
       if (caller === null || at === undefined) return;
       const { clock } = caller.place;

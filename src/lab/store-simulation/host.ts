@@ -1,7 +1,6 @@
 /** The host of one life of a member, on virtual time. */
 
 import { dirname } from 'node:path';
-import { SideWork } from '../../common/side-work.ts';
 import { addressText } from '../../common/socket-address.ts';
 import type { Clock } from '../../replica/index.ts';
 import type { Folders } from '../../startup/folders.ts';
@@ -12,6 +11,7 @@ import type { Host } from '../../store/server/host.ts';
 import type { Hosts } from '../simulation/hosts.ts';
 import type { Dice } from './dice.ts';
 import { mountFolder, mountTables } from './member-disk.ts';
+import type { Threads } from './side-faults.ts';
 import type { Volume } from './volume.ts';
 
 export interface HostOptions {
@@ -20,6 +20,7 @@ export interface HostOptions {
   readonly hosts: Hosts;
   /** Of the process. */
   readonly clock: Clock;
+  readonly threads: Threads;
   readonly dice: Dice;
   /** False once the faults have ended. */
   readonly isBusy: () => boolean;
@@ -33,6 +34,7 @@ export function simulatedHost({
   volume,
   hosts,
   clock,
+  threads,
   dice,
   isBusy,
   timeOfDayMs,
@@ -46,7 +48,7 @@ export function simulatedHost({
   const busyTurnMs = lookMs === 5 ? dice.one([0.1, 2, 5]) : 0.1;
   const turnMs = (): number => (isBusy() ? busyTurnMs : 0.1);
   let workedMs = 0;
-  const mount = { volume, clock, dice, turnMs };
+  const mount = { volume, clock, dice, turnMs, threads };
   // A crash can come between any two of these.
   const turn = (): Promise<void> => new Promise((resolve) => void clock.after(turnMs(), resolve));
   const folders: Folders = {
@@ -68,7 +70,7 @@ export function simulatedHost({
       nextTurn: (action) => void clock.after(turnMs(), action),
       afterRequests: (action) => void clock.after(0, action),
     },
-    sideWork: new SideWork(clock),
+    sideWork: threads.budget,
     randomBytes: (length) => dice.bytes(length),
     hashPassword: (password) => later(`plain:${password}`),
     isPassword: (password, hash) => later(hash === `plain:${password}`),
@@ -83,7 +85,12 @@ export function simulatedHost({
         : mountFolder(mount, path, observer),
     statfs: async () => ({ bsize: 1, blocks: volume.capacityBytes, bavail: volume.freeBytes }),
     network: (options) => ({
-      ...hosts.networkAt(address, new Map(Object.entries(options.addresses)), options),
+      ...hosts.networkAt(
+        address,
+        new Map(Object.entries(options.addresses)),
+        options,
+        (name, connect) => threads.afterLookup(name, connect),
+      ),
       renewTls() {},
     }),
     ask: (question) =>

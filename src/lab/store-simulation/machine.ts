@@ -19,6 +19,7 @@ import { NodeClock } from '../simulation/node-clock.ts';
 import { Dice } from './dice.ts';
 import { Health } from './health.ts';
 import { simulatedHost } from './host.ts';
+import { type SideFault, Threads } from './side-faults.ts';
 import type { DrawnThresholds } from './thresholds.ts';
 import type { Troubles } from './troubles.ts';
 import { Volume } from './volume.ts';
@@ -78,6 +79,7 @@ export class Machine {
   /** Whether it is meant to vote. */
   isVoter = true;
   onSetAside: () => void = () => {};
+  sideFault: SideFault | null = null;
   isBusy = true;
   /** Whether it must not start. */
   isHeld = false;
@@ -169,6 +171,11 @@ export class Machine {
       hosts,
       clock: life.clock,
       dice,
+      threads: new Threads(
+        life.clock,
+        () => this.sideFault,
+        (what) => world.break('side work that hangs delays no other', `${name} waits for ${what}`),
+      ),
       isBusy: () => this.isBusy,
       timeOfDayMs: () => world.timeOfDayMs,
       followHealing: (settingAside) => {

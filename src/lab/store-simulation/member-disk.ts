@@ -5,28 +5,36 @@ import type { Disk, DiskFile, ReadableFile } from '../../storage/disk.ts';
 import type { DiskObserver } from '../../storage/index.ts';
 import { mountDisk } from '../simulation/mounted-disk.ts';
 import type { Dice } from './dice.ts';
+import type { Threads } from './side-faults.ts';
 import type { Volume } from './volume.ts';
 
 export interface Mount {
   readonly volume: Volume;
   /** Of the process, so that nothing ends after it. */
   readonly clock: Clock;
+  readonly threads: Threads;
   readonly dice: Dice;
   /** A read of a table takes some turns of the event loop. */
   readonly turnMs: () => number;
 }
 
-export function mountFolder({ volume, clock }: Mount, path: string, observer?: DiskObserver): Disk {
+export function mountFolder(
+  { volume, clock, threads }: Mount,
+  path: string,
+  observer?: DiskObserver,
+): Disk {
   const folder = volume.folder(path);
   const sound = mountDisk(folder);
   const timed = (file: DiskFile): DiskFile => {
     const persist = file.persist.bind(file);
     file.persist = (data, position, done) => {
       const startMs = clock.now();
-      persist(data, position, (failure) => {
-        if (failure === null) observer?.onPersisted?.(data.length, 0, clock.now() - startMs);
-        done(failure);
-      });
+      threads.whenFree(() =>
+        persist(data, position, (failure) => {
+          if (failure === null) observer?.onPersisted?.(data.length, 0, clock.now() - startMs);
+          done(failure);
+        }),
+      );
     };
     return file;
   };

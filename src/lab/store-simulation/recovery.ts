@@ -11,6 +11,7 @@ import { aftermathMs, answerMs, transferMs } from './network.ts';
 import { put, range } from './operations.ts';
 import { plainCall } from './other-calls.ts';
 import { type Fault, faults, type PassingFault, type Replacement } from './passing-faults.ts';
+import { isSideFault } from './side-faults.ts';
 import { show } from './world.ts';
 
 const rules = {
@@ -52,14 +53,17 @@ export class Recovery {
     const { machines, troubles, elections } = this.#cluster;
     const [victims, seed] = [this.#victims(target), this.#dice.seed()];
     const { term, won } = elections;
+    // A fault beside the data excuses nothing.
+    const excused = isSideFault(kind) && !restarts ? [] : victims;
     const endings = victims.flatMap((machine) => {
       world.tell(`${machine.name} has ${kind}`);
-      return [troubles.begin(machine.name), faults[kind](machine, new Dice(seed))];
+      const end = faults[kind](machine, new Dice(seed));
+      return excused.includes(machine) ? [troubles.begin(machine.name), end] : end;
     });
     if (restarts) for (const machine of victims) this.#cluster.interrupt(machine, this.#dice);
     const failoverMs = target === 'leader' ? this.#aftermathMs + plan.network.electionMs : 0;
     const lastingMs = this.#dice.one([0.4, 3, 10]) * this.#aftermathMs;
-    await this.#work(rules.minority, victims, lastingMs, failoverMs);
+    await this.#work(rules.minority, excused, lastingMs, failoverMs);
     world.tell('the passing fault ends');
     for (const end of endings) end();
     await this.#awaitReadiness();

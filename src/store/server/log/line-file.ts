@@ -3,6 +3,7 @@
  * It is opened again when its name belongs to another file, so it can be rotated without a signal.
  */
 
+import { randomBytes } from 'node:crypto';
 import { constants, type Stats, writeSync } from 'node:fs';
 import { type FileHandle, mkdir, open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -20,6 +21,8 @@ export interface OpenFile {
   readonly stats: Pick<Stats, 'dev' | 'ino' | 'isFile'>;
   /** Whether it ends within a line, as after a crash. */
   readonly isCutOff: boolean;
+  /** Whether this thread writes it while the pool has no free one. The data's disk hangs then, and a line must say so. */
+  readonly isLastResort?: boolean;
 }
 
 export interface LineFileOptions {
@@ -120,6 +123,7 @@ export class LineFile {
   /** When the current write began, or last made progress. */
   #progressMs = 0;
   #failure: Error | null = null;
+  #looksWithoutThread = 0;
   #isPipeFull = false;
   #isSynced = true;
   #isSyncDue = false;
@@ -152,8 +156,9 @@ export class LineFile {
     if (this.#failure === null) void this.#write();
   }
 
-  /** Writes the latest lines in this thread, for a process that exits next. Never throws. */
+  /** Writes the latest lines in this thread, as before an exit. Never throws. */
   flushNow(): void {
+    this.#linesBytes = 0;
     try {
       for (const line of this.#lines.splice(0)) writeSync(this.#file.handle.fd, `${line}\n`);
     } catch {
@@ -174,11 +179,26 @@ export class LineFile {
 
   #look(): void {
     const isStalled = this.#writing !== null && this.#clock.now() - this.#progressMs >= stallMs;
-    const stall = (): Error =>
-      this.#isPipeFull ? new Error('the file does not accept data') : this.#file.volume.hanging();
-    this.#report(this.#failure ?? (isStalled ? stall() : null));
+    const isStarved = this.#writing !== null && this.#isPoolFull();
+    const isFlushed = isStarved && this.#file.isLastResort;
+    if (isFlushed) this.flushNow();
+    this.#report(this.#failure ?? (isStalled && !isFlushed ? this.#stall(isStarved) : null));
     this.#isSyncDue = !this.#isSynced;
     if (this.#isSyncDue || this.#failure !== null) void this.#write();
+  }
+
+  /** Whether a trivial task has found no thread for two looks. */
+  #isPoolFull(): boolean {
+    if (this.#looksWithoutThread === 0) randomBytes(1, () => (this.#looksWithoutThread = 0));
+    return this.#looksWithoutThread++ >= 2;
+  }
+
+  #stall(isStarved: boolean): Error {
+    if (isStarved)
+      return new Error('all threads of Node.js are busy, as when the disk of the data hangs');
+    return this.#isPipeFull
+      ? new Error('the file does not accept data')
+      : this.#file.volume.hanging();
   }
 
   #write(): Promise<void> {

@@ -108,7 +108,14 @@ function redirected(fd: number): OpenFile | null {
     fd,
     write: (bytes, offset) => promisify(write)(fd, bytes, offset),
   };
-  return { volume: new SideVolume(path), mode: 0, handle, stats, isCutOff: false };
+  return {
+    volume: new SideVolume(path),
+    mode: 0,
+    handle,
+    stats,
+    isCutOff: false,
+    isLastResort: true,
+  };
 }
 
 function toFile(

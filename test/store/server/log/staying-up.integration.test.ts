@@ -1,9 +1,18 @@
 /** Processes of members whose log, files or timers fail. */
 
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, openSync, readFileSync, rmdirSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmdirSync,
+  rmSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
@@ -60,6 +69,27 @@ test('a reader that stops does not block the log, and learns later how many line
     .split('\n')
     .map((line) => JSON.parse(line));
   assert.equal(lines.length - 1 + lines.at(-1).lost, 20_000);
+});
+
+test('a file behind stderr gets its lines while all threads of the pool hang', async (t) => {
+  const cwd = mkdtempSync(join(tmpdir(), 'raftwright-stderr-'));
+  t.after(() => rmSync(cwd, { recursive: true }));
+  execFileSync('mkfifo', ['pipe'], { cwd });
+  const outputs = new URL('../../../../src/store/server/log/log-outputs.js', import.meta.url);
+  const script = `
+    import { open } from 'node:fs/promises';
+    import { openLogOutputs } from '${outputs}';
+    const output = await openLogOutputs({ logOutputs: ['stderr'], logFormat: 'json' });
+    for (let at = 0; at < 4; at++) open('pipe');
+    output.write('the disk is slow');`;
+  const file = join(cwd, 'stderr');
+  const child = spawn(process.execPath, ['--input-type=module', '-e', script], {
+    cwd,
+    stdio: ['ignore', 'ignore', openSync(file, 'w')],
+  });
+  while (readFileSync(file, 'utf8') === '') await setTimeout(20);
+  child.kill('SIGKILL');
+  assert.equal(readFileSync(file, 'utf8'), 'the disk is slow\n');
 });
 
 test('a member survives a failed system call that nothing catches, but no other such error', async () => {

@@ -7,7 +7,7 @@ import { Worker } from 'node:worker_threads';
 import { messageOf } from '../../common/message-of.ts';
 import { sharedBudget, sideWork } from '../../common/side-work.ts';
 import { systemCodeOf } from '../../common/system-remedy.ts';
-import { ifStillRunning } from '../../common/timers.ts';
+import { systemTimers } from '../../common/timers.ts';
 import type { Access, LogLevel, Report, Request, ThreadData } from './messages.ts';
 
 export interface MemberThreadOptions extends ThreadData {
@@ -57,7 +57,7 @@ export class MemberThread {
         resolve(failure?.message ?? null);
       };
       worker.on('exit', end);
-      on('closed', () => ifStillRunning(exitMs, end));
+      on('closed', () => worker.once('exit', systemTimers.after(exitMs, end)));
     });
     const unlessEnded = <Value>(
       wait: (resolve: (value: Value) => void) => void,

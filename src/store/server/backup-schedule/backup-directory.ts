@@ -101,15 +101,10 @@ export class BackupDirectory extends SideVolume {
     const { O_RDONLY, O_DIRECT = 0 } = constants;
     const check = (flags: number): Promise<boolean> =>
       this.withFile(join(this.path, name), flags, (file) => this.#matches(file, pause));
-    try {
-      return await check(O_RDONLY | O_DIRECT).catch((error: unknown) => {
-        if (systemCodeOf(error) !== 'EINVAL') throw error;
-        return check(O_RDONLY);
-      });
-    } catch (error) {
-      if (systemCodeOf(error) === 'EIO') return false;
-      throw error;
-    }
+    return await check(O_RDONLY | O_DIRECT).catch((error: unknown) => {
+      if (systemCodeOf(error) !== 'EINVAL') throw error;
+      return check(O_RDONLY);
+    });
   }
 
   async #matches(file: FileHandle, pause: () => Promise<void> | null): Promise<boolean> {

@@ -1,6 +1,7 @@
 /** What a member knows of its cluster's backups in the directory: which are good, how old they are, and which may go. */
 
 import { join } from 'node:path';
+import { systemCodeOf } from '../../../common/system-remedy.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { NamedBackup } from '../backup/names.ts';
 import { type BackupDirectory, nullIfGone } from './backup-directory.ts';
@@ -14,8 +15,11 @@ const aheadMs = 1000;
 interface Entry extends NamedBackup {
   /** When it was taken, on the member's monotonic clock. Minus infinity if that is unknown. */
   readonly takenMs: number;
-  /** Null until it is checked. Until then it counts as good, because its author has verified it. */
-  check: { readonly stamp: string; readonly atMs: number; readonly isGood: boolean } | null;
+  /**
+   * Null until it is checked. Until then it counts as good, because its author has verified it.
+   * `isGood` is null if the disk has failed to read it.
+   */
+  check: { readonly stamp: string; readonly atMs: number; readonly isGood: boolean | null } | null;
 }
 
 export interface CatalogOptions {
@@ -46,7 +50,7 @@ export class Catalog {
 
   /** The age of the newest good backup, in milliseconds. Infinite if there is none, or its age is unknown. */
   get ageMs(): number {
-    const takenMs = this.#entries.find((entry) => !isDamaged(entry))?.takenMs;
+    const takenMs = this.#entries.find(({ check }) => check === null || check.isGood)?.takenMs;
     return this.#options.clock.now() - (takenMs ?? Number.NEGATIVE_INFINITY);
   }
 
@@ -123,9 +127,12 @@ export class Catalog {
     const { name, check } = entry;
     const stamp = await directory.stamp(name);
     if (stamp === null) return false;
-    if (check?.stamp === stamp && clock.now() - check.atMs < trustedMs) return check.isGood;
-    const isGood = await directory.isIntact(name, pause).catch(nullIfGone);
-    if (isGood !== null) entry.check = { stamp, atMs: clock.now(), isGood };
+    if (check?.stamp === stamp && check.isGood !== null && clock.now() - check.atMs < trustedMs)
+      return check.isGood;
+    const isGood = await directory
+      .isIntact(name, pause)
+      .catch((error) => (systemCodeOf(error) === 'EIO' ? null : nullIfGone(error)));
+    entry.check = { stamp, atMs: clock.now(), isGood };
     return isGood === true;
   }
 }

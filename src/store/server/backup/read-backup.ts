@@ -5,6 +5,7 @@ import { closeSync, fstatSync, readSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { realLoop } from '../../../replica/event-loop.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
+import { ReadFailure } from '../../../storage/read-failure.ts';
 import { keyValue } from '../../api/kv.ts';
 import {
   type BoltContents,
@@ -106,6 +107,9 @@ async function withOpen<Result>(
   try {
     return await use(new OpenFile(file));
   } catch (error) {
+    // The backup may be good, so this must not lead to an older one.
+    if ((error as NodeJS.ErrnoException).syscall === 'read')
+      throw new ReadFailure(path, error as Error);
     if (!(error instanceof BoltFault || error instanceof ProtobufFault)) throw error;
     throw new BadBackup(`${path} cannot be restored: ${error.message}`);
   } finally {
@@ -128,20 +132,11 @@ class OpenFile implements BoltSource {
 
   read(offset: number, bytes: number, memory: Buffer = Buffer.allocUnsafe(bytes)): Buffer {
     for (let at = 0; at < bytes; ) {
-      const count = this.#readSome(memory.subarray(at, bytes), offset + at);
+      const count = readSync(this.#file, memory, at, bytes - at, offset + at);
       if (count === 0) throw new BoltFault('it became shorter while it was read');
       at += count;
     }
     return memory.subarray(0, bytes);
-  }
-
-  #readSome(memory: Buffer, offset: number): number {
-    try {
-      return readSync(this.#file, memory, 0, memory.length, offset);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EIO') throw error;
-      throw new BoltFault(`its disk cannot read it at byte ${offset} (EIO)`);
-    }
   }
 }
 

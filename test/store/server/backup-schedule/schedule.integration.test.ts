@@ -10,6 +10,7 @@ import {
   newDraftName,
   parseBackupName,
 } from '../../../../src/store/server/backup/names.ts';
+import { BackupDirectory } from '../../../../src/store/server/backup-schedule/backup-directory.ts';
 import { minute, Schedules } from './scheduled.ts';
 
 const year = 365 * 24 * 60 * minute;
@@ -133,6 +134,21 @@ test('a damaged backup is reported and replaced, and does not count among those 
   rmSync(damaged);
   await all.pass(minute);
   assert.deepEqual([...problems], []);
+});
+
+test('a backup that the disk fails to read is replaced, and is not called damaged', async (t) => {
+  const all = new Schedules(t);
+  const first = all.start();
+  await all.pass(minute);
+  await first.schedule.stop();
+  const [unread] = all.names();
+  t.mock.method(BackupDirectory.prototype, 'isIntact', async (name: string) => {
+    if (name === unread) throw Object.assign(new Error('EIO'), { code: 'EIO', syscall: 'read' });
+    return true;
+  });
+  const { problems } = all.start();
+  await all.pass(minute);
+  assert.deepEqual([all.numbers, [...problems]], [[2, 1], []]);
 });
 
 test('a start takes a backup at once if all are damaged', async (t) => {

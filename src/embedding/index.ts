@@ -59,7 +59,7 @@ export { LocalNetwork, type LocalNetworkOptions } from '../transport/local-netwo
 export type { Lane, Links, Network, NetworkPlace } from '../transport/network.ts';
 export type { TcpNetworkOptions, TcpObserver, Verifier } from '../transport/tcp/options.ts';
 export { TcpNetwork } from '../transport/tcp-network.ts';
-export type { DamageEvent } from './damage-reports.ts';
+export type { DamageEvent } from './damage-event.ts';
 export type { Divergence } from './divergence.ts';
 export { type ControlReason, OperationError, type OperationReason } from './errors.ts';
 export type { Format, Formats } from './formats.ts';

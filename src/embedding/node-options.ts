@@ -7,7 +7,7 @@ import type { RoleChange, Settings } from '../raft/index.ts';
 import type { Clock, Outcome } from '../replica/index.ts';
 import type { Store, StoreRepair } from '../storage/index.ts';
 import type { Network } from '../transport/index.ts';
-import type { DamageEvent } from './damage-reports.ts';
+import type { DamageEvent } from './damage-event.ts';
 import type { Divergence } from './divergence.ts';
 import type { Formats } from './formats.ts';
 import type { NodeMetrics } from './instruments.ts';

@@ -9,7 +9,7 @@ import type { Backups } from './backups.ts';
 import type { ControlRequest } from './control-request.ts';
 import type { Controls } from './controls.ts';
 import type { CurrentReplica } from './current-replica.ts';
-import type { DamageEvent } from './damage-reports.ts';
+import type { DamageEvent } from './damage-event.ts';
 import {
   atNode,
   doubts,

@@ -241,9 +241,8 @@ export class Guard implements Gate {
     return best?.peer ?? null;
   }
 
-  /** Whether a node runs, and says that it lacks the data that it had. */
+  /** Whether a peer runs, and says that it lacks the data that it had. */
   hasLostData(node: string): boolean {
-    if (node === this.#options.node) return this.standing.kind === 'lost';
     const greeting = this.#checkpoints.heard().get(node);
     return Boolean(greeting?.loss) && greeting?.damage === null;
   }

@@ -4,10 +4,29 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { MachineEngine } from '../../src/lsm/index.ts';
+import { type Disk, nodeDisk } from '../../src/storage/index.ts';
+import { until } from '../transport/tcp-world.ts';
 import { allOf, changeBit, patient, Site } from './damaged-site.ts';
 import { Words } from './words.ts';
 
 const value = (at: number): string => `value ${at}`.padEnd(200);
+
+/** The directories whose tables cannot be read. */
+const failing = new Set<string>();
+
+function diskAt(path: string): Disk {
+  const disk = nodeDisk(path);
+  const openToRead = disk.openToRead?.bind(disk) ?? assert.fail();
+  const error = Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO', syscall: 'read' });
+  disk.openToRead = async (name) => {
+    const file = await openToRead(name);
+    return {
+      close: () => file.close(),
+      read: (...part) => (failing.has(path) ? Promise.reject(error) : file.read(...part)),
+    };
+  };
+  return disk;
+}
 
 async function words(t: TestContext, rejoinAs?: 'voter') {
   // A node uses the first of the machines that it creates.
@@ -15,7 +34,7 @@ async function words(t: TestContext, rejoinAs?: 'voter') {
   const site = new Site(t, (directory) => {
     let isFirst = true;
     const machine = (): Words => {
-      const created = new Words(`${directory}-words`);
+      const created = new Words(`${directory}-words`, diskAt(`${directory}-words`));
       if (isFirst) engines.set(directory, created.files);
       isFirst = false;
       return created;
@@ -71,4 +90,21 @@ test('without rejoinAs the node halts with the file and the option, which then h
   const c = await site.start('c', { rejoinAs: 'voter' });
   await site.untilSaid('c', /intact again/);
   assert.equal(await c.query('first', patient), 'new');
+});
+
+test('a node that cannot read a table waits for it, and goes on with the same files', async (t) => {
+  const { site, tables } = await words(t, 'voter');
+  failing.add(tables);
+  await site.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, patient);
+  await site.untilSaid('c', /\.table cannot be read: EIO/);
+  await until('c has given up its replica', () => site.nodeOf('c').leader === null);
+  assert.match(site.probe('c', 'readyz'), /cannot be read/);
+  assert.equal(site.probe('c', 'livez'), '');
+  failing.delete(tables);
+  await site.nodeOf('c').ready;
+  assert.equal(await site.nodeOf('c').query('first', patient), 'new');
+  assert.deepEqual(
+    [[...new Set(site.stepsOf('c'))], site.foldersOf('c')],
+    [['unreadable', 'healed'], []],
+  );
 });

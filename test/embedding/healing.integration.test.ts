@@ -268,3 +268,30 @@ test('a small file is written again, and the node stays ready', async (t) => {
   assert.deepEqual([site.probe('a', 'readyz'), site.nodeOf('a').status().damage], ['', null]);
   assert.equal(await (await site.start('a')).query('sum', patient), 2);
 });
+
+test('all nodes can be replaced by empty ones, each as soon as the last one is ready', async (t) => {
+  const site = await sums(t, rejoining);
+  for (const id of ['a', 'b', 'c', 'a']) {
+    await site.nodeOf(id).stop();
+    await rm(join(site.root, id), { recursive: true });
+    const node = await site.start(id, rejoining);
+    assert.notEqual(site.probe(id, 'readyz'), '');
+    await node.ready;
+    const { voters, outgoing } = node.status().committedMembership;
+    assert.deepEqual([voters.length, outgoing, site.probe(id, 'readyz')], [3, [], '']);
+  }
+  assert.equal(await site.nodeOf('b').query('sum', patient), 3);
+  for (const id of ['a', 'b']) await site.nodeOf(id).stop();
+  const c = await site.start('c');
+  await Promise.all([assert.rejects(c.ready, { reason: 'stopped' }), c.stop()]);
+});
+
+test('a learner does not count as the third voter of a node that cannot read its log', async (t) => {
+  const site = await sums(t, rejoining);
+  await site.nodeOf('a').changeMembership(['a', 'b'], ['c']);
+  await site.nodeOf('a').stop();
+  await site.damageLog('a');
+  const a = await site.start('a', rejoining);
+  await until('a has heard who votes', () => /only among three voters/.test(a.explain()));
+  assert.deepEqual(site.foldersOf('a'), []);
+});

@@ -2,6 +2,7 @@
 
 import { type Loaded, MachineEngine, nodeDisk } from '../../src/lsm/index.ts';
 import type { StateMachine } from '../../src/machine/machine.ts';
+import type { Disk } from '../../src/storage/index.ts';
 
 export type Write = readonly [key: string, value: string];
 
@@ -15,8 +16,8 @@ export class Words implements StateMachine<Write, string, string | null, number>
   #loaded: Loaded | null = null;
   writes = 0;
 
-  constructor(directory: string) {
-    this.files = new MachineEngine(nodeDisk(directory), {
+  constructor(directory: string, disk: Disk = nodeDisk(directory)) {
+    this.files = new MachineEngine(disk, {
       memtableBytes: 2000,
       tableBytes: 8000,
       cacheBytes: 0,

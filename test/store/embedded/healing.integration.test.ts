@@ -37,7 +37,7 @@ async function site(t: TestContext) {
   await Promise.all([a.ready, b.ready, c.ready]);
   await a.client.put('key', 'first');
   const damageA = (): Promise<void> => changeBit(firstOf(join(root, 'a'), '.wal'), 250);
-  return { a, b, start, stopAll, damageA, lines };
+  return { a, b, c, root, start, stopAll, damageA, lines };
 }
 
 test('a running member heals at the same endpoint, and its client and a watch go on', async (t) => {
@@ -68,4 +68,21 @@ test('a damaged member can be started before the others, and stopped while it wa
   await start('c');
   await a.ready;
   assert.equal(await a.client.get('key'), 'first');
+});
+
+test('`ready` and `isReady` of an empty member wait for its vote, so the next one may be emptied', async (t) => {
+  const { a, b, c, start, root } = await site(t);
+  for (const [name, old] of Object.entries({ a, b, c })) {
+    await old.stop();
+    rmSync(join(root, name), { recursive: true });
+    const { client, ready } = await start(name);
+    if (name === 'b') await ready;
+    let health = await client.health({ timeoutMs: hangMs });
+    while (name !== 'b' && !health.isReady) health = await client.health();
+    assert.deepEqual(
+      health.members.map(({ isLearner }) => isLearner),
+      [false, false, false],
+    );
+    assert.equal(await client.get('key'), 'first');
+  }
 });

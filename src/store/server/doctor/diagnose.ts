@@ -68,8 +68,13 @@ export function diagnose(reports: readonly Report[], more: readonly Finding[] = 
     complaints = complaints.filter((complaint) => !taken.includes(complaint));
     return taken;
   };
+  const lost = take(({ kind }) => kind === 'majority' && picture.leader === undefined);
   const examined = examinations.flatMap((examine) => examine(picture, take));
-  const all = [...examined, ...problemFindings(complaints), ...more];
+  // Empty members look like dead ones, or like broken links. That advice would mislead.
+  const all: Finding[] =
+    lost.length > 0
+      ? [{ severity: 'broken', what: 'Too many voters have lost their data', ...reasonsOf(lost) }]
+      : [...examined, ...problemFindings(complaints), ...more];
   const findings = severities.flatMap((severity) => all.filter((it) => it.severity === severity));
   const worst = findings[0]?.severity ?? 'note';
   const verdict = worst === 'note' ? 'well' : worst;

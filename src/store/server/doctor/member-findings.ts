@@ -16,11 +16,6 @@ import {
 export function quorumFindings(picture: Picture, take: Take): Finding[] {
   const { members, main, leader, voters, spareVoters } = picture;
   const severity = 'broken';
-  const lost = take(({ kind }) => kind === 'majority');
-  if (lost.length > 0 && leader === undefined) {
-    take(({ kind }) => kind === 'leader');
-    return [{ severity, what: 'Too many voters have lost their data', ...reasonsOf(lost) }];
-  }
   if (spareVoters < 0) {
     const missing = members.filter(
       ({ known, works }) => !works && (known.isVoter || known.isOutgoing),

@@ -19,6 +19,7 @@ import { compactedShare } from '../kv/space-compaction.ts';
 import type { Problem } from '../log/problems.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
+import { quorumWaitMs } from '../member/waits.ts';
 import type { DiskSpace } from '../space/disk-space.ts';
 import { compactCommand } from '../space/space-problems.ts';
 import { damaged, unreadable, withoutConsent } from './file-problems.ts';
@@ -73,10 +74,11 @@ export const conditions: { readonly [key: string]: Row } = {
   },
 
   /** The voters that still have their data are no quorum, so they cannot let the others rejoin. */
-  majority({ status, peers }) {
-    const hasData = (node: string): boolean => !peers.guard.hasLostData(node);
-    const isLost = status.leader === null && !hasQuorum(status.membership, hasData);
-    return isLost ? lostMajority(status, peers) : null;
+  majority({ member, status, peers }) {
+    // An empty member knows only the first voters.
+    if (status.leader !== null || !member.takesPart) return null;
+    if (hasQuorum(status.membership, (node) => !peers.guard.hasLostData(node))) return null;
+    return { ...lostMajority(status, peers), quietMs: 2 * quorumWaitMs(member) };
   },
 
   elections: ({ leadership: { series } }) =>

@@ -36,7 +36,7 @@ export function leaderless({ id, membership }: RaftStatus, peers: Others): Probl
       return {
         ...outside,
         cause: standing.reason,
-        remedy: `to rejoin, a majority of the members must run without this one, and its previous incarnation must be stopped. ${lastResort}`,
+        remedy: `to rejoin, a majority of the members must run without this one, and its previous incarnation must be stopped. Ask the doctor of a member that has its data. ${lastResort}`,
       };
   }
   const hasMajority = voters.length - missing.length >= needed;

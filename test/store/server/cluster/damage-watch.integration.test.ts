@@ -10,6 +10,7 @@ import { freePorts } from '../../../../src/lab/testbed/free-ports.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { type RunningMember, serve } from '../../../../src/store/server/serve.ts';
 import type { Network } from '../../../../src/transport/index.ts';
+import { changeBit } from '../../../embedding/damaged-site.ts';
 import { post } from '../members.ts';
 import { keysAt, put, untilVoters } from '../operator.ts';
 
@@ -172,4 +173,24 @@ test('a member whose keys differ heals itself once, also beside the files of etc
   await until(async () => (await alarmsAt(a)).length === 0);
   assert.deepEqual([await keysAt(c.port), c.healings], [['sound'], 1]);
   assert.ok(fs.existsSync(join(c.directory, 'member', 'snap')));
+});
+
+test('damage that all members have takes none out of service, and ends with its evidence', async (t) => {
+  const sites = await threeSites(t);
+  const [a, b, c] = sites;
+  await Promise.all(sites.map((site) => site.start()));
+  const flip = ({ directory }: Site) => changeBit(join(directory, '0000000001.wal'), 300);
+  const readiness = async (): Promise<string> =>
+    (await Promise.all(sites.map((site) => site.isReady()))).join();
+  await Promise.all(sites.map(flip));
+  for (const site of sites) await until(async () => (await alarmsAt(site)).length === 3);
+  await until(async () => (await readiness()) === 'true,true,true');
+  const metrics = await (await fetch(`http://127.0.0.1:${a.port}/metrics`)).text();
+  assert.match(metrics, /^raftwright_condition\{kind="damage"\} 1$/m);
+
+  await flip(a);
+  await until(async () => (await readiness()) === 'true,false,false');
+  await Promise.all([b, c].map(flip));
+  await until(async () => (await readiness()) === 'true,true,true');
+  for (const site of sites) await until(async () => (await alarmsAt(site)).length === 0);
 });

@@ -1,9 +1,18 @@
 /** Members whose files are damaged, as processes. */
 
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { changeBit } from '../../../embedding/damaged-site.ts';
 import { run } from '../../../process.ts';
 import { Members, program } from '../members.ts';
 import { headerAt, keysAt, put, untilVoters } from '../operator.ts';
@@ -112,4 +121,49 @@ test('a log in its own directory is set aside there, and the old files still bel
   assert.ok(existsSync(join(healingsOf(walDir)[0] ?? '', segment)));
   const { stdout } = await run(program, ['wal', 'verify', healingsOf(members.dataOf(2))[0] ?? '']);
   assert.match(stdout, /0000000001\.wal.*byte \d+/);
+});
+
+test('one of two voters does not promise to heal, and each advice works', async () => {
+  const members = await used(2, ['--rejoin']);
+  const state = join(members.dataOf(1), 'cluster.json');
+  await members.kill(1);
+  flipBit(state, 30);
+  assert.match(await members.refusal(1), /To go on, delete \S+cluster\.json/);
+  rmSync(state);
+  await members.restart(1);
+
+  await members.kill(1);
+  flipBit(join(members.dataOf(1), segment));
+  assert.match(await members.refusal(1), /needs three voters/);
+  flipBit(join(members.dataOf(1), segment));
+  await members.restart(1);
+
+  await changeBit(join(members.dataOf(1), segment), 700);
+  await members.untilLogged(1, /is damaged.*add a third voter/);
+  await members.add();
+  await members.untilLogged(1, /has replaced its previous incarnation/);
+  assert.equal((await keysAt(members.ports[1])).length, 20);
+});
+
+test('the doctor explains a replacement that was too quick, and the old directory helps', async () => {
+  const members = await used(3, ['--rejoin']);
+  await Promise.all([members.kill(1), members.kill(2)]);
+  for (const at of [1, 2]) {
+    renameSync(members.dataOf(at), `${members.dataOf(at)}.old`);
+    await members.restart(at, /asks the others to replace/);
+  }
+  await members.untilLogged(0, /too many voters have lost their data/);
+  const { stdout } = await run(program, ['ctl', 'doctor', '--endpoints', members.endpoints]);
+  assert.doesNotMatch(stdout, /firewall|is unreachable/);
+  assert.match(
+    stdout.replace(/\s+/g, ' '),
+    /Too many voters have lost.*data of n1, n2 is gone.*old directory/,
+  );
+
+  await members.kill(1);
+  rmSync(members.dataOf(1), { recursive: true });
+  renameSync(`${members.dataOf(1)}.old`, members.dataOf(1));
+  await members.restart(1);
+  await members.untilLogged(2, /ready to serve/);
+  assert.equal((await keysAt(members.ports[2])).length, 20);
 });

@@ -32,6 +32,7 @@ function examined(electionMs = 1000) {
   const member = {
     node: 'a',
     hasCaughtUp: true,
+    takesPart: true,
     machine,
     query: (read: () => void) => read(),
     supports: () => false,

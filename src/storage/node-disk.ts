@@ -96,7 +96,11 @@ export function nodeDisk(
 
 /** Creates a directory together with missing parents, and makes all of them durable. */
 export async function createDirectory(path: string): Promise<void> {
-  const first = makeDirectories(path);
+  // A frozen file system stops even the `mkdir` of a directory that exists, so another thread tries first.
+  const first = await fs.promises.mkdir(path).then(
+    () => resolve(path),
+    () => makeDirectories(path),
+  );
   for (let created = resolve(path); first !== null; created = dirname(created)) {
     // The name of a directory is in the one above it.
     await syncDirectory(dirname(created));

@@ -173,6 +173,7 @@ export class NodeLife<Query> {
       this.#onStarted();
       await incarnation.stopped;
     } catch (error) {
+      // The life cycle decides from the error whether another start follows.
       this.#retire({ kind: 'start' });
       throw error;
     } finally {

@@ -96,6 +96,8 @@ export class RaftNode<Command, Query, Result> {
     this.#ready ??= this.#parts.life.whenReady().then((isReady) => {
       if (!isReady) throw this.#error('stopped', false, refusals.stopped);
     });
+    // The program need not wait for it.
+    this.#ready.catch(() => {});
     return this.#ready;
   }
 

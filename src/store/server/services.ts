@@ -227,8 +227,9 @@ export class Services {
     const shared = { member, flags, clock, log, problems };
     const health = new Health({ ...shared, ...evidence, quota, space: diskSpace });
     this.health = health;
+    const isReady = (): boolean => health.obstacles.length === 0;
     const ask = (leader: string): void => tell(leader, Uint8Array.of(channels.leadership));
-    this.preferredLeader = new PreferredLeader({ ...shared, ask });
+    this.preferredLeader = new PreferredLeader({ ...shared, ask, isReady });
     // The last lines are written when all other timers have ended.
     const lasting = {
       now: () => clock.now(),
@@ -305,7 +306,7 @@ export class Services {
         randomBytes: host.randomBytes,
         isChecked: flags.isReconfigChecked,
         maxLearners: flags.maxLearners,
-        isReady: () => health.obstacles.length === 0,
+        isReady,
       }),
       ...healthService,
       this.#doctor.method,

@@ -13,7 +13,7 @@ import type { Problem, Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 
 export interface PreferredLeaderOptions {
-  readonly member: Pick<Member, 'node' | 'hasCaughtUp' | 'takesPart' | 'isCorrupt'> & {
+  readonly member: Pick<Member, 'node' | 'hasCaughtUp'> & {
     readonly replica: Pick<Member['replica'], 'status' | 'transferLeadership'>;
     readonly machine: Pick<Member['machine'], 'roster'>;
   };
@@ -21,6 +21,7 @@ export interface PreferredLeaderOptions {
   readonly clock: Clock;
   /** Sends a request for leadership to `receive` of another member. It may be lost. */
   readonly ask: (leader: string) => void;
+  readonly isReady: () => boolean;
   readonly log: Log;
   readonly problems: Pick<Problems, 'set' | 'note'>;
 }
@@ -96,7 +97,7 @@ export class PreferredLeader {
   }
 
   #look(): void {
-    const { member, ask } = this.#options;
+    const { member, ask, isReady } = this.#options;
     const { role, leader, membership, ...indices } = member.replica.status();
     // Under load, a follower always lags. So it only needs the entries that it knew of at the last check.
     const { durableIndex, appliedIndex, lastIndex, leaderCommit } = indices;
@@ -105,10 +106,7 @@ export class PreferredLeader {
     if (role === 'leader') return this.#lead();
     this.#ledMs = 0;
     const isFit =
-      member.hasCaughtUp &&
-      member.takesPart &&
-      membership.voters.includes(asNodeId(member.node)) &&
-      !member.isCorrupt();
+      member.hasCaughtUp && membership.voters.includes(asNodeId(member.node)) && isReady();
     this.#steadyMs = leader !== null && keepsUp && isFit ? this.#steadyMs + lookMs : 0;
     if (leader === null || this.#wish !== 'lead' || this.#steadyMs < this.#neededMs) return;
     this.#steadyMs = 0;

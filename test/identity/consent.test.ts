@@ -17,7 +17,7 @@ function petitionOf({ process }: Machine): Consent[] {
 
 const remainsOf = ({ disk }: Machine): Promise<Remains> => readRemains(mountDisk(disk));
 
-/** Petitions for a node that does not run, until that ends. */
+/** Petitions for a node that does not run. The consent is undefined if the petition goes on. */
 async function petitionFor(story: Story, machine: Machine, remains: Remains) {
   let obstacle = '';
   const petition = new Petition({
@@ -38,7 +38,6 @@ async function petitionFor(story: Story, machine: Machine, remains: Remains) {
     result = consent;
   });
   await story.clock.advance(40_000);
-  assert.notEqual(result, undefined, 'the petition has ended');
   return { consent: result, obstacle };
 }
 
@@ -57,6 +56,31 @@ test('a damaged follower gets no consent while another member is down, and votes
     consents.map(({ cluster }) => cluster.id),
     [identityOf(leader)],
   );
+});
+
+test('a member whose check of its files fails does not consent, until a check succeeds', async () => {
+  for (const role of ['leader', 'follower'] as const) {
+    const story = new Story();
+    const [leader, damaged, follower] = byRole(await story.cluster());
+    const { process } = { leader, follower }[role];
+    assert.ok(process);
+    process.checkFiles = () => Promise.reject(new Error('EIO: i/o error, read'));
+    const consents = petitionOf(damaged);
+    await story.clock.advance(3000);
+    assert.equal(consents.length, 0, role);
+    process.checkFiles = async () => {};
+    await story.clock.advance(3000);
+    assert.equal(consents.length, 1, role);
+  }
+});
+
+test('a member that was removed gets no consent, so it cannot come back by healing', async () => {
+  const story = new Story();
+  const [leader, removed, other] = byRole(await story.cluster());
+  story.stop(removed);
+  await story.changeVoters([leader, other], [leader, other]);
+  const { consent } = await petitionFor(story, removed, await remainsOf(removed));
+  assert.ok(!consent);
 });
 
 test('two damaged members do not consent to each other among three, and both heal among five', async () => {

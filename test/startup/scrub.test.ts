@@ -96,6 +96,15 @@ test('files that cannot be opened are neither damaged nor checked', async () => 
   assert.deepEqual(events, ['failure', 'failure', 'checked']);
 });
 
+test('files are not checked if a stop cuts the pass short', async () => {
+  const { clock, scrub, events, checkNow, begin } = scrubOf(50 * mebibyte, 1);
+  checkNow('checked');
+  begin();
+  await clock.advance(10);
+  await Promise.all([scrub.stop(), clock.advance(1000)]);
+  assert.deepEqual(events, []);
+});
+
 test('stop ends a pass, and closes its files', async () => {
   const { clock, scrub, starts, files, begin } = scrubOf(50 * mebibyte);
   begin();

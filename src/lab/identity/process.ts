@@ -68,6 +68,8 @@ export class Process {
   /** Null until the store is loaded. */
   replica: Replica<string, null, string> | null = null;
   core: RaftView | null = null;
+  /** Stands for the scrub. */
+  checkFiles: () => Promise<void> = async () => {};
 
   constructor(options: ProcessOptions) {
     const { node, first, random, mayRejoin, onStanding, onHalted } = options;
@@ -83,6 +85,7 @@ export class Process {
       isRestoreNew: false,
       rejoinsAs: mayRejoin ? 'voter' : null,
       onChange: onStanding,
+      checkFiles: () => this.checkFiles(),
       onSaveFailed: (error) => onHalted(`${error?.message}`),
     });
     const store = new FileStore({

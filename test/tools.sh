@@ -7,7 +7,7 @@
 # A second argument, `deep`, adds those that only `make deep` needs.
 set -eu
 
-programs='chromium prometheus promtool etcdctl openssl curl gcc python3 perl ip lsof'
+programs='chromium prometheus promtool etcdctl openssl curl gcc python3 perl ip lsof strace'
 [ "${2:-}" != deep ] || programs="$programs wine"
 
 missing=

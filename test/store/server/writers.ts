@@ -16,11 +16,13 @@ export class Writers {
   readonly #ports: readonly number[];
   readonly #acknowledged = new Map<string, string>();
   readonly #clients: readonly Promise<void>[];
+  readonly #mark: string;
   #isWriting = true;
 
-  /** Begins with two clients for each member. */
-  constructor(ports: readonly number[]) {
+  /** Begins with two clients for each member. @param mark tells their values from those of earlier writers */
+  constructor(ports: readonly number[], mark = '') {
     this.#ports = ports;
+    this.#mark = mark;
     // Also if the test fails.
     after(() => {
       this.#isWriting = false;
@@ -37,7 +39,7 @@ export class Writers {
     for (let number = 0; this.#isWriting; number++) {
       const connection = await GrpcClient.connect(port).catch(() => null);
       for (; connection?.isOpen && this.#isWriting; number++) {
-        const [key, value] = [`${client}/${number}`, `${number}`];
+        const [key, value] = [`${client}/${number}`, `${this.#mark}${number}`];
         const request = putRequest.encode({ key, value });
         const isDone = await connection.unary('/etcdserverpb.KV/Put', request).then(
           () => true,
@@ -53,7 +55,7 @@ export class Writers {
   /** Resolves when `writes` more writes were acknowledged. */
   async grow(writes = 100): Promise<void> {
     const { size } = this.#acknowledged;
-    while (this.#acknowledged.size < size + writes) await pause(5);
+    while (this.#isWriting && this.#acknowledged.size < size + writes) await pause(5);
   }
 
   /** Ends all clients. Resolves to the keys of the store, which each member must have. */

@@ -1,0 +1,170 @@
+/** strace lets the system calls of real members fail for a moment. No file changes, so nothing may remain of it. */
+
+import assert from 'node:assert/strict';
+import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { freePorts } from '../../../../src/lab/testbed/free-ports.ts';
+import { Child, hangMs } from '../../../process.ts';
+import { post } from '../members.ts';
+import { Writers } from '../writers.ts';
+import { type Call, calls } from './errors.ts';
+
+const program = fileURLToPath(new URL('busy-member.js', import.meta.url));
+
+/** How long a fault goes on after its first error, in milliseconds. */
+const lastingMs = 300;
+
+/** A member with its supervisor. */
+class Site {
+  readonly port: number;
+  readonly #directory: string;
+  readonly #flags: readonly string[];
+  #child: Child;
+
+  constructor(directory: string, port: number, flags: readonly string[]) {
+    this.port = port;
+    this.#directory = directory;
+    this.#flags = [
+      ...flags,
+      `--data-dir=${directory}`,
+      `--listen-client-urls=http://127.0.0.1:${port}`,
+    ];
+    this.#child = this.#load();
+    this.#child.write('\n');
+  }
+
+  #load(): Child {
+    return new Child(process.execPath, [program, ...this.#flags]);
+  }
+
+  get log(): string {
+    return this.#child.stderr;
+  }
+
+  async kill(): Promise<void> {
+    this.#child.process.kill('SIGKILL');
+    await this.#child.ended;
+  }
+
+  /** Resolves when the error has hit, and the fault has ended. */
+  async suffer({ names, files = [], atStart }: Call, error: string): Promise<void> {
+    if (atStart) {
+      await this.kill();
+      this.#child = this.#load();
+      await this.#child.until(({ lines }) => lines.length > 0);
+    }
+    const set = names.map((name) => `?${name}`).join();
+    const strace = new Child('strace', [
+      ...['-f', '-p', `${this.#child.process.pid}`],
+      ...['-e', `trace=${set}`, '-e', `inject=${set}:error=${error}`],
+      ...files.flatMap((file) => ['-P', join(this.#directory, file)]),
+    ]);
+    await strace.until(({ stderr }) => stderr.includes('attached'));
+    if (atStart) this.#child.write('\n');
+    const hit = RegExp(`${error} .*\\(INJECTED\\)`);
+    await strace
+      .until(({ stderr }) => hit.test(stderr))
+      .catch(async () => assert.match((await strace.ended).stderr, hit));
+    await setTimeout(lastingMs);
+    strace.process.kill();
+    // strace can wait for ever to detach from a process that is exiting.
+    await Promise.race([strace.ended, setTimeout(2000)]);
+    strace.process.kill('SIGKILL');
+    await strace.ended;
+  }
+
+  /** Checks the log, and starts a member again that has exited. */
+  supervise(mayExit: boolean): void {
+    const { stderr, process } = this.#child;
+    assert.doesNotMatch(stderr, /is damaged|damaged file|CORRUPT|previous incarnation/, stderr);
+    assert.equal(existsSync(join(this.#directory, 'damaged')), false);
+    if (process.exitCode === null || !process.stderr.readableEnded)
+      return assert.ok(process.killed || process.signalCode === null, stderr);
+    assert.ok(mayExit && stderr.includes('"level":"fatal"'), stderr);
+    this.#child = this.#load();
+    this.#child.write('\n');
+  }
+
+  /** Whether it is ready, and lists no alarm. */
+  async isWell(): Promise<boolean> {
+    const ready = await fetch(`http://127.0.0.1:${this.port}/readyz`, { method: 'HEAD' }).catch(
+      () => null,
+    );
+    if (!ready?.ok) return false;
+    const listed = await post(this.port, 'maintenance/alarm', {}).catch(() => null);
+    return listed?.status === 200 && listed.body['alarms'] === undefined;
+  }
+}
+
+async function threeSites(t: TestContext): Promise<Site[]> {
+  const root = realpathSync(mkdtempSync(join(tmpdir(), 'raftwright-system-errors-')));
+  const ports = await freePorts(6);
+  const urls = ports.slice(3).map((port) => `http://127.0.0.1:${port}`);
+  const shared = [
+    `--initial-cluster=${urls.map((url, at) => `n${at}=${url}`)}`,
+    '--rejoin',
+    '--snapshot-count=30',
+  ];
+  const sites = urls.map(
+    (url, at) =>
+      new Site(join(root, `n${at}`), ports[at] ?? 0, [
+        `--name=n${at}`,
+        `--listen-peer-urls=${url}`,
+        ...shared,
+      ]),
+  );
+  t.after(async () => {
+    await Promise.all(sites.map((site) => site.kill()));
+    rmSync(root, { recursive: true });
+  });
+  return sites;
+}
+
+/** Each member gets one error after the other. Their faults overlap. */
+async function tryErrors(call: Call, sites: readonly Site[], signal: AbortSignal): Promise<void> {
+  const untilWell = async (): Promise<void> => {
+    for (const site of sites) while (!(await site.isWell())) await setTimeout(50, null, { signal });
+  };
+  await untilWell();
+  for (const left = [...call.errors]; left.length > 0; ) {
+    const writers = new Writers(
+      sites.map(({ port }) => port),
+      left[0],
+    );
+    await writers.grow();
+    await Promise.all(
+      left.splice(0, sites.length).map((error, at) => sites[at]?.suffer(call, error)),
+    );
+    await writers.grow();
+    await untilWell();
+    await writers.end();
+  }
+}
+
+/** With Yama, only root may trace a process that is not its child. */
+const scope = '/proc/sys/kernel/yama/ptrace_scope';
+const mayTrace =
+  process.getuid?.() === 0 || !existsSync(scope) || Number(readFileSync(scope, 'utf8')) === 0;
+const skip = !(process.platform === 'linux' && mayTrace) && 'it needs root and Linux';
+
+for (const call of calls) {
+  const { names, errors, writes = false, atStart = false } = call;
+  test(`members get through errors of ${names[0]}${atStart ? ' at a start' : ''}: ${errors.join(', ')}`, {
+    skip,
+  }, async (t) => {
+    const sites = await threeSites(t);
+    const { signal } = t;
+    const supervise = async (): Promise<never> => {
+      for (const endMs = performance.now() + hangMs; performance.now() < endMs; ) {
+        await setTimeout(20, null, { signal });
+        for (const site of sites) site.supervise(writes || atStart);
+      }
+      assert.fail(`the members do not recover:\n${sites.map(({ log }) => log).join('\n')}`);
+    };
+    await Promise.race([supervise(), tryErrors(call, sites, signal)]);
+  });
+}

@@ -298,19 +298,21 @@ export class Machine {
   #noteEnd(life: Life, failure: string | null): void {
     const { world } = this.#options;
     if (this.life !== life) return;
-    if (failure !== null) this.#judgeFailure(failure);
+    if (failure !== null) this.#judgeFailure(life, failure);
     // After a failed sync, the system's cache may have data that the disk lacks, until the machine restarts.
     this.kill(failure !== null);
     this.volume.repair();
     world.clock.after(restartMs, () => this.start());
   }
 
-  #judgeFailure(failure: string): void {
+  #judgeFailure(life: Life, failure: string): void {
     const { name, world } = this.#options;
     world.tell(`  ${name} fails: ${failure}`);
     if (/ is damaged/.test(failure)) this.health.noteReport(failure);
     else if (this.volume.hasFailedWrite) world.reach('a failing disk ends a member');
-    else world.break('only a failed write ends a member', `${name}: ${failure}`);
+    else if (life.running === null && this.volume.hasFailedRead)
+      world.reach('a failed read ends a start');
+    else world.break('only a failed write ends a running member', `${name}: ${failure}`);
   }
 
   /** As by SIGTERM. The machine starts it again. */

@@ -10,6 +10,7 @@ const sights = [
   'a member is added',
   'a member replaces its previous incarnation',
   'a failing disk ends a member',
+  'a failed read ends a start',
   'a lease expires',
   'the leader compacts by itself',
   'a write is refused for the quota',

@@ -20,6 +20,7 @@ Runs a cluster of the store and its clients on virtual time, in one process. The
 disks and are cut off. Every answer, event and size must match a simple model. Every fifth seed draws far,
 thin or lossy links, on which the cluster must make progress without needless elections or copies. Every
 third seed damages files, and its members must heal. Every fourth has small disks, which no member may fill.
+Half of the seeds try faults that pass, and rolling replacements. The cluster must recover by itself.
 The same seed gives the same run. A single run prints all that happens.
 
       --seed N           one run; default: a new seed

@@ -19,8 +19,6 @@ interface Current {
   /** Opened at the first read. */
   reader: Promise<SnapshotReader> | null;
   reads: number;
-  /** A newer snapshot has replaced this one. Its file is removed after the last read. */
-  isReplaced: boolean;
 }
 
 export class SnapshotFiles {
@@ -29,6 +27,8 @@ export class SnapshotFiles {
   readonly #onDamage: (damage: FileDamage) => void;
   #nextNumber: number;
   #current: Current | null;
+  /** The replaced snapshots that are still open. A restore may wait long before it reads one. */
+  readonly #held = new Set<Current>();
   #receiving: { readonly writer: SnapshotWriter; readonly file: string } | null = null;
 
   /** @param names of all files in the directory */
@@ -85,7 +85,7 @@ export class SnapshotFiles {
     if (reference === null || reference.file === previous?.reference.file) return;
     this.#current = notYetRead(reference);
     if (previous === null) return;
-    previous.isReplaced = true;
+    this.#held.add(previous);
     this.#removeIfUnused(previous);
   }
 
@@ -145,18 +145,22 @@ export class SnapshotFiles {
     };
   }
 
-  /** Reads the whole file of the current snapshot, until another one replaces it. */
+  /** Reads the whole file of each snapshot, for as long as it is in use. */
   async *scrub(stepBytes: number): AsyncIterable<ScrubStep> {
-    const current = this.#current;
-    if (current === null) return;
-    const { reference } = current;
+    for (const snapshot of [this.#current, ...this.#held])
+      if (snapshot !== null) yield* this.#scrubFile(snapshot, stepBytes);
+  }
+
+  async *#scrubFile(snapshot: Current, stepBytes: number): AsyncIterable<ScrubStep> {
+    const { reference } = snapshot;
+    const isInUse = (): boolean => snapshot === this.#current || this.#held.has(snapshot);
     try {
       const reader = await SnapshotReader.open(this.#disk, reference);
-      for (let at = 0; at < reference.bytes && !current.isReplaced; at += stepBytes) {
+      for (let at = 0; at < reference.bytes && isInUse(); at += stepBytes) {
         yield { bytes: (await reader.read(at, stepBytes)).length };
       }
     } catch (error) {
-      if (current.isReplaced) return;
+      if (!isInUse()) return;
       throw isSystemRefusal(error) ? error : damagedSnapshot(this.#disk, reference, error as Error);
     }
   }
@@ -197,13 +201,13 @@ export class SnapshotFiles {
     await this.#disk.remove(file + temporarySuffix).catch(() => {});
   }
 
-  #removeIfUnused({ reference, reads, isReplaced }: Current): void {
-    if (isReplaced && reads === 0) this.discard(reference);
+  #removeIfUnused(snapshot: Current): void {
+    if (snapshot.reads === 0 && this.#held.delete(snapshot)) this.discard(snapshot.reference);
   }
 }
 
 function notYetRead(reference: SnapshotReference): Current {
-  return { reference, reader: null, reads: 0, isReplaced: false };
+  return { reference, reader: null, reads: 0 };
 }
 
 /** The number in the name of a snapshot file, temporary or not; 0 for other names. */

@@ -54,6 +54,17 @@ test('an earlier copy of the current segment is damage', async () => {
   assert.equal(await scrubbed(store.scrub(4096)), 'damaged 0000000001.wal');
 });
 
+test('a replaced snapshot is checked for as long as a restore has it open', async () => {
+  const disk = diskByNames();
+  const store = await usedStore(disk);
+  const held = await store.openSnapshot(asLogIndex(3));
+  await snapshot(store, 12);
+  disk.files.set('0000000001.snapshot', Buffer.from('rot'));
+  assert.equal(await scrubbed(store.scrub(4096)), 'damaged 0000000001.snapshot');
+  held?.close();
+  assert.equal(await scrubbed(store.scrub(4096)), 'intact');
+});
+
 test('writes, snapshots and removals during a pass cause no alarm', async () => {
   const disk = diskByNames();
   const read = disk.read.bind(disk);

@@ -83,8 +83,8 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     note: 'It is still being sent when another one replaces it, and the node reports damage.',
     seen: 'https://github.com/camunda/camunda/issues/3887',
     file: 'storage/snapshot-files.ts',
-    find: 'if (isReplaced && reads === 0)',
-    replace: 'if (isReplaced)',
+    find: 'if (snapshot.reads === 0 && this.#held.delete(snapshot))',
+    replace: 'if (this.#held.delete(snapshot))',
     caughtBy: {
       stories:
         'storage/file-store-order.test: ' +

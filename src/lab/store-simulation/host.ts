@@ -4,6 +4,7 @@ import { dirname } from 'node:path';
 import { addressText } from '../../common/socket-address.ts';
 import type { Clock } from '../../replica/index.ts';
 import type { Folders } from '../../startup/folders.ts';
+import { ReadFailure } from '../../storage/read-failure.ts';
 import { dialled } from '../../store/server/config/urls.ts';
 import { damagedFilesOf } from '../../store/server/directory/damaged-files.ts';
 import type { TextFiles } from '../../store/server/directory/text-files.ts';
@@ -108,7 +109,11 @@ function textFiles(volume: Volume): TextFiles {
   return {
     read(path) {
       const file = volume.file(path);
-      return file ? Buffer.from(volume.read(file.read(0, file.length))).toString() : null;
+      try {
+        return file ? Buffer.from(volume.read(file.read(0, file.length))).toString() : null;
+      } catch (error) {
+        throw new ReadFailure(path, error as Error);
+      }
     },
     replace,
     replaceSoon: async (path, text) => replace(path, text),

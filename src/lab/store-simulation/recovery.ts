@@ -162,7 +162,10 @@ export class Recovery {
   #awaitReadiness(): Promise<void> {
     return this.#demand(rules.recovery, () => {
       if (this.#cluster.leader === null) return 'no leader is elected';
-      const late = this.#cluster.machines.find(({ isInItsRole }) => !isInItsRole);
+      const late = this.#cluster.machines.find(
+        ({ isInItsRole, life }) =>
+          !isInItsRole || life?.offer?.services.health.obstacles.length !== 0,
+      );
       return late !== undefined && `${late.name} is not ready`;
     });
   }

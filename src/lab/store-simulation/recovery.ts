@@ -67,10 +67,10 @@ export class Recovery {
     world.tell('the passing fault ends');
     for (const end of endings) end();
     await this.#awaitReadiness();
-    // Members that start again must elect a leader, and on such disks that may take many terms.
-    const haveStopped = restarts || kind === 'failing reads';
     const [terms, leaders] = [elections.term - term, elections.won - won];
-    if (target === 'all' && machines.length > 1 && (haveStopped ? leaders > 2 : terms > 1))
+    // A restart and a wait for reads each need a new leader. On slow disks, that election may take many terms.
+    const needed = Number(restarts) + Number(kind === 'failing reads');
+    if (target === 'all' && machines.length > 1 && (needed > 0 ? leaders - needed : terms) > 1)
       world.break(rules.elections, `${terms} terms and ${leaders} leaders with ${kind}`);
     world.reach(`a fault of ${target === 'all' ? 'all members' : 'one member'} passes`);
   }

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Machine } from '../../../src/lab/store-simulation/machine.ts';
 import {
   type FaultKind,
   faults,
@@ -9,6 +10,10 @@ import {
 } from '../../../src/lab/store-simulation/passing-faults.ts';
 import { drawPlan } from '../../../src/lab/store-simulation/plan.ts';
 import { simulatePlan } from '../../../src/lab/store-simulation/run.ts';
+import { Troubles } from '../../../src/lab/store-simulation/troubles.ts';
+import { Health } from '../../../src/store/server/health/health.ts';
+import { LogDisk } from '../../../src/store/server/health/log-disk.ts';
+import { Problems } from '../../../src/store/server/log/problems.ts';
 import { isDeep } from '../../tiers.ts';
 
 /** The first rule that three members with some keys break, in several timings. */
@@ -52,3 +57,38 @@ for (const keepsDisks of [true, false])
       for (const isGraceful of [true, false])
         assert.equal(await brokenBy({ kind, isGraceful, keepsDisks, keepsAddresses }), null);
     });
+
+test('a member that is ready before it votes is found', async (t) => {
+  t.mock.method(Health.prototype, 'whenReady', async () => {});
+  const fault = { kind, isGraceful: true, keepsDisks: false, keepsAddresses: true } as const;
+  assert.match(`${await brokenBy(fault, 30)}`, /^a rolling replacement keeps the majority/);
+});
+
+test('a condition that outlives its fault is found', async (t) => {
+  const { set } = Problems.prototype;
+  const neverEnding: typeof set = function (this: Problems, key, problem) {
+    if (problem !== null) set.call(this, key, problem);
+  };
+  t.mock.method(Problems.prototype, 'set', neverEnding);
+  const fault = { kind: 'a frozen disk', target: 'follower', restarts: false } as const;
+  assert.match(`${await brokenBy(fault, 30)}`, /^a fault that has passed leaves nothing: .* slow/);
+});
+
+test('a leader that hands over to an equally slow member is found', async (t) => {
+  t.mock.method(Troubles.prototype, 'has', () => true);
+  t.mock.method(LogDisk.prototype, 'look', function (this: LogDisk) {
+    this.isBehindMajority = this.slowness !== null;
+  });
+  const fault = { kind: 'a slow disk', target: 'all', restarts: false } as const;
+  assert.match(`${await brokenBy(fault, 30)}`, /^a shared fault causes no series of elections/);
+});
+
+test('a fault of a learner that stops the voters is found', async (t) => {
+  const start = t.mock.method(Machine.prototype, 'start');
+  t.mock.method(faults, 'a frozen disk', () => {
+    for (const call of start.mock.calls) (call.this as Machine).volume.freeze();
+    return () => {};
+  });
+  const fault = { kind: 'a frozen disk', target: 'learner', restarts: false } as const;
+  assert.match(`${await brokenBy(fault, 30)}`, /^a minority never stops the others/);
+});

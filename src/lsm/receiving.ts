@@ -7,6 +7,7 @@
  */
 
 import type { Disk, DiskFile } from '../storage/disk.ts';
+import { readOrRefuse } from '../storage/refusal.ts';
 import { compareKeys } from './bytes.ts';
 import { faultOf } from './checking.ts';
 import { EngineFault, placeIn } from './fault.ts';
@@ -54,7 +55,7 @@ const isPart = (name: string): boolean => /^received-[\d-]+\.part$/.test(name);
 export async function isHalfReceived(disk: Disk, name: string): Promise<boolean> {
   if (!isPart(name)) return false;
   const bytes = Number(name.split('-')[2]);
-  return (await disk.read(name, bytes - 1, 1)).length === 0;
+  return (await readOrRefuse(disk, name, bytes - 1, 1)).length === 0;
 }
 
 export class SnapshotReceiver implements Receiving {

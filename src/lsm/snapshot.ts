@@ -4,6 +4,7 @@
  */
 
 import type { Disk } from '../storage/disk.ts';
+import { readOrRefuse } from '../storage/refusal.ts';
 import { faultOf } from './checking.ts';
 import type { Snapshot, SnapshotFile } from './handles.ts';
 import type { Levels, Tables } from './levels.ts';
@@ -39,9 +40,9 @@ export class StoredSnapshot implements Snapshot {
     const table = this.tables.find(({ info }) => tableName(info.number) === name);
     if (table === undefined) throw new RangeError(`the snapshot has no file ${name}`);
     const { bytes } = table.info;
-    const data = await this.#disk
-      .read(name, offset, length)
-      .catch((error: unknown) => error as Error);
+    const data = await readOrRefuse(this.#disk, name, offset, length).catch(
+      (error: unknown) => error as Error,
+    );
     const isWhole = !(data instanceof Error) && data.length >= Math.min(length, bytes - offset);
     // The check before the first part saves a useless transfer. The one before the last part covers the time between.
     if (isWhole && offset > 0 && offset + length < bytes) return data;

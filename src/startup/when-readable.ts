@@ -10,7 +10,7 @@ const stepBytes = 512 * 1024;
 /** The pause before an attempt. It is longer by `perStep` for each step that the last one has read. */
 const pauseMs = { least: 1000, perStep: 30 };
 
-/** Calls `done` as soon as the whole file can be read, or is gone. */
+/** Calls `done` as soon as the whole file can be read, or is gone. A directory only gets the first pause. */
 export function whenReadable(
   path: string,
   { clock, diskOf }: { readonly clock: Clock; readonly diskOf: (folder: string) => Disk },
@@ -23,7 +23,7 @@ export function whenReadable(
       const disk = diskOf(dirname(path));
       while ((await disk.read(basename(path), steps * stepBytes, stepBytes)).length > 0) steps++;
     } catch (error) {
-      if (systemCodeOf(error) !== 'ENOENT' && !isCancelled) {
+      if (!['ENOENT', 'EISDIR'].includes(systemCodeOf(error) ?? '') && !isCancelled) {
         cancel = clock.after(pauseMs.least + steps * pauseMs.perStep, attempt);
         return;
       }

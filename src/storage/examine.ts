@@ -19,7 +19,7 @@ import { type LogRecord, readRecord, type SnapshotReference } from './log-record
 import { type OpaqueCommand, opaqueCommands } from './opaque-command.ts';
 import type { StoreRepair } from './opening.ts';
 import { headerBytes, isBodyIntact, readHeader, unverifiedHeader } from './record.ts';
-import { StoreRefusal } from './refusal.ts';
+import { readOrRefuse, StoreRefusal } from './refusal.ts';
 import type { Replay } from './replay.ts';
 import { segmentName, segmentNumbers } from './segment-file.ts';
 import type { SegmentEnding } from './segment-scan.ts';
@@ -133,7 +133,7 @@ async function identityInLog(
   names: readonly string[],
 ): Promise<Identity | null> {
   for (const number of segmentNumbers(names)) {
-    const identity = identityAtStart(Buffer.from(await disk.read(segmentName(number))));
+    const identity = identityAtStart(Buffer.from(await readOrRefuse(disk, segmentName(number))));
     if (identity !== null && identity.format <= formatVersion) return identity;
   }
   return null;

@@ -1,7 +1,7 @@
 /** Damage of a file, whichever part of the program has found it. */
 
 import { systemCodeOf } from '../common/system-remedy.ts';
-import { ReadFailure } from './read-failure.ts';
+import { isOfDisk, ReadFailure } from './read-failure.ts';
 
 /** A file has changed, was cut, or is missing. */
 export interface FileDamage {
@@ -43,9 +43,6 @@ export interface ScrubStep {
 
 type Damaged = (problem: 'damaged' | 'missing', what: string) => Error;
 
-/** Limits, permissions and wrong paths. They say nothing about the file or its disk. */
-const ofSetup: readonly string[] = ['EMFILE', 'ENFILE', 'EACCES', 'EPERM', 'ENOTDIR', 'ELOOP'];
-
 /**
  * What the error of a read means, for a file that must exist.
  *
@@ -55,7 +52,7 @@ export function errorOfRead(path: string, error: unknown, damaged: Damaged): unk
   const code = systemCodeOf(error);
   if (code === 'ENOENT') return damaged('missing', missingText);
   if (code === 'EISDIR') return damaged('damaged', 'a directory has taken its place');
-  return code === null || ofSetup.includes(code) ? error : new ReadFailure(path, error as Error);
+  return isOfDisk(error) ? new ReadFailure(path, error as Error) : error;
 }
 
 const readAttempts = 3;

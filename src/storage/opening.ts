@@ -17,7 +17,7 @@ import {
 import type { LogReading, SegmentReading } from './log-reading.ts';
 import { addSegmentStart, type CommandFormat } from './log-record.ts';
 import { headerBytes, RecordBatch } from './record.ts';
-import { StoreRefusal } from './refusal.ts';
+import { readOrRefuse, StoreRefusal } from './refusal.ts';
 import { scrubStore } from './scrubbing.ts';
 import { fillIfPossible, fillWithZeros, prepareSegment, segmentName } from './segment-file.ts';
 import { SegmentSizes } from './segment-sizes.ts';
@@ -193,7 +193,7 @@ async function rewriteLast(
   file: DiskFile,
   { number, lastWrite: { from, to } }: SegmentReading,
 ): Promise<void> {
-  await file.write(await disk.read(segmentName(number), from, to - from), from);
+  await file.write(await readOrRefuse(disk, segmentName(number), from, to - from), from);
   await file.sync();
 }
 

@@ -1,5 +1,23 @@
 /** A read that the system has failed. No byte was seen, so the file may be intact, and the next read may work. */
 
+import { systemCodeOf } from '../common/system-remedy.ts';
+
+/** Limits, permissions and wrong paths. They say nothing about the file or its disk. */
+const ofSetup: readonly string[] = [
+  'EMFILE',
+  'ENFILE',
+  'EACCES',
+  'EPERM',
+  'ENOENT',
+  'ENOTDIR',
+  'ELOOP',
+];
+
+export function isOfDisk(error: unknown): boolean {
+  const code = systemCodeOf(error);
+  return code !== null && !ofSetup.includes(code);
+}
+
 export class ReadFailure extends Error {
   readonly path: string;
   /** Both are those of the system's error. */
@@ -17,5 +35,10 @@ export class ReadFailure extends Error {
 /** The failed read that is an error, or has caused it. */
 export function readFailureOf(error: unknown): ReadFailure | null {
   if (error instanceof ReadFailure) return error;
-  return error instanceof Error ? readFailureOf(error.cause) : null;
+  if (!(error instanceof Error)) return null;
+  // The error of a listing names its directory, so no caller needs to wrap it.
+  const { syscall, path } = error as NodeJS.ErrnoException;
+  if (syscall === 'scandir' && path !== undefined && isOfDisk(error))
+    return new ReadFailure(path, error);
+  return readFailureOf(error.cause);
 }

@@ -127,6 +127,19 @@ for (const [name, use] of Object.entries(uses)) {
   });
 }
 
+test('a failed read of the sender or the receiver of a snapshot says what to wait for', async () => {
+  const { disk, engine, table } = await usedEngine();
+  const snapshot = await engine.snapshot();
+  const isOf = (path: string) => (error: unknown) => readFailureOf(error)?.path === path;
+  const read = disk.read.bind(disk);
+  disk.read = (name, offset, length) =>
+    offset === 7 ? Promise.reject(systemError('EIO')) : read(name, offset, length);
+  await assert.rejects(snapshot.read(table, 7, 100), isOf(`/data/n1/${table}`));
+  disk.list = () =>
+    Promise.reject(Object.assign(systemError('EIO'), { syscall: 'scandir', path: disk.path }));
+  await assert.rejects(engine.receive(snapshot.manifest), isOf('/data/n1'));
+});
+
 test('the sender of a table reports a cut that happens during the transfer', async () => {
   const { disk, engine, table, reported } = await usedEngine();
   const snapshot = await engine.snapshot();

@@ -53,7 +53,7 @@ export function simulatedHost({
   // A crash can come between any two of these.
   const turn = (): Promise<void> => new Promise((resolve) => void clock.after(turnMs(), resolve));
   const folders: Folders = {
-    namesIn: async (folder) => volume.read(volume.namesIn(folder), 'scandir'),
+    namesIn: async (folder) => volume.read(volume.namesIn(folder), folder),
     create: (folder) => turn().then(() => volume.folder(folder)),
     rename: (from, to) => turn().then(() => volume.rename(from, to)),
     remove: (path) => turn().then(() => volume.remove(path)),

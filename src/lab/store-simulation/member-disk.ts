@@ -40,7 +40,7 @@ export function mountFolder(
   };
   return Object.assign(mountDisk(folder), {
     path,
-    list: () => sound.list().then((names) => volume.read(names, 'scandir')),
+    list: () => sound.list().then((names) => volume.read(names, path)),
     read: (...part) => sound.read(...part).then((bytes) => volume.read(bytes)),
     open: (name) => sound.open(name).then(timed),
   } satisfies Partial<Disk>);

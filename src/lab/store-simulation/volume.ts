@@ -77,15 +77,17 @@ export class Volume {
     return [...this.#folders.values()].some(({ hasFailed }) => hasFailed);
   }
 
-  /** The result of each read passes here. @throws Error when the read fails */
-  read<Result>(result: Result, syscall = 'read'): Result {
+  /** The result of each read passes here. @param path of a folder that is listed @throws Error when the read fails */
+  read<Result>(result: Result, path?: string): Result {
     if (this.readFailure === 0 || nextFraction(this.#options.random) >= this.readFailure)
       return result;
     this.hasFailedRead = true;
+    const syscall = path === undefined ? 'read' : 'scandir';
     throw Object.assign(new Error(`EIO: i/o error, ${syscall}`), {
       code: 'EIO',
       errno: -5,
       syscall,
+      path,
     });
   }
 

@@ -55,7 +55,8 @@ export function errorOfRead(path: string, error: unknown, damaged: Damaged): unk
   return isOfDisk(error) ? new ReadFailure(path, error as Error) : error;
 }
 
-const readAttempts = 3;
+/** A read that fails for good restarts the replica, and may cost an election. So a disk that fails only some gets many. */
+const readAttempts = 8;
 
 /** Reads a file that must exist, and repeats a read that the disk fails. @throws see `errorOfRead` */
 export async function readingOrDamage<Result>(

@@ -167,7 +167,7 @@ export class Petition implements Gate {
   }
 
   #tick(): void {
-    const { run, isPetitioning, onWaiting } = this.#options;
+    const { node, run, isPetitioning, onWaiting } = this.#options;
     const heard = this.#checkpoints.heard();
     this.#idleMs += tickMs;
     if (!isPetitioning) {
@@ -175,10 +175,14 @@ export class Petition implements Gate {
       return;
     }
     const strangers = [...heard].filter(([, it]) => it?.cluster && !this.#ownCluster(it.cluster));
+    const busy = [...heard.values()].filter((greeting) => isChecking(greeting, run));
+    // A peer checks nothing for a name that is vacant.
+    const isChecked = busy.some((it) => bindingOf(it?.cluster ?? null, node)?.directory !== null);
     if (strangers.length > 0)
       onWaiting('its files do not show that it belongs to the cluster that answers');
+    else if (busy.length > 0 && !isChecked) onWaiting('the others do not count it as a member');
     else onWaiting(obstacleOf(this.#peers, heard, run));
-    if ([...heard.values()].some((greeting) => isChecking(greeting, run))) this.#idleMs = 0;
+    if (isChecked) this.#idleMs = 0;
     if (this.#idleMs >= patienceMs) this.stop();
   }
 }

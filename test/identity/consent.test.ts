@@ -79,8 +79,9 @@ test('a member that was removed gets no consent, so it cannot come back by heali
   const [leader, removed, other] = byRole(await story.cluster());
   story.stop(removed);
   await story.changeVoters([leader, other], [leader, other]);
-  const { consent } = await petitionFor(story, removed, await remainsOf(removed));
-  assert.ok(!consent);
+  const { consent, obstacle } = await petitionFor(story, removed, await remainsOf(removed));
+  assert.equal(consent, null);
+  assert.match(obstacle, /do not count it as a member/);
 });
 
 test('two damaged members do not consent to each other among three, and both heal among five', async () => {

@@ -20,7 +20,7 @@ async function brokenRule(
     if (hasNetwork(plan) || !isSuitable(plan)) continue;
     const steps = plan.steps.filter((step) => step.kind === kind);
     const thresholds = plan.thresholds.map((own) => ({ ...own, ...changed }));
-    const { violation } = await simulatePlan({ ...plan, steps, thresholds });
+    const { violation } = await simulatePlan({ ...plan, steps, thresholds, passingFaults: [] });
     if (violation !== null) return violation.rule;
   }
   return null;

@@ -17,7 +17,7 @@ async function brokenBy(...kinds: readonly StepKind[]): Promise<string> {
       ...step,
       kind: kinds[at % kinds.length] ?? step.kind,
     }));
-    const { violation } = await simulatePlan({ ...plan, steps });
+    const { violation } = await simulatePlan({ ...plan, steps, passingFaults: [] });
     if (violation !== null) return `${violation.rule}: ${violation.detail}`;
   }
   return 'nothing';

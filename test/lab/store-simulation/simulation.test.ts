@@ -53,7 +53,7 @@ integrationTest('every answer is that of the model, and every mode is reached', 
 });
 
 integrationTest('a member with other keys heals when the last member has started', async () => {
-  const plan = drawPlan(4914);
+  const plan = { ...drawPlan(4914), passingFaults: [] };
   const add = plan.steps.find(({ kind }) => kind === 'addMember');
   assert.ok(add);
   // In about a third of the timings, the kill loses the answer, so the added member is not started.
@@ -67,7 +67,7 @@ integrationTest('a member with other keys heals when the last member has started
 });
 
 integrationTest('a new member that is damaged at once joins with an empty directory', async () => {
-  const plan = drawPlan(2433);
+  const plan = { ...drawPlan(2433), passingFaults: [] };
   const steps = plan.steps.filter(({ kind }) => /addMember|partition|corrupt|kill/.test(kind));
   // About half of the timings damage it before the cluster knows its directory.
   for (let seed = 1; seed <= 30; seed++) {

@@ -73,9 +73,9 @@ export const fileStoreStarts: readonly Exhibit[] = [
       'The previous process was killed before its sync, and a power failure loses data that ' +
       'this one has acknowledged.',
     file: 'storage/opening.ts',
-    find: `  await file.write(await disk.read(segmentName(number), from, to - from), from);
+    find: `  await file.write(await readOrRefuse(disk, segmentName(number), from, to - from), from);
   await file.sync();`,
-    replace: '  await file.write(await disk.read(segmentName(number), from, to - from), from);',
+    replace: '  await file.write(await readOrRefuse(disk, segmentName(number), from, to - from), from);',
     caughtBy: { crashes: 'kill' },
   },
   {
@@ -87,7 +87,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
       'The system has dropped the data, so another sync writes nothing. (Rebello and others, ' +
       '2020) This project once had this defect.',
     file: 'storage/opening.ts',
-    find: '  await file.write(await disk.read(segmentName(number), from, to - from), from);\n',
+    find: '  await file.write(await readOrRefuse(disk, segmentName(number), from, to - from), from);\n',
     replace: '',
     caughtBy: {
       stories:

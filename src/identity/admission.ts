@@ -33,6 +33,9 @@ export function claims(record: ClusterRecord, core: RaftView, heard: Heard): Bin
     const isVacant = binding.directory === null && binding.since.index <= core.commitIndex;
     const isMember = [committedMembership(core), membershipOf(core)].every(hasMember(node));
     if (!isVacant || !isMember || greeting?.loss !== null) return [];
+    // The connection of a dead holder may outlast its removal. A claim for it would block that of its successor.
+    const told = bindingOf(greeting.cluster, node);
+    if (told?.directory === greeting.directory && told.generation < binding.generation) return [];
     return [{ ...binding, directory: greeting.directory, since: commitPosition(core) }];
   });
 }

@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { claims } from '../../src/identity/admission.ts';
+import type { Greeting } from '../../src/identity/greeting.ts';
+import { bindingOf, type ClusterRecord, unbound } from '../../src/identity/record.ts';
+import { byRole, Story } from './world.ts';
+
+test('a released name is not claimed for a holder that has been silent since', async () => {
+  const [{ process }, { node }] = byRole(await new Story().cluster());
+  const [before, core] = [process?.guard.cluster, process?.core];
+  assert.ok(before && core);
+  const released = { ...before, bindings: [{ ...unbound(node), generation: 1 }] };
+  const isClaimed = (directory: string, cluster: ClusterRecord): boolean => {
+    const greeting = { directory, cluster, loss: null } as Greeting;
+    return claims(released, core, new Map([[node, greeting]])).length > 0;
+  };
+  const holder = bindingOf(before, node)?.directory ?? '';
+  assert.equal(isClaimed(holder, before), false);
+  assert.equal(isClaimed(holder, released), true);
+  assert.equal(isClaimed('successor', before), true);
+});

@@ -75,7 +75,8 @@ export const fileStoreStarts: readonly Exhibit[] = [
     file: 'storage/opening.ts',
     find: `  await file.write(await readOrRefuse(disk, segmentName(number), from, to - from), from);
   await file.sync();`,
-    replace: '  await file.write(await readOrRefuse(disk, segmentName(number), from, to - from), from);',
+    replace:
+      '  await file.write(await readOrRefuse(disk, segmentName(number), from, to - from), from);',
     caughtBy: { crashes: 'kill' },
   },
   {

@@ -75,6 +75,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
       clock,
       send: (to, word) => sendOver(to, { kind: 'survey', word }),
       onNews: () => this.#followSurvey(),
+      onEnd: () => this.#leaveDeadDetours(),
       hasDoubts: () => [...this.#peers.values()].some(({ isDoubted }) => isDoubted),
     });
     this.#nextNumber = life * numbersPerLife;
@@ -301,6 +302,15 @@ export class RelayingTransport<Message extends Addressed, Payload> {
       this.#noteLost(peer);
     });
     return false;
+  }
+
+  /** A far node may find no path before the next survey begins. Its last one must not lead through a silent node. */
+  #leaveDeadDetours(): void {
+    const { survey } = this.#surveyor;
+    for (const peer of this.#peers.values()) {
+      const isDead = peer.path.some((node) => node !== peer.id && !survey.takesPart(node));
+      if (isDead && survey.works(peer.id, this.#options.id)) peer.path = [peer.id];
+    }
   }
 
   /** A doubted peer can be reached again. */

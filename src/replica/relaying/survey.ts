@@ -113,6 +113,10 @@ export class Survey {
     return others;
   }
 
+  takesPart(node: NodeId): boolean {
+    return this.#heard.has(node);
+  }
+
   /** Whether messages from `sender` reach `hearer` directly, as far as is known. */
   works(sender: NodeId, hearer: NodeId): boolean {
     return this.#heard.get(hearer)?.includes(sender) ?? false;

@@ -18,6 +18,8 @@ export interface SurveyorOptions {
   readonly send: (to: NodeId, word: SurveyWord) => void;
   /** The survey has learned something. */
   readonly onNews: () => void;
+  /** The next survey is about to replace this one. */
+  readonly onEnd: () => void;
   /** Whether any peer is doubted. */
   readonly hasDoubts: () => boolean;
 }
@@ -169,6 +171,7 @@ export class Surveyor {
 
   /** Adapts pause and interval to the survey that ends: was it overtaken, and is its result new? */
   #adapt(): void {
+    this.#options.onEnd();
     const { links, isComplete } = this.survey;
     const isUnchanged = links === this.#previousLinks && !isComplete;
     this.#previousLinks = links;

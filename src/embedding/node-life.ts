@@ -219,7 +219,7 @@ export class NodeLife<Query> {
     const goesOn =
       next.kind === 'reread'
         ? directory.isHealable && directory.has(next.failure.path)
-        : damaged?.prospect === 'heals';
+        : damaged?.prospect === 'heals' || (next.kind === 'start' && directory.isHealable);
     if (goesOn) return this.#retire(next);
     const description = damaged && reports.damaged(damaged);
     this.#halt((damageOf(cause) && description) ?? reason);

@@ -11,7 +11,7 @@
 import type { Consent, Guard } from '../identity/index.ts';
 import type { Cancel, Replica } from '../replica/index.ts';
 import type { Disk } from '../storage/disk.ts';
-import { damageText, type FileDamage } from '../storage/file-damage.ts';
+import { damageOf, damageText, type FileDamage } from '../storage/file-damage.ts';
 import { type ReadFailure, readFailureOf } from '../storage/read-failure.ts';
 import type { DamagedFiles } from './damaged-files.ts';
 import type { Step } from './life-cycle.ts';
@@ -47,9 +47,11 @@ export class FileWatch {
   unreadable: ReadFailure | null = null;
   readonly #options: FileWatchOptions;
   #watched: Watched | null = null;
-  /** The first damage, and when damage was last seen. */
-  #found: { readonly damage: FileDamage; readonly atMs: number } | null = null;
-  #mayHeal = true;
+  /** The first damage since the files were last intact. */
+  #found: FileDamage | null = null;
+  /** When damage was last seen; null if it never was. */
+  #foundMs: number | null = null;
+  #mayHeal: boolean | null = null;
   #petitionedMs: number | null = null;
   #tidying: Promise<unknown> | null = null;
   #isStopped = false;
@@ -63,7 +65,7 @@ export class FileWatch {
       onDamage: (damage) => this.noteDamage(damage),
       onFailure: (error) => this.noteFailure(error),
       onIntact: (beganMs) => {
-        if (this.#found !== null && this.#found.atMs < beganMs) this.#found = null;
+        if (this.#foundMs !== null && this.#foundMs < beganMs) this.#found = null;
         this.#tell();
         options.onIntact?.(beganMs);
       },
@@ -89,9 +91,9 @@ export class FileWatch {
   }
 
   noteDamage(damage: FileDamage): void {
-    const first = this.#found?.damage;
-    this.#found = { damage: first ?? damage, atMs: this.#options.clock.now() };
-    if (first !== undefined) return;
+    this.#foundMs = this.#options.clock.now();
+    if (this.#found !== null) return;
+    this.#found = damage;
     this.#tell();
     // Otherwise the next examination could be an hour away.
     void this.scrub.checkNow();
@@ -110,7 +112,7 @@ export class FileWatch {
   }
 
   get damaged(): Damaged | null {
-    const damage = this.#found?.damage ?? this.#watched?.otherDamage?.();
+    const damage = this.#found ?? this.#watched?.otherDamage?.();
     if (!damage || this.#watched === null) return null;
     const { guard, replica } = this.#watched;
     const { clock, isSupported, mayRejoin } = this.#options;
@@ -121,7 +123,7 @@ export class FileWatch {
       isSupported: isSupported && guard.isRunning,
       isIdentified: true,
       mayRejoin,
-      mayHeal: this.#mayHeal,
+      mayHeal: this.#mayHeal ?? true,
     });
     if (this.#petitionedMs === null) return { damage, prospect, petition: null };
     const waitedMs = clock.now() - this.#petitionedMs;
@@ -132,7 +134,9 @@ export class FileWatch {
   stepAfter(cause: unknown): Step {
     const failure = readFailureOf(cause);
     if (failure !== null) return { kind: 'reread', failure };
-    return this.#found ? { kind: 'petition', damage: this.#found.damage } : { kind: 'stop' };
+    if (this.#found !== null) return { kind: 'petition', damage: this.#found };
+    // The engine reports a failed merge at the next write. A scrub may have found all files intact by then.
+    return { kind: this.#foundMs !== null && damageOf(cause) !== null ? 'start' : 'stop' };
   }
 
   /** The others must know at once, because a check for their petition may end now. The reactions can wait. */
@@ -151,7 +155,7 @@ export class FileWatch {
 
   async #look({ guard, replica, onLook }: Watched): Promise<void> {
     const { clock, files, onConsent, onTidied } = this.#options;
-    if (this.damaged !== null) this.#mayHeal = await files.mayHeal();
+    if (this.#mayHeal === null || this.damaged !== null) this.#mayHeal = await files.mayHeal();
     if (this.#isStopped) return;
     this.#inform(guard);
     onLook();

@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { EngineFault } from '../../src/lsm/index.ts';
+import { FileWatch, type Watched } from '../../src/startup/file-watch.ts';
+
+const fault = new EngineFault('damaged', '1.table', 'its checksum is wrong');
+
+/** A follower that has healed too often, and whose scrub finds all files intact. */
+async function watching() {
+  const clock = new VirtualClock();
+  const never = (): never => assert.fail();
+  const watch = new FileWatch({
+    clock,
+    files: { mayHeal: async () => false, deleteBut: async () => false },
+    isSupported: true,
+    mayRejoin: true,
+    diskOf: never,
+    onConsent: never,
+    onRepaired: never,
+    onFailure: never,
+  });
+  watch.begin({
+    guard: { isRunning: true, standing: { kind: 'admitted' }, successor: null, noteFiles() {} },
+    replica: { status: () => ({ id: 'a', membership: { voters: ['a', 'b', 'c'] } }) },
+    checks: [],
+    onLook() {},
+  } as unknown as Watched);
+  await clock.advance(100);
+  return { clock, watch };
+}
+
+test('a node that has healed too often promises no healing, not even for a moment', async () => {
+  const { watch } = await watching();
+  watch.noteDamage(fault);
+  assert.equal(watch.damaged?.prospect, 'tooOften');
+});
+
+test('a replica that halts for damage which has ended starts again on its files', async () => {
+  const { clock, watch } = await watching();
+  assert.equal(watch.stepAfter(fault).kind, 'stop');
+  watch.noteDamage(fault);
+  assert.equal(watch.stepAfter(fault).kind, 'petition');
+  await clock.advance(60_000);
+  assert.equal(watch.damaged, null);
+  assert.equal(watch.stepAfter(fault).kind, 'start');
+  assert.equal(watch.stepAfter(new Error('the machine threw')).kind, 'stop');
+});

@@ -24,7 +24,7 @@ const exitMs = 1000;
 export class MemberThread {
   /** Rejects if the member cannot start: with a TypeError if a flag is wrong, otherwise with a `code`. */
   readonly listening: Promise<Access>;
-  /** Resolves when the member has joined a cluster that has a majority. Rejects if it ends before. */
+  /** Resolves when the next member may be stopped. Rejects if it ends before. */
   readonly ready: Promise<void>;
   /** Resolves when the thread has ended, with the reason if it was a failure. */
   readonly ended: Promise<string | null>;

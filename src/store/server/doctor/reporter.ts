@@ -11,7 +11,7 @@ import type { MemberFlags } from '../config/flags.ts';
 import { ownLevel } from '../config/version.ts';
 import type { Health } from '../health/health.ts';
 import type { LogDisk } from '../health/log-disk.ts';
-import type { OpenProblem, Problems } from '../log/problems.ts';
+import { kindOf, type OpenProblem, type Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 import { firstEnd } from '../tls/certificates.ts';
 import { Backlogs, lookMs } from './backlogs.ts';
@@ -201,7 +201,7 @@ export class Reporter {
 function reported(open: readonly OpenProblem[]): ReportedProblem[] {
   const counts = new Map<string, number>();
   return open.flatMap(({ key, peer = '', what, cause, remedy }) => {
-    const [kind = ''] = key.split(':');
+    const kind = kindOf(key);
     const count = counts.get(kind) ?? 0;
     counts.set(kind, count + 1);
     if (count >= maxOfKind) return [];

@@ -166,7 +166,7 @@ async function faultOf(member: Member, health: Health, query: URLSearchParams): 
   return health.obstacles.find(({ alarm }) => alarm === undefined)?.what ?? '';
 }
 
-/** A restart ends no condition, so none fails /livez. */
+/** No condition fails /livez, because a restart would not remove its cause. */
 const liveChecks: readonly Check[] = ['serializable_read'];
 
 /** The reason for each check that fails. The read comes first, so that the conditions are those of the newest state. */

@@ -292,9 +292,9 @@ export class Member {
     throw apiError(hasToken === undefined ? 'userEmpty' : 'invalidToken');
   }
 
-  /** Whether a member has the alarm CORRUPT: one of its files is damaged, or its keys differ from the majority's. */
-  isCorrupt(node: string = this.node): boolean {
-    return this.machine.roster.corrupt.has(node) || this.damageOf(node) !== null;
+  /** Whether this member has the alarm CORRUPT: one of its files is damaged, or its keys differ from the majority's. */
+  isCorrupt(): boolean {
+    return this.machine.roster.corrupt.has(this.node) || this.damageOf(this.node) !== null;
   }
 
   /** Whether it has no vote yet. */

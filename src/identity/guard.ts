@@ -230,15 +230,15 @@ export class Guard implements Gate {
     return hasOthers && this.#intactVoters.length === 0;
   }
 
-  /** For a leader: an intact voter that has all committed entries on its disk, or null. */
-  get successor(): NodeId | null {
-    if (this.#core?.role.kind !== 'leader') return null;
+  /** For a leader: the intact voters that have all committed entries on their disks, the best first. */
+  get successors(): NodeId[] {
+    if (this.#core?.role.kind !== 'leader') return [];
     const { role, commitIndex } = this.#core;
     const intact = this.#intactVoters;
-    const [best] = role.progress
+    return role.progress
       .filter(({ peer, matchIndex }) => intact.includes(peer) && matchIndex >= commitIndex)
-      .sort((a, b) => b.matchIndex - a.matchIndex);
-    return best?.peer ?? null;
+      .sort((a, b) => b.matchIndex - a.matchIndex)
+      .map(({ peer }) => peer);
   }
 
   /** Whether a peer runs, and says that it lacks the data that it had. */

@@ -169,7 +169,8 @@ export class FileWatch {
       );
       return;
     }
-    if (guard.successor !== null) void replica.transferLeadership(guard.successor);
+    const [successor] = guard.successors;
+    if (successor !== undefined) void replica.transferLeadership(successor);
     if (damaged.prospect !== 'heals' || this.#petitionedMs !== null) return;
     this.#petitionedMs = clock.now();
     guard.petition(onConsent);

@@ -104,7 +104,7 @@ test('a damaged leader knows an intact voter to hand over to', async () => {
   const [leader, damaged, intact] = byRole(await story.cluster());
   damaged.process?.guard.noteFiles('a table is damaged', false);
   await story.clock.advance(100);
-  assert.equal(leader.process?.guard.successor, intact.node);
+  assert.equal(leader.process?.guard.successors[0], intact.node);
 });
 
 test('a node that cannot run gets the consent with either its record or the id of its directory', async () => {

@@ -21,7 +21,7 @@ async function watching() {
     onFailure: never,
   });
   watch.begin({
-    guard: { isRunning: true, standing: { kind: 'admitted' }, successor: null, noteFiles() {} },
+    guard: { isRunning: true, standing: { kind: 'admitted' }, successors: [], noteFiles() {} },
     replica: { status: () => ({ id: 'a', membership: { voters: ['a', 'b', 'c'] } }) },
     checks: [],
     onLook() {},

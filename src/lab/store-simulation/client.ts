@@ -8,7 +8,6 @@
 
 import { codes } from '../../rpc/grpc/status.ts';
 import { type ApiErrorName, apiError } from '../../store/api/errors.ts';
-import { sizeWaitMs } from '../../store/server/kv/quota.ts';
 import type { CallError, Caller, Connection } from './connection.ts';
 import { type Ledger, type Moment, type Outcome, outcomeOf } from './ledger.ts';
 import { type State, sizeOf } from './model.ts';
@@ -113,7 +112,8 @@ export class Client {
         resolve(reply);
         if (error !== null && this.#isUnknown(open.text, error)) return;
         const hasWaited =
-          world.clock.now() - startMs > sizeWaitMs - 1 || this.connection.life.isTroubled();
+          world.clock.now() - startMs > this.connection.life.thresholds.sizeWaitMs - 1 ||
+          this.connection.life.isTroubled();
         const [since, local] = [this.statesFrom(first), this.statesFrom(firstLocal)];
         try {
           if (reply.answer) this.judgeHeader(operation, reply.answer, local);

@@ -85,6 +85,7 @@ export function simulatedHost({
         ? mountTables(mount, path)
         : mountFolder(mount, path, observer),
     statfs: async () => ({ bsize: 1, blocks: volume.capacityBytes, bavail: volume.freeBytes }),
+    diskLimits: new Map(),
     network: (options) => ({
       ...hosts.networkAt(
         address,

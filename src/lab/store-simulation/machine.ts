@@ -121,7 +121,7 @@ export class Machine {
 
   /** For how long it has reported that it has no room for what the others send, in milliseconds. */
   get lackingMs(): number | null {
-    return this.conditions.find(({ key }) => key === 'space:intake')?.ageMs ?? null;
+    return this.conditions.find(({ key }) => key === 'space')?.ageMs ?? null;
   }
 
   start(): void {

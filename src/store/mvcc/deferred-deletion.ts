@@ -10,6 +10,7 @@
  */
 
 import type { Thresholds } from '../tuning/thresholds.ts';
+import { keyCopies } from './copy-bytes.ts';
 import { changeEntry, oldEntry, type Place, type Remaining } from './deferred-views.ts';
 import { deleted } from './history.ts';
 import { MemoryMap } from './memory-map.ts';
@@ -56,7 +57,7 @@ export class DeferredDeletion {
 
   /** The most that a later deletion of the rewritten keys writes. It cannot be deferred, so it copies them. */
   get copyBytes(): number {
-    return 2 * this.#rewrittenBytes + this.#rewrittenKeys * this.#thresholds.apartBytes;
+    return keyCopies * this.#rewrittenBytes + this.#rewrittenKeys * this.#thresholds.apartBytes;
   }
 
   /** Whether a range may have deleted keys in `live`. */

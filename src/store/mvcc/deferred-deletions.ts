@@ -1,11 +1,12 @@
 /** The deferred deletions of a keyspace. Their ranges do not overlap, so each can be carried out by itself. */
 
 import type { Thresholds } from '../tuning/thresholds.ts';
+import { copyBytesIn } from './copy-bytes.ts';
 import { DeferredDeletion } from './deferred-deletion.ts';
 import type { Place, Remaining } from './deferred-views.ts';
 import { everything, isIn, type KeyRange, oneKey } from './ordered-map.ts';
 import type { Steps } from './steps.ts';
-import type { Version, Versions } from './versions.ts';
+import type { Version, Versions, VersionsView } from './versions.ts';
 
 /** While writes slow down, each put deletes this many keys of a deferred deletion. */
 const keysPerRewrite = 10;
@@ -23,7 +24,8 @@ export interface Owner {
 
 /** The space of the disk. While it is tight, deletions wait until they need none. */
 export interface DiskState {
-  readonly isTight: boolean;
+  /** In bytes. The disk is tight if the room for merges is negative. */
+  roomFor(work: 'merges' | 'deletions'): number;
   /** The size of one new file. A deletion may take that much more than it frees. */
   readonly fileBytes: number;
 }
@@ -33,7 +35,10 @@ export class DeferredDeletions {
   readonly #thresholds: Thresholds;
   /** The oldest first. */
   #all: readonly DeferredDeletion[] = [];
-  disk: DiskState = { isTight: false, fileBytes: Number.POSITIVE_INFINITY };
+  disk: DiskState = {
+    roomFor: () => Number.POSITIVE_INFINITY,
+    fileBytes: Number.POSITIVE_INFINITY,
+  };
 
   constructor(owner: Owner, thresholds: Thresholds) {
     this.#thresholds = thresholds;
@@ -47,6 +52,15 @@ export class DeferredDeletions {
   /** Whether the next deletion may find no place. */
   get isFull(): boolean {
     return !this.isEmpty && this.#all.length >= this.#thresholds.deferredDeletions;
+  }
+
+  get isTight(): boolean {
+    return this.disk.roomFor('merges') < 0;
+  }
+
+  /** A deletion whose copies are larger is deferred. */
+  get shortBytes(): number {
+    return Math.min(this.#thresholds.shortBytes, this.disk.fileBytes);
   }
 
   get oldestRevision(): number | undefined {
@@ -89,9 +103,9 @@ export class DeferredDeletions {
   #isDue({ place, awaitsCompaction, lossBytes }: DeferredDeletion): boolean {
     const compacted = this.#owner.compactRevision();
     if (place.revision < compacted) return true;
-    if (place.revision > compacted) return !awaitsCompaction && !this.disk.isTight;
+    if (place.revision > compacted) return !awaitsCompaction && !this.isTight;
     // The compacted revision keeps its tombstones, and they can be larger than the keys. The next compaction drops both.
-    return !this.disk.isTight || lossBytes <= this.disk.fileBytes;
+    return !this.isTight || lossBytes <= this.disk.fileBytes;
   }
 
   /** Whether a range may have deleted keys in `live`. */
@@ -108,10 +122,16 @@ export class DeferredDeletions {
     return starts.map((from, at) => ({ from, to: starts[at + 1] ?? range.to }));
   }
 
-  mayAdd(range: KeyRange, keys: number): boolean {
+  /** If its copies do not fit, a deletion gets a place beyond the limit. The member then admits no more such ones. */
+  *mayAdd(newest: VersionsView, range: KeyRange, keys: number): Steps<boolean> {
     const { manyKeys, deferredDeletions, reservedDeletions } = this.#thresholds;
     const most = deferredDeletions + (keys >= manyKeys ? reservedDeletions : 0);
-    return this.#all.length < most && !this.meets(range);
+    if (this.meets(range)) return false;
+    if (this.#all.length < most) return true;
+    const roomBytes = Math.max(0, this.disk.roomFor('deletions'));
+    if ((yield* copyBytesIn(newest, range, roomBytes)) <= roomBytes) return false;
+    this.#thresholds.onMode?.('a deletion has no space for its copies');
+    return true;
   }
 
   /** Whether a new deletion of this many keys should wait for a compaction. */
@@ -158,9 +178,9 @@ export class DeferredDeletions {
     const range = oneKey(key);
     if (!this.meets(range)) return;
     // On a tight disk, the copies might not fit. Puts end soon there, so their names take little more memory.
-    if (this.#rewrittenBytes > rewrittenBytes && !this.disk.isTight) {
+    if (this.#rewrittenBytes > rewrittenBytes && !this.isTight) {
       do yield* this.#passRewritten();
-      while (this.isOverrun && !this.disk.isTight);
+      while (this.isOverrun && !this.isTight);
     }
     const deletion = this.#all.find((each) => each.meets(range));
     if (deletion !== undefined) yield* this.#carryOut(deletion, range, stepKeys, false);

@@ -7,6 +7,7 @@
 
 import { defaultThresholds, type Thresholds } from '../tuning/thresholds.ts';
 import { Collector } from './collector.ts';
+import { copyBytesIn } from './copy-bytes.ts';
 import { DeferredDeletions } from './deferred-deletions.ts';
 import { oldEntry, viewsAfter } from './deferred-views.ts';
 import { deleted, type HistoryState } from './history.ts';
@@ -78,6 +79,10 @@ export class Keyspace {
   readonly #collector: Collector;
   /** How many keys the present entry of the log has deleted by ranges, without deferring them. The machine resets it. */
   deletedKeys = 0;
+  /** The size of their copies. */
+  #deletedBytes = 0;
+  /** The longest value that was stored with a leased key since the start. */
+  leasedValueBytes = 0;
   /** The number of changes so far in the revision that is being written. */
   #changes = 0;
   /** The keys that the present transaction puts, and whether it has deleted them before. */
@@ -136,6 +141,13 @@ export class Keyspace {
   get databaseBytes(): number {
     const versionsBytes = this.sizes.databaseBytes - this.#collector.lastHiddenBytes;
     return Math.max(0, versionsBytes) + leaseDatabaseBytes * this.leases.size;
+  }
+
+  /** The most that an entry of the log writes for the ranges that it deletes, unless the disk can spare more. */
+  get copyBytes(): number {
+    const { isFull, isTight, shortBytes, copyBytes } = this.deferred;
+    const mayDefer = this.usesNewForms && !(isFull && isTight);
+    return mayDefer ? shortBytes + copyBytes : Number.MAX_SAFE_INTEGER;
   }
 
   /** False until garbage collection has found out what the last compaction has freed. */
@@ -353,7 +365,8 @@ export class Keyspace {
     if (isApart) {
       this.thresholds.onMode?.('a value is kept apart');
       values.set(valueKey(after), bytes);
-    }
+    } else if (after.lease !== 0n)
+      this.leasedValueBytes = Math.max(this.leasedValueBytes, bytes.length);
     // If the same transaction has deleted the key, remove the tombstone: this version will need its key in `old`.
     if (before === undefined && this.#puts.get(key)) {
       this.sizes.remove(deleted(key, revision));
@@ -380,11 +393,16 @@ export class Keyspace {
     return { deleted: count, prevKvs, revision: this.#presentRevision };
   }
 
-  /** Whether the deletion of a range would keep later commands waiting for too long. */
-  *#hasMany(range: KeyRange, { live }: VersionsView): Steps<boolean> {
-    const keys = this.deletedKeys + ((yield live.count(range)) as number);
+  /** Whether the deletion of a range would keep later commands waiting for too long, or copy too much. */
+  *#hasMany(range: KeyRange, newest: VersionsView): Steps<boolean> {
+    const keys = this.deletedKeys + ((yield newest.live.count(range)) as number);
     if (keys > this.thresholds.shortKeys) return true;
+    const { shortBytes } = this.deferred;
+    const earlierBytes = this.deletedKeys === 0 ? 0 : this.#deletedBytes;
+    const bytes = earlierBytes + (yield* copyBytesIn(newest, range, shortBytes));
+    if (bytes > shortBytes) return true;
     this.deletedKeys = keys;
+    this.#deletedBytes = bytes;
     return false;
   }
 
@@ -394,7 +412,7 @@ export class Keyspace {
     const first = (yield newest.live.read(range, 1)) as Entries<Version>;
     if (first.length === 0) return 0;
     const count = (yield newest.live.count(range)) as number;
-    if (!this.deferred.mayAdd(range, count)) {
+    if (!(yield* this.deferred.mayAdd(newest, range, count))) {
       this.thresholds.onMode?.('a deletion finds no place');
       return yield* this.#deleteNow(range, newest);
     }

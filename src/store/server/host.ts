@@ -35,6 +35,8 @@ export interface Host {
   disk(path: string, observer: DiskObserver | undefined, neverWaits: boolean): Disk;
   /** The size of a file system, in blocks. Paths on one file system have the same `device`. */
   statfs(path: string): Promise<{ bsize: number; blocks: number; bavail: number; device?: number }>;
+  /** By directories: how much the member held when a file system that reports space refused more. Incarnations share it. */
+  readonly diskLimits: Map<string, { readonly bytes: number; readonly untilMs: number }>;
   network(options: TcpNetworkOptions): PeerNetwork;
   readonly ask: typeof askNode;
 }
@@ -62,6 +64,7 @@ export const realHost: Host = {
   damagedFiles: damagedFilesOf,
   disk: (path, observer, neverWaits) => nodeDisk(path, observer, { neverWaits }),
   statfs: fileSystemOf,
+  diskLimits: new Map(),
   network: (options) => new TcpNetwork(options),
   ask: askNode,
 };

@@ -52,7 +52,9 @@ import type { Member } from './member/member.ts';
 import { quorumWaitMs, roundTripMs } from './member/waits.ts';
 import { AuditLog } from './request-log/audit-log.ts';
 import { roundTripOfRequests, withSlowRequests } from './request-log/slow-requests.ts';
+import { Admission } from './space/admission.ts';
 import { DiskSpace, type DiskSpaceOptions } from './space/disk-space.ts';
+import { SpaceReports } from './space/reports.ts';
 import { keepCollecting } from './state/garbage-collection.ts';
 import type { MemberState } from './state/member-state.ts';
 import { limitReplacedTables } from './state/replaced-tables.ts';
@@ -61,11 +63,10 @@ import { watchService } from './watches/watch-service.ts';
 
 export interface ServicesOptions {
   readonly member: Member;
-  readonly state: Pick<MemberState, 'reclaim' | 'diskBytes' | 'replacedBytes'> &
-    DiskSpaceOptions['state'];
+  readonly state: MemberState;
   readonly disk: Pick<
     DiskSpaceOptions,
-    'space' | 'intake' | 'logUsage' | 'trimLog' | 'deleteSetAside'
+    'volumes' | 'logStore' | 'snapshotBytes' | 'deleteSetAside'
   >;
   readonly flags: MemberFlags;
   readonly host: Host;
@@ -97,6 +98,7 @@ export class Services {
   readonly methods: ReadonlyMap<string, Method>;
   readonly hub: WatchHub;
   readonly quota: Quota;
+  readonly space: DiskSpace;
   readonly health: Health;
   readonly leaseClock: LeaseClock;
   readonly leaseTimes: LeaseTimes;
@@ -107,7 +109,6 @@ export class Services {
   readonly stop: () => void;
   readonly #corruptionCheck: CorruptionCheck;
   readonly #doctor: Doctor;
-  readonly #diskSpace: DiskSpace;
 
   constructor({
     member,
@@ -172,18 +173,7 @@ export class Services {
       firstNumber: host.randomBytes(5).readUIntBE(0, 5),
     });
     machine.onChanged = () => hub.changed();
-    const tellOfSpace = tellOn(channels.space);
-    const diskSpace = new DiskSpace({ ...disk, member, state, clock, problems, tell: tellOfSpace });
-    this.#diskSpace = diskSpace;
-    machine.onCompacting = () => {
-      hub.beforeCompaction();
-      diskSpace.keeper.noteCompaction();
-    };
-    keepCollecting(machine, clock, loop, async () => {
-      const purge = state.reclaim(machine.keyspace);
-      diskSpace.keeper.noteCollected(purge);
-      if (await purge) member.renewSnapshot();
-    });
+    machine.onCompacting = () => hub.beforeCompaction();
     limitReplacedTables(state, thresholds, clock, () => member.renewSnapshot());
     machine.onLeaseGranted = (lease) => leaseClock.granted(lease);
     machine.onLeaseExpiry = (expiry) => leaseClock.ages.follow(expiry);
@@ -219,17 +209,28 @@ export class Services {
       log,
     });
     const { quotaBytes } = flags;
+    const reports = new SpaceReports({ member, guard, clock });
     const history = flags.compactsForSpace
-      ? new SpaceCompaction({ member, quotaBytes, disks: diskSpace.reports, clock, compact, log })
+      ? new SpaceCompaction({ member, quotaBytes, disks: reports, clock, compact, log })
       : null;
-    const quota = new Quota(member, quotaBytes, clock, diskSpace.gate, history);
+    const quota = new Quota(member, quotaBytes, reports, history);
     this.quota = quota;
+    const reads = new Reads(thresholds, clock, loop);
+    const admission = new Admission({ member, quota, reports, reads, clock });
+    const ofSpace = { ...disk, state, reports, admission, tell: tellOn(channels.space) };
+    const space = new DiskSpace({ ...ofSpace, member, clock });
+    this.space = space;
+    keepCollecting(machine, clock, loop, async () => {
+      admission.advance();
+      if (await state.reclaim(machine.keyspace)) member.renewSnapshot();
+    });
     const shared = { member, flags, clock, log, problems };
-    const health = new Health({ ...shared, ...evidence, quota, space: diskSpace });
+    const health = new Health({ ...shared, ...evidence, quota, space, reports });
     this.health = health;
     const isReady = (): boolean => health.obstacles.length === 0;
     const ask = (leader: string): void => tell(leader, Uint8Array.of(channels.leadership));
-    this.preferredLeader = new PreferredLeader({ ...shared, ask, isReady });
+    const mayLead = (): boolean => isReady() && disk.volumes.data.roomFor('merges') >= 0;
+    this.preferredLeader = new PreferredLeader({ ...shared, ask, isReady: mayLead });
     // The last lines are written when all other timers have ended.
     const lasting = {
       now: () => clock.now(),
@@ -241,8 +242,11 @@ export class Services {
     const taking = {
       dataDir: flags.dataDir,
       budgetBytes: thresholds.budgetBytes,
-      spare: async (directory: string) =>
-        Math.min(await spareOnDisk(directory), await disk.space.spareFor(directory)),
+      spare: async (directory: string) => {
+        const { device } = await host.statfs(directory);
+        const own = space.volumes.filter((volume) => volume.device === device);
+        return Math.min(await spareOnDisk(directory), ...own.map((it) => it.roomFor('merges')));
+      },
     };
     const backups =
       flags.backups &&
@@ -269,11 +273,10 @@ export class Services {
     const isolation = new Isolation(member, clock);
     const leases = () => machine.keyspace.leases;
     const limits = {
-      quota,
+      admission,
       checkLeases: leaseRoom(leases, thresholds.leasesBytes, problems),
       ...flags,
     };
-    const reads = new Reads(thresholds, clock, loop);
     const drawLeaseId = (): bigint => newLeaseId(host.randomBytes);
     const passwords = new PasswordQueue({ host, clock, bcryptCost: flags.bcryptCost });
     const methods = [
@@ -294,7 +297,7 @@ export class Services {
           times,
           clock,
           newLeaseId: drawLeaseId,
-          checkSpace: diskSpace.gate.refuseIfShort,
+          quota,
         }),
       ),
       ...browseService(member, clock),
@@ -315,7 +318,8 @@ export class Services {
         clock,
         quota,
         health,
-        freeSpace: () => diskSpace.keeper.free(),
+        admission,
+        freeSpace: () => space.free(),
         drain,
         onMoved: () => this.preferredLeader.noteMoved(),
       }),
@@ -340,7 +344,7 @@ export class Services {
     if (bytes[0] === channels.leases) this.leaseTimes.receive(from, body);
     else if (bytes[0] === channels.hashes) this.#corruptionCheck.receive(from, body);
     else if (bytes[0] === channels.leadership) this.preferredLeader.receive(from);
-    else if (bytes[0] === channels.space) this.#diskSpace.reports.receive(from, body);
+    else if (bytes[0] === channels.space) this.space.receive(from, body);
     else if (bytes[0] === channels.doctor) this.#doctor.receive(from, body);
   }
 }

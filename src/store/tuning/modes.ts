@@ -22,6 +22,10 @@ export const modes = [
   'a write waits for space',
   'a write finds no space',
   'a message finds no space',
+  'the member waits for space',
+  'a file system has a hidden limit',
+  'a merge loses its space',
+  'a full leader hands over',
   'a full follower gets a snapshot',
   'results beyond the reserve fail a snapshot',
   // Writes.
@@ -36,6 +40,7 @@ export const modes = [
   // Deferred deletions.
   'a deletion is deferred',
   'a deletion finds no place',
+  'a deletion has no space for its copies',
   'a deletion waits for a compaction',
   'a deletion ends its wait, because its range is refilled',
   'a deletion is carried out after its compaction',

@@ -44,10 +44,6 @@ export interface Thresholds {
   readonly tableBytes: number;
   /** Replaced tables of fewer bytes are not worth a snapshot. */
   readonly replacedBytes: number;
-  /** The reserve on a large disk: see server/space/margins.ts. A large table, and debts, can each add as much. */
-  readonly reserveBytes: number;
-  /** On a small or full disk, segments, memtables and tables shrink down to this size. All small margins follow it. */
-  readonly leastFileBytes: number;
   /** A part of a snapshot ends after the entry that makes it longer than this. */
   readonly snapshotPartBytes: number;
   /** How much of a snapshot and its tables one message carries. */
@@ -56,6 +52,23 @@ export interface Thresholds {
   readonly apartBytes: number;
   /** The keys are counted in parts of this many. A part is divided when it has four times as many. */
   readonly countedKeys: number;
+
+  // Disk space: see server/space/pressure.ts.
+
+  /** The margin on a large disk. The reserve has this size, plus that of the largest table and of the debts. */
+  readonly reserveBytes: number;
+  /** On a small or full disk, segments, memtables and tables shrink down to this size. */
+  readonly leastFileBytes: number;
+  /** With this much room, no burst of writes can fill a disk between two looks. */
+  readonly plentyBytes: number;
+  /** How often a member under pressure looks at its disk. */
+  readonly spaceLookMs: number;
+  /** The longest wait of a write for room. */
+  readonly spaceWaitMs: number;
+  /** The longest wait of another call for the exact size of the database. */
+  readonly sizeWaitMs: number;
+  /** How long a member remembers that its file system has refused a write although it reported space. */
+  readonly hiddenLimitMs: number;
 
   // Steps of long work.
 
@@ -88,6 +101,8 @@ export interface Thresholds {
   readonly batchBytes: number;
   /** An entry of the log deletes up to this many keys of ranges at once. Larger deletions are deferred. */
   readonly shortKeys: number;
+  /** The same for the space that their copies take. */
+  readonly shortBytes: number;
   /** Larger results do not fit into a message between members, so each member uses its own. All must have the same. */
   readonly sentResultBytes: number;
   /**
@@ -183,12 +198,18 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
     segmentBytes: 8 * mebibyte,
     tableBytes: 8 * mebibyte,
     replacedBytes: 32 * mebibyte,
-    reserveBytes: 64 * mebibyte,
-    leastFileBytes: 64 * kibibyte,
     snapshotPartBytes: 128 * kibibyte,
     snapshotChunkBytes: mebibyte,
     apartBytes: kibibyte,
     countedKeys: 1000,
+
+    reserveBytes: 64 * mebibyte,
+    leastFileBytes: 64 * kibibyte,
+    plentyBytes: 1024 * mebibyte,
+    spaceLookMs: 100,
+    spaceWaitMs: 4000,
+    sizeWaitMs: 2000,
+    hiddenLimitMs: 60_000,
 
     stepBytes: 512 * kibibyte,
     firstPairs: 100,
@@ -202,6 +223,7 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
 
     batchBytes: 128 * kibibyte,
     shortKeys: 1000,
+    shortBytes: 2 * mebibyte,
     sentResultBytes: 15 * mebibyte,
     resultBytes: Math.max(part(24, 512), 16 * mebibyte),
 

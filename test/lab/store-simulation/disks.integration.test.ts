@@ -7,7 +7,7 @@ import { drawPlan, hasNetwork, type Plan } from '../../../src/lab/store-simulati
 import { simulatePlan } from '../../../src/lab/store-simulation/run.ts';
 import type { DrawnThresholds } from '../../../src/lab/store-simulation/thresholds.ts';
 import { Scrub } from '../../../src/startup/scrub.ts';
-import { SpaceAccount } from '../../../src/store/server/space/account.ts';
+import { Volume } from '../../../src/store/server/space/volume.ts';
 
 /** The first rule that a suitable seed breaks, with only its steps of one kind. */
 async function brokenRule(
@@ -58,7 +58,7 @@ test('a scrub that leaves files out is found', async (t) => {
 });
 
 test('a member that does not look at the free space is found', async (t) => {
-  t.mock.method(SpaceAccount.prototype, 'look', async () => {});
+  t.mock.method(Volume.prototype, 'measure', async () => {});
   const isAlone = ({ capacities, founders }: Plan): boolean =>
     capacities !== null && founders === 1;
   assert.equal(await brokenRule('flood', isAlone), 'a member does not fill its disk');

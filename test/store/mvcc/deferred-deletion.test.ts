@@ -60,7 +60,7 @@ function drawPair(draw: (below: number) => number): [Keyspace, Keyspace] {
     }
   }
   for (const range of [rest, drawRange(draw), drawRange(draw), drawRange(draw)]) {
-    if (!keyspace.deferred.mayAdd(range, 1) || countIn(direct, 'live', range) === 0) continue;
+    if (keyspace.deferred.meets(range) || countIn(direct, 'live', range) === 0) continue;
     atOnce(direct.delete({ key: range.from, rangeEnd: range.to ?? '\0', prevKv: false }));
     keyspace.restore(direct.revision, 0);
     keyspace.deferred.add({ revision: direct.revision, position: 0 }, range);
@@ -176,7 +176,7 @@ test('many rewritten keys are skipped by reads, and make puts wait for the delet
   keyspace.restore(5, 0);
   const { deferred } = keyspace;
   // On a tight disk, puts do not wait.
-  const disk = { isTight: true, fileBytes: 0 };
+  const disk = { roomFor: () => -1, fileBytes: 0 };
   deferred.disk = disk;
   deferred.add({ revision: 4, position: 0 }, oneKey('0'));
   deferred.add({ revision: 5, position: 0 }, { from: 'a', to: null });
@@ -189,7 +189,7 @@ test('many rewritten keys are skipped by reads, and make puts wait for the delet
   }
   const { live } = keyspace.view();
   assert.equal(paged(live, everything, 1000).length, countIn(keyspace, 'live') - 3);
-  disk.isTight = false;
+  disk.roomFor = () => 0;
   atOnce(keyspace.put(putOf('b')));
   assert.deepEqual([deferred.isOverrun, deferred.remaining.length], [false, 2]);
 });

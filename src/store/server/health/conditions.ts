@@ -21,10 +21,18 @@ import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
 import { quorumWaitMs } from '../member/waits.ts';
 import type { DiskSpace } from '../space/disk-space.ts';
-import { compactCommand } from '../space/space-problems.ts';
+import type { SpaceReports } from '../space/reports.ts';
 import { damaged, unreadable, withoutConsent } from './file-problems.ts';
 import { leaderless, lostMajority } from './leader-problems.ts';
 import type { LogDisk } from './log-disk.ts';
+import {
+  compactCommand,
+  fullestOf,
+  nearlyFull,
+  refusedPuts,
+  stalled,
+  staysBehind,
+} from './space-problems.ts';
 
 /** The checks of /readyz, as etcd names them. */
 export const checks = [
@@ -52,8 +60,9 @@ export interface Evidence {
   readonly leadership: Pick<Leadership, 'series'>;
   readonly files: Pick<FileWatch, 'damaged' | 'unreadable'>;
   readonly logDisk: LogDisk;
-  readonly quota: Pick<Quota, 'bytes' | 'alarm' | 'isUsedUp' | 'history'>;
-  readonly space: Pick<DiskSpace, 'refusal'>;
+  readonly quota: Pick<Quota, 'bytes' | 'alarm' | 'isUsedUp' | 'areDisksFull' | 'history'>;
+  readonly space: Pick<DiskSpace, 'volumes' | 'intake' | 'isFreeing'>;
+  readonly reports: Pick<SpaceReports, 'known' | 'successors'>;
 }
 
 /** @param isOpen whether the last examination has found the condition */
@@ -213,8 +222,30 @@ export const conditions: { readonly [key: string]: Row } = {
     };
   },
 
-  nospace: ({ member, quota, space: { refusal } }) =>
-    refusal && { ...refusal, alarm: noSpace(member, quota) },
+  nospace({ member, status, peers, quota, space, reports }) {
+    if (!quota.areDisksFull) return null;
+    const isShort = (node: string): boolean => (reports.known.get(node)?.putBytes ?? 1) <= 0;
+    const names = status.membership.voters.filter(isShort).map((node) => peers.nameOf(node));
+    const problem = refusedPuts(fullestOf(space.volumes), names.join(', '));
+    return { ...problem, alarm: noSpace(member, quota) };
+  },
+
+  space({ space: { volumes, intake, isFreeing } }, isOpen) {
+    const { lack } = intake;
+    const full = volumes.find(({ isStalled }) => isStalled);
+    if (full !== undefined) return { ...stalled(full), fails: 'linearizable_read' };
+    if (lack === null || (isFreeing && !isOpen)) return null;
+    return { ...staysBehind(fullestOf(volumes), lack), fails: 'linearizable_read' };
+  },
+
+  /** Merges and snapshots take space for a moment, so the warning ends at a higher value. */
+  'space:low'({ space }, isOpen) {
+    const low = space.volumes.find(({ freeBytes, totalBytes, hasHiddenLimit }) => {
+      const enoughBytes = Math.min(1024 ** 3, totalBytes / 10);
+      return !hasHiddenLimit && freeBytes < enoughBytes * (isOpen ? 1.5 : 1);
+    });
+    return low ? nearlyFull(low) : null;
+  },
 };
 
 /** A member that applies its log passes through earlier states. */

@@ -27,12 +27,14 @@ export class Health {
   #nextHandOverMs = 0;
 
   constructor(options: HealthOptions) {
-    const { clock, member, logDisk } = options;
+    const { clock, member, logDisk, reports } = options;
     this.#options = options;
     clock.every(lookMs, () => {
       logDisk.look(member.replica.status(), member.replica.patienceMs());
       this.examine();
-      if (logDisk.isBehindMajority) this.#handOver();
+      const { successors } = reports;
+      if (successors.length > 0) this.#handOver('the disk is full', successors);
+      else if (logDisk.isBehindMajority) this.#handOver('the disk stalls');
     });
   }
 
@@ -74,14 +76,15 @@ export class Health {
     while (!isAlone() && this.obstacles.length > 0) await wait(clock, lookMs / 5);
   }
 
-  #handOver(): void {
+  #handOver(reason: string, among?: readonly string[]): void {
     const { clock, log, member, peers } = this.#options;
-    const { successor } = peers.guard;
-    if (successor === null || clock.now() < this.#nextHandOverMs) return;
+    const successor = peers.guard.successors.find((node) => among?.includes(node) ?? true);
+    if (successor === undefined || clock.now() < this.#nextHandOverMs) return;
     // Writes wait during an attempt, for up to one election timeout.
     this.#nextHandOverMs = clock.now() + 4 * member.replica.patienceMs();
     const peer = peers.nameOf(successor);
-    log('info', 'leadership is handed over, because the disk stalls', { peer });
+    log('info', `leadership is handed over, because ${reason}`, { peer });
+    if (among !== undefined) member.thresholds.onMode?.('a full leader hands over');
     void member.replica.transferLeadership(successor);
   }
 }

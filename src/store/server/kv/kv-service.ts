@@ -14,10 +14,9 @@ import {
 } from '../machine/writes.ts';
 import type { Member } from '../member/member.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
-import { onePut } from '../space/gate.ts';
+import type { Admission } from '../space/admission.ts';
 import { collectGarbage } from '../state/garbage-collection.ts';
 import { mayBeTooLarge, returnedRanges, tryRanges } from './large-results.ts';
-import type { Quota } from './quota.ts';
 import { answerRange, answerTransaction } from './read-answers.ts';
 import { ReadBatches } from './read-batches.ts';
 import type { Reads } from './reads.ts';
@@ -25,7 +24,7 @@ import type { Reads } from './reads.ts';
 export interface KvLimits {
   readonly maxRequestBytes: number;
   readonly maxTxnOps: number;
-  readonly quota: Quota;
+  readonly admission: Pick<Admission, 'admit'>;
   /** Throws if there is no room for another lease, or key with a lease. */
   readonly checkLeases: () => void;
 }
@@ -89,9 +88,10 @@ export function kvService(
       unary((bytes, call) => {
         const requestPut = receivedPut.decode(bytes);
         checkPut(requestPut);
-        limits.quota.admit(bytes, call, onePut, (admitted) => {
+        const operation = { requestPut };
+        limits.admission.admit(bytes, call, { hasPut: true, operation }, (admitted) => {
           if (requestPut.lease !== 0n) limits.checkLeases();
-          write(commandKinds.put, admitted, call, { requestPut });
+          write(commandKinds.put, admitted, call, operation);
         });
       }),
     ],
@@ -100,9 +100,9 @@ export function kvService(
       unary((bytes, call) => {
         const requestDeleteRange = deleteRangeRequest.decode(bytes);
         checkKey(requestDeleteRange);
-        const kind = { hasPut: false, ranges: rangesDeletedBy({ requestDeleteRange }) };
-        limits.quota.admit(bytes, call, kind, (admitted) =>
-          write(commandKinds.delete, admitted, call, { requestDeleteRange }),
+        const operation = { requestDeleteRange };
+        limits.admission.admit(bytes, call, { hasPut: false, operation }, (admitted) =>
+          write(commandKinds.delete, admitted, call, operation),
         );
       }),
     ],
@@ -116,9 +116,8 @@ export function kvService(
           write(commandKinds.txn, admitted, call, { requestTxn: request });
         };
         if (!isReadOnly(request)) {
-          const ranges = rangesDeletedBy({ requestTxn: request });
-          const kind = { hasPut: hasPut(request, () => true), ranges };
-          return limits.quota.admit(bytes, call, kind, send);
+          const kind = { hasPut: hasPut(request, () => true), operation: { requestTxn: request } };
+          return limits.admission.admit(bytes, call, kind, send);
         }
         read(bytes, call, isSerializable(request), () =>
           answerTransaction(member, reads, request, call),
@@ -144,12 +143,6 @@ function hasPut({ success, failure }: ReceivedTxn, isMeant: (put: PutRequest) =>
     (requestPut !== undefined && isMeant(requestPut)) ||
     (requestTxn !== undefined && hasPut(requestTxn, isMeant));
   return success.some(has) || failure.some(has);
-}
-
-function rangesDeletedBy({ requestDeleteRange, requestTxn }: Partial<ReceivedOperation>): number {
-  if (requestDeleteRange !== undefined) return requestDeleteRange.rangeEnd === '' ? 0 : 1;
-  const operations = [...(requestTxn?.success ?? []), ...(requestTxn?.failure ?? [])];
-  return operations.reduce((sum, operation) => sum + rangesDeletedBy(operation), 0);
 }
 
 function isReadOnly({ success, failure }: ReceivedTxn): boolean {

@@ -14,7 +14,7 @@ import { collectGarbage } from '../state/garbage-collection.ts';
 export interface SpaceCompactionOptions {
   readonly member: Pick<Member, 'machine' | 'loop' | 'hasCaughtUp' | 'thresholds'>;
   readonly quotaBytes: number;
-  readonly disks: Pick<SpaceReports, 'all'>;
+  readonly disks: Pick<SpaceReports, 'ofQuorum'>;
   readonly clock: Pick<Clock, 'every'>;
   /** Resolves to whether the command was applied. */
   readonly compact: (revision: number) => Promise<boolean>;
@@ -63,11 +63,12 @@ export class SpaceCompaction {
     const { member, quotaBytes, disks } = this.#options;
     const { databaseBytes } = member.machine.keyspace;
     if (databaseBytes > compactedShare * quotaBytes) return true;
-    return disks.all.some(([, { putBytes, reserveBytes, isFreeing }]) => {
+    const spareBytes = disks.ofQuorum(({ putBytes, reserveBytes, isFreeing }) => {
       // A disk takes a while to get back what the last step has freed.
       const isLastStepEnough = isFreeing && databaseBytes < this.#steppedAtBytes;
-      return putBytes < reserveBytes / 2 && !isLastStepEnough;
+      return isLastStepEnough ? 0 : putBytes - reserveBytes / 2;
     });
+    return spareBytes < 0;
   }
 
   #begin(share: number): Promise<void> | null {

@@ -18,7 +18,6 @@ import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
 import { roundTripMs } from '../member/waits.ts';
 import { attempt, unary } from '../net/unary.ts';
-import { onePut } from '../space/gate.ts';
 import type { LeaseTime, LeaseTimes } from './lease-times.ts';
 
 /** The shortest and the longest time to live, in seconds. etcd has the same. */
@@ -38,12 +37,12 @@ function leastTtl(member: Member, times: MemberFlags['electionTimes']): number {
   return Math.max(ttls.least, Math.ceil(leastMs / 1000));
 }
 
-type LeaseLimits = Pick<KvLimits, 'quota' | 'checkLeases'> & Pick<MemberFlags, 'electionTimes'>;
+type LeaseLimits = Pick<KvLimits, 'admission' | 'checkLeases'> & Pick<MemberFlags, 'electionTimes'>;
 
 export function leaseService(
   member: Member,
   times: LeaseTimes,
-  { quota, checkLeases, electionTimes }: LeaseLimits,
+  { admission, checkLeases, electionTimes }: LeaseLimits,
   newLeaseId: () => bigint,
 ): [path: string, method: Method][] {
   return [
@@ -51,7 +50,7 @@ export function leaseService(
       '/etcdserverpb.Lease/LeaseGrant',
       unary((bytes, call) => {
         const { TTL, ID } = leaseGrantRequest.decode(bytes);
-        quota.admit(bytes, call, onePut, () => {
+        admission.admit(bytes, call, { hasPut: true }, () => {
           checkLeases();
           if (TTL > ttls.most) throw apiError('ttlTooLarge');
           const least = leastTtl(member, electionTimes);
@@ -64,8 +63,8 @@ export function leaseService(
       '/etcdserverpb.Lease/LeaseRevoke',
       unary((bytes, call) => {
         // A malformed request would stop every member that applies it.
-        leaseRequest.decode(bytes);
-        quota.admit(bytes, call, { hasPut: false, ranges: 1 }, (admitted) =>
+        const revokedKeys = member.machine.keyspace.leases.get(leaseRequest.decode(bytes).ID)?.keys;
+        admission.admit(bytes, call, { hasPut: false, revokedKeys }, (admitted) =>
           member.answer(commandKinds.leaseRevoke, admitted, call),
         );
       }),

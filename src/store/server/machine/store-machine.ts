@@ -229,6 +229,7 @@ export class StoreMachine
         return encodeResult(keyspace.revision, nothing);
       case commandKinds.level:
         this.#roster.raise(parseLevelRise(request));
+        keyspace.usesNewForms = this.#roster.level >= newFormsLevel;
         this.onMembers();
         return encodeResult(keyspace.revision, nothing);
       case commandKinds.leaseGrant: {
@@ -342,6 +343,7 @@ export class StoreMachine
         reader.finish();
         // Reads and watches use the previous keyspace until this point.
         this.#keyspace = keyspace;
+        keyspace.usesNewForms = this.#roster.level >= newFormsLevel;
         this.#pendingRestore = pendingRestore;
         // The member that took the snapshot may not have finished its garbage collection.
         this.onGarbage();

@@ -14,6 +14,7 @@ import type { Renewal } from '../machine/roster.ts';
 import type { Member } from '../member/member.ts';
 import { quorumWaitMs } from '../member/waits.ts';
 import { unary } from '../net/unary.ts';
+import type { Admission } from '../space/admission.ts';
 
 const actions = { get: 0, activate: 1, deactivate: 2 } as const;
 const alarmTypes = { NOSPACE: 1, CORRUPT: 2 } as const;
@@ -23,6 +24,7 @@ const listedSeconds = 5;
 
 export interface AlarmOptions {
   readonly quota: Quota;
+  readonly admission: Pick<Admission, 'whenExact'>;
   readonly health: Pick<Health, 'alarms'>;
   readonly clock: Clock;
   /** Makes the members compare their keys soon. */
@@ -63,7 +65,7 @@ export function alarmMethod(member: Member, options: AlarmOptions): Method {
     if (action === actions.get) {
       const list = (): void => reply(ofType());
       if (ofType().length === 0 || replica.leader === null) return list();
-      const listExact = (): void => quota.whenExact(call, list);
+      const listExact = (): void => options.admission.whenExact(call, list);
       // Another member may have just disarmed it. Without a quorum, operators still get an answer.
       const waitMs = Math.min(timeoutMs / 2, quorumWaitMs(member));
       return member.query(listExact, { timeoutMs: waitMs, fail: list });

@@ -58,7 +58,7 @@ export function maintenanceServices(
     [
       '/etcdserverpb.Maintenance/Status',
       unary((_, call) =>
-        options.quota.whenExact(call, () =>
+        options.admission.whenExact(call, () =>
           call.reply(member.header(machine.keyspace.revision), statusOf(member, options)),
         ),
       ),

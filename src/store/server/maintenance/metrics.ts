@@ -27,7 +27,7 @@ import type { LeaseClock } from '../leases/lease-clock.ts';
 import type { LeaseTimes } from '../leases/lease-times.ts';
 import { kindOf, type Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
-import type { MemberSpace } from '../space/member-space.ts';
+import type { DiskSpace } from '../space/disk-space.ts';
 import type { WatchHub } from '../watches/watch-hub.ts';
 
 /** etcd's threshold for a slow apply, in milliseconds. */
@@ -47,7 +47,7 @@ export interface MeasuredParts {
   readonly services: MeasuredServices;
   readonly peers: Pick<Peers, 'links'>;
   readonly state: { readonly diskBytes: number; readonly keyCount: number | undefined };
-  readonly space: Pick<MemberSpace, 'accounts'>;
+  readonly space: Pick<DiskSpace, 'volumes'>;
   readonly flags: { readonly quotaBytes: number };
 }
 
@@ -369,18 +369,18 @@ function registerIdentity(registry: Registry, member: Member): void {
   );
 }
 
-function registerSpace(registry: Registry, { accounts }: MeasuredParts['space']): void {
+function registerSpace(registry: Registry, { volumes }: MeasuredParts['space']): void {
   const { gauge } = collectorsOf(registry);
   gauge(
     'raftwright_disk_spare_bytes',
     'The disk space for puts, if the file system reports it.',
     () => {
-      const bytes = Math.min(...accounts.map(({ spareBytes }) => spareBytes));
+      const bytes = Math.min(...volumes.map((volume) => volume.roomFor('puts')));
       return Number.isFinite(bytes) ? Math.floor(bytes) : undefined;
     },
   );
   gauge('raftwright_disk_reserve_bytes', 'The disk space that puts must leave.', () =>
-    Math.ceil(accounts.reduce((sum, { margins }) => sum + margins.putFloorBytes, 0)),
+    Math.ceil(volumes.reduce((sum, { decision }) => sum + decision.floors.puts, 0)),
   );
 }
 

@@ -265,8 +265,9 @@ export class Member {
 
   /** It changes no key. Like each command, it confirms the results that this member has got. */
   #addEmptyEntry(): void {
-    if (!this.supports(commandKinds.batch)) return;
-    const command = Uint8Array.of(commandKinds.batch);
+    // Members of all levels understand an expiry without leases.
+    const kind = this.supports(commandKinds.batch) ? commandKinds.batch : commandKinds.leaseExpire;
+    const command = Uint8Array.of(kind);
     void this.replica.submit({ kind: 'command', command }, this.timeoutMs);
   }
 

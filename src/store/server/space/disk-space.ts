@@ -1,80 +1,260 @@
-/** Keeps the member's own work from filling its disk: docs/store/disk-space.md. This file connects the parts. */
+/** The driver: it measures, lets pressure.ts decide, carries the actions out, and reports. See docs/store/disk-space.md. */
 
-import type { Clock } from '../../../replica/index.ts';
-import type { Problem, Problems } from '../log/problems.ts';
-import type { Member } from '../member/member.ts';
-import { SpaceGate } from './gate.ts';
-import type { Intake } from './intake.ts';
-import { type KeeperOptions, SpaceKeeper } from './keeper.ts';
-import { SpaceReports } from './reports.ts';
-import { refusedPuts, SpaceProblems } from './space-problems.ts';
-import { Stragglers, type StragglersOptions } from './stragglers.ts';
+import { asNodeId } from '../../../raft/index.ts';
+import type { Cancel, Clock } from '../../../replica/index.ts';
+import type { FileStore } from '../../../storage/index.ts';
+import { wait } from '../pauses.ts';
+import { collectGarbage, isCollecting } from '../state/garbage-collection.ts';
+import type { Admission } from './admission.ts';
+import { Intake, type IntakeOptions, manifestCopies } from './intake.ts';
+import { type Action, decide, type Measurements, nothingMeasured } from './pressure.ts';
+import { requestCopies } from './price.ts';
+import { parseReport, repeatMs, type SpaceReport, type SpaceReports } from './reports.ts';
+import type { Volume } from './volume.ts';
 
-export interface DiskSpaceOptions extends Omit<KeeperOptions, 'member' | 'lacksRoom'> {
-  readonly member: Member;
-  readonly state: KeeperOptions['state'] & StragglersOptions['state'];
-  readonly intake: Intake;
+export interface DiskSpaceOptions extends IntakeOptions {
+  readonly logStore: Pick<FileStore<never>, 'logUsage' | 'compact'>;
+  /** The size of the last snapshot, without its tables. */
+  readonly snapshotBytes: () => number;
+  /** Deletes what a healing has set aside, if the member may do without it. */
+  readonly deleteSetAside: () => Promise<void>;
+  readonly reports: SpaceReports;
+  readonly admission: Pick<Admission, 'advance'>;
   readonly tell: (member: string, bytes: Uint8Array) => void;
-  readonly problems: Problems;
   readonly clock: Clock;
 }
 
-const reportMs = 1000;
-
 export class DiskSpace {
-  readonly gate: SpaceGate;
-  readonly keeper: SpaceKeeper;
-  readonly reports: SpaceReports;
+  readonly volumes: readonly Volume[];
+  readonly intake: Intake;
   readonly #options: DiskSpaceOptions;
-  readonly #problems: SpaceProblems;
+  #looking: Promise<void> | null = null;
+  #cancelLook: Cancel = () => {};
+  readonly #running = new Set<Action | 'merge'>();
+  #workedMs = Number.NEGATIVE_INFINITY;
+  /** The snapshot that a new one should replace, and when that was first and last asked for. */
+  #asked = { index: -1, firstMs: 0, lastMs: 0 };
+  /** As of the last thinning. */
+  #thinned = { grownBytes: 0, compactRevision: -1 };
+  /** The files that the next flush and the next snapshot write again. */
+  #renewedBytes = 0;
+  #releaseCollector: (() => void) | null = null;
+  #told = { text: 'null', atMs: 0 };
 
   constructor(options: DiskSpaceOptions) {
-    const { member, space, intake, tell, clock } = options;
+    const { member, state, logStore, snapshotBytes } = options;
+    const { data, log } = options.volumes;
     this.#options = options;
-    this.#problems = new SpaceProblems(options.problems);
-    const keeper = new SpaceKeeper({ ...options, lacksRoom: () => intake.lack !== null });
-    const isFreeing = (): boolean => keeper.isFreeing;
-    this.keeper = keeper;
-    this.reports = new SpaceReports({ member, space, intake, isFreeing, tell, clock });
-    const stragglers = new Stragglers(options);
-    this.reports.onRoom = (peer, roomBytes) => stragglers.noteRoom(peer, roomBytes);
-    this.gate = new SpaceGate(member, this.reports, clock);
-    space.unappliedBytes = () => member.replica.unappliedBytes;
-    space.onSnapshot = () => keeper.noteSnapshot();
-    member.machine.holdBackground = () => keeper.holdCollector();
-    for (const account of space.accounts) {
-      account.onLook = () => {
-        keeper.check();
-        this.reports.renew();
-        this.gate.check();
-      };
-      account.begin();
-    }
-    clock.every(reportMs, () => this.#report());
+    this.volumes = [...new Set([data, log])];
+    this.intake = new Intake(options);
+    const logBytes = (): number => logStore.logUsage?.bytes ?? 0;
+    const lookSoon = this.#lookSoon;
+    log.owner = { ownBytes: logBytes, debtBytes: () => 0, lookSoon };
+    data.owner = {
+      ownBytes: () =>
+        state.diskBytes + state.replacedBytes + snapshotBytes() + (log === data ? logBytes() : 0),
+      debtBytes: () => this.#unwrittenBytes + this.#renewedBytes,
+      lookSoon,
+    };
+    member.machine.holdBackground = () => this.#holdCollector();
+    this.#step();
+    lookSoon();
   }
 
-  /** Why puts are refused, or null. */
-  get refusal(): Problem | null {
-    const { node, machine } = this.#options.member;
-    const short = this.gate.shortMembers;
-    const shortPeers = short.filter((other) => other !== node);
-    return refusedPuts({
-      accounts: this.#options.space.accounts,
-      shortPeers: shortPeers.map((other) => machine.roster.get(other)?.name || other),
-      isShort: short.includes(node),
+  /** Whether space may come back in a moment. Files that were just released take a while to go. */
+  get isFreeing(): boolean {
+    const { clock, member } = this.#options;
+    const isRecent = clock.now() - this.#workedMs < 3 * member.thresholds.spaceLookMs;
+    return isRecent && !this.volumes.some(({ isStalled }) => isStalled);
+  }
+
+  /** Resolves when the garbage of the last compaction is collected, and no more space will come back. */
+  async free(): Promise<void> {
+    const { machine, loop, thresholds } = this.#options.member;
+    if (!machine.keyspace.isSizeExact) await collectGarbage(machine, loop);
+    this.#step();
+    while (this.isFreeing && this.volumes.some((volume) => volume.roomFor('merges') < 0))
+      await wait(this.#options.clock, thresholds.spaceLookMs);
+  }
+
+  receive(from: string, bytes: Uint8Array): void {
+    const { member, state, reports, admission } = this.#options;
+    const report = parseReport(bytes);
+    if (report === undefined) return;
+    reports.note(from, report);
+    admission.advance();
+    // That follower cannot get to the deletion that has made the tables so small, because earlier entries do not fit.
+    if (state.diskBytes + state.replacedBytes >= (report?.tableBytes ?? 0)) return;
+    member.thresholds.onMode?.('a full follower gets a snapshot');
+    member.replica.preferSnapshot(asNodeId(from));
+  }
+
+  /** Ends the waits of writes, too. */
+  async close(): Promise<void> {
+    for (const volume of this.volumes) volume.owner = null;
+    await this.#looking;
+  }
+
+  /** Looks follow each other, because they would pile up on a disk that stalls. */
+  readonly #lookSoon = (): void => {
+    this.#looking ??= this.#look();
+  };
+
+  async #look(): Promise<void> {
+    const { clock, member, volumes } = this.#options;
+    this.#cancelLook();
+    for (const volume of this.volumes) await volume.measure();
+    // The clock turns an error into a problem, and runs nothing after the member's end.
+    clock.after(0, () => this.#step());
+    const isCalm = this.volumes.every(({ decision }) => decision.pressure === 'none');
+    let nextMs = isCalm ? repeatMs : member.thresholds.spaceLookMs;
+    for (const volume of this.volumes)
+      if (volumes.data.owner !== null && (await volume.adjustReserve())) nextMs = 0;
+    this.#looking = null;
+    this.#cancelLook = clock.after(nextMs, this.#lookSoon);
+  }
+
+  #step(): void {
+    const { member, state, clock, snapshotBytes, deleteSetAside, admission } = this.#options;
+    const { tables } = state;
+    this.#renewedBytes = snapshotBytes() + manifestCopies * (tables?.manifestBytes ?? 0);
+    for (const volume of this.volumes)
+      volume.decision = decide(this.#measure(volume), member.thresholds);
+    const isDue = (action: Action): boolean =>
+      this.volumes.some(({ decision }) => decision.actions[action]);
+    if (isDue('deleteSetAside')) this.#run('deleteSetAside', deleteSetAside);
+    if (isDue('snapshot')) this.#askForSnapshot();
+    if (isDue('thin')) this.#run('thin', () => this.#thin());
+    if (tables?.waitsForSpace) this.#run('merge', () => tables.compacted());
+    const isHeld = this.#options.volumes.data.decision.actions.holdCollector;
+    if (!isHeld) this.#releaseCollector?.();
+    if (
+      this.#running.has('thin') ||
+      tables?.isThinning ||
+      (isCollecting(member.machine) && !isHeld)
+    )
+      this.#workedMs = clock.now();
+    this.#report();
+    admission.advance();
+  }
+
+  get #unwrittenBytes(): number {
+    const { state, member } = this.#options;
+    return state.unwrittenBytes + requestCopies * member.replica.unappliedBytes;
+  }
+
+  #measure(volume: Volume): Measurements {
+    const { member, state, volumes, logStore, snapshotBytes } = this.#options;
+    const { segments = 0, bytes = 0 } = (volume === volumes.log && logStore.logUsage) || {};
+    const ofLog = {
+      ...nothingMeasured,
+      freeBytes: volume.freeBytes,
+      reserveBytes: volume.reserve.bytes,
+      availableBytes: volume.availableBytes,
+      ownBytes: volume.owner?.ownBytes() ?? 0,
+      debtBytes: volume.owner?.debtBytes() ?? 0,
+      dataBytes: bytes,
+      // The current segment and the next one always stay.
+      releasableBytes: segments > 2 ? (bytes * (segments - 2)) / segments : 0,
+      wasShort: volume.decision.pressure === 'short' && this.#options.reports.isShort,
+    };
+    if (volume !== volumes.data) return ofLog;
+    const isThinned = member.machine.keyspace.compactRevision === this.#thinned.compactRevision;
+    return {
+      ...ofLog,
+      dataBytes: state.diskBytes + snapshotBytes(),
+      largestTableBytes: state.tables?.largestTableBytes ?? 0,
+      leasedBytes: state.leasedBytes,
+      releasableBytes: ofLog.releasableBytes + (state.tables?.replacedInSnapshotsBytes ?? 0),
+      unwrittenBytes: this.#unwrittenBytes,
+      dirtyBytes: volume.grownBytes - this.#thinned.grownBytes + state.unwrittenBytes,
+      hasReplacedTables: state.replacedBytes > 0,
+      garbage: isCollecting(member.machine) ? 'collecting' : isThinned ? 'thinned' : 'collected',
+      isBehind: this.intake.lack !== null,
+    };
+  }
+
+  /** The engine reports its failures to the next command. */
+  #run(action: Action | 'merge', work: () => Promise<void>): void {
+    if (this.#running.has(action)) return;
+    this.#running.add(action);
+    const end = (): void => void this.#running.delete(action);
+    work().then(end, end);
+  }
+
+  #askForSnapshot(): void {
+    const { member, logStore, clock } = this.#options;
+    const { spaceWaitMs, onMode } = member.thresholds;
+    const index = member.replica.status().snapshotIndex;
+    const nowMs = clock.now();
+    // Followers still get these entries from memory.
+    logStore.compact(index);
+    if (index !== this.#asked.index) this.#asked = { index, firstMs: nowMs, lastMs: -spaceWaitMs };
+    if (nowMs - this.#asked.firstMs < spaceWaitMs) this.#workedMs = nowMs;
+    if (nowMs - this.#asked.lastMs < spaceWaitMs) return;
+    this.#asked.lastMs = nowMs;
+    onMode?.('little space causes a snapshot');
+    member.renewSnapshot(true);
+  }
+
+  async #thin(): Promise<void> {
+    const { member, state, volumes } = this.#options;
+    const { machine, thresholds } = member;
+    const compactRevision = isCollecting(machine) ? -1 : machine.keyspace.compactRevision;
+    thresholds.onMode?.('tables are thinned');
+    machine.keyspace.collectedBytes = 0;
+    await state.thin();
+    this.#thinned = { compactRevision, grownBytes: volumes.data.grownBytes };
+  }
+
+  /** The collector asks before each step, because it writes much between two looks. */
+  #holdCollector(): Promise<void> | null {
+    const { member, volumes } = this.#options;
+    if (volumes.data.roomFor('merges') >= 0) return null;
+    if (!decide(this.#measure(volumes.data), member.thresholds).actions.holdCollector) return null;
+    member.thresholds.onMode?.('the collector waits for space');
+    return new Promise((resolve) => {
+      this.#releaseCollector = resolve;
     });
   }
 
   #report(): void {
-    const { member, space, intake } = this.#options;
-    const { node, replica } = member;
-    const shortPeers = this.gate.shortMembers.filter((other) => other !== node);
-    const lack = intake.lastingLack;
-    this.#problems.report(space.accounts, lack);
-    const { leader } = replica;
-    if (lack === null || leader === null) return;
-    if (leader !== node) this.reports.tellRoom(leader, intake.tableRoomBytes);
-    // The others could go on without this member.
-    else if (lack.kind === 'commands' && shortPeers.length === 0) void replica.transferLeadership();
+    const { member, reports, tell, clock } = this.#options;
+    const report = this.#ownReport();
+    const text = JSON.stringify(report);
+    reports.note(member.node, report);
+    const isRepeated = report !== null && clock.now() - this.#told.atMs >= repeatMs;
+    if (text === this.#told.text && !isRepeated) return;
+    this.#told = { text, atMs: clock.now() };
+    for (const node of member.machine.roster.nodesWith(member.replica.status().membership))
+      if (node !== member.node) tell(node, Buffer.from(text));
+  }
+
+  /** Null without pressure. */
+  #ownReport(): SpaceReport | null {
+    const { member, volumes } = this.#options;
+    const { databaseBytes, deferred, revision, compactRevision, copyBytes } =
+      member.machine.keyspace;
+    const { isFreeing, intake } = this;
+    const isBehind = intake.lack !== null;
+    const least = (work: 'puts' | 'deletions'): number => {
+      const rooms = this.volumes.map((volume) => volume.roomFor(work));
+      return Math.floor(Math.min(isBehind ? -1 : Number.MAX_SAFE_INTEGER, ...rooms));
+    };
+    const isCalm = this.volumes.every(({ decision }) => decision.pressure === 'none');
+    if (isCalm && least('puts') > Math.min(copyBytes, 3 * member.machine.keyspace.bytes))
+      return null;
+    // The compacted revision keeps its tombstones. Only a new revision lets the next compaction drop them.
+    const needsPut = (deferred.isPostponed || databaseBytes === 0) && revision === compactRevision;
+    const takesOne = needsPut && !isBehind && intake.roomFor('entries') > 0;
+    return {
+      putBytes: takesOne ? Math.max(1, least('puts')) : least('puts'),
+      deletionBytes: least('deletions'),
+      copyBytes,
+      reserveBytes: Math.floor(volumes.data.decision.marginBytes),
+      databaseBytes,
+      isFreeing,
+      tableBytes: isBehind ? Math.floor(intake.roomFor('tables')) : undefined,
+    };
   }
 }

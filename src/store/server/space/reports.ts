@@ -1,144 +1,149 @@
 /**
- * Each write goes to all disks, whichever member takes it. So a member with little space tells the others how much it
- * has. A member with much space is silent, and so is one that has stopped.
+ * Each write goes to all disks, whichever member takes it. So a member under pressure tells the others how much room it
+ * has. A write needs room at a quorum, and at the leader.
  */
 
+import type { Guard } from '../../../identity/index.ts';
+import type { NodeId, RaftStatus } from '../../../raft/index.ts';
+import { quorumValue } from '../../../raft/quorum.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Member } from '../member/member.ts';
-import type { Intake } from './intake.ts';
-import type { MemberSpace } from './member-space.ts';
+import type { Price } from './price.ts';
 
-/** Sent as JSON. Sizes are in bytes. */
+/** The message, in JSON. 0.4.0 sends and reads the same fields, except the last. Sizes are in bytes. */
 export interface SpaceReport {
-  /** The space for puts, and for deletions. Negative if it lacks. */
+  /** The room for puts, and for deletions. Negative if space is missing. */
   readonly putBytes: number;
   readonly deletionBytes: number;
-  /** What the deletion of a range may need besides: see `DeferredDeletion.copyBytes`. */
+  /** The most that the deletion of ranges writes at once. */
   readonly copyBytes: number;
+  /** See `Decision.marginBytes`. */
   readonly reserveBytes: number;
-  /** The size of its state. It shows which writes the report does not count yet. */
+  /** Only 0.4.0 uses it. */
   readonly databaseBytes: number;
   /** Whether space may come back in a moment. */
   readonly isFreeing: boolean;
+  /** From a member that stays behind: its room for the leader's tables. */
+  readonly tableBytes?: number | undefined;
 }
 
+/** A report, and the price of this member's writes that had ended before it. */
+type Known = SpaceReport & { readonly countedBytes: number; readonly atMs: number };
+
+/** In the order of their worth. */
+export const verdicts = { refuse: 0, wait: 1, pass: 2 } as const;
+
+/** A report is repeated after the first time, and forgotten after the second. In milliseconds. */
+export const repeatMs = 1000;
+const validMs = 5 * repeatMs;
+
 export interface ReportsOptions {
-  readonly member: Pick<Member, 'node' | 'machine' | 'replica' | 'thresholds'>;
-  readonly space: MemberSpace;
-  readonly intake: Pick<Intake, 'lastingLack'>;
-  readonly isFreeing: () => boolean;
-  readonly tell: (member: string, bytes: Uint8Array) => void;
+  readonly member: Pick<Member, 'node' | 'replica'>;
+  readonly guard: Pick<Guard, 'connectedMs'>;
   readonly clock: Pick<Clock, 'now'>;
 }
 
-/** A report is repeated after the first time, and forgotten after the second. In milliseconds. */
-const repeatMs = 1000;
-const validMs = 5000;
-
-/** With room for this many of the largest reserves, no burst of writes can fill a disk between two looks. */
-const plentyReserves = 16;
-
 export class SpaceReports {
-  /** Called when another member has refused a put that needs this many bytes. */
-  onRefusal: (wantedBytes: number) => void = () => {};
-  /** Called when another member stays behind for lack of space. */
-  onRoom: (member: string, roomBytes: number) => void = () => {};
+  /** Whether a quorum and the leader are without pressure. */
+  hasPlenty = false;
+  /** Whether no quorum has room for puts, and freeing has not changed that. */
+  isShort = false;
+  readonly known: Map<string, Known> = new Map();
   readonly #options: ReportsOptions;
-  readonly #others = new Map<string, { readonly report: SpaceReport; readonly atMs: number }>();
-  #told = { text: '', atMs: Number.NEGATIVE_INFINITY };
-  #hasPlenty = false;
+  #status: RaftStatus;
+  #open: { readonly bytes: number; readonly call: { readonly isOver: boolean } }[] = [];
+  #passedBytes = 0;
 
   constructor(options: ReportsOptions) {
     this.#options = options;
+    this.#status = options.member.replica.status();
   }
 
-  /** Whether no member has little space. */
-  get isEmpty(): boolean {
-    return this.#hasPlenty && this.#others.size === 0;
+  /** @param report null for a member without pressure */
+  note(node: string, report: SpaceReport | null): void {
+    const { member, clock } = this.#options;
+    const atMs = clock.now();
+    this.#status = member.replica.status();
+    this.#open = this.#open.filter(({ call }) => !call.isOver);
+    const countedBytes = this.#open.reduce((sum, { bytes }) => sum - bytes, this.#passedBytes);
+    if (report === null) this.known.delete(node);
+    else this.known.set(node, { ...report, countedBytes, atMs });
+    for (const [other, it] of this.known) if (atMs - it.atMs > validMs) this.known.delete(other);
+    this.hasPlenty = this.ofQuorum(() => 0) > 0 && this.#leader === undefined;
+    const hasRoom = (it: Known): boolean => it.putBytes > 0 || (it.isFreeing && !this.isShort);
+    this.isShort = this.ofQuorum((it) => Number(hasRoom(it))) === 0;
   }
 
-  /** The members with little space, and their reports. */
-  get all(): (readonly [node: string, report: SpaceReport])[] {
-    const others = Array.from(this.#others, ([node, { report }]) => [node, report] as const);
-    return this.#hasPlenty ? others : [[this.#options.member.node, this.#own], ...others];
+  get #leader(): Known | undefined {
+    return this.known.get(this.#status.leader ?? '');
   }
 
-  /** The other members. */
-  get peers(): readonly string[] {
-    const { node, replica } = this.#options.member;
-    const { voters, outgoing, learners } = replica.status().membership;
-    return [...new Set([...voters, ...(outgoing ?? []), ...learners])].filter((it) => it !== node);
+  /** The greatest value that a quorum has. It is infinite for a member without pressure. */
+  ofQuorum(valueIn: (report: Known) => number): number {
+    const { member, guard } = this.#options;
+    const { membership } = this.#status;
+    const ofVoters = membership.voters.flatMap((voter) => this.known.get(voter) ?? []);
+    return quorumValue(membership, (voter) => {
+      const sinceMs = voter === member.node ? Number.POSITIVE_INFINITY : guard.connectedMs(voter);
+      // A voter that is away stores nothing, so the others must all have room.
+      if (sinceMs === null) return Math.min(...ofVoters.map(valueIn));
+      const report = this.known.get(voter);
+      if (report !== undefined) return valueIn(report);
+      // Its first report may still come.
+      const alike = sinceMs < 2 * repeatMs ? ofVoters : [];
+      return Math.min(...alike.map((it) => valueIn({ ...it, isFreeing: true })));
+    });
   }
 
-  get #own(): SpaceReport {
-    const { member, space, isFreeing } = this.#options;
-    const { databaseBytes, deferred, revision, compactRevision } = member.machine.keyspace;
-    const least = (of: (account: MemberSpace['data']) => number): number =>
-      Math.floor(Math.min(Number.MAX_SAFE_INTEGER, ...space.accounts.map(of)));
-    // A large deletion that cannot wait for its compaction would copy all its keys.
-    const hasPlace = !deferred.isFull || !space.data.isTight;
-    const roomBytes = least((it) => it.availableBytes - it.margins.deletionFloorBytes);
-    // The compacted revision keeps its tombstones. Only a new revision lets the next compaction drop them.
-    const mayBeEmpty = deferred.isPostponed || databaseBytes === 0;
-    const needsPut = mayBeEmpty && revision === compactRevision;
-    return {
-      putBytes: needsPut ? roomBytes : least(({ spareBytes }) => spareBytes),
-      deletionBytes: hasPlace ? roomBytes : -1,
-      copyBytes: deferred.copyBytes,
-      reserveBytes: least(({ margins }) => margins.reserveBytes),
-      databaseBytes,
-      get isFreeing() {
-        return isFreeing();
-      },
+  /** The voters to which the leader should hand over: it is short of space, and a quorum has clearly more. */
+  get successors(): NodeId[] {
+    const leader = this.#leader;
+    if (leader === undefined || leader.putBytes > 0) return [];
+    const leastBytes = leader.putBytes + leader.reserveBytes * (leader.isFreeing ? 1 : 1 / 4);
+    if (this.ofQuorum(({ putBytes }) => putBytes) < leastBytes) return [];
+    const hasMore = (voter: NodeId): boolean =>
+      (this.known.get(voter)?.putBytes ?? leastBytes) >= leastBytes;
+    return this.#status.membership.voters.filter(hasMore);
+  }
+
+  /** If the verdict is `pass`, the price is set aside until the reports count the write. */
+  ask(price: Price, hasPut: boolean, call: { readonly isOver: boolean }): number {
+    let bytes = 0;
+    const verdictAt = (report: Known, roomBytes: number): number => {
+      const neededBytes = price.bytes + Math.min(price.rangeBytes, report.copyBytes);
+      if (neededBytes > roomBytes) return report.isFreeing ? verdicts.wait : verdicts.refuse;
+      bytes = Math.max(bytes, neededBytes);
+      // Each voter may have let as much pass.
+      const uncountedBytes = this.#passedBytes - report.countedBytes;
+      const fits =
+        this.#status.membership.voters.length * uncountedBytes + neededBytes <= roomBytes;
+      return fits ? verdicts.pass : verdicts.wait;
     };
-  }
-
-  /** Tells the others what has changed, and forgets old reports. Call it after each look at the disk. */
-  renew(): void {
-    const { member, space, intake, tell, clock } = this.#options;
-    const nowMs = clock.now();
-    for (const [node, { atMs }] of this.#others)
-      if (nowMs - atMs > validMs) this.#others.delete(node);
-    const plentyBytes = plentyReserves * member.thresholds.reserveBytes;
-    this.#hasPlenty = space.accounts.every(({ spareBytes }) => spareBytes >= plentyBytes);
-    // Deletions cannot help a member that has no reserve, or stays behind. So it does not hold the others back.
-    const isBehind = intake.lastingLack !== null && intake.lastingLack.kind !== 'commands';
-    const isLost = isBehind || space.accounts.some(({ isAtFloor }) => isAtFloor);
-    const text = this.#hasPlenty || isLost ? '' : JSON.stringify(this.#own);
-    const isRepeated = text !== '' && nowMs - this.#told.atMs >= repeatMs;
-    if (text === this.#told.text && !isRepeated) return;
-    this.#told = { text, atMs: nowMs };
-    for (const peer of this.peers) tell(peer, Buffer.from(text));
-  }
-
-  /** Tells the others of a put that was refused, so that all members have the alarm. */
-  tellRefusal(wantedBytes: number): void {
-    for (const peer of this.peers) this.#options.tell(peer, Buffer.from(String(wantedBytes)));
-  }
-
-  /** Tells the leader that this member stays behind, and how much room it has for tables. */
-  tellRoom(leader: string, roomBytes: number): void {
-    this.#options.tell(leader, Buffer.from(`room ${Math.max(0, Math.floor(roomBytes))}`));
-  }
-
-  /** A message is a report, the number of a refusal, a follower's room, or empty. Then it withdraws the last report. */
-  receive(from: string, bytes: Uint8Array): void {
-    const text = Buffer.from(bytes).toString();
-    if (/^\d+$/.test(text)) return this.onRefusal(Number(text));
-    if (/^room \d+$/.test(text)) return this.onRoom(from, Number(text.slice('room '.length)));
-    const report = parseReport(text);
-    if (report === null || !this.peers.includes(from)) this.#others.delete(from);
-    else this.#others.set(from, { report, atMs: this.#options.clock.now() });
+    // The last put may reach below the floor. So all members see the same shortage as the one that refuses the next.
+    const forPuts = (it: Known): number =>
+      it.putBytes > 0 ? it.putBytes + it.reserveBytes / 4 : 0;
+    const leader = this.#leader;
+    const atLeader = leader && verdictAt(leader, Math.max(forPuts(leader), leader.deletionBytes));
+    const verdict = Math.min(
+      this.ofQuorum((it) => verdictAt(it, hasPut ? forPuts(it) : it.deletionBytes)),
+      Math.max(atLeader ?? verdicts.pass, this.successors.length > 0 ? verdicts.wait : 0),
+    );
+    if (verdict !== verdicts.pass) return verdict;
+    this.#open.push({ bytes, call });
+    this.#passedBytes += bytes;
+    return verdict;
   }
 }
 
-function parseReport(text: string): SpaceReport | null {
+/** Null withdraws the last report. Undefined for any other message, as 0.4.0 sends some. */
+export function parseReport(bytes: Uint8Array): SpaceReport | null | undefined {
   try {
-    const report = JSON.parse(text) as SpaceReport;
-    const { putBytes, deletionBytes, copyBytes, reserveBytes, databaseBytes } = report;
-    const numbers = [putBytes, deletionBytes, copyBytes, reserveBytes, databaseBytes];
-    return numbers.every(Number.isFinite) ? report : null;
+    const report: SpaceReport | null = JSON.parse(Buffer.from(bytes).toString() || 'null');
+    if (report === null) return null;
+    const { putBytes, deletionBytes, copyBytes, reserveBytes } = report;
+    const isValid = [putBytes, deletionBytes, copyBytes, reserveBytes].every(Number.isFinite);
+    return isValid ? report : undefined;
   } catch {
-    return null;
+    return undefined;
   }
 }

@@ -1,107 +1,64 @@
-/**
- * The reserve: files without meaning, which keep blocks of a file system for this member. Another program cannot take
- * them. The member gives up one piece at a time, and only when a write needs it.
- */
+/** The reserve: files without meaning, which keep blocks of a file system from other programs. */
 
 import type { Disk } from '../../../storage/index.ts';
+import type { Host } from '../host.ts';
 
-interface Piece {
-  readonly name: string;
-  readonly bytes: number;
-}
+/** The name of a piece has a number, and its length. */
+const pieceName = /^\d+-\d+$/;
+const lengthOf = (name: string): number => Number(name.split('-')[1]);
 
-/** A name has a number, and the length that the piece has when it is complete. */
-const pieceName = /^(\d+)-(\d+)$/;
-
+const draft = 'next';
 const chunkBytes = 256 * 1024;
 
-export interface ReserveOptions {
-  readonly disk: Disk;
-  readonly createDirectory: () => Promise<void>;
-  readonly randomBytes: (length: number) => Uint8Array;
-}
-
 export class Reserve {
-  readonly #options: ReserveOptions;
+  bytes = 0;
+  readonly #disk: Disk;
+  readonly #host: Pick<Host, 'files' | 'randomBytes'>;
   /** The smallest first. */
-  #pieces: Piece[] = [];
-  /** Their size, for which each write asks. */
-  #piecesBytes = 0;
-  /** What has been written of the next piece. */
-  #growingBytes = 0;
-  #nextNumber = 1;
+  #pieces: readonly string[] = [];
 
-  constructor(options: ReserveOptions) {
-    this.#options = options;
+  constructor(disk: Disk, host: Pick<Host, 'files' | 'randomBytes'>) {
+    this.#disk = disk;
+    this.#host = host;
   }
 
-  get bytes(): number {
-    return this.#piecesBytes + this.#growingBytes;
+  #set(pieces: readonly string[]): void {
+    this.#pieces = pieces.toSorted((a, b) => lengthOf(a) - lengthOf(b));
+    this.bytes = pieces.reduce((sum, name) => sum + lengthOf(name), 0);
   }
 
-  #setPieces(pieces: Piece[]): void {
-    this.#pieces = pieces.sort((a, b) => a.bytes - b.bytes);
-    this.#piecesBytes = pieces.reduce((sum, { bytes }) => sum + bytes, 0);
-  }
-
-  /**
-   * Finds the pieces on the disk. None may be growing.
-   *
-   * @param mayDelete whether to delete those that are cut off
-   */
-  async load(mayDelete: boolean): Promise<void> {
-    const { disk } = this.#options;
+  /** Finds the pieces, which a person may have deleted. */
+  async load(): Promise<void> {
     const known = this.#pieces;
-    const found: Piece[] = [];
-    for (const name of await disk.list().catch(() => [])) {
-      const [, number, bytes] = pieceName.exec(name)?.map(Number) ?? [];
-      if (number === undefined || bytes === undefined) continue;
-      this.#nextNumber = Math.max(this.#nextNumber, number + 1);
-      const last = await disk.read(name, bytes - 1, 1).catch(() => []);
-      if (last.length === 1) found.push({ name, bytes });
-      else if (mayDelete) await disk.remove(name).catch(() => {});
-    }
-    // Otherwise a piece was given up meanwhile.
-    if (this.#pieces === known) this.#setPieces(found);
+    const names = await this.#disk.list().catch(({ code }) => (code === 'ENOENT' ? [] : known));
+    if (this.#pieces === known) this.#set(names.filter((name) => pieceName.test(name)));
   }
 
-  /**
-   * Adds a piece. Only one call may be under way.
-   *
-   * @param onWritten the piece has grown by this many bytes
-   * @throws the disk's error
-   */
-  async grow(bytes: number, onWritten: (bytes: number) => void): Promise<void> {
-    const { disk, createDirectory, randomBytes } = this.#options;
-    const name = `${this.#nextNumber++}-${bytes}`;
-    await createDirectory();
-    const file = await disk.open(name);
+  /** Adds a piece. Only one call may be under way. @throws the disk's error */
+  async grow(bytes: number): Promise<void> {
+    const { files, randomBytes } = this.#host;
+    const name = `${randomBytes(4).readUInt32BE()}-${bytes}`;
+    await files.createDirectory(this.#disk.path);
+    const file = await this.#disk.open(draft);
     try {
-      while (this.#growingBytes < bytes) {
-        // Zeros would take no blocks on a file system that compresses.
-        const chunk = randomBytes(Math.min(chunkBytes, bytes - this.#growingBytes));
-        await file.write(chunk, this.#growingBytes);
-        this.#growingBytes += chunk.length;
-        onWritten(chunk.length);
-      }
+      // Zeros would take no blocks on a file system that compresses.
+      for (let at = 0; at < bytes; at += chunkBytes)
+        await file.write(randomBytes(Math.min(chunkBytes, bytes - at)), at);
       await file.sync();
-      this.#setPieces([...this.#pieces, { name, bytes }]);
+      await this.#disk.rename(draft, name);
     } catch (error) {
-      await disk.remove(name).catch(() => {});
+      await this.#disk.remove(draft);
       throw error;
     } finally {
-      this.#growingBytes = 0;
       await file.close();
     }
+    this.#set([...this.#pieces, name]);
   }
 
-  /** Deletes the smallest piece. Resolves to its length, or 0 if there is none. */
-  async giveUp(): Promise<number> {
+  /** Deletes the smallest piece. `bytes` falls at once. */
+  async giveUp(): Promise<void> {
     const [piece, ...others] = this.#pieces;
-    if (piece === undefined) return 0;
-    this.#setPieces(others);
-    // If it is gone already, the caller's next attempt takes the next one.
-    await this.#options.disk.remove(piece.name).catch(() => {});
-    return piece.bytes;
+    this.#set(others);
+    if (piece !== undefined) await this.#disk.remove(piece).catch(() => {});
   }
 }

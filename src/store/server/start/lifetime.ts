@@ -15,9 +15,9 @@ const workers = ['services', 'peers', 'timers'] as const;
 
 /** Then these parts close, each when the one before it has closed. */
 const resources = [
+  'space',
   'scrub',
   'backups',
-  'space',
   'links',
   'auditLog',
   'guard',

@@ -11,7 +11,9 @@ import {
   type DiskObserver,
   type FileDamage,
   FileStore,
+  type Store,
 } from '../../../storage/index.ts';
+import { withLoading } from '../../../storage/with-loading.ts';
 import { caughtUp } from '../cluster/caught-up.ts';
 import { Leadership } from '../cluster/leadership.ts';
 import { Peers } from '../cluster/peers.ts';
@@ -30,9 +32,9 @@ import { Clients } from '../net/clients.ts';
 import { descriptorsForClients, reservePartSize } from '../net/descriptors.ts';
 import { wait } from '../pauses.ts';
 import { Services } from '../services.ts';
-import { accountedDisk } from '../space/accounted-disk.ts';
-import { Intake } from '../space/intake.ts';
-import { MemberSpace } from '../space/member-space.ts';
+import type { Intake } from '../space/intake.ts';
+import { patientDisk } from '../space/patient-disk.ts';
+import { openVolumes, type Volumes } from '../space/volume.ts';
 import { MemberState } from '../state/member-state.ts';
 import { withoutSync } from '../state/without-sync.ts';
 import type { Lifetime } from './lifetime.ts';
@@ -51,8 +53,7 @@ interface Parts {
     readonly logStore: FileStore<SessionCommand<Uint8Array>>;
     /** The data directory. */
     readonly disk: Disk;
-    readonly space: MemberSpace;
-    readonly intake: Intake;
+    readonly volumes: Volumes;
     readonly files: FileWatch;
   };
   readonly network: {
@@ -64,10 +65,12 @@ interface Parts {
     readonly replica: Member['replica'];
     /** Sends bytes to the services of another member. They may be lost. */
     readonly tell: (member: string, bytes: Uint8Array) => void;
+    readonly snapshotBytes: () => number;
     /** The services set these handlers. Earlier events are dropped. */
     readonly handlers: {
       onTold: (from: string, bytes: Uint8Array) => void;
       onRoleChange: (change: RoleChange) => void;
+      hasRoomFor: Intake['hasRoomFor'];
     };
   };
   readonly serving: Pick<Offer, 'member' | 'services' | 'maxMessageBytes'>;
@@ -91,19 +94,18 @@ export async function createStorage(
   const { dataDir, thresholds } = flags;
   const files = createFileWatch(setup, life);
   const onDamage = (damage: FileDamage): void => files.noteDamage(damage);
-  const space = await MemberSpace.open(flags, host, life.timers);
-  life.atEnd('space', () => space.close());
+  const volumes = await openVolumes(flags, host);
   const tablesDir = join(dataDir, stateDirectory);
   const diskOf = (path: string, observer?: DiskObserver, neverWaits = true): Disk => {
     const disk = host.disk(path, observer, neverWaits);
-    const account = path === dataDir || path === tablesDir ? space.data : space.log;
-    return accountedDisk(flags.isWithoutSync ? withoutSync(disk) : disk, account);
+    const volume = path === dataDir || path === tablesDir ? volumes.data : volumes.log;
+    return patientDisk(flags.isWithoutSync ? withoutSync(disk) : disk, volume);
   };
   // The engine syncs in other threads anyway. Its quick reads stay in this one.
   const state = new MemberState(diskOf(tablesDir, metrics.tables, false), {
     ...thresholds,
     loop: host.loop,
-    space: space.data,
+    space: volumes.data,
     onDamage,
     onReadFailure: (error) => files.noteFailure(error),
   });
@@ -115,21 +117,18 @@ export async function createStorage(
     cluster: bootstrap.cluster,
     format: storedFormat.command,
     segmentBytes: thresholds.segmentBytes,
-    segmentLimit: () => space.log.fileBytes,
+    segmentLimit: () => volumes.log.fileBytes,
     createId: () => host.randomBytes(16).toString('hex'),
     onDamage,
   });
   life.atEnd('logStore', () => logStore.close());
   metrics.wal.onOpen?.(() => logStore.logUsage);
-  space.count({ state, logBytes: () => logStore.logUsage?.bytes ?? 0 });
-  const intake = new Intake(space, state, host.clock, thresholds);
   return {
     state,
     machine: state.createMachine(),
     logStore,
     disk: diskOf(dataDir),
-    space,
-    intake,
+    volumes,
     files,
   };
 }
@@ -191,7 +190,15 @@ export async function startRaft(
   const { thresholds } = flags;
   const { metrics } = monitors;
   const { peers, leadership } = network;
-  const handlers: Parts['raft']['handlers'] = { onTold: () => {}, onRoleChange: () => {} };
+  const handlers: Parts['raft']['handlers'] = {
+    onTold: () => {},
+    onRoleChange: () => {},
+    hasRoomFor: () => true,
+  };
+  let snapshotBytes = 0;
+  const noteSnapshot = (bytes: number): void => {
+    snapshotBytes = bytes;
+  };
   const seed = host.randomBytes(4).readUInt32BE();
   let links: ReplicaConnection<Uint8Array, Uint8Array> | undefined;
   life.atEnd('links', () => links?.close());
@@ -203,7 +210,7 @@ export async function startRaft(
     clock: host.clock,
     settings: raftSettings(flags, seed),
     machine: withSessions(storage.machine),
-    store: storage.space.counting(storage.logStore),
+    store: withFittingSnapshots(storage),
     sizeOf: ({ length }) => length,
     isLargeResult: ({ length }) => {
       const isLarge = length > thresholds.sentResultBytes;
@@ -211,7 +218,7 @@ export async function startRaft(
       return isLarge;
     },
     maxUnappliedBytes: 2 * thresholds.logBytes,
-    hasRoomFor: (message) => storage.intake.hasRoomFor(message),
+    hasRoomFor: (message) => handlers.hasRoomFor(message),
     links: {
       cluster: bootstrap.cluster,
       isDurable: true,
@@ -227,8 +234,8 @@ export async function startRaft(
         leadership.follow(change.leader, change.term);
         handlers.onRoleChange(change);
       },
-      onSnapshotLoaded: (bytes) => storage.space.noteSnapshot(bytes),
-      onSnapshotTaken: (bytes) => storage.space.noteSnapshot(bytes),
+      onSnapshotLoaded: noteSnapshot,
+      onSnapshotTaken: noteSnapshot,
       onHalted: (reason, _, cause) => {
         if (life.next.kind === 'stop') life.next = storage.files.stepAfter(cause);
         life.noteFailure(reason, cause);
@@ -240,8 +247,22 @@ export async function startRaft(
     onStopped: () => void life.end(),
   });
   life.stopReplica = () => replica.stop();
-  return { replica, handlers, tell: (to, bytes) => links?.tell(to, bytes) };
+  return {
+    replica,
+    handlers,
+    snapshotBytes: () => snapshotBytes,
+    tell: (to, bytes) => links?.tell(to, bytes),
+  };
 }
+
+const withFittingSnapshots = ({
+  logStore,
+  volumes,
+}: Parts['storage']): Store<SessionCommand<Uint8Array>> => ({
+  ...withLoading(logStore, { load: () => logStore.load(), loadLog: () => logStore.loadLog() }),
+  saveSnapshotParts: (meta, parts, done) =>
+    logStore.saveSnapshotParts(meta, volumes.data.ifFitting(parts), done),
+});
 
 /** Phase 5: the services, and all background work that needs the replica. */
 export function startServices(
@@ -249,7 +270,7 @@ export function startServices(
   life: Lifetime,
   { monitors, storage, network, raft }: Omit<Parts, 'serving'>,
 ): Parts['serving'] {
-  const { state, machine, logStore, space, intake, files } = storage;
+  const { state, machine, logStore, volumes, files } = storage;
   const { peers } = network;
   const { replica, handlers } = raft;
   const member = new Member({
@@ -273,15 +294,13 @@ export function startServices(
     clock: life.tasks,
     state,
     disk: {
-      space,
-      intake,
-      logUsage: () => logStore.logUsage,
-      trimLog: () => logStore.compact(replica.status().snapshotIndex),
+      volumes,
+      logStore,
+      snapshotBytes: raft.snapshotBytes,
       deleteSetAside: async () => {
         const isAdmitted = peers.guard.standing.kind === 'admitted';
         const wereAny = isAdmitted && (await host.damagedFiles(flags).deleteBut(0));
         if (wereAny) log('warn', 'space is short, so the files that were set aside are deleted');
-        return wereAny;
       },
     },
     problems: life.problems,
@@ -299,7 +318,8 @@ export function startServices(
       void front.close();
     },
   });
-  const { auditLog, backups, leaseClock } = services;
+  const { auditLog, backups, leaseClock, space } = services;
+  life.atEnd('space', () => space.close());
   life.atEnd('services', services.stop);
   if (backups !== null) life.atEnd('backups', () => backups.stop());
   if (auditLog !== null) life.atEnd('auditLog', () => auditLog.close());
@@ -312,6 +332,7 @@ export function startServices(
     replica.stop();
     await life.ended;
   };
+  handlers.hasRoomFor = (message) => space.intake.hasRoomFor(message);
   handlers.onTold = (from, bytes) => services.receive(from, bytes);
   handlers.onRoleChange = ({ role, term, leader }) => {
     member.follow(leader, term);

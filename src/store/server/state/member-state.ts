@@ -15,6 +15,7 @@ import {
 } from '../../../lsm/index.ts';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../../machine/machine.ts';
 import { type EventLoop, realLoop } from '../../../replica/event-loop.ts';
+import { keyCopies } from '../../mvcc/copy-bytes.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
 import { everything } from '../../mvcc/ordered-map.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
@@ -64,7 +65,6 @@ export class MemberState implements KeyStorage, MachineFiles {
   #versions: EngineVersions;
   /** The tables that are arriving from the leader. */
   #receiving: Receiving | null = null;
-  #arrivingManifestBytes = 0;
   #isOpening = false;
   #isClosed = false;
   /** Null before it is open. */
@@ -162,24 +162,16 @@ export class MemberState implements KeyStorage, MachineFiles {
 
   /** The most that the deletion of all keys with leases writes. It copies each, with its value if that is small. */
   get leasedBytes(): number {
-    const { keyCount = 0, keysBytes = 0 } = this.#machine?.keyspace.leases ?? {};
-    return Math.min(this.diskBytes, keyCount * this.#thresholds.apartBytes) + 3 * keysBytes;
-  }
-
-  /** See `DeferredDeletion.copyBytes`. */
-  get copyBytes(): number {
-    return this.#machine?.keyspace.deferred.copyBytes ?? 0;
+    if (this.#machine === null) return 0;
+    const { leases, leasedValueBytes, databaseBytes } = this.#machine.keyspace;
+    const valueBytes = Math.max(this.#thresholds.apartBytes, leasedValueBytes);
+    return Math.min(databaseBytes, leases.keyCount * valueBytes) + keyCopies * leases.keysBytes;
   }
 
   /** The size of the leader's tables that have not arrived yet. */
   get missingBytes(): number {
     const missing = this.#receiving?.missing ?? [];
     return missing.reduce((sum, { bytes, from }) => sum + bytes - from, 0);
-  }
-
-  /** The size of the manifest of these tables. */
-  get arrivingManifestBytes(): number {
-    return this.#receiving === null ? 0 : this.#arrivingManifestBytes;
   }
 
   /** Another snapshot begins to arrive. */
@@ -197,7 +189,6 @@ export class MemberState implements KeyStorage, MachineFiles {
     // The first time, the machine keeps the versions with which it was created.
     if (release !== null)
       this.#versions = new EngineVersions(this.#files, this.#thresholds, this.#loop);
-    await this.#space.look();
     await stepByStep(this.#versions.begin(), pauses(this.#loop));
     this.#isOpening = false;
     if (release !== null) this.#afterRestore(release);
@@ -235,12 +226,8 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   async receive(manifest: Uint8Array): Promise<ReceivingFiles> {
-    const receiving = await this.#files.receive(manifest);
-    // It has removed what was left of other snapshots.
-    await this.#space.look();
-    this.#receiving = receiving;
-    this.#arrivingManifestBytes = manifest.length;
-    return receiving;
+    this.#receiving = await this.#files.receive(manifest);
+    return this.#receiving;
   }
 
   prepare(): Promise<void> | null {

@@ -1,33 +1,18 @@
-/** What the state and the account of its disk know of each other: see ../space. */
+/** What the state and its volume know of each other: see ../space. */
 
 import type { Engine, EngineSpace } from '../../../lsm/index.ts';
 import { endlessSpace } from '../../../lsm/space.ts';
+import type { DiskState } from '../../mvcc/deferred-deletions.ts';
 
-export interface StateSpace extends EngineSpace {
-  /** The space that is left when all changes are written. */
-  readonly availableBytes: number;
-  /** The part of it that is for puts. */
-  readonly spareBytes: number;
-  /** Whether work that can wait must not take space. */
-  readonly isTight: boolean;
-  /** Whether only the log may take more. */
-  readonly isAtFloor: boolean;
-  /** Brings these figures up to date. */
-  look(): Promise<void>;
-}
+export interface StateSpace extends EngineSpace, DiskState {}
 
 export const endlessStateSpace: StateSpace = {
   ...endlessSpace,
-  availableBytes: Number.POSITIVE_INFINITY,
-  spareBytes: Number.POSITIVE_INFINITY,
-  isTight: false,
-  isAtFloor: false,
-  look: async () => {},
+  roomFor: () => Number.POSITIVE_INFINITY,
 };
 
 export type StateTables = Pick<
   Engine,
-  | 'replacedBytes'
   | 'replacedInSnapshotsBytes'
   | 'largestTableBytes'
   | 'manifestBytes'

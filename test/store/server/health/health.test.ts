@@ -46,7 +46,7 @@ function examined(electionMs = 1000) {
   const guard = {
     standing: { kind: 'admitted' },
     isTroubleShared: false,
-    successor: 'b',
+    successors: ['b'],
     hasLostData: (_: string): boolean => false,
   };
   const peers = {
@@ -62,8 +62,9 @@ function examined(electionMs = 1000) {
     leadership: new Leadership({ ...world, peers }),
     files: { damaged: null as Damaged | null, unreadable: null as ReadFailure | null },
     logDisk: new LogDisk(world.clock),
-    quota: new Quota(member, 100, world.clock),
-    space: { refusal: null },
+    quota: new Quota(member, 100, { isShort: false }),
+    space: { volumes: [], intake: { lack: null } },
+    reports: { successors: [] },
   };
   const health = new Health({ ...world, ...evidence } as unknown as HealthOptions);
   const failing = (): string => health.obstacles.map(({ fails }) => fails).join();

@@ -14,8 +14,7 @@ import { type AccessControl, permissionTypes } from '../../../../src/store/mvcc/
 import { isInOrder } from '../../../../src/store/mvcc/ranges.ts';
 import { type Operation, RefusedRequest } from '../../../../src/store/mvcc/requests.ts';
 import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
-import { kvService } from '../../../../src/store/server/kv/kv-service.ts';
-import { Quota } from '../../../../src/store/server/kv/quota.ts';
+import { type KvLimits, kvService } from '../../../../src/store/server/kv/kv-service.ts';
 import { rangeStream } from '../../../../src/store/server/kv/range-stream.ts';
 import { Reads } from '../../../../src/store/server/kv/reads.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
@@ -60,10 +59,10 @@ class Service {
       }),
     } as unknown as Member['replica'];
     const member = new Member({ node: 'a', cluster: 'x', replica, machine });
-    const limits = {
+    const limits: KvLimits = {
       maxRequestBytes: 1e6,
       maxTxnOps: 20,
-      quota: new Quota(member, 1e9, realClock),
+      admission: { admit: (request, _, __, next) => next(request) },
       checkLeases() {},
     };
     const reads = new Reads(

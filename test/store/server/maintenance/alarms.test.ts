@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
-import { realClock } from '../../../../src/replica/index.ts';
 import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
 import { alarmRequest, alarmResponse } from '../../../../src/store/api/maintenance.ts';
 import { Quota } from '../../../../src/store/server/kv/quota.ts';
@@ -72,7 +71,8 @@ test('a disarmed CORRUPT ends, and the members compare their keys again', async 
   } as unknown as Member;
   const events: unknown[] = [];
   const method = alarmMethod(member, {
-    quota: new Quota(member, 1, realClock),
+    quota: new Quota(member, 1, { isShort: false }),
+    admission: { whenExact: (_, next) => next() },
     clock: new VirtualClock(),
     health: {
       get alarms() {

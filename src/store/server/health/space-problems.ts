@@ -1,0 +1,69 @@
+/** The problems that a lack of disk space causes, with their remedies. */
+
+import { ctl, either, phrase, rejoinSetting, type Text } from '../../../common/phrase.ts';
+import { sizeText } from '../../../common/size-text.ts';
+import type { Problem } from '../log/problems.ts';
+import type { Lack } from '../space/intake.ts';
+import type { Volume } from '../space/volume.ts';
+
+export const compactCommand: Text = either({
+  operator: 'etcdctl compact REVISION',
+  programmer: phrase`${ctl} compaction REVISION`,
+});
+
+const shrinkState = phrase`compact the history ("${compactCommand}"), or delete keys and then compact the history`;
+
+const moreSpaceFor = ({ path, hasHiddenLimit }: Volume): string =>
+  hasHiddenLimit
+    ? `raise the disk quota for ${path}, or free inodes if "df -i" shows none`
+    : `enlarge the file system of ${path}, or move files of other programs away from it`;
+
+/** With this much more, the member would be without a shortage. */
+const needOf = (volume: Volume, bytes = 0): string =>
+  `needs at least ${sizeText(bytes + Math.max(volume.decision.marginBytes, -volume.roomFor('merges')))} more in ${volume.path}`;
+
+export const fullestOf = (volumes: readonly Volume[]): Volume =>
+  volumes.reduce((a, b) => (b.roomFor('puts') < a.roomFor('puts') ? b : a));
+
+export const nearlyFull = (volume: Volume): Problem => ({
+  what: 'the file system is nearly full',
+  cause: `${sizeText(Math.max(0, volume.freeBytes))} of ${sizeText(volume.totalBytes)} are left for ${volume.path}`,
+  remedy: phrase`${moreSpaceFor(volume)}, or ${shrinkState}`,
+});
+
+/** @param peer the names of the voters that are short of space */
+export function refusedPuts(volume: Volume, peer: string): Problem {
+  const what = 'alarm NOSPACE: a disk is full, and puts are refused';
+  const others = phrase`or ${shrinkState}. The alarm then ends by itself`;
+  if (volume.roomFor('puts') <= 0) {
+    const cause = `the member ${needOf(volume)}. It keeps the rest for deletions and compactions`;
+    return { what, cause, remedy: phrase`${moreSpaceFor(volume)}, ${others}` };
+  }
+  return {
+    what,
+    peer,
+    cause: `there is no space at ${peer}, and the other voters that run are no majority`,
+    remedy: phrase`give ${peer} more space, ${others}`,
+  };
+}
+
+export const stalled = (volume: Volume): Problem => ({
+  what: 'the disk is full, and this member waits for space',
+  cause: `its reserve is used up, and it ${needOf(volume)}`,
+  remedy: `stop any program that fills the disk, and ${moreSpaceFor(volume)}. The member then goes on by itself`,
+});
+
+export function staysBehind(volume: Volume, { kind, bytes }: Lack): Problem {
+  if (kind === 'entries') {
+    return {
+      what: "this member has no room for the leader's entries, and stays behind",
+      cause: `it ${needOf(volume, bytes)}`,
+      remedy: moreSpaceFor(volume),
+    };
+  }
+  return {
+    what: "this member has no room for the leader's tables, and stays behind",
+    cause: `it keeps its own tables until it has all new ones, and ${needOf(volume, bytes)}`,
+    remedy: phrase`${moreSpaceFor(volume)}. If the leader's tables fit without its own, stop it, empty that directory, and start it with ${rejoinSetting}`,
+  };
+}

@@ -1,0 +1,133 @@
+/**
+ * The way of a client's write to the log. It passes at once, unless the quota is exceeded or the disks are under
+ * pressure. Then it gets a price, and waits in the queue as long as room may come.
+ */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { UnaryCall } from '../../../rpc/grpc/server.ts';
+import { GrpcError } from '../../../rpc/grpc/status.ts';
+import { callBytes } from '../../../rpc/shares.ts';
+import { apiError } from '../../api/errors.ts';
+import type { Quota } from '../kv/quota.ts';
+import type { Reads } from '../kv/reads.ts';
+import type { Member } from '../member/member.ts';
+import { grpcErrorOf } from '../net/unary.ts';
+import { operationsIn, type Price, priceOf, type Write } from './price.ts';
+import { type SpaceReports, verdicts } from './reports.ts';
+
+export interface AdmissionOptions {
+  readonly member: Member;
+  readonly quota: Quota;
+  readonly reports: SpaceReports;
+  readonly reads: Reads;
+  readonly clock: Pick<Clock, 'after'>;
+}
+
+export class Admission {
+  readonly #options: AdmissionOptions;
+  /** The oldest first. Each checks whether its wait is over. */
+  readonly #queue = new Set<() => void>();
+
+  constructor(options: AdmissionOptions) {
+    this.#options = options;
+  }
+
+  /** Calls `next` with the request, now or later, or ends the call. */
+  admit(request: Buffer, call: UnaryCall, write: Write, next: (request: Buffer) => void): void {
+    const { quota, reports } = this.#options;
+    if (reports.hasPlenty && !(write.hasPut && quota.isExceeded)) {
+      if (write.hasPut) quota.alarm = null;
+      return next(request);
+    }
+    const kept = Buffer.from(request);
+    const admitting = (): Promise<void> => this.#admit(call, write, kept.length);
+    hold(call, kept.length, admitting, () => next(kept));
+  }
+
+  /** Calls `next` when the size of the database is exact, or the wait is over. */
+  whenExact(call: UnaryCall, next: () => void): void {
+    const { member, quota } = this.#options;
+    if (quota.isSettled) return next();
+    const waiting = (): Promise<void> =>
+      this.#wait(call, member.thresholds.sizeWaitMs, () => this.#settle());
+    hold(call, 0, waiting, next);
+  }
+
+  /** Call it when the size or a report has changed. */
+  readonly advance = (): void => {
+    for (const check of this.#queue) check();
+  };
+
+  async #admit(call: UnaryCall, write: Write, requestBytes: number): Promise<void> {
+    const { member, quota, reports } = this.#options;
+    const { hasPut } = write;
+    const price = await this.#priceOf(call, write, requestBytes);
+    let verdict: number = verdicts.wait;
+    await this.#wait(call, member.thresholds.spaceWaitMs, () => {
+      if (hasPut && quota.isExceeded) verdict = this.#settle() ? verdicts.refuse : verdicts.wait;
+      else verdict = reports.ask(price, hasPut, call);
+      if (verdict === verdicts.refuse && quota.history?.makeRoom()) verdict = verdicts.wait;
+      if (verdict === verdicts.wait) member.thresholds.onMode?.('a write waits for space');
+      return verdict !== verdicts.wait;
+    });
+    // Room may still come, and clients repeat a request with this answer.
+    if (verdict === verdicts.wait && !(hasPut && quota.isFull)) throw apiError('tooManyRequests');
+    if (hasPut) quota.alarm = verdict === verdicts.pass ? null : 'raised';
+    if (verdict === verdicts.pass) return;
+    member.thresholds.onMode?.('a write finds no space');
+    const { code, message } = apiError('noSpace');
+    // Clients know the exact text for puts. etcd refuses no deletion, so that text can say more.
+    throw new GrpcError(code, hasPut ? message : `${message}: ${deletionAdvice}`);
+  }
+
+  async #priceOf(call: UnaryCall, write: Write, requestBytes: number): Promise<Price> {
+    const { member, reports, reads } = this.#options;
+    let price = { bytes: requestBytes, rangeBytes: 0 };
+    if (reports.hasPlenty) return price;
+    const operations = operationsIn(write.operation);
+    // This member's copy may lack the keys of a range.
+    if (operations.some(({ requestDeleteRange }) => requestDeleteRange?.rangeEnd))
+      await new Promise((done, fail) => member.query(done, { timeoutMs: call.timeoutMs, fail }));
+    const mostBytes = Math.max(0, ...Array.from(reports.known.values(), (it) => it.copyBytes));
+    await reads.run(call, operations.length, function* (slot) {
+      price = yield* priceOf(slot.view(member.machine.keyspace), write, requestBytes, mostBytes);
+    });
+    return price;
+  }
+
+  /** Returns whether the size is settled, and works towards that if not. */
+  #settle(): boolean {
+    const { member, quota } = this.#options;
+    if (quota.isSettled) return true;
+    member.thresholds.onMode?.('a call waits for the size');
+    if (quota.isExceeded) void quota.history?.makeRoom();
+    return false;
+  }
+
+  #wait(call: UnaryCall, longestMs: number, isDone: () => boolean): Promise<void> {
+    return new Promise((resolve) => {
+      if (call.isOver || isDone()) return resolve();
+      const end = (): void => {
+        this.#queue.delete(check);
+        cancel();
+        resolve();
+      };
+      const check = (): void => void ((call.isOver || isDone()) && end());
+      const cancel = this.#options.clock.after(Math.min(longestMs, call.timeoutMs / 2), end);
+      this.#queue.add(check);
+    });
+  }
+}
+
+const deletionAdvice =
+  'this deletion needs more disk space than is left. Compact the history. Then delete fewer keys at a time, and compact after each part. Or add space';
+
+/** Charges a call's memory to its client during a wait. An error ends the call. */
+function hold(call: UnaryCall, bytes: number, wait: () => Promise<void>, next: () => void): void {
+  const { account } = call;
+  if (!account.requests.take(callBytes + bytes)) throw account.refuse();
+  wait()
+    .finally(() => account.requests.giveBack(callBytes + bytes))
+    .then(() => call.isOver || next())
+    .catch((error: unknown) => call.fail(grpcErrorOf(error)));
+}

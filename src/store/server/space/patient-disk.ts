@@ -1,0 +1,66 @@
+/** A disk that repeats a call for which there was no space: with a piece of the reserve, or after a wait. */
+
+import { finished } from '../../../common/finished.ts';
+import { isDiskFull } from '../../../storage/disk.ts';
+import type { Disk, DiskFile } from '../../../storage/index.ts';
+import type { Volume } from './volume.ts';
+
+export function patientDisk(disk: Disk, volume: Volume): Disk {
+  const { link } = disk;
+  const own: Partial<Disk> = {
+    acquire: () => repeated(volume, () => disk.acquire()),
+    open: async (name) => patientFile(await repeated(volume, () => disk.open(name)), volume),
+    rename: (from, to) => repeated(volume, () => disk.rename(from, to)),
+    ...(link && { link: (from, to) => repeated(volume, () => link.call(disk, from, to)) }),
+  };
+  return new Proxy(disk, {
+    get(target, name) {
+      const member: unknown = Reflect.get(own, name) ?? Reflect.get(target, name);
+      return typeof member === 'function' ? member.bind(target) : member;
+    },
+  });
+}
+
+const repeated = <Result>(volume: Volume, call: () => Promise<Result>): Promise<Result> =>
+  call().catch((error) => repeatAfter(error, volume, call));
+
+async function repeatAfter<Result>(
+  first: unknown,
+  volume: Volume,
+  call: () => Promise<Result>,
+): Promise<Result> {
+  for (let error = first; ; ) {
+    if (/sync/.test((error as NodeJS.ErrnoException).syscall ?? '')) await failSync(error, volume);
+    if (!isDiskFull(error) || !(await volume.makeRoom())) throw error;
+    try {
+      return await call();
+    } catch (next) {
+      error = next;
+    }
+  }
+}
+
+/** A failed sync may have dropped data, so it is never repeated. The life cycle opens the files again. */
+async function failSync(error: unknown, volume: Volume): Promise<never> {
+  if (isDiskFull(error)) await volume.noteRefusal();
+  throw error;
+}
+
+function patientFile(file: DiskFile, volume: Volume): DiskFile {
+  return {
+    // The log writes into blocks that it has filled with zeros.
+    persist: (data, position, done) =>
+      file.persist(data, position, (failure) => {
+        volume.noteWritten(data.length);
+        if (failure === null) return done(null);
+        const again = (): Promise<void> => finished((end) => file.persist(data, position, end));
+        repeatAfter(failure, volume, again).then(() => done(null), done);
+      }),
+    async write(data, position) {
+      await volume.take(data.length);
+      await repeated(volume, () => file.write(data, position));
+    },
+    sync: () => file.sync().catch((error) => failSync(error, volume)),
+    close: () => file.close(),
+  };
+}

@@ -1,0 +1,62 @@
+/** The space that is set aside for a write. The price need not be exact: a member that runs out of space waits. */
+
+import { copyBytesIn, copyBytesOf } from '../../mvcc/copy-bytes.ts';
+import { valueAt } from '../../mvcc/ordered-map.ts';
+import { type Operation, rangeOf } from '../../mvcc/requests.ts';
+import type { Steps } from '../../mvcc/steps.ts';
+import { lengthOf, type VersionsView } from '../../mvcc/versions.ts';
+
+/** A request goes to the log, and its keys go to three maps. */
+export const requestCopies = 4;
+
+export interface Write {
+  /** Whether it may add a key or a lease. */
+  readonly hasPut: boolean;
+  readonly operation?: Partial<Operation>;
+  /** The keys of the lease that it revokes. */
+  readonly revokedKeys?: Iterable<string> | undefined;
+}
+
+export interface Price {
+  bytes: number;
+  /** What its deletions of ranges need besides, at a member that does not defer them. */
+  rangeBytes: number;
+}
+
+/** The operations of all branches. */
+export function operationsIn(operation: Partial<Operation> = {}): Partial<Operation>[] {
+  if (operation.requestTxn === undefined) return [operation];
+  const { success, failure } = operation.requestTxn;
+  return [...success, ...failure].flatMap((within) => operationsIn(within));
+}
+
+/** @param mostBytes ranges are read only until they exceed this price */
+export function* priceOf(
+  state: VersionsView,
+  { operation, revokedKeys = [] }: Write,
+  requestBytes: number,
+  mostBytes: number,
+): Steps<Price> {
+  const price = { bytes: requestCopies * requestBytes, rangeBytes: 0 };
+  for (const key of revokedKeys) {
+    price.bytes += yield* copyBytesIn(state, rangeOf({ key, rangeEnd: '' }));
+    yield;
+  }
+  for (const { requestPut: put, requestDeleteRange: deletion } of operationsIn(operation)) {
+    if (put !== undefined) {
+      const before = yield* valueAt(state.live, put.key);
+      // Even a new key may have a version that a deferred deletion has not copied yet.
+      const inlineBytes = before === undefined ? state.thresholds.apartBytes : 0;
+      price.bytes += copyBytesOf(before ?? { key: put.key, value: '' }) + inlineBytes;
+      if (put.ignoreValue) price.bytes += lengthOf(before?.value ?? 0);
+    } else if (deletion?.rangeEnd === '')
+      price.bytes += yield* copyBytesIn(state, rangeOf(deletion));
+    else if (deletion !== undefined)
+      price.rangeBytes += yield* copyBytesIn(
+        state,
+        rangeOf(deletion),
+        mostBytes - price.rangeBytes,
+      );
+  }
+  return price;
+}

@@ -1,0 +1,231 @@
+/** One file system of a member: how much it can still take, and its reserve. All sizes are in bytes. */
+
+import { join } from 'node:path';
+import type { SpaceClaim } from '../../../lsm/index.ts';
+import { isDiskFull } from '../../../storage/disk.ts';
+import type { Mode } from '../../tuning/modes.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import { reserveDirectory } from '../directory/state-directory.ts';
+import type { Host } from '../host.ts';
+import { wait } from '../pauses.ts';
+import type { StateSpace } from '../state/state-space.ts';
+import { withoutSync } from '../state/without-sync.ts';
+import { type Decision, decide, type Floors, nothingMeasured } from './pressure.ts';
+import { Reserve } from './reserve.ts';
+
+/** The running member. */
+export interface Owner {
+  ownBytes(): number;
+  debtBytes(): number;
+  lookSoon(): void;
+}
+
+/** One and the same, unless the log is on another file system. */
+export type Volumes = Readonly<Record<'data' | 'log', Volume>>;
+
+type Flags = Pick<MemberFlags, 'dataDir' | 'walDir' | 'thresholds' | 'isWithoutSync'>;
+
+/** Changes no file, because another process may own the directories. */
+export async function openVolumes(flags: Flags, host: Host): Promise<Volumes> {
+  const open = async (path: string): Promise<Volume> => {
+    const volume = new Volume(path, flags, host);
+    await volume.measure();
+    volume.decision = decide({ ...nothingMeasured, freeBytes: volume.freeBytes }, flags.thresholds);
+    return volume;
+  };
+  const data = await open(flags.dataDir);
+  const log = flags.walDir === null ? data : await open(flags.walDir);
+  return { data, log: log.device === data.device ? data : log };
+}
+
+export class Volume implements StateSpace {
+  readonly path: string;
+  readonly reserve: Reserve;
+  /** Null while the member starts or stops. Then no merge begins, and no write waits. */
+  owner: Owner | null = null;
+  decision: Decision;
+  device: number | undefined;
+  /** Both are infinite if the file system reports no size. */
+  totalBytes: number = Number.POSITIVE_INFINITY;
+  freeBytes: number = Number.POSITIVE_INFINITY;
+  /** By how much the member's files have grown since its start. */
+  grownBytes = 0;
+  readonly #host: Host;
+  readonly #thresholds: Thresholds;
+  #promisedBytes = 0;
+  #writtenSinceLook = 0;
+  #grownMs = Number.NEGATIVE_INFINITY;
+  #refusedMs = Number.NEGATIVE_INFINITY;
+  #stalledMs = Number.NEGATIVE_INFINITY;
+
+  constructor(path: string, { thresholds, isWithoutSync }: Flags, host: Host) {
+    const disk = host.disk(join(path, reserveDirectory), undefined, true);
+    this.path = path;
+    this.reserve = new Reserve(isWithoutSync ? withoutSync(disk) : disk, host);
+    this.decision = decide(nothingMeasured, thresholds);
+    this.#host = host;
+    this.#thresholds = thresholds;
+  }
+
+  get availableBytes(): number {
+    const owedBytes = this.#promisedBytes + (this.owner?.debtBytes() ?? 0);
+    return this.freeBytes + this.reserve.bytes - owedBytes;
+  }
+
+  /** Negative if space is missing. */
+  roomFor(work: keyof Floors): number {
+    const bytes = this.availableBytes - this.decision.floors[work];
+    return this.isStalled || this.owner === null ? Math.min(bytes, -1) : bytes;
+  }
+
+  get fileBytes(): number {
+    return this.decision.fileBytes;
+  }
+
+  /** Whether a write waits, because the reserve is gone. */
+  get isStalled(): boolean {
+    return this.#isRecent(this.#stalledMs);
+  }
+
+  /** Whether the file system refuses writes although it reports space, as under a quota or without inodes. */
+  get hasHiddenLimit(): boolean {
+    return this.#host.clock.now() < (this.#host.diskLimits.get(this.path)?.untilMs ?? 0);
+  }
+
+  #isRecent(atMs: number): boolean {
+    return this.#host.clock.now() - atMs < 5 * this.#thresholds.spaceLookMs;
+  }
+
+  get #heldBytes(): number {
+    return (this.owner?.ownBytes() ?? 0) + this.reserve.bytes;
+  }
+
+  async measure(): Promise<void> {
+    this.#writtenSinceLook = 0;
+    await this.reserve.load();
+    const before = this.grownBytes + this.reserve.bytes;
+    const reportedBytes = await this.#ask();
+    const limitBytes = this.hasHiddenLimit && this.#host.diskLimits.get(this.path)?.bytes;
+    const freeBytes = reportedBytes - (this.grownBytes + this.reserve.bytes - before);
+    this.freeBytes = Math.max(0, Math.min(freeBytes, (limitBytes || Infinity) - this.#heldBytes));
+  }
+
+  /** The free bytes that the file system reports. */
+  async #ask(): Promise<number> {
+    const found = await this.#host.statfs(this.path).catch(() => null);
+    if (found === null || found.blocks === 0) return Number.POSITIVE_INFINITY;
+    this.device = found.device;
+    this.totalBytes = found.blocks * found.bsize;
+    return found.bavail * found.bsize;
+  }
+
+  claim(bytes: number, work: keyof Floors = 'merges'): SpaceClaim | null {
+    if (bytes > this.roomFor(work)) return null;
+    let leftBytes = bytes;
+    this.#promisedBytes += bytes;
+    const pay = (paid: number): void => {
+      leftBytes -= paid;
+      this.#promisedBytes -= paid;
+    };
+    const use = (used: number): void => {
+      // Another program has taken the space. The engine deletes what this work has written, and waits.
+      if (this.availableBytes < 0) this.#fail('a merge loses its space');
+      pay(Math.min(used, leftBytes));
+    };
+    return { use, end: () => pay(leftBytes) };
+  }
+
+  claimUrgently(bytes: number): SpaceClaim | null {
+    // A step that writes no table needs only a manifest, which is among the debts.
+    return this.claim(bytes, bytes === 0 ? 'manifests' : 'thinning');
+  }
+
+  noteWritten(bytes: number): void {
+    this.#writtenSinceLook += bytes;
+    if (this.#writtenSinceLook > this.decision.marginBytes / 8) this.owner?.lookSoon();
+  }
+
+  /** A file is about to grow. The reserve makes way first, because some file systems refuse only the sync. */
+  async take(bytes: number): Promise<void> {
+    this.grownBytes += bytes;
+    this.freeBytes -= bytes;
+    this.#grownMs = this.#host.clock.now();
+    this.noteWritten(bytes);
+    const leftBytes = this.#thresholds.leastFileBytes;
+    while (this.freeBytes < leftBytes && this.reserve.bytes > 0) await this.#giveUp();
+  }
+
+  #giveUp(): Promise<void> {
+    const { bytes } = this.reserve;
+    const givingUp = this.reserve.giveUp();
+    this.freeBytes += bytes - this.reserve.bytes;
+    return givingUp;
+  }
+
+  /** The file system has had no space for a call. Resolves to whether a piece of the reserve was left to make way. */
+  async noteRefusal(): Promise<boolean> {
+    const { clock, diskLimits } = this.#host;
+    const { leastFileBytes, hiddenLimitMs } = this.#thresholds;
+    this.#refusedMs = clock.now();
+    const limit = { bytes: Math.max(1, this.#heldBytes), untilMs: clock.now() + hiddenLimitMs };
+    // Some file systems keep a few blocks that they report as free.
+    if ((await this.#ask()) > this.reserve.bytes + 16 * leastFileBytes) {
+      this.#thresholds.onMode?.('a file system has a hidden limit');
+      diskLimits.set(this.path, limit);
+    }
+    this.freeBytes = 0;
+    const hasPiece = this.reserve.bytes > 0;
+    await this.#giveUp();
+    return hasPiece;
+  }
+
+  /** Resolves to whether to repeat a refused call. */
+  async makeRoom(): Promise<boolean> {
+    if (await this.noteRefusal()) return true;
+    if (this.owner === null) return false;
+    this.#thresholds.onMode?.('the member waits for space');
+    this.#stalledMs = this.#host.clock.now();
+    await wait(this.#host.clock, this.#thresholds.spaceLookMs);
+    return true;
+  }
+
+  /** Adds or deletes one piece of the reserve, if that is due. Resolves to whether it has added one. */
+  async adjustReserve(): Promise<boolean> {
+    const { reserve, hasHiddenLimit, fileBytes } = this;
+    const { reserveBytes, marginBytes } = this.decision;
+    const isIdle = !this.#isRecent(this.#grownMs);
+    const isTooLarge = reserve.bytes > 1.5 * reserveBytes && this.freeBytes > reserve.bytes;
+    if (isTooLarge && isIdle) await this.#giveUp();
+    const bytes = Math.floor(Math.max(this.#thresholds.leastFileBytes, marginBytes / 16));
+    const isDue = reserve.bytes < reserveBytes && this.freeBytes >= bytes + fileBytes;
+    // Only a write can show whether a hidden limit was raised.
+    const isProbe = hasHiddenLimit && isIdle && this.roomFor('merges') < 0;
+    if (!(isDue || isProbe) || this.#isRecent(this.#refusedMs)) return false;
+    try {
+      await reserve.grow(bytes);
+      this.freeBytes = Math.max(0, this.freeBytes - bytes);
+      return true;
+    } catch (error) {
+      if (isDiskFull(error)) await this.noteRefusal();
+      return false;
+    }
+  }
+
+  /**
+   * Fails a snapshot whose results do not fit twice, into this one and the next. No request shows in advance how large
+   * its result is. `Member` confirms large ones soon, and the core tries again.
+   */
+  *ifFitting(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
+    for (const part of parts) {
+      if (2 * part.length > Math.max(this.fileBytes, this.freeBytes + this.reserve.bytes))
+        this.#fail('results beyond the reserve fail a snapshot');
+      yield part;
+    }
+  }
+
+  #fail(mode: Mode): never {
+    this.#thresholds.onMode?.(mode);
+    throw Object.assign(new Error(mode), { code: 'ENOSPC' });
+  }
+}

@@ -1,5 +1,6 @@
 /** What a person can do about an error of the operating system. */
 
+import { constants } from 'node:os';
 import { phrase, type Text } from './phrase.ts';
 
 const ofName = 'correct the host name, or its entry in DNS or /etc/hosts';
@@ -39,12 +40,16 @@ function systemErrorOf(error: unknown): NodeJS.ErrnoException | null {
 }
 
 /** The code of a failed system call, such as `EMFILE`, also if that has caused the error; otherwise null. */
-export const systemCodeOf = (error: unknown): string | null => systemErrorOf(error)?.code ?? null;
+export function systemCodeOf(error: unknown): string | null {
+  const { code = null, errno } = systemErrorOf(error) ?? {};
+  // libuv has no name for EDQUOT. On Linux, the code is "Unknown system error -122" or "UNKNOWN", depending on the call.
+  return errno === -constants.errno.EDQUOT ? 'EDQUOT' : code;
+}
 
 /** The remedy for an error or its cause, in lower case and without a full stop. Null if none is known. */
 export function systemRemedy(error: unknown): string | null {
-  const { code = '', syscall } = systemErrorOf(error) ?? {};
-  if (code === 'EACCES' && syscall === 'listen') {
+  const code = systemCodeOf(error) ?? '';
+  if (code === 'EACCES' && systemErrorOf(error)?.syscall === 'listen') {
     return 'use a port from 1024 on, or give the process CAP_NET_BIND_SERVICE';
   }
   return remedies[code] ?? null;

@@ -10,6 +10,7 @@
  * success.
  */
 
+import { systemCodeOf } from '../common/system-remedy.ts';
 import type { FileDamage } from './file-damage.ts';
 
 /** One flat directory, in which a file store or an engine keeps its files. `nodeDisk` gives a real one. */
@@ -60,9 +61,9 @@ export type DiskReading = Pick<Disk, 'path' | 'pathOf' | 'list' | 'read'>;
 export const pathIn = (disk: DiskReading, name: string): string =>
   disk.pathOf?.(name) ?? `${disk.path}/${name}`;
 
-/** Whether a disk has refused something for lack of space. EDQUOT: the quota of the user or the directory is used up. */
+/** Whether lack of space or of inodes has caused an error. EDQUOT: the quota of the user or the directory is used up. */
 export const isDiskFull = (error: unknown): boolean =>
-  ['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '');
+  ['ENOSPC', 'EDQUOT'].includes(systemCodeOf(error) ?? '');
 
 /** Opens a file for many reads, also on a disk that can only read by name. */
 export async function openToRead(disk: Disk, name: string): Promise<ReadableFile> {

@@ -27,7 +27,7 @@ export class ReadFailure extends Error {
   constructor(path: string, cause: NodeJS.ErrnoException) {
     super(`${path} cannot be read: ${cause.message}`, { cause });
     this.path = path;
-    this.code = cause.code;
+    this.code = systemCodeOf(cause) ?? cause.code;
     this.syscall = cause.syscall ?? 'read';
   }
 }

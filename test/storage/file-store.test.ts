@@ -18,6 +18,7 @@ import { command } from '../../src/storage/conformance/samples.ts';
 import { FileStore } from '../../src/storage/file-store.ts';
 import { nodeDisk } from '../../src/storage/node-disk.ts';
 import type { FileStoreOptions } from '../../src/storage/opening.ts';
+import { quotaError } from '../common/quota-error.ts';
 import { persist, textFormat } from './text-commands.ts';
 
 function directory(t: TestContext): string {
@@ -183,8 +184,8 @@ test('a store whose files cannot be closed leaves its directory to the next one'
   const first = storeIn(path);
   await first.load();
   const close = t.mock.method(fs, 'close', ((_fd: number, done: (failure: Error) => void) =>
-    done(new Error('EDQUOT: quota exceeded, close'))) as never);
-  await assert.rejects(first.close(), /EDQUOT/);
+    done(quotaError('close'))) as never);
+  await assert.rejects(first.close(), /Unknown system error/);
   close.mock.restore();
   const second = storeIn(path);
   await second.load();

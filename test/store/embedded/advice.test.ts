@@ -32,6 +32,7 @@ import { remedyOf } from '../../../src/store/server/health/file-problems.ts';
 import { failureOf } from '../../../src/store/server/log/advice.ts';
 import { forProgrammer } from '../../../src/store/thread/wording.ts';
 import { ConnectionFault } from '../../../src/transport/index.ts';
+import { quotaError } from '../../common/quota-error.ts';
 import { repositoryFile } from '../../process.ts';
 
 const command = 'npx raftwright ctl --endpoints http://h:1';
@@ -151,7 +152,7 @@ test("each reason why a member does not start has a code, and a user's words cha
     const flags = parseMemberFlags([`--data-dir=/${words}`, `--name=${words}`], {});
     const refusal = (problem: StoreRefusal['problem'], cause?: Error): Error =>
       new StoreRefusal(problem, `/${words}`, 'it is so', `/${words}`, cause);
-    const full = Object.assign(new Error(words), { code: 'EDQUOT' });
+    const full = Object.assign(quotaError('write'), { message: words });
     for (const [error, code] of [
       [refusal('damaged'), 'DIRECTORY_DAMAGED'],
       [refusal('missing'), 'DIRECTORY_DAMAGED'],

@@ -5,6 +5,7 @@ import { messageOf } from '../../../common/message-of.ts';
 import { bareSetting, phrase, setting, type Text } from '../../../common/phrase.ts';
 import { Hanging } from '../../../common/side-volume.ts';
 import { systemCodeOf } from '../../../common/system-remedy.ts';
+import { isDiskFull } from '../../../storage/disk.ts';
 import { damageOf } from '../../../storage/file-damage.ts';
 import { NoRoom } from '../backup/room.ts';
 import { ScratchFault } from '../backup/scratch.ts';
@@ -27,7 +28,7 @@ export function failure(error: unknown, directory: string): Problem {
 function remedyOf(error: unknown, directory: string): Text {
   const code = systemCodeOf(error);
   if (error instanceof ScratchFault) return 'make room on the disk of the data directory';
-  if (error instanceof NoRoom || code === 'ENOSPC')
+  if (error instanceof NoRoom || isDiskFull(error))
     return phrase`make room on the disk of ${directory}, or lower ${setting('backup-keep')}: it must hold one backup more than that`;
   if (error instanceof Hanging || error instanceof Unverified)
     return phrase`check the disk or the file server of ${directory}, or choose another ${bareSetting('backup-dir')}`;

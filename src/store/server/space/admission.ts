@@ -3,6 +3,7 @@
  * pressure. Then it gets a price, and waits in the queue as long as room may come.
  */
 
+import { sizeText } from '../../../common/size-text.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { GrpcError } from '../../../rpc/grpc/status.ts';
@@ -10,6 +11,7 @@ import { callBytes } from '../../../rpc/shares.ts';
 import { apiError } from '../../api/errors.ts';
 import type { Quota } from '../kv/quota.ts';
 import type { Reads } from '../kv/reads.ts';
+import type { Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 import { grpcErrorOf } from '../net/unary.ts';
 import { operationsIn, type Price, priceOf, type Write } from './price.ts';
@@ -20,6 +22,7 @@ export interface AdmissionOptions {
   readonly quota: Quota;
   readonly reports: SpaceReports;
   readonly reads: Reads;
+  readonly problems: Pick<Problems, 'note'>;
   readonly clock: Pick<Clock, 'after'>;
 }
 
@@ -75,6 +78,13 @@ export class Admission {
     if (hasPut) quota.alarm = verdict === verdicts.pass ? null : 'raised';
     if (verdict === verdicts.pass) return;
     member.thresholds.onMode?.('a write finds no space');
+    if (!quota.isFull) {
+      this.#options.problems.note('space:write', {
+        what: 'a write is too large for the disk space that is left',
+        cause: `it may need ${sizeText(price.bytes + price.rangeBytes)} at a majority of the voters`,
+        remedy: 'add space, compact the history, or split the write',
+      });
+    }
     const { code, message } = apiError('noSpace');
     // Clients know the exact text for puts. etcd refuses no deletion, so that text can say more.
     throw new GrpcError(code, hasPut ? message : `${message}: ${deletionAdvice}`);

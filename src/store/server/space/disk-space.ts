@@ -209,8 +209,10 @@ export class DiskSpace {
 
   /** The collector asks before each step, because it writes much between two looks. */
   #holdCollector(): Promise<void> | null {
-    const { member, volumes } = this.#options;
+    const { member, volumes, clock } = this.#options;
     if (volumes.data.roomFor('merges') >= 0) return null;
+    // Puts that follow a compaction must learn at once that it is worth a wait.
+    if (!this.isFreeing) clock.after(0, () => this.#step());
     if (!decide(this.#measure(volumes.data), member.thresholds).actions.holdCollector) return null;
     member.thresholds.onMode?.('the collector waits for space');
     return new Promise((resolve) => {

@@ -11,6 +11,9 @@ export function patientDisk(disk: Disk, volume: Volume): Disk {
     acquire: () => repeated(volume, () => disk.acquire()),
     open: async (name) => patientFile(await repeated(volume, () => disk.open(name)), volume),
     rename: (from, to) => repeated(volume, () => disk.rename(from, to)),
+    // Btrfs and ZFS need space for a removal.
+    remove: (name) => repeated(volume, () => disk.remove(name)),
+    syncNames: () => disk.syncNames().catch((error) => failSync(error, volume)),
     ...(link && { link: (from, to) => repeated(volume, () => link.call(disk, from, to)) }),
   };
   return new Proxy(disk, {
@@ -56,10 +59,8 @@ function patientFile(file: DiskFile, volume: Volume): DiskFile {
         const again = (): Promise<void> => finished((end) => file.persist(data, position, end));
         repeatAfter(failure, volume, again).then(() => done(null), done);
       }),
-    async write(data, position) {
-      await volume.take(data.length);
-      await repeated(volume, () => file.write(data, position));
-    },
+    write: (data, position) =>
+      volume.grow(data.length, () => repeated(volume, () => file.write(data, position))),
     sync: () => file.sync().catch((error) => failSync(error, volume)),
     close: () => file.close(),
   };

@@ -121,7 +121,7 @@ export class SpaceReports {
     };
     // The last put may reach below the floor. So all members see the same shortage as the one that refuses the next.
     const forPuts = (it: Known): number =>
-      it.putBytes > 0 ? it.putBytes + it.reserveBytes / 4 : 0;
+      it.putBytes > 0 ? it.putBytes + it.reserveBytes / 2 : 0;
     const leader = this.#leader;
     const atLeader = leader && verdictAt(leader, Math.max(forPuts(leader), leader.deletionBytes));
     const verdict = Math.min(

@@ -54,6 +54,9 @@ export class Volume implements StateSpace {
   readonly #host: Host;
   readonly #thresholds: Thresholds;
   #promisedBytes = 0;
+  #writingBytes = 0;
+  /** Of the pieces that the reserve has given up. */
+  #removal = Promise.resolve();
   #writtenSinceLook = 0;
   #grownMs = Number.NEGATIVE_INFINITY;
   #refusedMs = Number.NEGATIVE_INFINITY;
@@ -90,7 +93,12 @@ export class Volume implements StateSpace {
 
   /** Whether the file system refuses writes although it reports space, as under a quota or without inodes. */
   get hasHiddenLimit(): boolean {
-    return this.#host.clock.now() < (this.#host.diskLimits.get(this.path)?.untilMs ?? 0);
+    return Number.isFinite(this.#limitBytes);
+  }
+
+  get #limitBytes(): number {
+    const limit = this.#host.diskLimits.get(this.path);
+    return limit && this.#host.clock.now() < limit.untilMs ? limit.bytes : Number.POSITIVE_INFINITY;
   }
 
   #isRecent(atMs: number): boolean {
@@ -103,12 +111,14 @@ export class Volume implements StateSpace {
 
   async measure(): Promise<void> {
     this.#writtenSinceLook = 0;
+    const removal = this.#removal;
+    await removal;
     await this.reserve.load();
-    const before = this.grownBytes + this.reserve.bytes;
-    const reportedBytes = await this.#ask();
-    const limitBytes = this.hasHiddenLimit && this.#host.diskLimits.get(this.path)?.bytes;
-    const freeBytes = reportedBytes - (this.grownBytes + this.reserve.bytes - before);
-    this.freeBytes = Math.max(0, Math.min(freeBytes, (limitBytes || Infinity) - this.#heldBytes));
+    const seenBytes = this.grownBytes - this.#writingBytes;
+    const freeBytes = (await this.#ask()) - (this.grownBytes - seenBytes);
+    // Otherwise the answer may or may not count a piece of the reserve.
+    if (removal === this.#removal)
+      this.freeBytes = Math.min(freeBytes, Math.max(0, this.#limitBytes - this.#heldBytes));
   }
 
   /** The free bytes that the file system reports. */
@@ -146,21 +156,30 @@ export class Volume implements StateSpace {
     if (this.#writtenSinceLook > this.decision.marginBytes / 8) this.owner?.lookSoon();
   }
 
-  /** A file is about to grow. The reserve makes way first, because some file systems refuse only the sync. */
-  async take(bytes: number): Promise<void> {
+  /** The reserve leaves this much free: for small files, for whole blocks, and for entries that exceed a segment. */
+  get #cushionBytes(): number {
+    return 4 * this.#thresholds.leastFileBytes + this.decision.marginBytes / 16;
+  }
+
+  /** Lets a file grow. The reserve makes way first, because some file systems refuse only the sync. */
+  async grow(bytes: number, write: () => Promise<void>): Promise<void> {
     this.grownBytes += bytes;
+    this.#writingBytes += bytes;
     this.freeBytes -= bytes;
     this.#grownMs = this.#host.clock.now();
     this.noteWritten(bytes);
-    const leftBytes = this.#thresholds.leastFileBytes;
-    while (this.freeBytes < leftBytes && this.reserve.bytes > 0) await this.#giveUp();
+    while (this.freeBytes < this.#cushionBytes && this.reserve.bytes > 0) this.#giveUp();
+    await this.#removal;
+    await write().finally(() => {
+      this.#writingBytes -= bytes;
+    });
   }
 
-  #giveUp(): Promise<void> {
+  #giveUp(): void {
     const { bytes } = this.reserve;
-    const givingUp = this.reserve.giveUp();
+    const removal = this.reserve.giveUp();
+    this.#removal = this.#removal.then(() => removal);
     this.freeBytes += bytes - this.reserve.bytes;
-    return givingUp;
   }
 
   /** The file system has had no space for a call. Resolves to whether a piece of the reserve was left to make way. */
@@ -168,15 +187,16 @@ export class Volume implements StateSpace {
     const { clock, diskLimits } = this.#host;
     const { leastFileBytes, hiddenLimitMs } = this.#thresholds;
     this.#refusedMs = clock.now();
-    const limit = { bytes: Math.max(1, this.#heldBytes), untilMs: clock.now() + hiddenLimitMs };
+    const limit = { bytes: this.#heldBytes, untilMs: clock.now() + hiddenLimitMs };
     // Some file systems keep a few blocks that they report as free.
-    if ((await this.#ask()) > this.reserve.bytes + 16 * leastFileBytes) {
+    if (this.owner !== null && (await this.#ask()) > this.#cushionBytes + 16 * leastFileBytes) {
       this.#thresholds.onMode?.('a file system has a hidden limit');
       diskLimits.set(this.path, limit);
     }
     this.freeBytes = 0;
     const hasPiece = this.reserve.bytes > 0;
-    await this.#giveUp();
+    if (hasPiece) this.#giveUp();
+    await this.#removal;
     return hasPiece;
   }
 
@@ -192,13 +212,15 @@ export class Volume implements StateSpace {
 
   /** Adds or deletes one piece of the reserve, if that is due. Resolves to whether it has added one. */
   async adjustReserve(): Promise<boolean> {
-    const { reserve, hasHiddenLimit, fileBytes } = this;
-    const { reserveBytes, marginBytes } = this.decision;
+    const { reserve, hasHiddenLimit } = this;
+    const { reserveBytes, fileBytes } = this.decision;
     const isIdle = !this.#isRecent(this.#grownMs);
     const isTooLarge = reserve.bytes > 1.5 * reserveBytes && this.freeBytes > reserve.bytes;
-    if (isTooLarge && isIdle) await this.#giveUp();
-    const bytes = Math.floor(Math.max(this.#thresholds.leastFileBytes, marginBytes / 16));
-    const isDue = reserve.bytes < reserveBytes && this.freeBytes >= bytes + fileBytes;
+    if (isTooLarge && isIdle) this.#giveUp();
+    const bytes = Math.floor(
+      Math.max(this.#thresholds.leastFileBytes, Math.min(reserveBytes / 16, fileBytes / 4)),
+    );
+    const isDue = reserve.bytes < reserveBytes && this.freeBytes >= bytes + 2 * this.#cushionBytes;
     // Only a write can show whether a hidden limit was raised.
     const isProbe = hasHiddenLimit && isIdle && this.roomFor('merges') < 0;
     if (!(isDue || isProbe) || this.#isRecent(this.#refusedMs)) return false;

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import type { Machine } from '../../../../src/lab/store-simulation/machine.ts';
+import { asNodeId } from '../../../../src/raft/index.ts';
 import {
   deleteRangeRequest,
   putRequest,
@@ -23,14 +24,20 @@ const thresholds = {
   logBytes: 100_000,
   shortKeys: 15,
   stepKeys: 10,
+  stepBytes: 8000,
 };
 
 const smallBytes = 250_000;
 
 /** A cluster whose last member has a small disk. */
-async function found(size: number, valueBytes = 2000, flags: readonly string[] = []) {
+async function found(
+  size: number,
+  valueBytes = 2000,
+  flags: readonly string[] = [],
+  founders = size,
+) {
   const cluster = await FarCluster.found({ size: 0, linkOf: () => ({}), thresholds, flags });
-  for (let count = 0; count < size; count++) cluster.add(size);
+  for (let count = 0; count < size; count++) cluster.add(founders);
   const [first, small] = [cluster.machines[0], cluster.machines.at(-1)] as [Machine, Machine];
   small.volume.capacityBytes = smallBytes;
   for (const machine of cluster.machines) machine.start();
@@ -72,7 +79,7 @@ test('a full member refuses puts and leases, and a deletion with a compaction ma
 });
 
 test('a deletion that returns all values fills no disk with its result', async () => {
-  const { cluster, load } = await found(3);
+  const { cluster, load } = await found(2);
   await load.fill(1);
   const deletion = deleteRangeRequest.encode({ key: 'key/', rangeEnd: 'key0', prevKv: true });
   await load.call('KV/DeleteRange', deletion);
@@ -98,9 +105,10 @@ integrationTest(
   'deletions that are not compacted are refused before they fill the disk',
   async () => {
     const { load } = await found(1, 20);
-    await load.fill(50);
+    load.suffixBytes = 50;
+    await load.fill(5);
     await assert.rejects(async () => {
-      while (load.first < load.end) await load.delete(12 / (load.end - load.first));
+      while (load.first < load.end) await load.delete(3 / (load.end - load.first));
     }, noSpace);
     await load.compact();
     await load.untilTaken();
@@ -138,26 +146,76 @@ integrationTest('a lease ends although its keys have filled the disk', async () 
   await load.check();
 });
 
-test('writes at other members stop for a follower with a small disk, until it has space', async () => {
+test('a full follower stops no put, and is ready again with the space that it asks for', async () => {
   const { cluster, first, small, load, problemsOf, untilCaughtUp } = await found(3);
+  const need = (): string | undefined =>
+    /needs at least ([\d.]+) KiB/.exec(small.conditions.map(({ cause }) => cause).join())?.[1];
+  while (need() === undefined) {
+    assert.ok(await load.add(1));
+    await cluster.pass(200);
+  }
+  assert.equal(problemsOf(first), '');
+  assert.doesNotMatch(problemsOf(small), /NOSPACE/);
+  assert.equal(small.life?.offer?.services.health.obstacles.length, 1);
+
+  small.volume.capacityBytes += Math.ceil(1024 * Number(need()));
+  await untilCaughtUp();
+  assert.deepEqual(small.life?.offer?.services.health.obstacles, []);
+});
+
+test('a full leader hands over once, and no put is refused', async () => {
+  const { cluster, small, load } = await found(3);
+  void memberAt(cluster.byRole[0]).replica.transferLeadership(asNodeId(small.name));
+  await cluster.pass(1000);
+  assert.equal(cluster.byRole[0], small);
+  const { raftTerm } = memberAt(small);
+  while (load.end < 200) assert.ok(await load.add(1));
+  assert.notEqual(cluster.byRole[0], small);
+  assert.equal(memberAt(small).raftTerm, raftTerm + 1);
+});
+
+test('puts stop for one full voter while the majority needs it', async () => {
+  const { cluster, first, load, problemsOf } = await found(3);
+  const away = cluster.machines[1] as Machine;
+  away.kill(false);
+  await cluster.pass(5000);
   await load.fill(1);
   await cluster.pass(1000);
-  assert.match(problemsOf(first), /alarm NOSPACE.*give n3 more space, or stop n3/);
-  assert.match(problemsOf(small), /alarm NOSPACE.*enlarge the file system/);
-  await untilCaughtUp();
-
+  assert.match(problemsOf(first), /alarm NOSPACE.*give n3 more space/);
   await load.makeRoom(0.5);
   await load.fill(1);
-  small.volume.capacityBytes *= 2;
+  away.start();
   await load.untilTaken();
-  await untilCaughtUp();
+});
+
+test('at level 0, a deletion that would copy too much is refused, and its advice works', async () => {
+  const { first, load } = await found(2, 2000, [], 3);
+  assert.equal(memberAt(first).machine.roster.level, 0);
+  const fullBytes = await load.fill(1);
+  await assert.rejects(load.delete(1), /delete fewer keys at a time, and compact after each part/);
+  await load.check();
+  while (load.first < load.end) {
+    await load.delete(Math.min(1, 3 / (load.end - load.first)));
+    await load.compact();
+  }
+  await load.untilTaken();
+  assert.ok((await load.fill(1)) > 0.8 * fullBytes);
+});
+
+test('a few long keys fill a disk, and leave by one deletion', async () => {
+  const { small, load } = await found(1, 1);
+  Object.assign(memberAt(small).thresholds, { shortKeys: 1000 });
+  load.suffixBytes = 300;
+  await load.fill(1);
+  await load.makeRoom(1);
 });
 
 /** A cluster whose small member has missed more keys than it has room for. */
 async function leftBehind(missed: 'entries' | 'tables') {
   const founded = await found(3);
   const { cluster, small, load, untilLogged } = founded;
-  await load.fill(1);
+  while (load.end < 80) assert.ok(await load.add(1));
+  await founded.untilCaughtUp();
   small.kill(false);
   await cluster.pass(7000);
   const keys = { entries: 50, tables: 250 }[missed];
@@ -319,7 +377,7 @@ test('a member without a reserve and a free byte serves reads, and goes on when 
     await cluster.pass(ms);
   }
 
-  assert.match(problemsOf(small), /the reserve is used up.*enlarge the file system/);
+  assert.match(problemsOf(small), /alarm NOSPACE.*enlarge the file system/);
   await assert.rejects(load.delete(1), noSpace);
   await load.check();
 
@@ -328,22 +386,31 @@ test('a member without a reserve and a free byte serves reads, and goes on when 
   await load.makeRoom(1);
 });
 
-integrationTest('after a program that took each free byte, a defragmentation goes on', async () => {
+test('a member that loses each byte waits, says what it needs, and goes on by itself', async () => {
   const { cluster, small, load, problemsOf } = await found(1, 300);
-  for (let round = 0; round < 20; round++) await load.put(0, 10);
-  await cluster.pass(1000);
-  const { volume } = small;
-  const stopTaking = cluster.world.clock.every(50, () => volume.fill(false));
-  while (!/another program takes each byte.*etcdctl defrag/.test(problemsOf(small))) {
-    await load.add(1);
-    await cluster.pass(200);
-  }
-  await load.compact();
-  await cluster.pass(1000);
+  const { life, volume } = small;
+  await load.put(0, 5);
+  volume.fill(true);
+  memberAt(small).renewSnapshot();
+  await cluster.pass(30_000);
+  assert.match(problemsOf(small), /waits for space: stop any program that fills the disk/);
+  await assert.rejects(load.delete(1), noSpace);
+  await load.call('KV/Range', rangeRequest.encode({ key: 'key/', serializable: true }));
 
-  stopTaking();
-  await load.call('Maintenance/Defragment', new Uint8Array(0));
-
+  volume.release();
   await load.untilTaken();
   await load.check();
+  assert.equal(small.life, life);
+});
+
+test('a member that waits for space still stops', async () => {
+  const { cluster, small, load, untilLogged } = await found(1, 300);
+  const { life } = small;
+  await load.put(0, 5);
+  small.volume.fill(true);
+  memberAt(small).renewSnapshot();
+  await untilLogged(/waits for space/);
+  small.isHeld = true;
+  small.stop();
+  await cluster.until('the stop', () => small.life !== life);
 });

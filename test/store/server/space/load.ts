@@ -17,6 +17,8 @@ export class Load {
   call: Call;
   /** The lease of new keys. */
   lease = 0n;
+  /** New keys end with this many random bytes. */
+  suffixBytes = 0;
   /** The keys from `first` on and before `end` exist. */
   first = 0;
   end = 0;
@@ -33,7 +35,8 @@ export class Load {
   async put(from: number, count: number): Promise<void> {
     const success = Array.from({ length: count }, (_, at) => {
       const value = randomBytes(this.#valueBytes).toString('latin1');
-      const requestPut = kv.putRequest.create({ key: keyOf(from + at), value, lease: this.lease });
+      const key = keyOf(from + at) + randomBytes(this.suffixBytes).toString('latin1');
+      const requestPut = kv.putRequest.create({ key, value, lease: this.lease });
       return kv.requestOp.create({ requestPut });
     });
     await this.call('KV/Txn', kv.txnRequest.encode({ success }));

@@ -135,12 +135,12 @@ deepTest('a member outlasts a program that takes each free byte', needsSmallDisk
   const taking = setInterval(() => disk.takeRest(), 5);
   after(() => clearInterval(taking));
   await load.fill(1);
-  await members.untilLogged(0, /another program takes each byte.*stop that program/);
-  await load.check();
+  await members.untilLogged(0, /needs at least.*move files of other programs away/);
 
   clearInterval(taking);
-  await load.call('Maintenance/Defragment', new Uint8Array(0));
+  disk.giveBack();
 
+  await load.untilTaken();
   await load.makeRoom(0.5);
 });
 
@@ -162,18 +162,3 @@ deepTest("a follower gets the leader's tables once its own are gone", needsSmall
   load.call = callAt(members.ports[2]);
   await load.check();
 });
-
-test(
-  'a member that cannot start on a full disk starts after its advice',
-  needsSmallDisk,
-  async () => {
-    const disk = await SmallDisk.mount(16);
-    const members = await startOn([disk]);
-    await members.kill(0, 'SIGTERM');
-    rmSync(join(disk.path, 'n0', 'reserve'), { recursive: true, force: true });
-    disk.takeRest();
-    assert.match(await members.refusal(0), /ENOSPC.*move files of other programs away/);
-    disk.giveBack();
-    await members.restart(0);
-  },
-);

@@ -13,6 +13,7 @@ import { type Clock, realClock } from '../../replica/index.ts';
 import { type Disk, type DiskObserver, nodeDisk } from '../../storage/index.ts';
 import { type Network, TcpNetwork, type TcpNetworkOptions } from '../../transport/index.ts';
 import { askNode } from '../../transport/tcp/ask.ts';
+import { blockBytesOf } from './directory/block-size.ts';
 import { damagedFilesOf } from './directory/damaged-files.ts';
 import { realFiles, type TextFiles } from './directory/text-files.ts';
 import { hashPassword, isPassword } from './passwords/passwords.ts';
@@ -44,8 +45,8 @@ export interface Host {
 /** A directory that does not exist yet will be on the file system of its parent. */
 async function fileSystemOf(path: string): ReturnType<Host['statfs']> {
   try {
-    const { bsize, blocks, bavail } = await statfs(path);
-    return { bsize, blocks, bavail, device: (await stat(path)).dev };
+    const found = await statfs(path);
+    return { ...found, bsize: blockBytesOf(path, found), device: (await stat(path)).dev };
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     if (!isMissing || dirname(path) === path) throw error;

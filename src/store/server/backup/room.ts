@@ -1,8 +1,9 @@
 /** Keeps backups, restores and their temporary files from filling a disk, on which a member may have its log. */
 
-import { statfsSync } from 'node:fs';
+import { type StatsFs, statfsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { sizeText } from '../../../common/size-text.ts';
+import { blockBytesOf } from '../directory/block-size.ts';
 import { DataFault } from '../directory/data-fault.ts';
 
 /** A file cannot be written, because its disk has too little room. */
@@ -19,14 +20,15 @@ const left = { share: 0.05, bytes: 256 * 2 ** 20 } as const;
 /** The free space is checked again after this many bytes, because others write too. */
 export const checkedBytes: number = 4 * 2 ** 20;
 
-function spareOf(found: { bsize: number; blocks: number; bavail: number }): number {
-  const { bsize, blocks, bavail } = found;
+function spareOf(directory: string, found: StatsFs): number {
+  const { blocks, bavail } = found;
   // Some mounted object stores report no size.
   if (blocks === 0) return Number.POSITIVE_INFINITY;
+  const bsize = blockBytesOf(directory, found);
   return bavail * bsize - Math.min(left.bytes, left.share * blocks * bsize);
 }
 
-export const spareOnDisk: Spare = async (directory) => spareOf(await statfs(directory));
+export const spareOnDisk: Spare = async (directory) => spareOf(directory, await statfs(directory));
 
 /** @throws NoRoom */
 export function checkFits(directory: string, bytes: number, spareBytes: number): void {
@@ -38,5 +40,5 @@ export function checkFits(directory: string, bytes: number, spareBytes: number):
 
 /** For a command, which may block. @throws NoRoom */
 export function checkRoom(directory: string, bytes: number): void {
-  checkFits(directory, bytes, spareOf(statfsSync(directory)));
+  checkFits(directory, bytes, spareOf(directory, statfsSync(directory)));
 }

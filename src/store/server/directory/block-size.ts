@@ -1,0 +1,37 @@
+/**
+ * The unit in which `statfs` counts blocks. On Linux, that is `f_frsize`, which Node.js has only with libuv 1.52 or newer.
+ * `f_bsize` is the best size of a transfer. Both are large on ZFS and NFS, but virtiofs has 4 KiB and 1 MiB. (libuv#4983)
+ */
+
+import { execFileSync } from 'node:child_process';
+import type { StatsFs } from 'node:fs';
+
+const usualBytes = 4096;
+
+/** The type of all file systems in user space, also of virtiofs. (statfs(2)) */
+const fuse = 0x65735546;
+
+const known = new Map<string, number>();
+
+/** The size of a block, given what `statfs` has said of a path. For large blocks, the first call waits for a program. */
+export function blockBytesOf(
+  path: string,
+  { type, bsize, frsize }: Pick<StatsFs, 'type' | 'bsize'> & { readonly frsize?: number },
+): number {
+  if (frsize) return frsize;
+  if (bsize <= usualBytes || process.platform !== 'linux') return bsize;
+  const key = `${type} ${bsize} ${path}`;
+  const bytes = known.get(key) ?? askStat(path) ?? (type === fuse ? usualBytes : bsize);
+  known.set(key, bytes);
+  return bytes;
+}
+
+/** Null without an answer, as in an image that has no `stat`. */
+function askStat(path: string): number | null {
+  try {
+    const options = { stdio: 'pipe', timeout: 2000, killSignal: 'SIGKILL' } as const;
+    return Number(execFileSync('stat', ['-f', '-c', '%S', '--', path], options)) || null;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { blockBytesOf } from '../../../../src/store/server/directory/block-size.ts';
+
+const onLinux = { skip: process.platform !== 'linux' && 'it needs Linux' };
+const virtiofs = { type: 0x65735546, bsize: 2 ** 20 };
+const nfs = { type: 0x6969, bsize: 2 ** 20 };
+const zfs = { type: 0x2fc12fc1, bsize: 2 ** 17 };
+
+/** Returns an empty directory, which is the only one with programs. */
+function withoutPrograms(t: TestContext): string {
+  const { PATH } = process.env;
+  const path = mkdtempSync(join(tmpdir(), 'raftwright-blocks-'));
+  process.env['PATH'] = path;
+  t.after(() => {
+    process.env['PATH'] = PATH;
+    rmSync(path, { recursive: true });
+  });
+  return path;
+}
+
+test('the unit that Node.js reports counts', () => {
+  assert.equal(blockBytesOf('/', { ...virtiofs, frsize: 16_384 }), 16_384);
+});
+
+test('the size of a transfer is not taken for that of a block', onLinux, () => {
+  const { type, bsize } = statfsSync('/proc');
+  assert.equal(blockBytesOf('/proc', { type, bsize: 2 ** 20 }), bsize);
+});
+
+test('stat is asked once', onLinux, (t) => {
+  const path = withoutPrograms(t);
+  writeFileSync(join(path, 'stat'), '#!/bin/sh\necho >>"$0.calls"; echo 16384', { mode: 0o755 });
+  assert.equal(blockBytesOf(path, virtiofs), 16_384);
+  assert.equal(blockBytesOf(path, virtiofs), 16_384);
+  assert.equal(readFileSync(join(path, 'stat.calls'), 'utf8'), '\n');
+});
+
+test('without stat, ZFS and NFS keep their large blocks, and virtiofs does not', onLinux, (t) => {
+  const path = withoutPrograms(t);
+  const sizes = [zfs, nfs, virtiofs].map((found) => blockBytesOf(path, found));
+  assert.deepEqual(sizes, [zfs.bsize, nfs.bsize, 4096]);
+});

@@ -27,8 +27,8 @@ export interface SegmentReading {
   readonly number: number;
   readonly fileBytes: number;
   readonly ending: SegmentEnding;
-  /** The range of the last write to it, which may be in the system's memory only. */
-  readonly lastWrite: { readonly from: number; readonly to: number };
+  /** The last write to it, which may be in the system's memory only. */
+  readonly lastWrite: { readonly from: number; readonly bytes: Uint8Array };
 }
 
 export type LogReading = {
@@ -73,7 +73,7 @@ export async function readLog<Command>(
     if (number !== expected) return broken(missing(expected));
     const bytes = Buffer.from(await readOrRefuse(disk, file));
     let filledBytes = 0;
-    let lastWrite = { from: 0, to: 0 };
+    let last = { from: 0, to: 0 };
     const scan = scanSegment(bytes, {
       seed: seedOf(identity),
       after: chainEnd,
@@ -82,7 +82,7 @@ export async function readLog<Command>(
         checkPlace(record, offset, number, identity);
         if (record.kind === 'segmentStart') filledBytes = record.start.fileBytes ?? 0;
         onRecord(record, { segment: number, offset, number: header.number });
-        lastWrite = { from: header.durableBytes, to: offset + overheadBytes + header.length };
+        last = { from: header.durableBytes, to: offset + overheadBytes + header.length };
         return record.kind === 'segmentEnd';
       },
     });
@@ -92,6 +92,7 @@ export async function readLog<Command>(
       filledBytes,
       current === null && number < (numbers.at(-1) ?? 0),
     );
+    const lastWrite = { from: last.from, bytes: Buffer.from(bytes.subarray(last.from, last.to)) };
     const reading = { number, fileBytes: bytes.length, ending, lastWrite };
     segments.push(reading);
     // A blank segment is prepared after the one before it.

@@ -17,7 +17,7 @@ import {
 import type { LogReading, SegmentReading } from './log-reading.ts';
 import { addSegmentStart, type CommandFormat } from './log-record.ts';
 import { headerBytes, RecordBatch } from './record.ts';
-import { readOrRefuse, StoreRefusal } from './refusal.ts';
+import { StoreRefusal } from './refusal.ts';
 import { scrubStore } from './scrubbing.ts';
 import { fillIfPossible, fillWithZeros, prepareSegment, segmentName } from './segment-file.ts';
 import { SegmentSizes } from './segment-sizes.ts';
@@ -165,7 +165,7 @@ async function openCurrentSegment<Command>(
   const before = segments.find((segment) => segment.number === number - 1);
   if (before !== undefined) {
     const file = await disk.open(segmentName(number - 1));
-    await rewriteLast(disk, file, before).finally(() => file.close());
+    await rewriteLast(file, before).finally(() => file.close());
   }
   const name = segmentName(number);
   const file = await disk.open(name);
@@ -177,7 +177,7 @@ async function openCurrentSegment<Command>(
     }
     if (fileBytes < segmentBytes)
       sizes.note(number, await fillIfPossible(file, fileBytes, segmentBytes));
-    await rewriteLast(disk, file, current);
+    await rewriteLast(file, current);
     await disk.syncNames();
     return file;
   });
@@ -187,13 +187,10 @@ async function openCurrentSegment<Command>(
  * Writes the last write again, because it may be in the system's memory only. If a sync has failed
  * for an earlier process, another sync would not bring the data to the disk, but another write
  * does. (Rebello and others, "Can Applications Recover from fsync Failures?", 2020)
+ * The bytes are not read again, because the system may drop such data at any time.
  */
-async function rewriteLast(
-  disk: Disk,
-  file: DiskFile,
-  { number, lastWrite: { from, to } }: SegmentReading,
-): Promise<void> {
-  await file.write(await readOrRefuse(disk, segmentName(number), from, to - from), from);
+async function rewriteLast(file: DiskFile, { lastWrite }: SegmentReading): Promise<void> {
+  await file.write(lastWrite.bytes, lastWrite.from);
   await file.sync();
 }
 

@@ -37,7 +37,8 @@ export async function fillWithZeros(file: DiskFile, from: number, to: number): P
 }
 
 /**
- * Like `fillWithZeros`, but accepts a full disk. A later write will report that.
+ * Like `fillWithZeros`, but accepts a full disk. A later write will report that. A sync may have failed, so
+ * the caller must write all data again that was not durable before.
  *
  * @returns the length that the file has at least
  */

@@ -206,3 +206,24 @@ test('a draft of store.json beside the files of a store is not taken for a new d
   await assert.rejects(storeIn(path).load(), { name: 'StoreRefusal', problem: 'missing' });
   assert.deepEqual(segmentsIn(path), before);
 });
+
+test('a start writes the last write again, although the cache drops it after the reading', async (t) => {
+  const path = directory(t);
+  const segment = join(path, '0000000001.wal');
+  const entries = [command(1, 1, 'only in the cache, after a failed sync')];
+  const first = storeIn(path);
+  await first.load();
+  const onDisk = fs.readFileSync(segment);
+  await persist(first, { entries });
+  await first.close();
+  const disk = nodeDisk(path);
+  const open: typeof disk.open = (name) => {
+    if (segment.endsWith(name)) fs.writeFileSync(segment, onDisk);
+    return disk.open(name);
+  };
+
+  for (const store of [storeIn(path, { disk: { ...disk, open } }), storeIn(path)]) {
+    assert.deepEqual((await store.load()).entries, entries);
+    await store.close();
+  }
+});

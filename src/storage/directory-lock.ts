@@ -20,6 +20,7 @@ import { randomInt } from 'node:crypto';
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { type FileHandle, open, readFile, rename, stat, unlink, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { isDiskFull } from './disk.ts';
 import type { FileDamage } from './file-damage.ts';
 import { hasBytesAt } from './has-bytes-at.ts';
 import { isListening, LivenessSocket, removeSocket } from './liveness-socket.ts';
@@ -96,6 +97,7 @@ export class DirectoryLock {
    * Adds the line again if the file has lost it, and no other process has come meanwhile.
    *
    * @throws StoreRefusal when the directory does not belong to this process any more
+   * @throws the system's error when the line finds no space
    */
   check(): void {
     if (this.isHeld() || this.#repair()) return;
@@ -128,7 +130,8 @@ export class DirectoryLock {
         return false;
       }
       this.#position = text.lastIndexOf(this.#line.toString());
-    } catch {
+    } catch (error) {
+      if (isDiskFull(error) && !this.#isLost) throw error;
       return false;
     }
     this.#repaired = { where: path, what: 'the line of this process is gone' };

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import {
+import fs, {
   appendFileSync,
   copyFileSync,
   existsSync,
@@ -14,12 +14,14 @@ import {
   renameSync,
   rmSync,
 } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { DirectoryLock } from '../../src/storage/directory-lock.ts';
+import { quotaError } from '../common/quota-error.ts';
 import { integrationTest } from '../tiers.ts';
 
 /** The claims in a lock's file, one a line. */
@@ -269,4 +271,23 @@ test('a deleted lock is taken again, but not after another process has taken it'
   assert.ok(second.isHeld());
   await second.release();
   assert.throws(() => first.check(), { problem: 'replaced' });
+});
+
+test('a repair that finds no space does not give up the directory, and is made later', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-lock-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, 'lock');
+  const lock = await DirectoryLock.acquire(path, directory);
+  rmSync(path);
+  const full = quotaError('write');
+  const append = t.mock.method(fs, 'appendFileSync', () => assert.fail(full));
+  syncBuiltinESMExports();
+  assert.throws(() => lock.check(), full);
+  append.mock.restore();
+  syncBuiltinESMExports();
+
+  lock.check();
+
+  assert.ok(lock.isHeld());
+  await lock.release();
 });

@@ -9,12 +9,14 @@ import { type FileHandle, mkdir, open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { Hanging, SideVolume } from '../../../common/side-volume.ts';
 import type { Clock } from '../../../replica/index.ts';
+import { isDiskFull } from '../../../storage/disk.ts';
 
 /** An open file, and which one it is. */
 export interface OpenFile {
   readonly volume: SideVolume;
   /** The permissions with which it is created. */
   readonly mode: number;
+  readonly makesDirectory?: boolean;
   readonly handle: Pick<FileHandle, 'fd' | 'datasync' | 'close'> & {
     write(bytes: Buffer, offset: number): Promise<{ readonly bytesWritten: number }>;
   };
@@ -61,23 +63,21 @@ export const unopened: Omit<OpenFile, 'volume' | 'mode'> = {
   isCutOff: false,
 };
 
-/** Does not wait for a volume that hangs. @throws Error when it cannot be opened for writing */
+/** Does not wait for a volume that hangs or is full. @throws Error when it cannot be opened for writing */
 export async function openFile(
   path: string,
   mode: number,
   makesDirectory = false,
 ): Promise<OpenFile> {
   const volume = new SideVolume(path, { limitMs: stallMs });
-  const opening = volume.run(async () => {
-    if (makesDirectory) await mkdir(dirname(path), { recursive: true, mode: 0o755 });
-    return openNow(volume, mode);
-  });
+  const file = { volume, mode, makesDirectory, ...unopened };
+  const opening = volume.run(() => openNow(file));
   try {
     return await volume.inTime(() => opening);
   } catch (error) {
-    if (!(error instanceof Hanging)) throw error;
+    if (!(error instanceof Hanging) && !isDiskFull(error)) throw error;
     opening.then(closeLater, () => {});
-    return { volume, mode, ...unopened };
+    return file;
   }
 }
 
@@ -86,8 +86,9 @@ export function closeLater({ volume, handle }: OpenFile): void {
   volume.run(() => handle.close()).catch(() => {});
 }
 
-async function openNow(volume: SideVolume, mode: number): Promise<OpenFile> {
+async function openNow({ volume, mode, makesDirectory }: OpenFile): Promise<OpenFile> {
   const { path } = volume;
+  if (makesDirectory) await mkdir(dirname(path), { recursive: true, mode: 0o755 });
   const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK, O_NOCTTY } = constants;
   // Without O_NONBLOCK, a pipe that nobody reads would hold up all files of its volume.
   const handle = await open(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK | O_NOCTTY, mode);
@@ -236,14 +237,14 @@ export class LineFile {
 
   /** Opens the file again if it was renamed or deleted. */
   async #followName(): Promise<void> {
-    const { volume, mode, stats, handle } = this.#file;
+    const { volume, stats, handle } = this.#file;
     const named = await stat(volume.path).catch(() => null);
     const isSame = named?.ino === stats.ino && named.dev === stats.dev;
     if (isSame && (named.size > 0 || !stats.isFile())) return;
     // The start of a line that was written in part is gone with the earlier contents.
     this.#offset = this.#chunk.subarray(0, this.#offset).lastIndexOf(newline) + 1;
     if (isSame) return;
-    this.#file = await openNow(volume, mode);
+    this.#file = await openNow(this.#file);
     if (handle === unopened.handle && this.#file.isCutOff) this.#lines.unshift('');
     // `close` does not wait for a stalled disk.
     if (this.#isClosed) await this.#file.handle.close();

@@ -25,8 +25,9 @@ const statistics: readonly (readonly [name: string, words: string, read: Read])[
  * prom-client's, the statistics cover the time since the previous scrape; unlike there, the interval
  * at which the monitor samples is subtracted, so that an idle process shows no lag rather than 10 ms
  * of it. The monitor wakes the process a hundred times a second, so it starts with the first scrape.
+ * The returned function stops it.
  */
-export function registerEventLoopLag(registry: Registry): void {
+export function registerEventLoopLag(registry: Registry): () => void {
   const intervals = monitorEventLoopDelay({ resolution: resolutionMs });
   let values: readonly number[] = [];
   let turnSeconds: number | undefined;
@@ -60,4 +61,5 @@ export function registerEventLoopLag(registry: Registry): void {
       () => values[position],
     );
   }
+  return () => intervals.disable();
 }

@@ -4,9 +4,9 @@ import type { Registry } from './registry.ts';
 
 /**
  * Registers the families of the JavaScript engine and its event loop, named as prom-client names
- * them, and starts what measures them. None of it keeps the process alive.
+ * them, and starts what measures them. None of it keeps the process alive. The returned function stops it.
  */
-export function registerNodejsFamilies(registry: Registry): void {
+export function registerNodejsFamilies(registry: Registry): () => void {
   registerVersion(registry);
   registry.collectGauge(
     {
@@ -16,8 +16,12 @@ export function registerNodejsFamilies(registry: Registry): void {
     },
     () => process.memoryUsage().heapUsed,
   );
-  registerEventLoopLag(registry);
-  registerGarbageCollection(registry);
+  const stopMonitor = registerEventLoopLag(registry);
+  const observer = registerGarbageCollection(registry);
+  return () => {
+    stopMonitor();
+    observer.disconnect();
+  };
 }
 
 function registerVersion(registry: Registry): void {
@@ -43,7 +47,7 @@ const kinds: ReadonlyMap<unknown, string> = new Map([
  * Registers how long garbage collections take, named and bucketed as in prom-client, and starts to
  * measure.
  */
-function registerGarbageCollection(registry: Registry): void {
+function registerGarbageCollection(registry: Registry): PerformanceObserver {
   const durations = registry.histogram({
     name: 'nodejs_gc_duration_seconds',
     help: 'Duration of garbage collections by kind, in seconds.',
@@ -52,12 +56,14 @@ function registerGarbageCollection(registry: Registry): void {
     upperBounds: [0.001, 0.01, 0.1, 1, 2, 5],
   });
   for (const kind of kinds.values()) durations.labels(kind); // so that each kind starts at 0
-  new PerformanceObserver((list) => {
+  const observer = new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
       const kind = kinds.get(kindOf(entry));
       if (kind !== undefined) durations.labels(kind).observe(entry.duration / 1e3);
     }
-  }).observe({ entryTypes: ['gc'] });
+  });
+  observer.observe({ entryTypes: ['gc'] });
+  return observer;
 }
 
 function kindOf(entry: PerformanceEntry): unknown {

@@ -33,7 +33,7 @@ const remedies: { readonly [code: string]: string } = {
 };
 
 /** The failed system call that is an error, or has caused it. */
-function systemErrorOf(error: unknown): NodeJS.ErrnoException | null {
+export function systemErrorOf(error: unknown): NodeJS.ErrnoException | null {
   if (!(error instanceof Error)) return null;
   const { code = '', syscall } = error as NodeJS.ErrnoException;
   return syscall !== undefined || /^E[A-Z\d]+$/.test(code) ? error : systemErrorOf(error.cause);

@@ -10,7 +10,7 @@
 
 import type { Consent, Guard } from '../identity/index.ts';
 import type { Cancel, Replica } from '../replica/index.ts';
-import type { Disk } from '../storage/disk.ts';
+import { type Disk, isDiskFull } from '../storage/disk.ts';
 import { damageOf, damageText, type FileDamage } from '../storage/file-damage.ts';
 import { type ReadFailure, readFailureOf } from '../storage/read-failure.ts';
 import type { DamagedFiles } from './damaged-files.ts';
@@ -135,6 +135,7 @@ export class FileWatch {
     const failure = readFailureOf(cause);
     if (failure !== null) return { kind: 'reread', failure };
     if (this.#found !== null) return { kind: 'petition', damage: this.#found };
+    if (isDiskFull(cause)) return { kind: 'awaitSpace', error: cause };
     // The engine reports a failed merge at the next write. A scrub may have found all files intact by then.
     return { kind: this.#foundMs !== null && damageOf(cause) !== null ? 'start' : 'stop' };
   }

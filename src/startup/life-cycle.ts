@@ -4,6 +4,7 @@
  *     ┌─▶ start ─▶ run ─▶ stop
  *     │     └───────┤
  *     │             ├─ a read fails ─────────▶ wait until the file can be read ─┐
+ *     │             ├─ the disk is full ─────▶ wait, with backoff ──────────────┤
  *     │             ├─ too damaged to run ───▶ petition ─ no consent ───────────┤
  *     │             │                             ▼                             │
  *     │             └─ damaged, with consent ▶ set the files aside ─────────────┤
@@ -14,8 +15,8 @@
 
 import { systemCodeOf } from '../common/system-remedy.ts';
 import { type Consent, Petition, type Remains } from '../identity/index.ts';
-import type { Clock } from '../replica/index.ts';
-import type { Disk } from '../storage/disk.ts';
+import type { Cancel, Clock } from '../replica/index.ts';
+import { type Disk, isDiskFull } from '../storage/disk.ts';
 import { damageOf, damageText, type FileDamage } from '../storage/file-damage.ts';
 import { ReadFailure, readFailureOf } from '../storage/read-failure.ts';
 import type { Network } from '../transport/index.ts';
@@ -25,6 +26,7 @@ import { whenReadable } from './when-readable.ts';
 export type Step =
   | { readonly kind: 'start' }
   | { readonly kind: 'reread'; readonly failure: ReadFailure }
+  | { readonly kind: 'awaitSpace'; readonly error: unknown }
   /** `error` is that of a start. */
   | { readonly kind: 'petition'; readonly damage: FileDamage; readonly error?: unknown }
   | { readonly kind: 'setAside'; readonly consent: Consent }
@@ -54,11 +56,16 @@ export interface LifeCycleOptions {
   /** Awaited before each petition that may get a consent. */
   readonly onPetition?: (() => Promise<void>) | undefined;
   readonly onUnreadable: (failure: ReadFailure) => void;
+  /** Decides what follows when a step has found no space. Default: `run` rejects. */
+  readonly onNoSpace?: (error: unknown) => 'wait' | 'fail';
   /** The error of a node that cannot heal, with the remedy. */
   readonly refusal: (damage: FileDamage, prospect: Prospect, error: unknown) => Error;
 }
 
 const start = { kind: 'start' } as const;
+
+/** The pause before a start on a full disk doubles, unless the last one began more than `forgotten` ago. */
+const backoffMs = { least: 250, most: 8000, forgotten: 60_000 };
 
 export class LifeCycle {
   readonly #options: LifeCycleOptions;
@@ -68,6 +75,7 @@ export class LifeCycle {
   #interrupt = (): void => {};
   /** The file that could not be read, until a start has succeeded. */
   #unreadable: string | null = null;
+  #lastPause = { atMs: Number.NEGATIVE_INFINITY, ms: 0 };
 
   constructor(options: LifeCycleOptions) {
     this.#options = options;
@@ -88,7 +96,7 @@ export class LifeCycle {
   }
 
   async #take(step: Exclude<Step, { kind: 'stop' }>): Promise<Step> {
-    const { incarnate, setAside, onUnreadable } = this.#options;
+    const { incarnate, setAside, onUnreadable, onNoSpace, clock } = this.#options;
     switch (step.kind) {
       case 'start':
         return await incarnate(() => {
@@ -97,14 +105,11 @@ export class LifeCycle {
         });
       case 'reread':
         this.#unreadable = step.failure.path;
-        return await new Promise((resolve) => {
-          const cancel = whenReadable(step.failure.path, this.#options, () => resolve(start));
-          this.#interrupt = () => {
-            cancel();
-            resolve(start);
-          };
-          onUnreadable(step.failure);
-        });
+        onUnreadable(step.failure);
+        return await this.#wait((done) => whenReadable(step.failure.path, this.#options, done));
+      case 'awaitSpace':
+        if (onNoSpace?.(step.error) !== 'wait') throw step.error;
+        return await this.#wait((done) => clock.after(this.#nextPauseMs(), done));
       case 'petition':
         return await this.#petition(step.damage, step.error);
       case 'setAside':
@@ -113,9 +118,29 @@ export class LifeCycle {
     }
   }
 
+  #wait(begin: (done: () => void) => Cancel): Promise<Step> {
+    return new Promise((resolve) => {
+      const cancel = begin(() => resolve(start));
+      this.#interrupt = () => {
+        cancel();
+        resolve(start);
+      };
+      if (this.isStopped) this.#interrupt();
+    });
+  }
+
+  #nextPauseMs(): number {
+    const atMs = this.#options.clock.now();
+    const isRecent = atMs - this.#lastPause.atMs <= backoffMs.forgotten;
+    const ms = isRecent ? Math.min(2 * this.#lastPause.ms, backoffMs.most) : backoffMs.least;
+    this.#lastPause = { atMs, ms };
+    return ms;
+  }
+
   #stepAfter(error: unknown, failed: Step['kind']): Step {
     const damage = damageOf(error);
     if (damage !== null && failed === 'start') return { kind: 'petition', damage, error };
+    if (isDiskFull(error) && failed !== 'awaitSpace') return { kind: 'awaitSpace', error };
     const failure = readFailureOf(error);
     // The first start fails instead, because its caller waits for an answer.
     if (failure !== null && this.#hasRun) return { kind: 'reread', failure };

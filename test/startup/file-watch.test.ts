@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
 import { EngineFault } from '../../src/lsm/index.ts';
 import { FileWatch, type Watched } from '../../src/startup/file-watch.ts';
+import { quotaError } from '../common/quota-error.ts';
 
 const fault = new EngineFault('damaged', '1.table', 'its checksum is wrong');
 
@@ -45,4 +46,5 @@ test('a replica that halts for damage which has ended starts again on its files'
   assert.equal(watch.damaged, null);
   assert.equal(watch.stepAfter(fault).kind, 'start');
   assert.equal(watch.stepAfter(new Error('the machine threw')).kind, 'stop');
+  assert.equal(watch.stepAfter(quotaError('fsync')).kind, 'awaitSpace');
 });

@@ -15,11 +15,11 @@ import type { Problems } from './log/problems.ts';
 import { maxOpenFiles } from './net/descriptors.ts';
 import { openAuditFile } from './request-log/audit-file.ts';
 import { ClientPorts } from './start/client-ports.ts';
-import { startIncarnations } from './start/incarnations.ts';
+import { type IncarnationsOptions, startIncarnations } from './start/incarnations.ts';
 import { readKeyMaterial } from './start/key-material.ts';
 import { Listeners } from './start/listeners.ts';
 import { prepareDirectory } from './start/prepare-directory.ts';
-import { type Running, startMember } from './start/running.ts';
+import { startMember } from './start/running.ts';
 
 export interface RunningMember {
   /** Resolves when the member serves clients, and the next one may be stopped. */
@@ -35,16 +35,18 @@ export interface RunningMember {
   stop(waitMs?: number): Promise<void>;
 }
 
-/**
- * @param wrapNetwork comes between this member and the others, for partitions in tests
- * @param onPetition called when the member is too damaged to start, and waits for the others. It will listen at these URLs
- * @throws Error when an address or the data cannot be used
- */
+export interface ServeOptions extends Pick<IncarnationsOptions, 'isAwaited'> {
+  /** Comes between this member and the others, for partitions in tests. */
+  readonly wrapNetwork?: (network: Network) => Network;
+  /** Called when the member is too damaged to start, and waits for the others. It will listen at these URLs. */
+  readonly onPetition?: (clientUrls: readonly string[]) => void;
+}
+
+/** @throws Error when an address or the data cannot be used */
 export async function serve(
   flags: MemberFlags,
   log: Log,
-  wrapNetwork: (network: Network) => Network = (network) => network,
-  onPetition: (clientUrls: readonly string[]) => void = () => {},
+  { wrapNetwork = (network) => network, onPetition, isAwaited = false }: ServeOptions = {},
 ): Promise<RunningMember> {
   const maxFiles = maxOpenFiles();
   let onReady = (): void => {};
@@ -52,7 +54,8 @@ export async function serve(
     onReady = resolve;
   });
   const ports = new ClientPorts(flags.listenClientUrls);
-  const start = async (callers: readonly string[]): Promise<Running> => {
+  let stopMeasuring = (): void => {};
+  const start: IncarnationsOptions['start'] = async (callers, log) => {
     // It comes first, because a start that it refuses must leave no certificates or logs behind.
     await prepareDirectory(flags, log);
     const keyMaterial = await readKeyMaterial(flags);
@@ -67,7 +70,8 @@ export async function serve(
       },
     );
     const registry = new Registry();
-    registerNodejsFamilies(registry);
+    stopMeasuring();
+    stopMeasuring = registerNodejsFamilies(registry);
     const shared = { flags: whole, log, registry, ...keyMaterial };
     const front = new Listeners({ ...shared, ports });
     return await startMember({
@@ -87,8 +91,9 @@ export async function serve(
     log,
     wrapNetwork,
     start,
+    isAwaited,
     readPeerTls: async () => (await readKeyMaterial(flags)).peerTls,
-    onPetition: () => ports.choose().then(() => onPetition(ports.urls)),
+    onPetition: () => ports.choose().then(() => onPetition?.(ports.urls)),
     discard: (next) => discardStore(flags.dataDir, next),
   });
   const ended = member.ended.then(

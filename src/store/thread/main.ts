@@ -102,7 +102,8 @@ function announce(clientUrls: readonly string[]): void {
   endpoint = access.endpoints[0] ?? null;
   report({ kind: 'listening', access });
 }
-member = await serve(flags, log, partitions.wrap, announce).catch((error: unknown) =>
+const options = { wrapNetwork: partitions.wrap, onPetition: announce, isAwaited: true };
+member = await serve(flags, log, options).catch((error: unknown) =>
   fail(failureOf(error, flags.dataDir)),
 );
 surviveSystemErrors(member, (reason) => {

@@ -1,6 +1,8 @@
 /** Runs a member in the life cycle of startup/life-cycle.ts. */
 
 import { phrase } from '../../../common/phrase.ts';
+import { sizeText } from '../../../common/size-text.ts';
+import { systemErrorOf, systemRemedy } from '../../../common/system-remedy.ts';
 import type { Consent } from '../../../identity/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import { LifeCycle, type LifeCycleOptions, type Step } from '../../../startup/life-cycle.ts';
@@ -11,15 +13,17 @@ import { DataFault } from '../directory/data-fault.ts';
 import { membersFile } from '../directory/files.ts';
 import { damaged, remedyOf, unreadable, withoutConsent } from '../health/file-problems.ts';
 import type { Log } from '../log/logger.ts';
-import { Problems } from '../log/problems.ts';
+import { type Problem, Problems } from '../log/problems.ts';
 import type { Running } from './running.ts';
 
 export interface IncarnationsOptions
   extends PetitionerOptions,
     Pick<LifeCycleOptions, 'onPetition'> {
   readonly log: Log;
+  /** Whether a program waits for the first start. That start then fails on a full disk. Default: false. */
+  readonly isAwaited?: boolean;
   /** @param callers more addresses at which to ask for the cluster, besides those in the flags */
-  readonly start: (callers: readonly string[]) => Promise<Running>;
+  readonly start: (callers: readonly string[], log: Log) => Promise<Running>;
   /** Deletes the files of a member that holds nothing of value. @param next replaces its bootstrap */
   readonly discard: (next?: Bootstrap) => void;
 }
@@ -35,7 +39,7 @@ export interface Incarnations {
   stop(waitMs?: number): Promise<void>;
 }
 
-/** Resolves when the member has started, which may need a healing first. */
+/** Resolves when the member has started, which may need a healing or more disk space first. */
 export async function startIncarnations(options: IncarnationsOptions): Promise<Incarnations> {
   const { flags, host, log } = options;
   const timers = new TimerScope(host.clock);
@@ -45,13 +49,29 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
   let callers: readonly string[] = [];
   let running: Running;
   let failure: string | null = null;
+  let { isAwaited } = options;
   let onFirstStart = (): void => {};
+
+  // Starts on a full disk can fail for days. They do not repeat each other's messages.
+  const said = new Set<string>();
+  const start = async (addresses: readonly string[]): Promise<Running> => {
+    const muted = new Set(problems.open.some(({ key }) => key === 'no-space') ? said : []);
+    let isStarting = true;
+    const started = await options.start(addresses, (level, msg, fields) => {
+      if (isStarting) said.add(msg);
+      if (!isStarting || !muted.has(msg)) log(level, msg, fields);
+    });
+    isStarting = false;
+    said.clear();
+    return started;
+  };
 
   const incarnate = async (onStarted: () => void): Promise<Step> => {
     const heard = [...urls.values()].filter((url) => !flags.advertisePeerUrls.includes(url));
-    running = await options.start([...callers, ...heard]);
+    running = await start([...callers, ...heard]);
     urls.clear();
     for (const { key } of problems.open) problems.set(key, null);
+    isAwaited = false;
     onStarted();
     onFirstStart();
     if (cycle.isStopped) await running.stop();
@@ -71,12 +91,19 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
     petitioner: () => petitionerOf(options, urls),
     setAside: (consent) => setAside(options, consent),
     onDamaged(state) {
+      // `onPetition` answers the program.
+      isAwaited = false;
       problems.set('damage', damaged(state, flags));
       const waiting = withoutConsent(state);
       if (waiting !== null) problems.set('consent', waiting);
     },
     onPetition: options.onPetition,
     onUnreadable: (failed) => problems.set('unreadable', unreadable(failed)),
+    onNoSpace(error) {
+      if (isAwaited) return 'fail';
+      problems.set('no-space', withoutSpace(error, options));
+      return 'wait';
+    },
     refusal: (damage, prospect) =>
       new DataFault(
         phrase`${damageText(damage)}. Nothing was changed. To go on, ${remedyOf(prospect, flags)}`,
@@ -98,6 +125,18 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
       await running.stop(waitMs);
       await ended.catch(() => {});
     },
+  };
+}
+
+function withoutSpace(error: unknown, { flags }: IncarnationsOptions): Problem {
+  const { segmentBytes, memtableBytes } = flags.thresholds;
+  // The current segment, the next one, and a table.
+  const needed = sizeText(2 * segmentBytes + memtableBytes);
+  return {
+    what: 'the member waits for disk space',
+    cause: `it cannot write its files, and serves nothing: ${systemErrorOf(error)?.message}`,
+    remedy: `add at least ${needed}: ${systemRemedy(error)}. The member goes on by itself`,
+    details: { 'data-dir': flags.dataDir, 'wal-dir': flags.walDir ?? undefined },
   };
 }
 

@@ -82,8 +82,9 @@ export class Lifetime {
     const { flags, log } = this.#setup;
     const failure = failureOfHalt(reason, cause, flags.dataDir);
     this.failure ??= failure;
-    if (this.next.kind === 'reread') log('error', 'the member waits for its disk');
-    else if (this.next.kind !== 'stop') log('error', 'the damaged member cannot go on', { reason });
+    const { kind } = this.next;
+    if (kind === 'reread' || kind === 'awaitSpace') log('error', 'the member waits for its disk');
+    else if (kind !== 'stop') log('error', 'the damaged member cannot go on', { reason });
     else
       log('fatal', 'the member has stopped', { reason: failure.text, 'data-dir': flags.dataDir });
     this.#ending.note(reason);

@@ -47,7 +47,7 @@ class Site {
     const thresholds = { ...parsed.thresholds, segmentBytes: 100_000, scrubPauseMs };
     const log = (_: string, msg: string, fields = {}) =>
       this.lines.push(JSON.stringify({ msg, ...fields }));
-    this.member = await serve({ ...parsed, thresholds }, log, wrapNetwork);
+    this.member = await serve({ ...parsed, thresholds }, log, wrapNetwork && { wrapNetwork });
     await this.member.ready;
   }
 

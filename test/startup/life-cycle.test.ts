@@ -1,0 +1,74 @@
+/** What the life cycle does on a full disk. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { LifeCycle, type LifeCycleOptions } from '../../src/startup/life-cycle.ts';
+import { quotaError } from '../common/quota-error.ts';
+
+const error = new Error('a file cannot be written', { cause: quotaError('fsync') });
+
+function start(options: Partial<LifeCycleOptions> = {}) {
+  const { incarnate = () => Promise.reject(error) } = options;
+  const clock = new VirtualClock();
+  const startsMs: number[] = [];
+  const unexpected = (): never => assert.fail('no file is damaged or unreadable');
+  const cycle = new LifeCycle({
+    clock,
+    diskOf: unexpected,
+    petitioner: unexpected,
+    setAside: () => Promise.reject(error),
+    onDamaged: unexpected,
+    onUnreadable: unexpected,
+    refusal: unexpected,
+    onNoSpace: () => 'wait',
+    ...options,
+    incarnate(onStarted) {
+      startsMs.push(clock.now());
+      return incarnate(onStarted);
+    },
+  });
+  const pass = async (ms: number): Promise<void> => {
+    for (let passed = 0; passed < ms; passed += 250) {
+      await new Promise(setImmediate);
+      await clock.advance(250);
+    }
+    await new Promise(setImmediate);
+  };
+  return { cycle, clock, startsMs, pass, ended: cycle.run() };
+}
+
+const failures: Record<string, LifeCycleOptions['incarnate']> = {
+  'a start': () => Promise.reject(error),
+  'a healing': async () => ({ kind: 'setAside', consent: null as never }),
+  'a running node': async (onStarted) => {
+    onStarted();
+    return { kind: 'awaitSpace', error };
+  },
+};
+
+for (const [name, incarnate] of Object.entries(failures)) {
+  test(`when ${name} finds no space, starts follow with backoff until a stop`, async () => {
+    const { cycle, startsMs, pass, ended } = start({ incarnate });
+    await pass(24_000);
+    cycle.stop();
+    await ended;
+    assert.deepEqual(startsMs, [0, 250, 750, 1750, 3750, 7750, 15_750, 23_750]);
+  });
+}
+
+test('after a long run, the backoff begins again', async () => {
+  const node = start({
+    async incarnate() {
+      await null;
+      await new Promise<void>((resolve) => node.clock.after(100_000, resolve));
+      return { kind: 'awaitSpace', error };
+    },
+  });
+  await node.pass(201_000);
+  assert.deepEqual(node.startsMs, [0, 100_250, 200_500]);
+});
+
+test('a node that must not wait for space fails with the error', async () => {
+  await assert.rejects(start({ onNoSpace: () => 'fail' }).ended, error);
+});

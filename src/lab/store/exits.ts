@@ -6,10 +6,9 @@ import { stateFile } from '../../identity/index.ts';
 
 /**
  * Whether a member's fatal log line names a failure of its disk. The disk may be mended between that
- * failure and the exit.
+ * failure and the exit. Lack of space excuses no exit.
  */
-export const blamesDisk = (line: string): boolean =>
-  /^\{"level":"fatal",.*\b(ENOSPC|EIO): /.test(line);
+export const blamesDisk = (line: string): boolean => /^\{"level":"fatal",.*\bEIO: /.test(line);
 
 /** Why a member exits that has forgotten something, or whose empty directory has met another cluster. */
 const refusals = [

@@ -207,7 +207,6 @@ export class StoreMembers {
     this.#processes.set(name, child);
     this.#mayEnd.delete(name);
     if (isEmpty) this.#startedEmpty.add(child);
-    if (limit?.takenBytes) this.#hadBadDisk.add(child);
     this.#excuse();
     child.once('exit', (status, signal) => {
       if (this.#mayEnd.has(name)) return;
@@ -354,18 +353,16 @@ export class StoreMembers {
 
   /** Makes the disk of a member fail. Only for this package's own store. */
   breakDisk(name: string, state: Exclude<DiskState, 'works'>): void {
-    this.letEnd(name);
+    if (state !== 'full') this.letEnd(name);
     const child = this.#processes.get(name);
-    if (child && (state === 'full' || state === 'failing')) this.#hadBadDisk.add(child);
+    if (child && state === 'failing') this.#hadBadDisk.add(child);
     child?.send(state, () => {});
   }
 
   /** Gives the disk of a member a size, also for its later processes. Only for this package's own store. */
   limitDisk(name: string, limit: DiskLimit): void {
     this.#limits.set(name, limit);
-    const child = this.#processes.get(name);
-    if (child && limit.takenBytes > 0) this.#hadBadDisk.add(child);
-    child?.send(limit, () => {});
+    this.#processes.get(name)?.send(limit, () => {});
   }
 
   /** The disk works again. A member for which something has failed must have ended, and is restarted. */

@@ -23,7 +23,7 @@ async function untilServing(members: StoreMembers, name: string): Promise<void> 
   store.close();
 }
 
-test('a member whose disk fails acknowledges nothing more, stops, and comes back', async (t) => {
+test('a member waits on a full disk, stops on a failing one, and comes back', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-disks-'));
   mkdirSync(join(directory, 'data'));
   const names = ['n1', 'n2', 'n3'];
@@ -40,7 +40,7 @@ test('a member whose disk fails acknowledges nothing more, stops, and comes back
     count++;
   };
   for (const [name, state, reason] of [
-    ['n1', 'full', /the member has stopped.*ENOSPC: no space left on device, write/],
+    ['n1', 'full', /waits for disk space/],
     ['n2', 'failing', /the member has stopped.*EIO: i\/o error, (write|fdatasync)/],
   ] as const) {
     await put();
@@ -61,7 +61,7 @@ test('a member whose disk fails acknowledges nothing more, stops, and comes back
 test('only a failure of the disk excuses an exit after the disk was mended', () => {
   const blames = (level: string, reason: string) => blamesDisk(JSON.stringify({ level, reason }));
   assert.ok(blames('fatal', 'EIO: i/o error, fsync'));
-  assert.ok(blames('fatal', 'EngineFault: data/state: ENOSPC: no space left on device, write'));
+  assert.ok(!blames('fatal', 'EngineFault: data/state: ENOSPC: no space left on device, write'));
   assert.ok(!blames('fatal', 'EngineFault: data/state: the file has not arrived as it was sent'));
   assert.ok(!blames('warn', 'EIO: i/o error, fsync'));
 });

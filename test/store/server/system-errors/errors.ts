@@ -15,7 +15,8 @@ export interface Call {
   readonly files?: readonly string[];
 }
 
-const noSpace = ['ENOSPC', 'EDQUOT'];
+/** These never end a member. */
+export const noSpace: readonly string[] = ['ENOSPC', 'EDQUOT'];
 const noRight = ['EACCES', 'EPERM', 'EROFS'];
 
 /** read(2) allows "other errors". These come from checksums of ext4 and XFS, and from NFS and FUSE. */
@@ -64,10 +65,19 @@ export const calls: readonly Call[] = [
     errors: ['EBUSY', 'EMLINK', 'ENOMEM', 'EIO', ...noRight, ...noSpace],
     writes: true,
   },
-  { names: ['unlink', 'unlinkat'], errors: ['EBUSY', 'ENOMEM', 'EIO', ...noRight], writes: true },
+  {
+    names: ['unlink', 'unlinkat'],
+    errors: ['EBUSY', 'ENOMEM', 'EIO', ...noRight, ...noSpace],
+    writes: true,
+  },
   { names: ['pread64', 'preadv'], errors: ['EIO', 'EUCLEAN', 'ESTALE'], atStart: true },
   { names: ['read'], errors: ['EIO', 'EUCLEAN', 'ESTALE'], files, atStart: true },
   { names: ['getdents64'], errors: ['EIO', 'EUCLEAN', 'EINVAL'], atStart: true },
   { names: ['statx', 'access', 'faccessat'], errors: ['EIO', 'EACCES', 'ENOMEM'], atStart: true },
-  { names: ['openat'], errors: ['EIO', 'EACCES', 'EMFILE'], atStart: true },
+  { names: ['openat'], errors: ['EIO', 'EACCES', 'EMFILE', ...noSpace], atStart: true },
+  { names: ['mkdir', 'mkdirat'], errors: noSpace, atStart: true },
+  { names: ['write'], errors: noSpace, files: ['lock'], atStart: true },
+  { names: ['pwrite64', 'pwritev'], errors: noSpace, atStart: true },
+  { names: ['fsync', 'fdatasync'], errors: noSpace, atStart: true },
+  { names: ['rename', 'renameat', 'renameat2'], errors: noSpace, atStart: true },
 ];

@@ -11,7 +11,7 @@ import { freePorts } from '../../../../src/lab/testbed/free-ports.ts';
 import { Child, hangMs } from '../../../process.ts';
 import { post } from '../members.ts';
 import { Writers } from '../writers.ts';
-import { type Call, calls } from './errors.ts';
+import { type Call, calls, noSpace } from './errors.ts';
 
 const program = fileURLToPath(new URL('busy-member.js', import.meta.url));
 
@@ -151,8 +151,17 @@ const mayTrace =
   process.getuid?.() === 0 || !existsSync(scope) || Number(readFileSync(scope, 'utf8')) === 0;
 const skip = !(process.platform === 'linux' && mayTrace) && 'it needs root and Linux';
 
-for (const call of calls) {
-  const { names, errors, writes = false, atStart = false } = call;
+/** Lack of space gets tests of its own, so that no other error excuses an exit. */
+const trials = calls.flatMap((call) => {
+  const { errors, writes = false, atStart = false } = call;
+  return [
+    { ...call, errors: errors.filter((it) => !noSpace.includes(it)), mayExit: writes || atStart },
+    { ...call, errors: errors.filter((it) => noSpace.includes(it)), mayExit: false },
+  ];
+});
+
+for (const call of trials.filter(({ errors }) => errors.length > 0)) {
+  const { names, errors, mayExit, atStart } = call;
   test(`members get through errors of ${names[0]}${atStart ? ' at a start' : ''}: ${errors.join(', ')}`, {
     skip,
   }, async (t) => {
@@ -161,7 +170,7 @@ for (const call of calls) {
     const supervise = async (): Promise<never> => {
       for (const endMs = performance.now() + hangMs; performance.now() < endMs; ) {
         await setTimeout(20, null, { signal });
-        for (const site of sites) site.supervise(writes || atStart);
+        for (const site of sites) site.supervise(mayExit);
       }
       assert.fail(`the members do not recover:\n${sites.map(({ log }) => log).join('\n')}`);
     };

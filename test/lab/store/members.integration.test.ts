@@ -40,7 +40,7 @@ test('a member waits on a full disk, stops on a failing one, and comes back', as
     count++;
   };
   for (const [name, state, reason] of [
-    ['n1', 'full', /waits for disk space/],
+    ['n1', 'full', /this member waits for space/],
     ['n2', 'failing', /the member has stopped.*EIO: i\/o error, (write|fdatasync)/],
   ] as const) {
     await put();

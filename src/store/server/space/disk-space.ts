@@ -34,8 +34,8 @@ export class DiskSpace {
   #workedMs = Number.NEGATIVE_INFINITY;
   /** The snapshot that a new one should replace, and when that was first and last asked for. */
   #asked = { index: -1, firstMs: 0, lastMs: 0 };
-  /** As of the last thinning. */
-  #thinned = { grownBytes: 0, compactRevision: -1 };
+  /** The compaction whose garbage has left the tables. */
+  #thinnedRevision = -1;
   /** The files that the next flush and the next snapshot write again. */
   #renewedBytes = 0;
   #releaseCollector: (() => void) | null = null;
@@ -159,7 +159,7 @@ export class DiskSpace {
       wasShort: volume.decision.pressure === 'short' && this.#options.reports.isShort,
     };
     if (volume !== volumes.data) return ofLog;
-    const isThinned = member.machine.keyspace.compactRevision === this.#thinned.compactRevision;
+    const isThinned = member.machine.keyspace.compactRevision === this.#thinnedRevision;
     return {
       ...ofLog,
       dataBytes: state.diskBytes + snapshotBytes(),
@@ -167,7 +167,7 @@ export class DiskSpace {
       leasedBytes: state.leasedBytes,
       releasableBytes: ofLog.releasableBytes + (state.tables?.replacedInSnapshotsBytes ?? 0),
       unwrittenBytes: this.#unwrittenBytes,
-      dirtyBytes: volume.grownBytes - this.#thinned.grownBytes + state.unwrittenBytes,
+      dirtyBytes: state.dirtyBytes,
       hasReplacedTables: state.replacedBytes > 0,
       garbage: isCollecting(member.machine) ? 'collecting' : isThinned ? 'thinned' : 'collected',
       isBehind: this.intake.lack !== null,
@@ -198,13 +198,13 @@ export class DiskSpace {
   }
 
   async #thin(): Promise<void> {
-    const { member, state, volumes } = this.#options;
+    const { member, state } = this.#options;
     const { machine, thresholds } = member;
     const compactRevision = isCollecting(machine) ? -1 : machine.keyspace.compactRevision;
     thresholds.onMode?.('tables are thinned');
     machine.keyspace.collectedBytes = 0;
     await state.thin();
-    this.#thinned = { compactRevision, grownBytes: volumes.data.grownBytes };
+    this.#thinnedRevision = compactRevision;
   }
 
   /** The collector asks before each step, because it writes much between two looks. */

@@ -4,8 +4,7 @@ import type { Disk } from '../../../storage/index.ts';
 import type { Host } from '../host.ts';
 
 /** The name of a piece has a number, and its length. */
-const pieceName = /^\d+-\d+$/;
-const lengthOf = (name: string): number => Number(name.split('-')[1]);
+const pieceName = /^\d+-(\d+)$/;
 
 const draft = 'next';
 const chunkBytes = 256 * 1024;
@@ -14,24 +13,27 @@ export class Reserve {
   bytes = 0;
   readonly #disk: Disk;
   readonly #host: Pick<Host, 'files' | 'randomBytes'>;
-  /** The smallest first. */
-  #pieces: readonly string[] = [];
+  /** Their lengths, by their names. */
+  readonly #pieces = new Map<string, number>();
 
   constructor(disk: Disk, host: Pick<Host, 'files' | 'randomBytes'>) {
     this.#disk = disk;
     this.#host = host;
   }
 
-  #set(pieces: readonly string[]): void {
-    this.#pieces = pieces.toSorted((a, b) => lengthOf(a) - lengthOf(b));
-    this.bytes = pieces.reduce((sum, name) => sum + lengthOf(name), 0);
+  #set(name: string, bytes: number): void {
+    this.bytes += bytes - (this.#pieces.get(name) ?? 0);
+    if (bytes > 0) this.#pieces.set(name, bytes);
+    else this.#pieces.delete(name);
   }
 
   /** Finds the pieces, which a person may have deleted. */
   async load(): Promise<void> {
-    const known = this.#pieces;
-    const names = await this.#disk.list().catch(({ code }) => (code === 'ENOENT' ? [] : known));
-    if (this.#pieces === known) this.#set(names.filter((name) => pieceName.test(name)));
+    const { size } = this.#pieces;
+    const names = await this.#disk.list().catch(({ code }) => (code === 'ENOENT' ? [] : null));
+    if (names === null || names.length === size || this.#pieces.size !== size) return;
+    for (const name of this.#pieces.keys()) this.#set(name, 0);
+    for (const name of names) this.#set(name, Number(pieceName.exec(name)?.[1] ?? 0));
   }
 
   /** Adds a piece. Only one call may be under way. @throws the disk's error */
@@ -52,13 +54,14 @@ export class Reserve {
     } finally {
       await file.close();
     }
-    this.#set([...this.#pieces, name]);
+    this.#set(name, bytes);
   }
 
-  /** Deletes the smallest piece. `bytes` falls at once. */
+  /** Deletes a piece. `bytes` falls at once. */
   async giveUp(): Promise<void> {
-    const [piece, ...others] = this.#pieces;
-    this.#set(others);
-    if (piece !== undefined) await this.#disk.remove(piece).catch(() => {});
+    const [name] = this.#pieces.keys();
+    if (name === undefined) return;
+    this.#set(name, 0);
+    await this.#disk.remove(name).catch(() => {});
   }
 }

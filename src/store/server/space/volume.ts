@@ -49,11 +49,11 @@ export class Volume implements StateSpace {
   /** Both are infinite if the file system reports no size. */
   totalBytes: number = Number.POSITIVE_INFINITY;
   freeBytes: number = Number.POSITIVE_INFINITY;
-  /** By how much the member's files have grown since its start. */
-  grownBytes = 0;
   readonly #host: Host;
   readonly #thresholds: Thresholds;
   #promisedBytes = 0;
+  /** All growth of files that has begun, and the part of it that is under way. */
+  #grownBytes = 0;
   #writingBytes = 0;
   /** Of the pieces that the reserve has given up. */
   #removal = Promise.resolve();
@@ -114,8 +114,8 @@ export class Volume implements StateSpace {
     const removal = this.#removal;
     await removal;
     await this.reserve.load();
-    const seenBytes = this.grownBytes - this.#writingBytes;
-    const freeBytes = (await this.#ask()) - (this.grownBytes - seenBytes);
+    const seenBytes = this.#grownBytes - this.#writingBytes;
+    const freeBytes = (await this.#ask()) - (this.#grownBytes - seenBytes);
     // Otherwise the answer may or may not count a piece of the reserve.
     if (removal === this.#removal)
       this.freeBytes = Math.min(freeBytes, Math.max(0, this.#limitBytes - this.#heldBytes));
@@ -163,7 +163,7 @@ export class Volume implements StateSpace {
 
   /** Lets a file grow. The reserve makes way first, because some file systems refuse only the sync. */
   async grow(bytes: number, write: () => Promise<void>): Promise<void> {
-    this.grownBytes += bytes;
+    this.#grownBytes += bytes;
     this.#writingBytes += bytes;
     this.freeBytes -= bytes;
     this.#grownMs = this.#host.clock.now();
@@ -218,7 +218,7 @@ export class Volume implements StateSpace {
     const isTooLarge = reserve.bytes > 1.5 * reserveBytes && this.freeBytes > reserve.bytes;
     if (isTooLarge && isIdle) this.#giveUp();
     const bytes = Math.floor(
-      Math.max(this.#thresholds.leastFileBytes, Math.min(reserveBytes / 16, fileBytes / 4)),
+      Math.max(this.#thresholds.leastFileBytes, Math.min(reserveBytes / 16, fileBytes / 2)),
     );
     const isDue = reserve.bytes < reserveBytes && this.freeBytes >= bytes + 2 * this.#cushionBytes;
     // Only a write can show whether a hidden limit was raised.

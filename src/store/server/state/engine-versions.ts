@@ -29,6 +29,8 @@ export class EngineVersions implements Versions, SharedEngine {
   readonly leased: EngineMap<true> = new EngineMap(this, 'e', keyFormat);
   /** Its prefix is the last one. So new values sort after all other keys, and the engine need not merge them. */
   readonly values: EngineMap<Bytes> = new EngineMap(this, 'v', valueFormat);
+  /** The size of the changes since the last thinning. */
+  dirtyBytes = 0;
   readonly #thresholds: Thresholds;
   readonly #loop: EventLoop;
   readonly #files: Pick<MachineEngine, 'engine'>;
@@ -86,6 +88,7 @@ export class EngineVersions implements Versions, SharedEngine {
     // Ignore late writes to replaced versions, such as those of garbage collection.
     if (this.#hasEnded) return;
     this.#unshare();
+    this.dirtyBytes += key.length + (value?.length ?? 0);
     this.#files.engine.write([[key, value]]);
   }
 

@@ -267,6 +267,11 @@ export class MemberState implements KeyStorage, MachineFiles {
   /** See `Engine.thin`. */
   async thin(): Promise<void> {
     if (!this.#isOpening) await this.#files.engine.thin();
+    this.#versions.dirtyBytes = 0;
+  }
+
+  get dirtyBytes(): number {
+    return this.#versions.dirtyBytes;
   }
 
   /** False once a snapshot of the leader has begun to replace this keyspace. */

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { Dice } from '../../../../src/lab/store-simulation/dice.ts';
 import * as kv from '../../../../src/store/api/kv.ts';
 
 /** Makes a call, such as `KV/Put`. */
@@ -35,7 +36,7 @@ export class Load {
   async put(from: number, count: number): Promise<void> {
     const success = Array.from({ length: count }, (_, at) => {
       const value = randomBytes(this.#valueBytes).toString('latin1');
-      const key = keyOf(from + at) + randomBytes(this.suffixBytes).toString('latin1');
+      const key = keyOf(from + at) + new Dice(from + at).bytes(this.suffixBytes).toString('latin1');
       const requestPut = kv.putRequest.create({ key, value, lease: this.lease });
       return kv.requestOp.create({ requestPut });
     });

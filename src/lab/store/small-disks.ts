@@ -1,6 +1,7 @@
 /**
  * The fault `space`: some members have a small disk for the whole test. Again and again, clients fill it, and then
  * follow the advice of the warning: they delete keys, and compact. Sometimes another program takes the last byte first.
+ * The majority does not wait for a full member. If that says that it stays behind, the disks are enlarged.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -28,7 +29,7 @@ export type Compact = (revision: number) => Promise<boolean>;
 export class SmallDisks {
   readonly #context: FaultContext;
   readonly #names: readonly string[];
-  readonly #sizeBytes: number;
+  #sizeBytes: number;
   #keyCount = 0;
 
   /** Call it before the members start. */
@@ -65,10 +66,30 @@ export class SmallDisks {
     await (context.isOnly('space') ? freeing : Promise.race([freeing, pause()]));
     this.#limit(false);
     await freeing;
+    // The majority must recover without more space.
+    const anyTakesWrites = () => context.takesWrites(context.one(context.members.names));
+    await until(context.clock, anyTakesWrites, context.isStopped);
+    let enlarged = '';
     for (const name of this.#names) {
-      if (!(await until(context.clock, () => context.takesWrites(name), context.isStopped))) return;
+      const hasRecovered = async (): Promise<boolean> => {
+        if (await context.takesWrites(name)) return true;
+        if (enlarged === '' && this.#staysBehind(name)) {
+          enlarged = `; ${name} has stayed behind until it got more space`;
+          this.#sizeBytes *= 2;
+          this.#limit(false);
+        }
+        return false;
+      };
+      if (!(await until(context.clock, hasRecovered, context.isStopped))) return;
     }
-    noteEnd(`${filled}, and writes go on after a deletion and a compaction`);
+    noteEnd(`${filled}, and writes go on after a deletion and a compaction${enlarged}`);
+  }
+
+  /** Whether a member has this warning, and has not logged its end. */
+  #staysBehind(name: string): boolean {
+    const lines = this.#context.members.logs.linesOf(name);
+    const last = lines.findLast((line) => line.includes('and stays behind'));
+    return last?.includes('"level":"warn"') ?? false;
   }
 
   /** @param isTaken whether another program takes all that is free now */
@@ -82,7 +103,7 @@ export class SmallDisks {
     }
   }
 
-  /** Writes until the store refuses. While the small disks are away, it may take more than fits. Says what came first. */
+  /** Writes until the store refuses. While the small disks are a minority, it may take more than fits. Says what came first. */
   async #write(isOver: Span['isOver']): Promise<string> {
     const context = this.#context;
     let bytes = 0;

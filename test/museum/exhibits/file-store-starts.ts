@@ -73,10 +73,9 @@ export const fileStoreStarts: readonly Exhibit[] = [
       'The previous process was killed before its sync, and a power failure loses data that ' +
       'this one has acknowledged.',
     file: 'storage/opening.ts',
-    find: `  await file.write(await readOrRefuse(disk, segmentName(number), from, to - from), from);
+    find: `  await file.write(lastWrite.bytes, lastWrite.from);
   await file.sync();`,
-    replace:
-      '  await file.write(await readOrRefuse(disk, segmentName(number), from, to - from), from);',
+    replace: '  await file.write(lastWrite.bytes, lastWrite.from);',
     caughtBy: { crashes: 'kill' },
   },
   {
@@ -88,7 +87,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
       'The system has dropped the data, so another sync writes nothing. (Rebello and others, ' +
       '2020) This project once had this defect.',
     file: 'storage/opening.ts',
-    find: '  await file.write(await readOrRefuse(disk, segmentName(number), from, to - from), from);\n',
+    find: '  await file.write(lastWrite.bytes, lastWrite.from);\n',
     replace: '',
     caughtBy: {
       stories:
@@ -101,7 +100,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     title: 'the previous segment is not synced at a start',
     note: 'Its end may be only in memory while the next segment is written.',
     file: 'storage/opening.ts',
-    find: 'rewriteLast(disk, file, before).finally(() => file.close())',
+    find: 'rewriteLast(file, before).finally(() => file.close())',
     replace: 'file.close()',
     caughtBy: { crashes: 'kill' },
   },
@@ -112,8 +111,8 @@ export const fileStoreStarts: readonly Exhibit[] = [
       'The previous process was killed before this sync. A power failure loses a segment, or ' +
       'the whole store.',
     file: 'storage/opening.ts',
-    find: '  await rewriteLast(disk, file, current);\n    await disk.syncNames();\n',
-    replace: '  await rewriteLast(disk, file, current);\n',
+    find: '  await rewriteLast(file, current);\n    await disk.syncNames();\n',
+    replace: '  await rewriteLast(file, current);\n',
     caughtBy: {
       stories:
         'storage/file-store-order.test: ' +

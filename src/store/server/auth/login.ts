@@ -71,11 +71,8 @@ async function logInWithMajority(
   }
   const { secret, digest } = newSecret(host.randomBytes);
   const note = tokenNote.encode({ user, since: known?.since ?? 0, digest });
-  member.command(commandKinds.token, note, call, (_, revision, index) =>
-    call.reply(
-      member.header(revision),
-      authenticateResponse.encode({ token: `${secret}.${index}` }),
-    ),
+  member.command(commandKinds.token, note, call, (_, __, index) =>
+    call.reply(header, authenticateResponse.encode({ token: `${secret}.${index}` })),
   );
 }
 

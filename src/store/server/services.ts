@@ -24,6 +24,7 @@ import { Doctor } from './doctor/doctor.ts';
 import { Reporter, type ReporterOptions } from './doctor/reporter.ts';
 import { Health, type HealthOptions } from './health/health.ts';
 import type { Host } from './host.ts';
+import { Admission } from './kv/admission.ts';
 import { compactRegularly } from './kv/auto-compaction.ts';
 import { kvService } from './kv/kv-service.ts';
 import { Quota } from './kv/quota.ts';
@@ -52,7 +53,6 @@ import type { Member } from './member/member.ts';
 import { quorumWaitMs, roundTripMs } from './member/waits.ts';
 import { AuditLog } from './request-log/audit-log.ts';
 import { roundTripOfRequests, withSlowRequests } from './request-log/slow-requests.ts';
-import { Admission } from './space/admission.ts';
 import { DiskSpace, type DiskSpaceOptions } from './space/disk-space.ts';
 import { SpaceReports } from './space/reports.ts';
 import { keepCollecting } from './state/garbage-collection.ts';
@@ -217,8 +217,8 @@ export class Services {
     this.quota = quota;
     const reads = new Reads(thresholds, clock, loop);
     const admission = new Admission({ member, quota, reports, reads, problems, clock });
-    const ofSpace = { ...disk, state, reports, admission, tell: tellOn(channels.space) };
-    const space = new DiskSpace({ ...ofSpace, member, clock });
+    const ofSpace = { ...disk, state, reports, tell: tellOn(channels.space) };
+    const space = new DiskSpace({ ...ofSpace, member, clock, onReport: admission.advance });
     this.space = space;
     keepCollecting(machine, clock, loop, async () => {
       admission.advance();

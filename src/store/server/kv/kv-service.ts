@@ -14,8 +14,8 @@ import {
 } from '../machine/writes.ts';
 import type { Member } from '../member/member.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
-import type { Admission } from '../space/admission.ts';
 import { collectGarbage } from '../state/garbage-collection.ts';
+import type { Admission } from './admission.ts';
 import { mayBeTooLarge, returnedRanges, tryRanges } from './large-results.ts';
 import { answerRange, answerTransaction } from './read-answers.ts';
 import { ReadBatches } from './read-batches.ts';

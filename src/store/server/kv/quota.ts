@@ -1,4 +1,4 @@
-/** Compares the database size with the quota. space/admission.ts refuses the puts. */
+/** Compares the database size with the quota. admission.ts refuses the puts. */
 
 import type { Member } from '../member/member.ts';
 import type { SpaceReports } from '../space/reports.ts';

@@ -1,6 +1,7 @@
 /** The file in which a member records its revision over time. If it is lost, the next compaction is only delayed. */
 
 import { join } from 'node:path';
+import { isDiskFull } from '../../../storage/disk.ts';
 import { damageOf, type FileDamage } from '../../../storage/file-damage.ts';
 import { samplesFile } from '../directory/files.ts';
 import { sealed, unsealed } from '../directory/sealed-json.ts';
@@ -55,6 +56,9 @@ export class SampleFile {
     this.#isSaving = true;
     try {
       await this.#files.replaceSoon(this.#path, sealed({ cluster: this.#cluster(), samples }));
+    } catch (error) {
+      // The next sample tries again, and the member reports its full disk anyway.
+      if (!isDiskFull(error)) throw error;
     } finally {
       this.#isSaving = false;
     }

@@ -8,13 +8,13 @@ import type { Method } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { alarmRequest, alarmResponse } from '../../api/maintenance.ts';
 import type { Alarm, Health } from '../health/health.ts';
+import type { Admission } from '../kv/admission.ts';
 import type { Quota } from '../kv/quota.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Renewal } from '../machine/roster.ts';
 import type { Member } from '../member/member.ts';
 import { quorumWaitMs } from '../member/waits.ts';
 import { unary } from '../net/unary.ts';
-import type { Admission } from '../space/admission.ts';
 
 const actions = { get: 0, activate: 1, deactivate: 2 } as const;
 const alarmTypes = { NOSPACE: 1, CORRUPT: 2 } as const;

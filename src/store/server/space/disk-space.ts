@@ -5,7 +5,6 @@ import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { FileStore } from '../../../storage/index.ts';
 import { wait } from '../pauses.ts';
 import { collectGarbage, isCollecting } from '../state/garbage-collection.ts';
-import type { Admission } from './admission.ts';
 import { Intake, type IntakeOptions, manifestCopies } from './intake.ts';
 import { type Action, decide, type Measurements, nothingMeasured } from './pressure.ts';
 import { requestCopies } from './price.ts';
@@ -19,7 +18,7 @@ export interface DiskSpaceOptions extends IntakeOptions {
   /** Deletes what a healing has set aside, if the member may do without it. */
   readonly deleteSetAside: () => Promise<void>;
   readonly reports: SpaceReports;
-  readonly admission: Pick<Admission, 'advance'>;
+  readonly onReport: () => void;
   readonly tell: (member: string, bytes: Uint8Array) => void;
   readonly clock: Clock;
 }
@@ -78,11 +77,11 @@ export class DiskSpace {
   }
 
   receive(from: string, bytes: Uint8Array): void {
-    const { member, state, reports, admission } = this.#options;
+    const { member, state, reports, onReport } = this.#options;
     const report = parseReport(bytes);
     if (report === undefined) return;
     reports.note(from, report);
-    admission.advance();
+    onReport();
     // That follower cannot get to the deletion that has made the tables so small, because earlier entries do not fit.
     if (state.diskBytes + state.replacedBytes >= (report?.tableBytes ?? 0)) return;
     member.thresholds.onMode?.('a full follower gets a snapshot');
@@ -115,7 +114,7 @@ export class DiskSpace {
   }
 
   #step(): void {
-    const { member, state, clock, snapshotBytes, deleteSetAside, admission } = this.#options;
+    const { member, state, clock, snapshotBytes, deleteSetAside, onReport } = this.#options;
     const { tables } = state;
     this.#renewedBytes = snapshotBytes() + manifestCopies * (tables?.manifestBytes ?? 0);
     for (const volume of this.volumes)
@@ -135,7 +134,7 @@ export class DiskSpace {
     )
       this.#workedMs = clock.now();
     this.#report();
-    admission.advance();
+    onReport();
   }
 
   get #unwrittenBytes(): number {
@@ -189,12 +188,14 @@ export class DiskSpace {
     const nowMs = clock.now();
     // Followers still get these entries from memory.
     logStore.compact(index);
-    if (index !== this.#asked.index) this.#asked = { index, firstMs: nowMs, lastMs: -spaceWaitMs };
+    if (index !== this.#asked.index) this.#asked = { index, firstMs: nowMs, lastMs: -repeatMs };
     if (nowMs - this.#asked.firstMs < spaceWaitMs) this.#workedMs = nowMs;
-    if (nowMs - this.#asked.lastMs < spaceWaitMs) return;
+    if (nowMs - this.#asked.lastMs < repeatMs) return;
     this.#asked.lastMs = nowMs;
     onMode?.('little space causes a snapshot');
-    member.renewSnapshot(true);
+    // A member that stays behind has no use for one more entry.
+    if (this.intake.lack === null) member.renewSnapshot(true);
+    else member.replica.snapshotSoon(true);
   }
 
   async #thin(): Promise<void> {

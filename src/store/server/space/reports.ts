@@ -75,7 +75,7 @@ export class SpaceReports {
   }
 
   get #leader(): Known | undefined {
-    return this.known.get(this.#status.leader ?? '');
+    return this.known.get(this.#options.member.replica.leader ?? '');
   }
 
   /** The greatest value that a quorum has. It is infinite for a member without pressure. */

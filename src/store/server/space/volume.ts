@@ -111,14 +111,17 @@ export class Volume implements StateSpace {
 
   async measure(): Promise<void> {
     this.#writtenSinceLook = 0;
+    const seenBytes = this.#grownBytes - this.#writingBytes;
     const removal = this.#removal;
     await removal;
     await this.reserve.load();
-    const seenBytes = this.#grownBytes - this.#writingBytes;
-    const freeBytes = (await this.#ask()) - (this.#grownBytes - seenBytes);
-    // Otherwise the answer may or may not count a piece of the reserve.
-    if (removal === this.#removal)
-      this.freeBytes = Math.min(freeBytes, Math.max(0, this.#limitBytes - this.#heldBytes));
+    const reportedBytes = (await this.#ask()) - (this.#grownBytes - seenBytes);
+    const allowedBytes = this.#limitBytes - this.#heldBytes;
+    // The limit was raised, or has never been one.
+    if (allowedBytes < -this.decision.marginBytes) this.#host.diskLimits.delete(this.path);
+    const freeBytes = Math.max(0, Math.min(reportedBytes, allowedBytes));
+    // The answer may be from before a piece of the reserve was deleted.
+    this.freeBytes = removal === this.#removal ? freeBytes : Math.max(freeBytes, this.freeBytes);
   }
 
   /** The free bytes that the file system reports. */
@@ -222,8 +225,10 @@ export class Volume implements StateSpace {
     );
     const isDue = reserve.bytes < reserveBytes && this.freeBytes >= bytes + 2 * this.#cushionBytes;
     // Only a write can show whether a hidden limit was raised.
-    const isProbe = hasHiddenLimit && isIdle && this.roomFor('merges') < 0;
-    if (!(isDue || isProbe) || this.#isRecent(this.#refusedMs)) return false;
+    const isWorthIt = hasHiddenLimit && isIdle && this.roomFor('merges') < 0;
+    const isProbe = isWorthIt || this.#heldBytes > this.#limitBytes;
+    const isResting = this.#host.clock.now() - this.#refusedMs < this.#thresholds.spaceWaitMs;
+    if (!(isDue || isProbe) || isResting) return false;
     try {
       await reserve.grow(bytes);
       this.freeBytes = Math.max(0, this.freeBytes - bytes);

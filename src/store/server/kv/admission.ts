@@ -9,13 +9,13 @@ import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { GrpcError } from '../../../rpc/grpc/status.ts';
 import { callBytes } from '../../../rpc/shares.ts';
 import { apiError } from '../../api/errors.ts';
-import type { Quota } from '../kv/quota.ts';
-import type { Reads } from '../kv/reads.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 import { grpcErrorOf } from '../net/unary.ts';
-import { operationsIn, type Price, priceOf, type Write } from './price.ts';
-import { type SpaceReports, verdicts } from './reports.ts';
+import { operationsIn, type Price, priceOf, type Write } from '../space/price.ts';
+import { type SpaceReports, verdicts } from '../space/reports.ts';
+import type { Quota } from './quota.ts';
+import type { Reads } from './reads.ts';
 
 export interface AdmissionOptions {
   readonly member: Member;

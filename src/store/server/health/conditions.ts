@@ -242,7 +242,7 @@ export const conditions: { readonly [key: string]: Row } = {
   'space:low'({ space }, isOpen) {
     const low = space.volumes.find(({ freeBytes, totalBytes, hasHiddenLimit }) => {
       const enoughBytes = Math.min(1024 ** 3, totalBytes / 10);
-      return !hasHiddenLimit && freeBytes < enoughBytes * (isOpen ? 1.5 : 1);
+      return !hasHiddenLimit && freeBytes < enoughBytes * (isOpen ? 2 : 1);
     });
     return low ? nearlyFull(low) : null;
   },

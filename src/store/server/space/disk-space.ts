@@ -164,13 +164,21 @@ export class DiskSpace {
       dataBytes: state.diskBytes + snapshotBytes(),
       largestTableBytes: state.tables?.largestTableBytes ?? 0,
       leasedBytes: state.leasedBytes,
+      boundsBytes: (state.tables?.manifestBytes ?? 0) / Math.max(1, state.tableCount),
       releasableBytes: ofLog.releasableBytes + (state.tables?.replacedInSnapshotsBytes ?? 0),
       unwrittenBytes: this.#unwrittenBytes,
       dirtyBytes: state.dirtyBytes,
       hasReplacedTables: state.replacedBytes > 0,
       garbage: isCollecting(member.machine) ? 'collecting' : isThinned ? 'thinned' : 'collected',
-      isBehind: this.intake.lack !== null,
+      behind: this.#behind,
     };
+  }
+
+  get #behind(): Measurements['behind'] {
+    const { member, reports } = this.#options;
+    if (member.replica.leader !== member.node) return this.intake.lack && 'self';
+    const rooms = Array.from(reports.known.values(), ({ tableBytes = 0 }) => tableBytes);
+    return Math.max(...rooms) > member.databaseBytes ? 'follower' : null;
   }
 
   /** The engine reports its failures to the next command. */

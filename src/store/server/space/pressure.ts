@@ -18,6 +18,8 @@ export interface Measurements {
   readonly largestTableBytes: number;
   /** What the end of all leases would write. Nobody can refuse that. */
   readonly leasedBytes: number;
+  /** The mean size of a table's line in the manifest, which has its first and last key. */
+  readonly boundsBytes: number;
   /** Old segments and replaced tables that only a new snapshot releases. */
   readonly releasableBytes: number;
   /** Changes that are in no table yet. They take less space there. */
@@ -27,8 +29,8 @@ export interface Measurements {
   readonly hasReplacedTables: boolean;
   /** The garbage of the last compaction. */
   readonly garbage: 'collecting' | 'collected' | 'thinned';
-  /** Whether the leader's entries or tables do not fit. */
-  readonly isBehind: boolean;
+  /** Who stays behind: this member, or a follower that would have room for its tables without their garbage. */
+  readonly behind: 'self' | 'follower' | null;
   readonly wasShort: boolean;
 }
 
@@ -63,12 +65,13 @@ export const nothingMeasured: Measurements = {
   dataBytes: 0,
   largestTableBytes: 0,
   leasedBytes: 0,
+  boundsBytes: 0,
   releasableBytes: 0,
   unwrittenBytes: 0,
   dirtyBytes: 0,
   hasReplacedTables: false,
   garbage: 'thinned',
-  isBehind: false,
+  behind: null,
   wasShort: false,
 };
 
@@ -82,8 +85,10 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
   // Thinning writes a table again before it deletes the old one.
   const stepBytes = Math.min(found.largestTableBytes, shareBytes / 3);
   const deletions = stepBytes + marginBytes / 3;
+  // With very long keys, the next few tables enlarge each copy of the manifest by much.
+  const keptBytes = found.leasedBytes + 32 * found.boundsBytes;
   // The gap between the two values keeps the alarm from coming and going.
-  const puts = deletions + found.leasedBytes + marginBytes * (found.wasShort ? 0.55 : 0.5);
+  const puts = deletions + keptBytes + marginBytes * (found.wasShort ? 0.55 : 0.5);
   const floors = {
     merges: puts + marginBytes,
     puts,
@@ -96,7 +101,8 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
   };
   const pressure = pressureAt(availableBytes, floors, plentyBytes);
 
-  const isUrgent = found.isBehind || availableBytes < puts + marginBytes / 2;
+  const isLacking = found.behind === 'self' || availableBytes < puts + marginBytes / 2;
+  const isUrgent = isLacking || found.behind === 'follower';
   const isTight = isUrgent || pressure === 'tight';
   const looseBytes = releasableBytes + found.unwrittenBytes;
   // Tombstones need space before they free any. So the collector takes turns with thinning.
@@ -109,7 +115,7 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
     fileBytes: Math.floor(fileBytes),
     reserveBytes: stepBytes + marginBytes + Math.min(found.debtBytes, reserveBytes),
     actions: {
-      deleteSetAside: isUrgent,
+      deleteSetAside: isLacking,
       snapshot: isUrgent
         ? releasableBytes > 0 || looseBytes >= fileBytes / 4
         : looseBytes >= (isTight ? fileBytes : shareBytes / 16),

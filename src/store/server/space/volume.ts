@@ -218,7 +218,7 @@ export class Volume implements StateSpace {
     const { reserve, hasHiddenLimit } = this;
     const { reserveBytes, fileBytes } = this.decision;
     const isIdle = !this.#isRecent(this.#grownMs);
-    const isTooLarge = reserve.bytes > 1.5 * reserveBytes && this.freeBytes > reserve.bytes;
+    const isTooLarge = reserve.bytes > 1.5 * reserveBytes && !hasHiddenLimit;
     if (isTooLarge && isIdle) this.#giveUp();
     const bytes = Math.floor(
       Math.max(this.#thresholds.leastFileBytes, Math.min(reserveBytes / 16, fileBytes / 2)),

@@ -52,7 +52,7 @@ export class Intake {
 
   roomFor(kind: Lack['kind']): number {
     const { data, log } = this.#options.volumes;
-    if (kind === 'tables') return data.roomFor('manifests') - data.decision.marginBytes / 16;
+    if (kind === 'tables') return data.roomFor('tables');
     return Math.min(data.roomFor('entries'), log.roomFor('entries'));
   }
 

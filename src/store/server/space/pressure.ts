@@ -41,7 +41,7 @@ export type Action = 'deleteSetAside' | 'snapshot' | 'thin' | 'holdCollector';
 
 /** The available space that each kind of work must leave. */
 export type Floors = Readonly<
-  Record<'merges' | 'puts' | 'deletions' | 'entries' | 'thinning' | 'manifests', number>
+  Record<'merges' | 'puts' | 'deletions' | 'entries' | 'thinning' | 'tables', number>
 >;
 
 export interface Decision {
@@ -95,9 +95,10 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
     deletions,
     // A snapshot needs a new entry, so the space that it would release counts.
     entries: Math.max(0, stepBytes + marginBytes / 6 - releasableBytes),
+    // The leader's tables replace this member's own.
+    tables: marginBytes / 16,
     // Only one step at a time takes the last space.
     thinning: hasReplacedTables ? deletions : marginBytes / 16,
-    manifests: 0,
   };
   const pressure = pressureAt(availableBytes, floors, plentyBytes);
 

@@ -1,7 +1,7 @@
 /** One file system of a member: how much it can still take, and its reserve. All sizes are in bytes. */
 
 import { join } from 'node:path';
-import type { SpaceClaim } from '../../../lsm/index.ts';
+import { endlessSpace, type SpaceClaim } from '../../../lsm/space.ts';
 import { isDiskFull } from '../../../storage/disk.ts';
 import type { Mode } from '../../tuning/modes.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
@@ -151,7 +151,7 @@ export class Volume implements StateSpace {
 
   claimUrgently(bytes: number): SpaceClaim | null {
     // A step that writes no table needs only a manifest, which is among the debts.
-    return this.claim(bytes, bytes === 0 ? 'manifests' : 'thinning');
+    return bytes === 0 && this.owner ? endlessSpace.claim(0) : this.claim(bytes, 'thinning');
   }
 
   noteWritten(bytes: number): void {

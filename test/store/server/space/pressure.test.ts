@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  decide,
+  type Measurements,
+  nothingMeasured,
+} from '../../../../src/store/server/space/pressure.ts';
+import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
+
+const mebibyte = 2 ** 20;
+
+/** A member with 200 MiB of data. */
+function decideWith(freeMebibytes: number, more: Partial<Measurements> = {}) {
+  const [freeBytes, dataBytes] = [freeMebibytes * mebibyte, 200 * mebibyte];
+  const sizes = { freeBytes, availableBytes: freeBytes, dataBytes, ownBytes: dataBytes };
+  const found = { ...nothingMeasured, ...sizes, largestTableBytes: 4 * mebibyte, ...more };
+  const decision = decide(found, defaultThresholds);
+  const due = Object.entries(decision.actions).flatMap(([action, isDue]) => (isDue ? action : []));
+  return { ...decision, due };
+}
+
+test('the pressure rises as the space falls, and work that frees space stops last', () => {
+  const decisions = [Number.POSITIVE_INFINITY, 2000, 500, 50, 20, 0].map((free) =>
+    decideWith(free),
+  );
+  assert.equal(
+    decisions.map(({ pressure }) => pressure).join(),
+    'none,none,limited,tight,short,short',
+  );
+  for (const { floors } of decisions) {
+    const { thinning, entries, deletions, puts, merges } = floors;
+    assert.ok(0 < thinning && thinning < entries && entries < deletions);
+    assert.ok(deletions < puts && puts < merges);
+  }
+});
+
+test('a shortage ends with more space than it began with', () => {
+  assert.equal(decideWith(28).pressure, 'tight');
+  assert.equal(decideWith(28, { wasShort: true }).pressure, 'short');
+});
+
+test('puts leave room for the end of leases, and deletions do not', () => {
+  const { pressure, floors } = decideWith(100, { leasedBytes: 100 * mebibyte });
+  assert.deepEqual([pressure, floors.deletions], ['short', decideWith(100).floors.deletions]);
+});
+
+test('the collector and thinning take turns, on a tight disk only', () => {
+  const turn = { garbage: 'collecting', dirtyBytes: 20 * mebibyte } as const;
+  assert.deepEqual(decideWith(50, turn).due, ['thin', 'holdCollector']);
+  assert.deepEqual(decideWith(50, { ...turn, dirtyBytes: 0 }).due, []);
+  assert.deepEqual(decideWith(500, turn).due, []);
+});
+
+test('a leader frees garbage for a full follower, and keeps the files of its healings', () => {
+  const found = { behind: 'follower', garbage: 'collected', releasableBytes: 1 } as const;
+  assert.deepEqual(decideWith(2000, found).due, ['snapshot', 'thin']);
+});

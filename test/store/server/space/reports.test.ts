@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  parseReport,
+  type ReportsOptions,
+  SpaceReports,
+  verdicts,
+} from '../../../../src/store/server/space/reports.ts';
+
+const reportOf = (putBytes: number) => ({
+  putBytes,
+  deletionBytes: putBytes + 50,
+  copyBytes: 20,
+  reserveBytes: 100,
+  databaseBytes: 0,
+  isFreeing: false,
+});
+
+/** As `a` sees the voters a, b and c. Those without a room have no pressure. */
+function reportsOf(rooms: Record<string, number>, connectedMs: Record<string, number | null> = {}) {
+  const membership = { voters: ['a', 'b', 'c'], outgoing: [], learners: ['d'] };
+  const replica = { leader: 'a', status: () => ({ membership }) };
+  const reports = new SpaceReports({
+    member: { node: 'a', replica },
+    guard: { connectedMs: (node: string) => (node in connectedMs ? connectedMs[node] : 9000) },
+    clock: { now: () => 0 },
+  } as unknown as ReportsOptions);
+  for (const [node, room] of Object.entries(rooms)) reports.note(node, reportOf(room));
+  const put = (bytes = 10, call = { isOver: false }): number =>
+    reports.ask({ bytes, rangeBytes: 0 }, true, call);
+  return { reports, replica, put };
+}
+
+test('puts need room at a majority of the voters that run', () => {
+  assert.ok(reportsOf({ c: -1, d: -1 }).reports.hasPlenty);
+  assert.equal(reportsOf({ b: 5, c: -1 }).put(), verdicts.pass);
+  assert.equal(reportsOf({ b: -1, c: -1 }).put(), verdicts.refuse);
+  assert.equal(reportsOf({ c: -1 }, { b: null }).put(), verdicts.refuse);
+});
+
+test('the silence of a voter that has just connected does not count as room', () => {
+  assert.equal(reportsOf({ c: -1 }, { b: 10 }).put(), verdicts.wait);
+});
+
+test('a price stays set aside until a report comes after the end of its write', () => {
+  const { reports, put } = reportsOf({ a: 100 });
+  const call = { isOver: false };
+  assert.equal(put(100, call), verdicts.pass);
+  reports.note('a', reportOf(100));
+  call.isOver = true;
+  assert.equal(put(), verdicts.wait);
+  reports.note('a', reportOf(100));
+  assert.equal(put(), verdicts.pass);
+});
+
+test('a leader hands over only to voters with clearly more room, and writes wait for that', () => {
+  assert.deepEqual(reportsOf({ a: -1, b: 5, c: 5 }).reports.successors, []);
+  const { reports, replica, put } = reportsOf({ a: -99, b: 500 });
+  assert.deepEqual([reports.successors, put()], [['b', 'c'], verdicts.wait]);
+  replica.leader = 'b';
+  assert.deepEqual([reports.successors, put()], [[], verdicts.pass]);
+});
+
+test('the messages of 0.4.0 are understood or ignored', () => {
+  const report =
+    '{"putBytes":1,"deletionBytes":51,"copyBytes":20,"reserveBytes":100,"databaseBytes":0,"isFreeing":false}';
+  const parsed = [report, '', '4000', 'room 7', '{}'].map((text) => parseReport(Buffer.from(text)));
+  assert.deepEqual(parsed, [reportOf(1), null, undefined, undefined, undefined]);
+});

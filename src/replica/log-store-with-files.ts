@@ -41,6 +41,8 @@ export class StoreWithFiles<Command> implements Store<Command> {
   readonly #files: MachineFiles;
   readonly #arriving: ArrivingFiles;
   #current: Current | null = null;
+  /** The files of whole snapshots whose saving has failed. A start may find one all the same, as after a failed sync. */
+  readonly #doubtful: StateFiles[] = [];
   /** Writes that wait until the part before them is with the machine. */
   #waiting: (() => void)[] | null = null;
   #failure: Error | null = null;
@@ -102,6 +104,7 @@ export class StoreWithFiles<Command> implements Store<Command> {
 
   #show(next: Current): void {
     this.#current?.files?.release();
+    for (const files of this.#doubtful.splice(0)) files.release();
     this.#current = next;
   }
 
@@ -113,6 +116,7 @@ export class StoreWithFiles<Command> implements Store<Command> {
     // The machine's files are to be as they are now.
     this.#files.save().then((files) => {
       let dataBytes = 0;
+      let isWhole = false;
       const counted = function* (): Iterable<Uint8Array> {
         for (const part of parts) {
           dataBytes += part.length;
@@ -122,11 +126,13 @@ export class StoreWithFiles<Command> implements Store<Command> {
         const tail = tailOf(files.manifest);
         dataBytes += tail.length;
         yield tail;
+        isWhole = true;
       };
       this.#save(meta, counted(), (failure) => {
         const { index } = meta;
         const isNewer = index > (this.#current?.index ?? 0);
         if (failure === null && isNewer) this.#show({ index, dataBytes, files });
+        else if (files !== null && isWhole && isNewer) this.#doubtful.push(files);
         else files?.release();
         this.#arriving.discardUpTo(index);
         done(failure);

@@ -88,8 +88,8 @@ export class EngineVersions implements Versions, SharedEngine {
     // Ignore late writes to replaced versions, such as those of garbage collection.
     if (this.#hasEnded) return;
     this.#unshare();
-    this.dirtyBytes += key.length + (value?.length ?? 0);
     this.#files.engine.write([[key, value]]);
+    this.dirtyBytes += key.length + (value?.length ?? 0);
   }
 
   view(): Views & Held {

@@ -154,13 +154,13 @@ test('eight backups wait, more are refused, and clients that leave make room', a
 
 test('a backup does not take the last room on the disk from the log', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-scratch-'));
-  let bavail = 1000;
-  t.mock.method(promises, 'statfs', async () => ({ bavail, blocks: 10_000, bsize: 2 ** 20 }));
+  let bavail = 256_000;
+  t.mock.method(promises, 'statfs', async () => ({ bavail, blocks: 2_560_000, bsize: 4096 }));
   syncBuiltinESMExports();
   const scratch = memberScratch(directory, spareOnDisk);
   await scratch.write(Buffer.from('abc'), 0);
   assert.equal(`${await scratch.read(1, 2)}`, 'bc');
-  bavail = 100;
+  bavail = 25_600;
   await assert.rejects(async () => scratch.write(Buffer.from('abc'), 1e7), ScratchFault);
   await scratch.close();
   t.mock.restoreAll();

@@ -149,8 +149,9 @@ integrationTest('a lease ends although its keys have filled the disk', async () 
 test('a full follower stops no put, and is ready again with the space that it asks for', async () => {
   const { cluster, first, small, load, problemsOf, untilCaughtUp } = await found(3);
   const need = (): string | undefined =>
-    /needs at least ([\d.]+) KiB/.exec(small.conditions.map(({ cause }) => cause).join())?.[1];
+    /needs at least ([\d.]+) kB/.exec(small.conditions.map(({ cause }) => cause).join())?.[1];
   while (need() === undefined) {
+    assert.ok(load.end < 200, 'the follower names its need');
     assert.ok(await load.add(1));
     await cluster.pass(200);
   }
@@ -158,7 +159,7 @@ test('a full follower stops no put, and is ready again with the space that it as
   assert.doesNotMatch(problemsOf(small), /NOSPACE/);
   assert.equal(small.life?.offer?.services.health.obstacles.length, 1);
 
-  small.volume.capacityBytes += Math.ceil(1024 * Number(need()));
+  small.volume.capacityBytes += Math.ceil(1000 * Number(need()));
   await untilCaughtUp();
   assert.deepEqual(small.life?.offer?.services.health.obstacles, []);
 });

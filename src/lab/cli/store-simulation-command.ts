@@ -4,6 +4,9 @@ import { availableParallelism } from 'node:os';
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, integerFlag, parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
+import { ProgressLine } from '../../cli/progress.ts';
+import { realClock } from '../../replica/index.ts';
+import { type Exemption, exemptions } from '../store-simulation/exemptions.ts';
 import { drawPlan, type Selection } from '../store-simulation/plan.ts';
 import { reduce } from '../store-simulation/reduce.ts';
 import { type StoreResult, simulateStore } from '../store-simulation/run.ts';
@@ -21,7 +24,8 @@ disks and are cut off. Every answer, event and size must match a simple model. E
 thin or lossy links, on which the cluster must make progress without needless elections or copies. Every
 third seed damages files, and its members must heal. Every fourth has small disks, which no member may fill.
 Half of the seeds try faults that pass, and rolling replacements. The cluster must recover by itself.
-The same seed gives the same run. A single run prints all that happens.
+The same seed gives the same run. A single run prints all that happens. Many runs show their progress on
+stderr. The summary counts the modes that were reached, and the exemptions that the judges have made.
 
       --seed N           one run; default: a new seed
       --seeds FROM..TO   many runs, on all cores; a single number N means 1..N
@@ -73,11 +77,17 @@ export async function storeSimulationCommand(args: readonly string[]): Promise<n
   const tally = new Tally(values.json ? () => {} : print);
   if (from === to) tally.add(await simulateStore(from, selection));
   else {
-    const onResult = (result: StoreResult): void => tally.add(result);
+    const progress = new Progress(tally, to - from + 1);
+    const onResult = (result: StoreResult): void => {
+      progress.line.clear();
+      tally.add(result);
+      progress.show();
+    };
+    progress.show();
     await interruptible(
       () => {},
       (interrupt) => soakStore({ from, to, jobs, maxFailures, onResult, interrupt }),
-    );
+    ).finally(() => progress.line.clear());
   }
   const [failed] = tally.failures.toSorted((a, b) => a.seed - b.seed);
   if (values.json) print(tally.json());
@@ -111,25 +121,64 @@ function selectionOf(
   };
 }
 
+/** A pipe gets a line of progress at most this often. */
+const progressMs = 10_000;
+
+class Progress {
+  readonly line = new ProgressLine(process.stderr);
+  readonly #tally: Tally;
+  readonly #total: number;
+  readonly #startMs = realClock.now();
+  #toldMs = Number.NEGATIVE_INFINITY;
+
+  constructor(tally: Tally, total: number) {
+    this.#tally = tally;
+    this.#total = total;
+  }
+
+  show(): void {
+    const { runs, failures } = this.#tally;
+    const nowMs = realClock.now();
+    const minutes = Math.ceil(((nowMs - this.#startMs) * (this.#total - runs)) / runs / 60_000);
+    const left = runs === 0 ? '' : `, about ${minutes} min left`;
+    const text = `${runs} of ${this.#total} seeds, ${failures.length} failed${left}`;
+    this.line.show(text, 0, 0);
+    if (process.stderr.isTTY || nowMs - this.#toldMs < progressMs) return;
+    this.#toldMs = nowMs;
+    process.stderr.write(`${text}\n`);
+  }
+}
+
+/** How often each thing has happened, and in how many runs. */
+type Counts<Name> = ReadonlyMap<Name, { times: number; runs: number }>;
+
+const noCounts = <Name>(names: readonly Name[]): Counts<Name> =>
+  new Map(names.map((name) => [name, { times: 0, runs: 0 }]));
+
+function addRun<Name>(all: Counts<Name>, ofRun: ReadonlyMap<Name, number>): void {
+  for (const [name, counts] of all) {
+    counts.times += ofRun.get(name) ?? 0;
+    if (ofRun.has(name)) counts.runs++;
+  }
+}
+
 class Tally {
   runs = 0;
   readonly failures: ({ readonly seed: number } & Violation)[] = [];
   #revisions = 0;
-  /** For each mode, how often it was reached, and in how many runs. */
-  readonly #modes = new Map(allModes.map((mode) => [mode, { times: 0, runs: 0 }]));
+  readonly #modes = noCounts(allModes);
+  readonly #exemptions = noCounts(Object.keys(exemptions) as Exemption[]);
   readonly #print: (line: string) => void;
 
   constructor(printLine: (line: string) => void) {
     this.#print = printLine;
   }
 
-  add({ seed, violation, story, reached, revisions }: StoreResult): void {
+  add({ seed, violation, story, reached, excused, revisions }: StoreResult): void {
     this.runs++;
     this.#revisions += revisions;
-    for (const [mode, counts] of this.#modes) {
-      counts.times += reached.get(mode) ?? 0;
-      if (reached.has(mode)) counts.runs++;
-    }
+    addRun(this.#modes, reached);
+    addRun(this.#exemptions, excused);
     if (story.length > 0) this.#print(story.join('\n'));
     if (violation === null) return;
     this.failures.push({ seed, ...violation });
@@ -142,14 +191,20 @@ class Tally {
       runs,
       revisions: this.#revisions,
       modes: Object.fromEntries(this.#modes),
+      exemptions: Object.fromEntries(this.#exemptions),
       failures,
     });
   }
 
+  #printCounts<Name>(heading: string, counts: Counts<Name>, textOf: (name: Name) => string): void {
+    this.#print(`\n     times    runs  ${heading}`);
+    for (const [name, { times, runs }] of counts)
+      this.#print(`${String(times).padStart(10)}${String(runs).padStart(8)}  ${textOf(name)}`);
+  }
+
   printSummary(): void {
-    this.#print('\n     times    runs  mode');
-    for (const [mode, { times, runs }] of this.#modes)
-      this.#print(`${String(times).padStart(10)}${String(runs).padStart(8)}  ${mode}`);
+    this.#printCounts('mode', this.#modes, (mode) => mode);
+    this.#printCounts('exemption', this.#exemptions, (name) => exemptions[name]);
     this.#print(`\n${this.runs} ${this.runs === 1 ? 'run' : 'runs'}, ${this.#revisions} revisions`);
     this.#print(this.failures.length === 0 ? 'VALID' : 'INVALID');
   }

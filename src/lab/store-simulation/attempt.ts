@@ -8,17 +8,23 @@ import { asRoot } from './workload.ts';
 /** Some calls at a member. Resolves to whether they have succeeded. */
 export type Attempt = (root: Client) => Promise<boolean>;
 
+/** Null if the member takes no calls. */
+export function rootAt(scene: Scene, { life }: Machine, what: string): Client | null {
+  if (!life?.offer || !life.isReady) return null;
+  const connection = new Connection(life, life.offer, 1e9);
+  const caller = scene.plan.hasUsers ? asRoot : null;
+  return connection.isOpen ? new Client(scene, connection, caller, what) : null;
+}
+
 /** False if the member takes no calls. */
 export async function attemptAt(
   scene: Scene,
-  { life }: Machine,
+  machine: Machine,
   what: string,
   attempt: Attempt,
 ): Promise<boolean> {
-  if (!life?.offer || !life.isReady) return false;
-  const connection = new Connection(life, life.offer, 1e9);
-  const caller = scene.plan.hasUsers ? asRoot : null;
-  const isDone = connection.isOpen && (await attempt(new Client(scene, connection, caller, what)));
-  connection.destroy();
+  const root = rootAt(scene, machine, what);
+  const isDone = root !== null && (await attempt(root));
+  root?.connection.destroy();
   return isDone;
 }

@@ -12,7 +12,7 @@ import { watchCreateRequest } from '../../store/api/watch.ts';
 import { everything } from '../../store/mvcc/ordered-map.ts';
 import { commandKinds } from '../../store/server/machine/commands.ts';
 import { EngineVersions } from '../../store/server/state/engine-versions.ts';
-import { type Attempt, attemptAt } from './attempt.ts';
+import { type Attempt, attemptAt, rootAt } from './attempt.ts';
 import type { Scene } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import { Dice } from './dice.ts';
@@ -23,6 +23,7 @@ import { addMember, askStatus, disarm, hasNoAlarm, plainCall } from './other-cal
 import { hasNetwork } from './plan.ts';
 import { Recovery } from './recovery.ts';
 import { clear, clearAndPut, clearWithLeases, keepRelieving } from './relief.ts';
+import { strandWatches } from './stranded-watches.ts';
 import { Trial } from './trial.ts';
 import { WatchStream } from './watch-stream.ts';
 import { allKeys as all, type Workload } from './workload.ts';
@@ -80,6 +81,7 @@ export class Audit {
     for (const machine of this.#cluster.machines) machine.kill(this.#dice.chance(0.5));
     this.#cluster.heal();
     await this.#checkMembers();
+    if (plan.strandsWatches) await this.#strandWatches();
     if (plan.passingFaults.length > 0) await this.#tryPassingFaults();
     if (plan.capacities === null) await this.#spoilCounts();
     else await this.#takeLastByte();
@@ -187,6 +189,7 @@ export class Audit {
   async #watchMajority(): Promise<void> {
     const { world } = this.#scene;
     const { machines } = this.#cluster;
+    world.excuse('damagedMajority');
     for (let round = 0; round < 20; round++) {
       if (round === 10)
         for (const machine of machines) this.#cluster.interrupt(machine, this.#dice);
@@ -222,27 +225,29 @@ export class Audit {
           );
         if (answer) hashes.set(revision, answer.hash);
         const history = watchCreateRequest.create({ ...all, startRevision: earlier, prevKv: true });
-        return await this.#catchesUp(new WatchStream(root, [history]));
+        return await new WatchStream(root, [history]).catchUp();
       });
     }
   }
 
-  /** Resolves to true when the stream has all events, or has ended. */
-  #catchesUp(stream: WatchStream): Promise<true> {
-    const { world, ledger } = this.#scene;
-    return new Promise((resolve) => {
-      const look = (): void => {
-        stream.askProgress();
-        if (stream.hasAllUntil(ledger.model.state.revision)) resolve(true);
-        else world.clock.after(20, look);
-      };
-      look();
+  async #strandWatches(): Promise<void> {
+    const { machines, leader } = this.#cluster;
+    const follower = machines.find((machine) => machine !== leader);
+    if (!leader || !follower) return;
+    const what = 'the stranding of watches';
+    await this.#at(leader, what, async (writer) => {
+      const stalled = rootAt(this.#scene, follower, what);
+      const reader = rootAt(this.#scene, follower, what);
+      if (stalled && reader)
+        await strandWatches([stalled, reader, writer], () => this.#cluster.cutOff(follower));
+      for (const client of [stalled, reader]) client?.connection.destroy();
+      return true;
     });
   }
 
   async #checkWatches(streams: readonly WatchStream[]): Promise<void> {
     const open = new Set(streams);
-    for (const stream of streams) void this.#catchesUp(stream).then(() => open.delete(stream));
+    for (const stream of streams) void stream.catchUp().then(() => open.delete(stream));
     await this.#demand(
       () => open.size === 0,
       () => `the watches of ${[...open][0]?.client.name} do not catch up`,
@@ -375,7 +380,7 @@ export class Audit {
     );
     machine.health.noteOtherKeys();
     // A damaged leader hands over.
-    this.#cluster.troubleAll();
+    this.#cluster.troubles.begin(machine.name);
     const pair = {
       key: 'n1',
       value: 'damaged',
@@ -393,8 +398,10 @@ export class Audit {
     else world.break('no intact member is blamed', `${[...ledger.blamed]}, for ${machine.name}`);
     if (this.#scene.plan.victims === 'none') return;
     // A member that was added and has never started keeps the level too low for this healing.
-    if (!member.supports(commandKinds.renewal) && !machines.includes(spare))
+    if (!member.supports(commandKinds.renewal) && !machines.includes(spare)) {
+      world.excuse('absentMember');
       this.#cluster.startSpare();
+    }
     await this.#awaitHealing();
     await this.#checkMembers();
     world.reach('a member with other keys heals');

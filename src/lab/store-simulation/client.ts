@@ -144,9 +144,12 @@ export class Client {
   }
 
   #isUnknown(text: string, { code, message }: CallError): boolean {
-    if (code === codes.internal && !this.connection.life.isTroubled())
-      this.scene.world.break('no call has an internal error', `${text}: ${message}`);
-    return code === codes.unavailable || code === codes.internal;
+    const { world } = this.scene;
+    if (code === codes.unavailable) return world.excuse('unavailable');
+    if (code !== codes.internal) return false;
+    if (this.connection.life.isTroubled()) return world.excuse('troubled');
+    world.break('no call has an internal error', `${text}: ${message}`);
+    return true;
   }
 
   read<Response extends Answer>(read: Read<Response>): Promise<Reply<Response>> {
@@ -168,10 +171,14 @@ export class Client {
   }
 
   write<Response extends Answer>(write: Write<Response>): Promise<Reply<Response>> {
-    const { ledger, plan } = this.scene;
+    const { world, ledger, plan } = this.scene;
+    const { life, offer } = this.connection;
     const tag = ledger.expect(write, this.caller?.user ?? null);
     // A member takes puts while it measures its size.
-    const isMeasured = !plan.steps.some(({ kind }) => kind === 'forgetSize');
+    const { measurements } = life.counts;
+    const wasMeasured = offer.member.machine.keyspace.sizes.isMeasured;
+    const isExcused = (): boolean =>
+      (!wasMeasured || life.counts.measurements > measurements) && world.excuse('unmeasured');
     const judge = (ended: Ended<Response>): void => {
       const { reply, local } = ended;
       const name = write.name ?? `write ${tag}`;
@@ -182,7 +189,7 @@ export class Client {
         (reply.error !== undefined || reply.answer.header?.revision === state.revision);
       if (logged.some(isRight)) {
         const hadRoom = local.some((state) => sizeOf(state) <= plan.quotaBytes);
-        if (write.takesSpace && reply.answer && isMeasured && !hadRoom)
+        if (write.takesSpace && reply.answer && !hadRoom && !isExcused())
           this.#wrong(write, reply, 'the quota was used up');
         if (reply.answer && write.faults?.length)
           this.#wrong(write, reply, `it is ${write.faults}`);
@@ -226,7 +233,7 @@ export class Client {
       return operation.request.length + 30 > plan.maxRequestBytes;
     if (error.code === codes.resourceExhausted) {
       world.reach('a request is refused for memory');
-      return true;
+      return world.excuse('overloaded');
     }
     if (this.#isRefusedForUser(operation, error, local)) {
       world.reach('a request is refused for its user');

@@ -46,7 +46,8 @@ export class Cluster {
       onSent: (sent) => {
         const { address } = sent.connection;
         this.#sentBytes.set(address, this.bytesTo({ address }) + sent.message.length);
-        copies?.follow(sent);
+        const receiver = this.machines.find(({ name }) => name === nameAt(address));
+        copies?.follow(sent, receiver?.ignoredMessages ?? 0);
       },
       onPacketLost: () => world.reach('a packet is lost'),
     });
@@ -98,14 +99,6 @@ export class Cluster {
     );
     const lacking = others.filter(({ isVoter, health }) => isVoter && !health.isWhole);
     return victims === 'none' || 2 * (lacking.length + 1) < founders;
-  }
-
-  /** Allows elections, and returns a function that ends this. */
-  troubleAll(): () => void {
-    const ends = this.machines.map(({ name }) => this.troubles.begin(name));
-    return () => {
-      for (const end of ends) end();
-    };
   }
 
   #later(ms: number, action: () => void): void {

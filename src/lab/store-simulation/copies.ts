@@ -11,33 +11,37 @@ const largeBytes = 10_000;
 
 export class Copies {
   readonly #world: World;
-  /** The names of the large parts that each connection has carried, and how many messages had found no space then. */
+  /** The names of the large parts that each connection has carried, and how many messages its receiver had ignored then. */
   readonly #carried = new WeakMap<object, Map<string, number>>();
-  /** A command that was refused must be forwarded again. */
-  #refusals = 0;
+  /** The forwarded commands that were refused, and have not been sent since. */
+  readonly #refused = new Set<string>();
 
   constructor(world: World) {
     this.#world = world;
   }
 
-  follow({ connection, from, to, message }: Sent): void {
+  /** @param ignored how many messages the receiver had no room for */
+  follow({ connection, from, to, message }: Sent, ignored: number): void {
     const packet = decodePacket(message);
     // A relayed message may be lost on a later connection.
     if (packet.kind === 'survey' || (packet.kind === 'relayed' && packet.path.length > 0)) return;
-    const { type, outcome } = packet.payload;
-    if (type === 'forwardResponse' && (outcome as Fields)['kind'] === 'refused') this.#refusals++;
+    const { type, outcome, id } = packet.payload;
+    if (type === 'forwardResponse' && (outcome as Fields)['kind'] === 'refused')
+      this.#refused.add(`forwarded command ${id} of ${to}`);
     // A new detour drops long messages. The short ones behind them are refused, and sent again.
-    if (packet.kind === 'relayed' && message.length <= longBytes) return;
+    const isShortDetour = packet.kind === 'relayed' && message.length <= longBytes;
     const origin = packet.kind === 'relayed' ? packet.origin : from;
     const carried = this.#carried.get(connection) ?? new Map<string, number>();
     this.#carried.set(connection, carried);
-    // A member ignores what it has no room for, so that must be sent again.
-    const ignored = this.#world.reached.get('a message finds no space') ?? 0;
-    for (const part of largePartsOf(packet.payload, this.#refusals)) {
+    for (const part of largePartsOf(packet.payload)) {
       const name = `${part} of ${origin}`;
-      if (carried.get(name) === ignored)
-        this.#world.break('nothing large is sent twice', `${from} sends ${name} to ${to} again`);
-      carried.set(name, ignored);
+      const ignoredBefore = carried.get(name);
+      if (!isShortDetour) carried.set(name, ignored);
+      if (ignoredBefore === undefined) continue;
+      if (isShortDetour) this.#world.excuse('shortDetour');
+      else if (this.#refused.delete(name)) this.#world.excuse('refusedCommand');
+      else if (ignored > ignoredBefore) this.#world.excuse('ignoredMessage');
+      else this.#world.break('nothing large is sent twice', `${from} sends ${name} to ${to} again`);
     }
   }
 }
@@ -45,7 +49,7 @@ export class Copies {
 const lengthOf = (bytes: unknown): number => (bytes instanceof Uint8Array ? bytes.length : 0);
 
 /** The names of the large entries, blocks of a snapshot, or command in a message. */
-function largePartsOf(fields: Fields, refusals: number): string[] {
+function largePartsOf(fields: Fields): string[] {
   const { type, term, entries, snapshot, offset, data, id, command } = fields;
   switch (type) {
     case 'appendRequest':
@@ -63,9 +67,7 @@ function largePartsOf(fields: Fields, refusals: number): string[] {
       );
     }
     case 'forwardRequest':
-      return lengthOf(command) >= largeBytes
-        ? [`forwarded command ${id}, after ${refusals} refusals,`]
-        : [];
+      return lengthOf(command) >= largeBytes ? [`forwarded command ${id}`] : [];
     default:
       return [];
   }

@@ -54,7 +54,9 @@ export class Corruption {
       if (isStopped) this.#cluster.interrupt(machine, dice);
       // A member that has lost several JSON files, or one before it has joined, needs a person. An only member without
       // cluster.json looks like one of 0.2.0, and gets a new identity.
-      const done = harm(volume, dice, !health.isWhole || this.#cluster.machines.length === 1);
+      const sparesJson = !health.isWhole || this.#cluster.machines.length === 1;
+      if (sparesJson) world.excuse('sparedJson');
+      const done = harm(volume, dice, sparesJson);
       if (done === null) continue;
       if (machine === this.#cluster.leader && !isStopped) world.reach('a leader is damaged');
       if (!health.isWhole && !health.isHarmed) world.reach('a member is damaged while it joins');

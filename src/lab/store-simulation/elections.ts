@@ -38,10 +38,9 @@ export class Elections {
     const { voters = [], outgoing = [] } =
       leader.life?.offer?.member.replica.status().membership ?? {};
     const fewestVoters = Math.min(voters.length, outgoing.length || voters.length);
-    const troubled = machines.filter(({ name }) => this.#troubles.has(name));
-    // A leader with a full disk hands over.
-    if (leader.lackingMs !== null) return;
-    if (troubled.includes(leader) || 2 * troubled.length >= fewestVoters) return;
+    const troubled = machines.filter(({ name, isVoter }) => isVoter && this.#troubles.has(name));
+    if (this.#troubles.has(leader.name) || 2 * troubled.length >= fewestVoters) return;
+    if (leader.lackingMs !== null) return void this.#world.excuse('fullLeader');
     const detail = `${first.name} begins term ${term}, although ${leader.name} and a quorum have no fault`;
     this.#world.break('no needless election', detail);
   }

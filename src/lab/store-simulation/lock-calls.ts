@@ -237,7 +237,7 @@ export class LockCalls {
         );
         if (!isLost && !isError(error, 'leaseNotFound')) return false;
         // Only the member knows a lease that it has granted.
-        if (lease === 0n) return true;
+        if (lease === 0n) return world.excuse('ownLease');
         return isLost
           ? this.#wasDeleted(own, ended.since)
           : ended.since.some(({ leases }) => !leases.has(lease));
@@ -271,7 +271,8 @@ export class LockCalls {
     const text = `${call.method} ${show(fields)}`;
     const operation = { ...call, text, isPermitted, takesSpace: true, deletes: true };
     const { answer } = await client.call(operation, (ended) => {
-      if (client.isRefusedEarly(operation, ended) || isOvertaken(ended) || isRight(ended)) return;
+      if (client.isRefusedEarly(operation, ended) || isRight(ended)) return;
+      if (isOvertaken(ended)) return void this.#scene.world.excuse('overtaken');
       this.#scene.world.break(
         rule,
         `${client.name} has called ${text}, and was told ${ended.reply.error?.message ?? show(ended.reply.answer)}`,

@@ -57,8 +57,8 @@ export interface Life {
   readonly closers: Set<() => void>;
   /** Whether an error of its disks, or its end, explains a failure. */
   readonly isTroubled: () => boolean;
-  /** How often it has installed a snapshot, and has ended a watch for a revision that is too large. */
-  readonly counts: { snapshots: number; largeRevisions: number };
+  /** How often it has installed a snapshot, ended a watch for a revision that is too large, and measured its size. */
+  readonly counts: { snapshots: number; largeRevisions: number; measurements: number };
 }
 
 export const peerUrlOf = (name: string): string => `http://${name}:2380`;
@@ -83,6 +83,8 @@ export class Machine {
   isBusy = true;
   /** Whether it must not start. */
   isHeld = false;
+  /** How many messages it had no room for. */
+  ignoredMessages = 0;
   /** A member has a trouble until it has joined its cluster. */
   #endTrouble: () => void;
 
@@ -136,6 +138,8 @@ export class Machine {
         ...thresholds,
         onMode: (mode) => {
           if (mode === 'a revision is too large for a watch') life.counts.largeRevisions++;
+          if (mode === 'the size is measured') life.counts.measurements++;
+          if (mode === 'a message finds no space') this.ignoredMessages++;
           if (mode === 'a scrub finds all files intact') this.health.noteScrub();
           world.reach(mode);
         },
@@ -151,7 +155,7 @@ export class Machine {
         life.isStopping ||
         this.volume.hasFailedWrite ||
         this.volume.hasFailedRead,
-      counts: { snapshots: 0, largeRevisions: 0 },
+      counts: { snapshots: 0, largeRevisions: 0, measurements: 0 },
     };
     this.life = life;
     this.#run(life).then(
@@ -259,8 +263,9 @@ export class Machine {
   #noteLine(life: Life, ...[level, message, fields]: Parameters<Log>): void {
     const { name, world } = this.#options;
     if (this.life !== life) return;
-    const isFailure = /has failed|cannot be read|malformed/.test(message) && !life.isTroubled();
-    if (isFailure)
+    const isFailure = /has failed|cannot be read|malformed/.test(message);
+    if (isFailure && life.isTroubled()) world.excuse('troubled');
+    else if (isFailure)
       world.break('no task of a member fails', `${name}: ${message}: ${JSON.stringify(fields)}`);
     if (message === 'this member has replaced its previous incarnation')
       world.reach('a member replaces its previous incarnation');
@@ -284,6 +289,7 @@ export class Machine {
   #startAfresh(life: Life): void {
     if (this.life !== life) return;
     this.#options.world.tell(`a person moves the directory of ${this.name} away`);
+    this.#options.world.excuse('unknownDirectory');
     this.wipe();
     this.start();
   }
@@ -309,9 +315,8 @@ export class Machine {
     const { name, world } = this.#options;
     world.tell(`  ${name} fails: ${failure}`);
     if (/ is damaged/.test(failure)) this.health.noteReport(failure);
-    else if (this.volume.hasFailedWrite) world.reach('a failing disk ends a member');
-    else if (life.running === null && this.volume.hasFailedRead)
-      world.reach('a failed read ends a start');
+    else if (this.volume.hasFailedWrite) world.excuse('failedWrite');
+    else if (life.running === null && this.volume.hasFailedRead) world.excuse('failedRead');
     else world.break('only a failed write ends a running member', `${name}: ${failure}`);
   }
 

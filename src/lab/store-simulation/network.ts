@@ -76,9 +76,9 @@ export const transferMs = (network: Network, bytes: number): number =>
 /** A lost packet, or the first large value on a thin link, can make a survey choose a detour. */
 const mayBeAvoided = ({ loss, bitsPerSecond }: Link): boolean => loss > 0 || bitsPerSecond <= 4e6;
 
-/** A new detour carries no long message for this long. */
-export const detourMs = (network: Network): number =>
-  worst(network, (link) => (mayBeAvoided(link) ? patiencesToConnect * slowPatienceMs : 0));
+/** A new detour around a link carries no long message for this long. */
+export const detourMs = ({ links }: Network, name: string): number =>
+  mayBeAvoided(links.get(name) ?? perfectLink) ? patiencesToConnect * slowPatienceMs : 0;
 
 /**
  * The limit for the first write after a leader is lost. etcd waits for up to twice its election timeout. Without the flag,

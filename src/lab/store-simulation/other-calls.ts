@@ -19,12 +19,13 @@ export async function askStatus(client: Client): Promise<api.StatusResponse | un
   const operation = plainCall('Maintenance/Status', new Uint8Array(0), api.statusResponse);
   const { machine } = client.connection.offer.member;
   const { answer } = await client.call(operation, ({ reply: { answer }, local, hasWaited }) => {
-    // In the middle of a long command, a part of its puts counts already.
-    if (answer === undefined || hasWaited || machine.keyspace.isChanging) return;
-    if (machine.keyspace.deferred.isPostponed) return;
+    if (answer === undefined) return;
     const states = local.filter(({ revision }) => revision === answer.header?.revision);
     const sizes = states.map((state: State) => Math.max(1, sizeOf(state)));
     if (sizes.includes(answer.dbSize)) return;
+    // In the middle of a long command, a part of its puts counts already.
+    if (hasWaited || machine.keyspace.isChanging || machine.keyspace.deferred.isPostponed)
+      return void client.scene.world.excuse('unmeasured');
     const detail = `${client.name} has ${answer.dbSize} bytes at revision ${answer.header?.revision}, and the model has ${sizes.join(' or ')}`;
     client.scene.world.break('the size is that of the model', detail);
   });

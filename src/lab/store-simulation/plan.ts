@@ -106,6 +106,8 @@ export interface Plan {
   /** The time between the starts of the founders is at most this. */
   readonly spreadMs: number;
   readonly steps: readonly Step[];
+  /** Whether the audit lets a follower with a stalled watch miss a compaction. */
+  readonly strandsWatches: boolean;
   /** They come one at a time, after the steps. */
   readonly passingFaults: readonly PassingFault[];
 }
@@ -218,6 +220,7 @@ export function drawPlan(seed: number): Plan {
       hasSmallDisks || quotaBytes < 2 ** 31
         ? []
         : dice.some(dice.one([0, 1, 1, 2]), () => drawPassingFault(dice)),
+    strandsWatches: founders >= 3 && !isSlow && dice.chance(0.25),
   };
 }
 

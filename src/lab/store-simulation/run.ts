@@ -11,6 +11,7 @@
  *     trial.ts, steady-clients.ts             demand progress on the drawn links
  *     passing-faults.ts, recovery.ts          faults that end by themselves, and must leave nothing
  *     elections.ts, copies.ts                 find needless elections, and large things that are sent twice
+ *     exemptions.ts                           what the judges let pass
  */
 
 import { newFormsLevel } from '../../store/server/config/version.ts';
@@ -20,6 +21,7 @@ import type { Scene } from './client.ts';
 import { Cluster } from './cluster.ts';
 import { Corruption } from './corruption.ts';
 import { Dice } from './dice.ts';
+import type { Exemption } from './exemptions.ts';
 import { Ledger } from './ledger.ts';
 import type { Machine } from './machine.ts';
 import { aftermathMs, describe } from './network.ts';
@@ -35,6 +37,8 @@ export interface StoreResult {
   readonly story: readonly string[];
   /** How often each mode was reached. */
   readonly reached: ReadonlyMap<Reached, number>;
+  /** How often each exemption was used. */
+  readonly excused: ReadonlyMap<Exemption, number>;
   readonly revisions: number;
 }
 
@@ -55,8 +59,8 @@ export async function simulatePlan(plan: Plan): Promise<Omit<StoreResult, 'seed'
   } finally {
     process.off('unhandledRejection', onRejection);
   }
-  const { violation, story, reached } = world;
-  return { violation, story, reached, revisions: ledger.model.state.revision };
+  const { violation, story, reached, excused } = world;
+  return { violation, story, reached, excused, revisions: ledger.model.state.revision };
 }
 
 async function run(scene: Scene): Promise<void> {

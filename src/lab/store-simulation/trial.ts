@@ -15,6 +15,7 @@ import {
   answerMs,
   detourMs,
   failoverMs,
+  linkName,
   type Network,
   transferMs,
 } from './network.ts';
@@ -95,14 +96,17 @@ export class Trial {
 
   /** A follower is down while clients put large values, and then catches up. */
   async #missValues(): Promise<void> {
-    const { ledger, plan } = this.#scene;
+    const { world, ledger, plan } = this.#scene;
     const { machines, leader } = this.#cluster;
     const follower = this.#dice.one(machines.filter((machine) => machine !== leader));
     const others = machines.filter((machine) => machine !== follower);
     const hadBytes = ledger.loggedBytes;
     follower.kill(false);
     // A value goes to the leader, and from there to the followers.
-    const loadMs = 2 * transferMs(this.#network, plan.largeValueBytes) + detourMs(this.#network);
+    const links = others.map(({ name }) => linkName(name, leader?.name ?? name));
+    const aroundMs = Math.max(...links.map((link) => detourMs(this.#network, link)));
+    if (aroundMs > 0) world.excuse('newDetour');
+    const loadMs = 2 * transferMs(this.#network, plan.largeValueBytes) + aroundMs;
     // A small put may wait for one value, and then share its batch with the next.
     await this.#withClients(others, 2 * loadMs, async (clients) => {
       for (let count = 0; count < missedValues; count++) {

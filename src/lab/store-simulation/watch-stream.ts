@@ -62,7 +62,7 @@ export class WatchStream {
   }
 
   /** Whether each watch is known to have all events up to a revision. */
-  hasAllUntil(revision: number): boolean {
+  #hasAllUntil(revision: number): boolean {
     const watches = [...this.#watches.values()];
     // A member says nothing of progress while one watch of the stream begins in the future.
     if (!this.isOpen || watches.some(({ from }) => from > revision + 1)) return true;
@@ -73,6 +73,16 @@ export class WatchStream {
   hasSeen(revision: number): boolean {
     const isThere = ({ seen }: Watch): boolean => (seen.at(-1)?.revision ?? 0) >= revision;
     return this.#asked.length === 0 && [...this.#watches.values()].every(isThere);
+  }
+
+  /** Resolves to true when the stream has all events, or has ended. */
+  async catchUp(): Promise<true> {
+    const { world, ledger } = this.client.scene;
+    for (;;) {
+      this.askProgress();
+      if (this.#hasAllUntil(ledger.model.state.revision)) return true;
+      await world.sleep(20);
+    }
   }
 
   askProgress(): void {
@@ -182,15 +192,15 @@ export class WatchStream {
     world.tell(`  the watch ${name} ends as compacted at ${compactRevision}`);
     const last = ledger.model.timeline.revisions.get(compactRevision - 1) ?? [];
     if (life.counts.largeRevisions > atFirst.largeRevisions && within(last, request).length > 0)
-      return;
+      return void world.excuse('largeRevision');
     const isCompacted =
       from < compactRevision && compactRevision <= ledger.model.state.compactRevision;
+    if (isCompacted && from < atFirst.compactRevision) return;
     const isLost =
-      from < atFirst.compactRevision ||
       life.counts.snapshots > 0 ||
       life.clock.now() - atFirst.ms >= keptHistoryMs ||
       offer.member.machine.keyspace.sizes.writtenBytes - atFirst.writtenBytes > revisionBytes;
-    if (isCompacted && isLost) return;
+    if (isCompacted && isLost) return void world.excuse('lostHistory');
     const detail = `the watch ${name} from revision ${from} ends as compacted at ${compactRevision}`;
     world.break('a watch that keeps up is not cancelled', detail);
   }

@@ -267,7 +267,7 @@ export class Workload {
     const targetID = dice.one(this.#cluster.machines).life?.offer?.member.id ?? 0n;
     const request = api.moveLeaderRequest.encode({ targetID });
     const call = root.call(plainCall('Maintenance/MoveLeader', request, headerResponse));
-    return call.finally(this.#cluster.troubleAll());
+    return call.finally(this.#cluster.troubles.begin(root.connection.life.name));
   }
 
   async #addMember({ dice, root }: Means): Promise<void> {

@@ -3,14 +3,13 @@
 import { escapeControls } from '../../common/escape-controls.ts';
 import { type Mode, modes } from '../../store/tuning/modes.ts';
 import { VirtualClock } from '../testbed/virtual-clock.ts';
+import type { Exemption } from './exemptions.ts';
 
 /** What the simulator sees happen from outside. */
 const sights = [
   'a member installs a snapshot',
   'a member is added',
   'a member replaces its previous incarnation',
-  'a failing disk ends a member',
-  'a failed read ends a start',
   'a lease expires',
   'the leader compacts by itself',
   'a write is refused for the quota',
@@ -70,6 +69,8 @@ export class World {
   readonly story: string[] = [];
   /** How often each mode was reached. */
   readonly reached: Map<Reached, number> = new Map();
+  /** How often each exemption was used. */
+  readonly excused: Map<Exemption, number> = new Map();
   /** The first rule that was broken. */
   violation: Violation | null = null;
   /** Whether the steps have ended. */
@@ -114,6 +115,12 @@ export class World {
     if (action === undefined) return;
     this.#lurking.delete(mode);
     this.clock.after(0, action);
+  }
+
+  /** Counts the use of an exemption. */
+  excuse(exemption: Exemption): true {
+    this.excused.set(exemption, (this.excused.get(exemption) ?? 0) + 1);
+    return true;
   }
 
   break(rule: string, detail: string): void {

@@ -1,0 +1,32 @@
+/**
+ * All cases in which a judge lets something pass that it would otherwise object to. Each use is counted by
+ * `World.excuse`. An exemption for a member or a link excuses no other one.
+ */
+
+export const exemptions = {
+  // Answers.
+  unavailable: 'a call ends as UNAVAILABLE, so it may or may not take effect',
+  overloaded: 'a call is refused for memory, or as one of too many',
+  troubled: 'a call or a task fails at a member that stops, or whose disk fails',
+  unmeasured: 'a size or the quota is not exact while its member measures or changes it',
+  overtaken: 'a call of a lock fails because users are enabled meanwhile',
+  ownLease: 'a call of a lock loses a lease that only its member knows',
+  largeRevision: 'a watch ends at a revision that is too large for its member',
+  lostHistory: 'a watch ends because its member keeps its history no longer',
+  // Links.
+  refusedCommand: 'a command is forwarded again after its refusal',
+  shortDetour: 'a short message is sent again on a detour',
+  newDetour: 'a trial allows time for a detour around a thin or lossy link of the leader',
+  // Failing disks and damage.
+  failedWrite: 'a member ends after EIO from a write or a sync',
+  failedRead: 'a start ends after EIO from a read',
+  damagedMajority: 'a cluster with a damaged majority gets no audit',
+  sparedJson: 'damage spares the JSON files of a member that is alone, new or damaged',
+  unknownDirectory: 'a person empties the damaged directory of a new member',
+  absentMember: 'a person starts an added member, because a healing needs a higher level',
+  // Disk space.
+  ignoredMessage: 'a message is sent again to a member that had no room for it',
+  fullLeader: 'a leader with little space causes an election',
+} as const;
+
+export type Exemption = keyof typeof exemptions;

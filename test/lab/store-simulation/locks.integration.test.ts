@@ -2,26 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { drawPlan, hasNetwork, type StepKind } from '../../../src/lab/store-simulation/plan.ts';
-import { simulatePlan } from '../../../src/lab/store-simulation/run.ts';
+import type { StepKind } from '../../../src/lab/store-simulation/plan.ts';
 import { LeaseTimes } from '../../../src/store/server/leases/lease-times.ts';
 import { Locks } from '../../../src/store/server/locks/locks.ts';
 import { type Watch, WatchHub } from '../../../src/store/server/watches/watch-hub.ts';
+import { brokenBy, repeat } from './directed.ts';
 
 /** The first rule that three members break, if all steps are of these kinds. */
-async function brokenBy(...kinds: readonly StepKind[]): Promise<string> {
-  for (let seed = 1; seed <= 100; seed++) {
-    const plan = drawPlan(seed);
-    if (hasNetwork(plan) || plan.founders < 3 || plan.hasUsers) continue;
-    const steps = plan.steps.map((step, at) => ({
-      ...step,
-      kind: kinds[at % kinds.length] ?? step.kind,
-    }));
-    const { violation } = await simulatePlan({ ...plan, steps, passingFaults: [] });
-    if (violation !== null) return `${violation.rule}: ${violation.detail}`;
-  }
-  return 'nothing';
-}
+const brokenWith = (...kinds: readonly StepKind[]): Promise<string> =>
+  brokenBy({ steps: repeat(40, ...kinds) });
 
 const ofLocks = (method: string): RegExp =>
   RegExp(`^locks and elections .* v3\\w+pb.\\w+/${method} `);
@@ -36,7 +25,7 @@ for (const [write, kind, method] of [
     t.mock.method(Locks.prototype, write, async function (this: Locks, ...all: unknown[]) {
       return (await real.apply(this, all)) - 1;
     });
-    assert.match(await brokenBy(kind), ofLocks(method));
+    assert.match(await brokenWith(kind), ofLocks(method));
   });
 }
 
@@ -46,8 +35,8 @@ test('a leader with the revision of another state is found', async (t) => {
     const { kv, revision } = await first.call(this, name);
     return { kv, revision: kv ? kv.modRevision - 1 : revision };
   });
-  assert.match(await brokenBy('lead', 'askLeader'), /^(locks|each header).*Election\/Leader /);
-  assert.match(await brokenBy('lead', 'observe'), /^locks and elections.* Observe /);
+  assert.match(await brokenWith('lead', 'askLeader'), /^(locks|each header).*Election\/Leader /);
+  assert.match(await brokenWith('lead', 'observe'), /^locks and elections.* Observe /);
 });
 
 test('a lock that two clients hold is found', async (t) => {
@@ -65,7 +54,25 @@ test('a lock that two clients hold is found', async (t) => {
     };
   };
   t.mock.method(Locks.prototype, 'win', hasty);
-  assert.match(await brokenBy('lock'), ofLocks('Lock'));
+  assert.match(await brokenWith('lock'), ofLocks('Lock'));
+});
+
+test('a lock that is granted without its key is found', async (t) => {
+  const { win } = Locks.prototype;
+  const careless: typeof win = async function (this: Locks, name, lease, value, signal) {
+    try {
+      return await win.call(this, name, lease, value, signal);
+    } catch (error) {
+      if (!/session is expired/.test(`${error}`)) throw error;
+      // Nobody else holds the lock, so only the missing key makes the answer wrong.
+      const { kv, revision } = await this.first(name);
+      if (kv !== undefined) throw error;
+      const key = `${name}/${BigInt.asUintN(64, lease).toString(16)}`;
+      return { key, lease, revision, enteredAt: revision, wonAt: revision };
+    }
+  };
+  t.mock.method(Locks.prototype, 'win', careless);
+  assert.match(await brokenWith('grant', 'lock', 'lock', 'delete'), ofLocks('Lock'));
 });
 
 test('a waiter that is not woken is found', async (t) => {
@@ -73,7 +80,7 @@ test('a waiter that is not woken is found', async (t) => {
   t.mock.method(WatchHub.prototype, 'add', function (this: WatchHub, watch: Watch) {
     if (!watch.from.includes('/lock/')) add.call(this, watch);
   });
-  assert.match(await brokenBy('lock'), /^the cluster comes to rest: no answer to .*Lock\/Lock/);
+  assert.match(await brokenWith('lock'), /^the cluster comes to rest: no answer to .*Lock\/Lock/);
 });
 
 test("a lease's time with an earlier revision is found", async (t) => {
@@ -82,5 +89,5 @@ test("a lease's time with an earlier revision is found", async (t) => {
     ask.call(this, isRenewal, id, (time) => answer({ ...time, revision: time.revision - 1 }), fail);
   };
   t.mock.method(LeaseTimes.prototype, 'ask', behind);
-  assert.match(await brokenBy('inspect'), /^(leases are those|each header is true).* Lease\//);
+  assert.match(await brokenWith('inspect'), /^(leases are those|each header is true).* Lease\//);
 });

@@ -5,43 +5,31 @@ import { type TestContext, test } from 'node:test';
 import { Connection } from '../../../src/lab/simulation/host-connection.ts';
 import { type Link, perfectLink, Wire } from '../../../src/lab/simulation/wire.ts';
 import { Copies } from '../../../src/lab/store-simulation/copies.ts';
-import { drawPlan, type Plan } from '../../../src/lab/store-simulation/plan.ts';
+import { drawPlan } from '../../../src/lab/store-simulation/plan.ts';
 import { reduce } from '../../../src/lab/store-simulation/reduce.ts';
 import { simulatePlan, simulateStore } from '../../../src/lab/store-simulation/run.ts';
 import { SteadyClients } from '../../../src/lab/store-simulation/steady-clients.ts';
 import { RelayingTransport } from '../../../src/replica/index.ts';
 import { LeaseClock } from '../../../src/store/server/leases/lease-clock.ts';
 import { integrationTest } from '../../tiers.ts';
+import { brokenBy, type Direction, directedPlan } from './directed.ts';
 
 /** Three members without faults, whose links are alike. */
-function planWith(link: Partial<Link>, largeValueBytes = 30_000): Plan {
+function planWith(link: Partial<Link>, largeValueBytes = 30_000): Direction {
   const whole = { roundTripMs: 0, bitsPerSecond: 1e8, loss: 0, ...link };
   const links = new Map(['n1-n2', 'n1-n3', 'n2-n3'].map((name) => [name, whole]));
   return {
-    ...drawPlan(1),
-    founders: 3,
-    thresholds: Array(4).fill({ segmentBytes: 100_000, memtableBytes: 60_000 }),
-    flags: ['--strict-reconfig-check=false'],
-    quotaBytes: 2 ** 31,
-    comparesHashes: false,
-    hasUsers: false,
+    thresholds: { segmentBytes: 100_000, memtableBytes: 60_000 },
     network: { links, electionMs: 0 },
     largeValueBytes,
-    steps: [],
-    passingFaults: [],
   };
-}
-
-async function brokenBy(plan: Plan): Promise<string> {
-  const { violation } = await simulatePlan(plan);
-  return `${violation?.rule}: ${violation?.detail}`;
 }
 
 integrationTest(
   'the store passes the trial at 600 ms of round trip, 1 Mbit/s and 2 % of lost packets',
   async () => {
     const plan = planWith({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 }, 300_000);
-    const { violation, story, reached } = await simulatePlan(plan);
+    const { violation, story, reached } = await simulatePlan(directedPlan(plan));
     assert.equal(violation, null);
     assert.match(story[0] ?? '', /n1-n2, n1-n3, n2-n3: 600 ms of round trip, 1 Mbit\/s, 2 % lost/);
     assert.ok(reached.has('a packet is lost') && reached.has('a leader is replaced in time'));

@@ -8,45 +8,29 @@ import {
   faults,
   type PassingFault,
 } from '../../../src/lab/store-simulation/passing-faults.ts';
-import { drawPlan } from '../../../src/lab/store-simulation/plan.ts';
-import { simulatePlan } from '../../../src/lab/store-simulation/run.ts';
 import { Troubles } from '../../../src/lab/store-simulation/troubles.ts';
 import { Health } from '../../../src/store/server/health/health.ts';
 import { LogDisk } from '../../../src/store/server/health/log-disk.ts';
 import { Problems } from '../../../src/store/server/log/problems.ts';
 import { isDeep } from '../../tiers.ts';
+import { brokenBy, repeat } from './directed.ts';
 
 /** The first rule that three members with some keys break, in several timings. */
-async function brokenBy(fault: PassingFault, timings = isDeep ? 10 : 1): Promise<string | null> {
-  const plan = drawPlan(1);
-  for (let seed = 1; seed <= timings; seed++) {
-    const { violation } = await simulatePlan({
-      ...plan,
-      seed,
-      founders: 3,
-      thresholds: Array(4).fill({
-        segmentBytes: 20_000,
-        memtableBytes: 4000,
-        reserveBytes: 40_000,
-        cacheBytes: 0,
-      }),
-      flags: ['--rejoin', '--snapshot-count=30'],
-      quotaBytes: 2 ** 31,
-      comparesHashes: false,
-      hasUsers: false,
-      steps: plan.steps.slice(0, 5).map((step) => ({ ...step, kind: 'fill' })),
-      passingFaults: [fault],
-    });
-    if (violation !== null) return `${violation.rule}: ${violation.detail}, in timing ${seed}`;
-  }
-  return null;
+function brokenWith(fault: PassingFault, timings = isDeep ? 10 : 1): Promise<string> {
+  const direction = {
+    thresholds: { memtableBytes: 4000, cacheBytes: 0 },
+    flags: ['--rejoin', '--snapshot-count=30'],
+    steps: repeat(5, 'fill'),
+    passingFaults: [fault],
+  };
+  return brokenBy(direction, timings);
 }
 
 for (const kind of Object.keys(faults) as FaultKind[])
   for (const target of ['leader', 'follower', 'learner', 'all'] as const)
     test(`the cluster gets through ${kind}, also at a start: ${target}`, async () => {
       for (const restarts of [false, true])
-        assert.equal(await brokenBy({ kind, target, restarts }), null);
+        assert.equal(await brokenWith({ kind, target, restarts }), 'nothing');
     });
 
 const kind = 'a rolling replacement';
@@ -55,13 +39,13 @@ for (const keepsDisks of [true, false])
   for (const keepsAddresses of [true, false])
     test(`all members are replaced, with ${keepsDisks ? 'their' : 'empty'} disks and ${keepsAddresses ? 'their' : 'new'} addresses`, async () => {
       for (const isGraceful of [true, false])
-        assert.equal(await brokenBy({ kind, isGraceful, keepsDisks, keepsAddresses }), null);
+        assert.equal(await brokenWith({ kind, isGraceful, keepsDisks, keepsAddresses }), 'nothing');
     });
 
 test('a member that is ready before it votes is found', async (t) => {
   t.mock.method(Health.prototype, 'whenReady', async () => {});
   const fault = { kind, isGraceful: true, keepsDisks: false, keepsAddresses: true } as const;
-  assert.match(`${await brokenBy(fault, 30)}`, /^a rolling replacement keeps the majority/);
+  assert.match(await brokenWith(fault, 30), /^a rolling replacement keeps the majority/);
 });
 
 test('a condition that outlives its fault is found', async (t) => {
@@ -71,7 +55,7 @@ test('a condition that outlives its fault is found', async (t) => {
   };
   t.mock.method(Problems.prototype, 'set', neverEnding);
   const fault = { kind: 'a frozen disk', target: 'follower', restarts: false } as const;
-  assert.match(`${await brokenBy(fault, 30)}`, /^a fault that has passed leaves nothing: .* slow/);
+  assert.match(await brokenWith(fault, 30), /^a fault that has passed leaves nothing: .* slow/);
 });
 
 test('a leader that hands over to an equally slow member is found', async (t) => {
@@ -80,7 +64,7 @@ test('a leader that hands over to an equally slow member is found', async (t) =>
     this.isBehindMajority = this.slowness !== null;
   });
   const fault = { kind: 'a slow disk', target: 'all', restarts: false } as const;
-  assert.match(`${await brokenBy(fault, 30)}`, /^a shared fault causes no series of elections/);
+  assert.match(await brokenWith(fault, 30), /^a shared fault causes no series of elections/);
 });
 
 test('a fault of a learner that stops the voters is found', async (t) => {
@@ -90,5 +74,5 @@ test('a fault of a learner that stops the voters is found', async (t) => {
     return () => {};
   });
   const fault = { kind: 'a frozen disk', target: 'learner', restarts: false } as const;
-  assert.match(`${await brokenBy(fault, 30)}`, /^a minority never stops the others/);
+  assert.match(await brokenWith(fault, 30), /^a minority never stops the others/);
 });

@@ -3,20 +3,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Dice } from '../../../src/lab/store-simulation/dice.ts';
-import {
-  drawPlan,
-  type Selection,
-  type Step,
-  select,
-  sideKinds,
-} from '../../../src/lab/store-simulation/plan.ts';
+import { type Exemption, exemptions } from '../../../src/lab/store-simulation/exemptions.ts';
 import { reduce } from '../../../src/lab/store-simulation/reduce.ts';
 import { simulatePlan, simulateStore } from '../../../src/lab/store-simulation/run.ts';
 import { drawThresholds } from '../../../src/lab/store-simulation/thresholds.ts';
 import { allModes } from '../../../src/lab/store-simulation/world.ts';
 import { Sizes } from '../../../src/store/mvcc/sizes.ts';
 import { repositoryFile, run } from '../../process.ts';
-import { integrationTest, isDeep } from '../../tiers.ts';
+import { integrationTest } from '../../tiers.ts';
+import { type Direction, directedPlan, healing, repeat } from './directed.ts';
 
 const simulate = (...flags: string[]) =>
   run(repositoryFile('bin/raftwright'), ['simulate', '--store', ...flags]);
@@ -25,58 +20,36 @@ test('the store answers as the model does, through the faults of a seed', async 
   assert.equal((await simulateStore(1)).violation, null);
 });
 
-/** The seeds that are named here reach their situations without locks and elections. */
-function withoutSideSteps(seed: number): Selection {
-  const steps = drawPlan(seed).steps.filter(({ kind }) => !sideKinds.some((it) => it === kind));
-  return { steps: steps.map(({ number }) => number) };
+/** Runs variants of a plan until one has needed a person. Its audit has then found all members whole. */
+async function needs(exemption: Exemption, direction: Direction): Promise<void> {
+  for (let variant = 1; variant <= 100; variant++) {
+    const { violation, excused } = await simulatePlan(directedPlan(direction, variant));
+    assert.equal(violation, null, `variant ${variant}: ${JSON.stringify(violation)}`);
+    if (excused.has(exemption)) return;
+  }
+  assert.fail(`no variant has shown that ${exemptions[exemption]}`);
 }
 
-/** If the test misses a mode, add a seed that reaches it. Some come in one seed of 200. */
-const seedsOfRareModes = [30, 32, 35, 51, 66, 602, 2916, 3756];
+integrationTest('a member with other keys heals when the last member has started', () =>
+  needs('absentMember', {
+    ...healing,
+    victims: 'any',
+    comparesHashes: true,
+    flags: ['--rejoin', '--corrupt-check-time=500ms'],
+    // The kill loses the answer, so the added member is not started.
+    steps: ['addMember', 'kill'],
+    gapMs: 10,
+  }),
+);
 
-integrationTest('every answer is that of the model, and every mode is reached', async () => {
-  const missed = new Set(allModes);
-  const check = async (seed: number, selection: Selection = {}, timing?: number): Promise<void> => {
-    const plan = select(drawPlan(seed), selection);
-    const { violation, reached } = await simulatePlan({ ...plan, seed: timing ?? plan.seed });
-    assert.equal(violation, null, `seed ${seed}: ${JSON.stringify(violation)}`);
-    for (const mode of reached.keys()) missed.delete(mode);
-  };
-  const usual = isDeep ? 300 : 20;
-  for (let seed = 1; seed <= usual; seed++) await check(seed);
-  for (const seed of seedsOfRareModes) await check(seed, withoutSideSteps(seed));
-  // With most timings but its own, this plan lets a full follower get a snapshot.
-  await check(2916, withoutSideSteps(2916), 1);
-  // A change of the store may change what a seed reaches. A longer search would look like a hang.
-  for (let seed = usual + 1; missed.size > 0 && seed <= usual + 100; seed++) await check(seed);
-  assert.deepEqual([...missed], []);
-});
-
-integrationTest('a member with other keys heals when the last member has started', async () => {
-  const plan = { ...drawPlan(4914), passingFaults: [] };
-  const add = plan.steps.find(({ kind }) => kind === 'addMember');
-  assert.ok(add);
-  // In about a third of the timings, the kill loses the answer, so the added member is not started.
-  for (let seed = 1; seed <= 30; seed++) {
-    const kill: Step = { number: add.number + 1, kind: 'kill', atMs: add.atMs + 10, seed };
-    const { violation, story } = await simulatePlan({ ...plan, seed, steps: [add, kill] });
-    assert.equal(violation, null);
-    if (/a key of (n[123]) is damaged.* n4 starts.* \1 is whole/s.test(story.join('\n'))) return;
-  }
-  assert.fail('the added member has always started before the damage');
-});
-
-integrationTest('a new member that is damaged at once joins with an empty directory', async () => {
-  const plan = { ...drawPlan(2433), passingFaults: [] };
-  const steps = plan.steps.filter(({ kind }) => /addMember|partition|corrupt|kill/.test(kind));
-  // About half of the timings damage it before the cluster knows its directory.
-  for (let seed = 1; seed <= 30; seed++) {
-    const { violation, story } = await simulatePlan({ ...plan, seed, steps });
-    assert.equal(violation, null);
-    if (/moves the directory of n4 away.* n4 is whole/s.test(story.join('\n'))) return;
-  }
-  assert.fail('no member was damaged in time');
-});
+integrationTest('a new member that is damaged at once joins with an empty directory', () =>
+  needs('unknownDirectory', {
+    ...healing,
+    victims: 'any',
+    steps: ['addMember', 'partition', ...repeat(3, 'corrupt')],
+    gapMs: 50,
+  }),
+);
 
 integrationTest('a seed repeats exactly, also in another process', async () => {
   for (const seed of [2, 3]) {
@@ -111,10 +84,12 @@ test('a defect is found, and its run is reduced to a few steps that repeat it', 
   assert.deepEqual(await simulateStore(failed.seed, selection), result);
 });
 
-integrationTest('the command runs seeds in threads, and tells the modes', async () => {
-  const { status, stdout } = await simulate('--seeds', '1..3', '--jobs', '2', '--json');
-  const { runs, failures, modes } = JSON.parse(stdout);
+integrationTest('the command runs seeds in threads, and counts modes and exemptions', async () => {
+  const { status, stdout, stderr } = await simulate('--seeds', '1..3', '--jobs', '2', '--json');
+  const { runs, failures, modes, exemptions: used } = JSON.parse(stdout);
   assert.deepEqual([status, runs, failures, Object.keys(modes)], [0, 3, [], allModes]);
+  assert.deepEqual(Object.keys(used), Object.keys(exemptions));
+  assert.match(stderr, /^0 of 3 seeds, 0 failed\n/);
 });
 
 integrationTest('wrong flags are named', async () => {

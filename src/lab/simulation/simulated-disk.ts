@@ -24,8 +24,8 @@ export interface SimulatedDiskOptions {
   readonly faults: SimulatedDiskFaults;
   /** How much its files may still grow, if it shares a capacity with others. */
   readonly roomBytes?: () => number;
-  /** Called when a write does not fit. */
-  readonly onFull?: () => void;
+  /** Called when a write or a sync fails. */
+  readonly onFailure?: (code: 'EIO' | 'ENOSPC', isInjected: boolean) => void;
   /** Called after a promise was settled, so that its reactions can run. */
   readonly onTurn?: () => void;
 }
@@ -42,7 +42,8 @@ interface Admission {
 type Names = Map<string, SimulatedFile>;
 
 export class SimulatedDisk {
-  faults: SimulatedDiskFaults;
+  /** `code` is the error of its failures. Default: EIO. */
+  faults: SimulatedDiskFaults & { readonly code?: 'EIO' | 'ENOSPC' };
   /** The most bytes that its files may have together. */
   capacityBytes: number = Number.POSITIVE_INFINITY;
   readonly #options: SimulatedDiskOptions;
@@ -223,12 +224,12 @@ export class SimulatedDisk {
   admit(file: SimulatedFile, bytes: number, position: number): Admission {
     const { random } = this.#options;
     if (this.#draws(this.faults.diskFailure)) {
-      return { bytes: nextInteger(random, 0, bytes), failure: this.#fail('EIO', 'write failed') };
+      return { bytes: nextInteger(random, 0, bytes), failure: this.#inject('write') };
     }
     const growth = Math.max(0, position + bytes - file.length);
     const room = growth === 0 ? 0 : this.#roomBytes;
     if (growth <= room) return { bytes, failure: null };
-    this.#options.onFull?.();
+    this.#options.onFailure?.('ENOSPC', false);
     const fits = Math.max(0, bytes - (growth - room));
     const written = nextFraction(random) < 0.5 ? 0 : nextInteger(random, 0, fits + 1);
     return { bytes: written, failure: this.#fail('ENOSPC', 'no space left') };
@@ -242,11 +243,20 @@ export class SimulatedDisk {
 
   /** The error of a sync, or null when it succeeds. */
   syncFailure(): Error | null {
-    return this.#draws(this.faults.syncFailure) ? this.#fail('EIO', 'sync failed') : null;
+    return this.#draws(this.faults.syncFailure) ? this.#inject('sync') : null;
   }
 
   #draws(chance: number): boolean {
     return chance > 0 && nextFraction(this.#options.random) < chance;
+  }
+
+  #inject(call: 'write' | 'sync'): Error {
+    const { code = 'EIO' } = this.faults;
+    this.#options.onFailure?.(code, true);
+    return Object.assign(
+      this.#fail(code, `${call} failed`),
+      call === 'sync' && { syscall: 'fsync' },
+    );
   }
 
   #fail(code: string, what: string): Error {

@@ -13,19 +13,30 @@ import { everything } from '../../store/mvcc/ordered-map.ts';
 import { commandKinds } from '../../store/server/machine/commands.ts';
 import { EngineVersions } from '../../store/server/state/engine-versions.ts';
 import { type Attempt, attemptAt, rootAt } from './attempt.ts';
-import type { Scene } from './client.ts';
+import { isNoSpace, type Scene } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import { Dice } from './dice.ts';
 import type { Machine } from './machine.ts';
 import { aftermathMs, transferMs } from './network.ts';
-import { type Answer, compaction, type Operation, put, range, transaction } from './operations.ts';
+import {
+  type Answer,
+  compaction,
+  deletion,
+  type Operation,
+  put,
+  range,
+  revocation,
+  transaction,
+} from './operations.ts';
 import { addMember, askStatus, disarm, hasNoAlarm, plainCall } from './other-calls.ts';
 import { hasNetwork } from './plan.ts';
 import { Recovery } from './recovery.ts';
 import { clear, clearAndPut, clearWithLeases, keepRelieving } from './relief.ts';
+import { Requests } from './requests.ts';
 import { strandWatches } from './stranded-watches.ts';
 import { Trial } from './trial.ts';
 import { WatchStream } from './watch-stream.ts';
+import { weigh } from './weighing.ts';
 import { allKeys as all, type Workload } from './workload.ts';
 import { show } from './world.ts';
 
@@ -58,11 +69,8 @@ export class Audit {
     world.tell('the faults end');
     world.calmDown();
     this.#cluster.heal();
-    if (plan.capacities !== null) {
-      const clearAt = (machine: Machine) =>
-        attemptAt(this.#scene, machine, 'the relief', clearAndPut);
-      keepRelieving(world, this.#cluster, clearAt).catch((error) => world.noteThrown(error));
-    }
+    if (plan.capacities !== null) keepRelieving(this.#scene, this.#cluster);
+    await this.#startLastFounder();
     this.#releaseLocks().catch((error) => world.noteThrown(error));
     await this.#demand(
       () => openCalls.size === 0,
@@ -82,14 +90,46 @@ export class Audit {
     this.#cluster.heal();
     await this.#checkMembers();
     if (plan.strandsWatches) await this.#strandWatches();
-    if (plan.passingFaults.length > 0) await this.#tryPassingFaults();
-    if (plan.capacities === null) await this.#spoilCounts();
-    else await this.#takeLastByte();
+    if (plan.capacities === null) await this.#tryPassingFaults();
+    await this.#weighWrites(this.#dice.one(this.#cluster.machines));
+    if (plan.capacities !== null) await this.#takeLastByte();
+    await this.#spoilCounts();
     await this.#makeRoom();
     await this.#checkRemains();
+    // Their clients need room for puts.
+    if (plan.capacities !== null) await this.#tryPassingFaults();
     if (hasNetwork(plan)) await this.#tryNetwork();
     if (ledger.blamed.size > 0) world.break('no intact member is blamed', `${[...ledger.blamed]}`);
     if (plan.comparesHashes) await this.#damage();
+  }
+
+  /** Prices must hold at a low level too, and the advice for a full disk must work there. */
+  async #startLastFounder(): Promise<void> {
+    const { machines } = this.#cluster;
+    const [first, last] = [machines[0], machines.find(({ isHeld }) => isHeld)];
+    if (!first || !last) return;
+    if (this.#cluster.isMinority([last])) {
+      await this.#weighWrites(first);
+      if (this.#scene.plan.capacities !== null && this.#dice.chance(0.7))
+        await this.#at(first, 'the relief at a low level', clearAndPut);
+    }
+    last.isHeld = false;
+    last.start();
+  }
+
+  async #weighWrites(machine: Machine): Promise<void> {
+    const { plan, ledger } = this.#scene;
+    const requests = new Requests(this.#dice, plan, ledger.model);
+    const draws = [
+      () => put(requests.put()),
+      () => transaction(requests.fill()),
+      () => deletion(requests.deletion()),
+      () => revocation(requests.lease()),
+    ];
+    for (let left = plan.weighedWrites; left > 0; left--)
+      await this.#at(machine, 'the weighing', (root) =>
+        weigh(root, this.#dice.one(draws)()).then(() => true),
+      );
   }
 
   /** Deletes the keys of owners, for as long as a call waits. No call may be left that is first in its queue. */
@@ -111,10 +151,8 @@ export class Audit {
   async #demand(isOver: () => boolean, what: () => string): Promise<void> {
     const { world, ledger, plan } = this.#scene;
     // A member may need the whole log, and the audit makes many calls one after the other.
-    // A full disk has many tables that are not merged, so a long read in tiny steps can take minutes.
-    const baseMs = plan.capacities === null ? 40_000 : 400_000;
     const patienceMs =
-      baseMs + 4 * aftermathMs(plan.network) + 2 * transferMs(plan.network, ledger.loggedBytes);
+      40_000 + 4 * aftermathMs(plan.network) + 2 * transferMs(plan.network, ledger.loggedBytes);
     if (await world.until(isOver, patienceMs)) return;
     for (const { name, life } of this.#cluster.machines) {
       const { role, leader, lastIndex, commitIndex, appliedIndex } =
@@ -166,6 +204,7 @@ export class Audit {
   async #tryPassingFaults(): Promise<void> {
     const { passingFaults, founders, seed } = this.#scene.plan;
     const { machines, spare } = this.#cluster;
+    if (passingFaults.length === 0) return;
     const needsLearner = passingFaults.some((it) => 'target' in it && it.target === 'learner');
     // A step may have added the spare without getting an answer.
     await this.#at(machines[0] as Machine, 'the last member', async (root) => {
@@ -277,7 +316,8 @@ export class Audit {
         await root.write({ ...write, response: ignoring(write, { responses: [] }) }),
         await root.read(range(rangeRequest.create({ ...all, keysOnly: true }))),
       ];
-      return replies.every(({ error }) => error === undefined);
+      // The refusal of the deletion has been judged.
+      return replies.every(({ error }) => error === undefined || isNoSpace(error));
     });
     counts.view = view;
   }

@@ -14,6 +14,7 @@ import { type State, sizeOf } from './model.ts';
 import { answerMs, transferMs } from './network.ts';
 import { type Answer, type Operation, type Read, tagField, type Write } from './operations.ts';
 import type { Plan } from './plan.ts';
+import type { Refusable, SpaceRules } from './space-rules.ts';
 import { show, type World } from './world.ts';
 
 /** How a call has ended. */
@@ -42,6 +43,7 @@ export interface Scene {
   readonly world: World;
   readonly ledger: Ledger;
   readonly plan: Plan;
+  readonly space: SpaceRules;
   /** The calls that have no answer yet. */
   readonly openCalls: Set<{ readonly text: string }>;
 }
@@ -55,6 +57,10 @@ const lacksRevision = /^Cluster\/|^Maintenance\/(Defragment|MoveLeader)$/;
 
 export const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
   message === apiError(name).message;
+
+/** The refusal of a deletion goes on with advice. */
+export const isNoSpace = ({ message }: CallError): boolean =>
+  message.startsWith(apiError('noSpace').message);
 
 export class Client {
   readonly scene: Scene;
@@ -211,23 +217,12 @@ export class Client {
 
   /** Whether it has ended with an error that its member could rightly give without asking the others. */
   isRefusedEarly(
-    operation: Pick<Write, 'request' | 'isPermitted' | 'faults' | 'takesSpace' | 'deletes'>,
+    operation: Refusable & Pick<Write, 'isPermitted' | 'faults'>,
     { reply: { error }, local, hasWaited }: Pick<Ended<unknown>, 'reply' | 'local' | 'hasWaited'>,
   ): boolean {
     const { world, plan } = this.scene;
     if (error === undefined) return false;
-    if (isError(error, 'noSpace')) {
-      const { takesSpace = false, deletes = false } = operation;
-      const isOverQuota = takesSpace && local.some((state) => sizeOf(state) > plan.quotaBytes);
-      const mayLackSpace =
-        plan.capacities !== null || world.reached.has('another program fills a disk');
-      world.reach(
-        mayLackSpace && !isOverQuota
-          ? 'a write is refused for a disk'
-          : 'a write is refused for the quota',
-      );
-      return isOverQuota || (takesSpace && hasWaited) || (mayLackSpace && (takesSpace || deletes));
-    }
+    if (isNoSpace(error)) return this.#isRefusedForSpace(operation, local, hasWaited);
     // The tag and etcd's own overhead count too.
     if (isError(error, 'requestTooLarge'))
       return operation.request.length + 30 > plan.maxRequestBytes;
@@ -240,6 +235,21 @@ export class Client {
       return true;
     }
     return operation.faults?.some((fault) => isError(error, fault)) ?? false;
+  }
+
+  #isRefusedForSpace(write: Refusable, states: readonly State[], hasWaited: boolean): boolean {
+    const { world, plan, space, ledger } = this.scene;
+    const isOverQuota = (state: State): boolean => sizeOf(state) > plan.quotaBytes;
+    if (write.takesSpace && states.some(isOverQuota)) {
+      world.reach('a write is refused for the quota');
+      return true;
+    }
+    if (write.takesSpace && hasWaited && ledger.moments.some(({ state }) => isOverQuota(state)))
+      return world.excuse('unmeasured');
+    if (!write.takesSpace && !write.changes && write.revokes === undefined) return false;
+    world.reach('a write is refused for a disk');
+    space.judgeRefusal(this.connection.life.name, write, states);
+    return true;
   }
 
   #isRefusedForUser(

@@ -1,5 +1,6 @@
 /** The machines of a run, and what goes wrong with them. */
 
+import { ownLevel } from '../../store/server/config/version.ts';
 import { Hosts } from '../simulation/hosts.ts';
 import { perfectLink } from '../simulation/wire.ts';
 import { Copies } from './copies.ts';
@@ -8,7 +9,7 @@ import { Elections } from './elections.ts';
 import type { Ledger } from './ledger.ts';
 import { Machine } from './machine.ts';
 import { aftermathMs, linkName } from './network.ts';
-import { hasNetwork, nameOf, type Plan } from './plan.ts';
+import { hasNetwork, nameOf, type Plan, promisedFiles } from './plan.ts';
 import { Troubles } from './troubles.ts';
 import type { World } from './world.ts';
 
@@ -69,6 +70,9 @@ export class Cluster {
         },
       });
       machine.volume.capacityBytes = plan.capacities?.[at] ?? machine.volume.capacityBytes;
+      machine.volume.isTiny =
+        machine.volume.capacityBytes < promisedFiles * machine.thresholds.leastFileBytes;
+      machine.isHeld = plan.firstLevel < ownLevel && at === plan.founders - 1;
       return machine;
     });
     const all = clusterOf(this.machines);
@@ -99,6 +103,13 @@ export class Cluster {
     );
     const lacking = others.filter(({ isVoter, health }) => isVoter && !health.isWhole);
     return victims === 'none' || 2 * (lacking.length + 1) < founders;
+  }
+
+  /** Whether the other members that run have a majority of the votes. */
+  isMinority(some: readonly Machine[]): boolean {
+    const voters = [...new Set([...this.machines, this.spare])].filter(({ isVoter }) => isVoter);
+    const others = this.machines.filter((it) => it.isVoter && !it.isHeld && !some.includes(it));
+    return 2 * others.length > voters.length;
   }
 
   #later(ms: number, action: () => void): void {
@@ -172,12 +183,14 @@ export class Cluster {
   breakDisk(dice: Dice): void {
     const machine = dice.one(this.machines);
     const fault = dice.one(['full', 'diskFailure', 'syncFailure', 'readFailure'] as const);
-    if (fault === 'full') return this.#afterAWhile(dice, this.fillDisk(machine, dice.chance(0.3)));
+    if (fault === 'full')
+      return this.#afterAWhile(dice, this.fillDisk(machine, dice.chance(0.3), dice.chance(0.3)));
     const { name, volume } = machine;
     const part = fault === 'readFailure' ? 'files' : dice.chance(0.7) ? 'tables' : 'log';
-    this.#world.tell(`the disk with the ${part} of ${name} has a fault: ${fault}`);
+    const code = part !== 'files' && dice.chance(0.5) ? 'ENOSPC' : 'EIO';
+    this.#world.tell(`the disk with the ${part} of ${name} has a fault: ${fault} with ${code}`);
     if (part === 'files') volume.failReads(dice.one([0.02, 0.2, 1]));
-    else volume[part].faults = { ...volume[part].faults, [fault]: 0.2 };
+    else volume[part].faults = { ...volume[part].faults, [fault]: 0.2, code };
     const endTrouble = this.troubles.begin(name);
     this.#afterAWhile(dice, () => {
       volume.failReads(0);
@@ -187,11 +200,14 @@ export class Cluster {
   }
 
   /** Returns a function that gives the space back. See `Volume.fill`. */
-  fillDisk({ name, volume }: Machine, isGreedy: boolean): () => void {
+  fillDisk({ name, volume }: Machine, isGreedy: boolean, isHidden = false): () => void {
     const endTrouble = this.troubles.begin(name);
-    this.#world.tell(`another program fills the disk of ${name}${isGreedy ? ', and goes on' : ''}`);
+    const what = isHidden ? 'quota' : 'disk';
+    this.#world.tell(
+      `another program fills the ${what} of ${name}${isGreedy ? ', and goes on' : ''}`,
+    );
     this.#world.reach('another program fills a disk');
-    volume.fill(isGreedy);
+    volume.fill(isGreedy, isHidden);
     return () => {
       this.#world.tell(`the other program leaves the disk of ${name}`);
       volume.release();

@@ -38,7 +38,11 @@ export class Dice {
 
   bytes(length: number): Buffer {
     const bytes = Buffer.allocUnsafe(length);
-    for (let at = 0; at < length; at++) bytes[at] = this.below(256);
+    // One draw for each byte would slow down the filling of disks.
+    for (let at = 0, state = this.seed(); at < length; at++) {
+      state = (Math.imul(state, 1_664_525) + 1_013_904_223) | 0;
+      bytes[at] = state >>> 24;
+    }
     return bytes;
   }
 }

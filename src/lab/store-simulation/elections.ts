@@ -14,6 +14,8 @@ export class Elections {
   term = 0;
   /** How many terms have had a leader. */
   won = 0;
+  /** Whether a member has so little space that it may hand over. */
+  isFull: (machine: Machine) => boolean = () => false;
   readonly #world: World;
   readonly #troubles: Troubles;
 
@@ -40,7 +42,7 @@ export class Elections {
     const fewestVoters = Math.min(voters.length, outgoing.length || voters.length);
     const troubled = machines.filter(({ name, isVoter }) => isVoter && this.#troubles.has(name));
     if (this.#troubles.has(leader.name) || 2 * troubled.length >= fewestVoters) return;
-    if (leader.lackingMs !== null) return void this.#world.excuse('fullLeader');
+    if (this.isFull(leader)) return void this.#world.excuse('fullLeader');
     const detail = `${first.name} begins term ${term}, although ${leader.name} and a quorum have no fault`;
     this.#world.break('no needless election', detail);
   }

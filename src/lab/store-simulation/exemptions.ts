@@ -27,6 +27,13 @@ export const exemptions = {
   // Disk space.
   ignoredMessage: 'a message is sent again to a member that had no room for it',
   fullLeader: 'a leader with little space causes an election',
+  hastyCopies: 'a write exceeds its price at a limit of deferred deletions, on a disk with room',
+  hiddenLimit: 'a member counts as full for a while after an ENOSPC that no free space announced',
+  takenSpace: 'a member waits for space beside another program, or after an injected ENOSPC',
+  fullMinority: 'a member fills its disk and waits, while the others are a majority',
+  staysBehind: "a person adds space, because the leader's tables do not fit beside a member's own",
+  tinyDiskFull: 'a member fills a disk below the promised size, and waits',
+  tinyDiskGrows: 'a person enlarges a disk below the promised size, because its member asks',
 } as const;
 
 export type Exemption = keyof typeof exemptions;

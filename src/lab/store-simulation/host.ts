@@ -84,7 +84,7 @@ export function simulatedHost({
       dirname(path) === volume.dataDir
         ? mountTables(mount, path)
         : mountFolder(mount, path, observer),
-    statfs: async () => ({ bsize: 1, blocks: volume.capacityBytes, bavail: volume.freeBytes }),
+    statfs: async () => ({ bsize: 1, blocks: volume.capacityBytes, bavail: volume.reportedBytes }),
     diskLimits: new Map(),
     network: (options) => ({
       ...hosts.networkAt(

@@ -269,7 +269,7 @@ export class LockCalls {
     const success = needs.map((need) => kv.requestOp.create(need));
     const { isPermitted } = transaction(kv.txnRequest.create({ success }));
     const text = `${call.method} ${show(fields)}`;
-    const operation = { ...call, text, isPermitted, takesSpace: true, deletes: true };
+    const operation = { ...call, text, isPermitted, takesSpace: true };
     const { answer } = await client.call(operation, (ended) => {
       if (client.isRefusedEarly(operation, ended) || isRight(ended)) return;
       if (isOvertaken(ended)) return void this.#scene.world.excuse('overtaken');

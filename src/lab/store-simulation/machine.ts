@@ -53,12 +53,14 @@ export interface Life {
   /** Whether it has joined its cluster. */
   isReady: boolean;
   isStopping: boolean;
+  /** Whether it has said that it cannot start for lack of space. */
+  awaitsSpace: boolean;
   /** What closes the connections of its clients. */
   readonly closers: Set<() => void>;
   /** Whether an error of its disks, or its end, explains a failure. */
   readonly isTroubled: () => boolean;
-  /** How often it has installed a snapshot, ended a watch for a revision that is too large, and measured its size. */
-  readonly counts: { snapshots: number; largeRevisions: number; measurements: number };
+  /** How often it has installed a snapshot, and has reached the modes that exemptions depend on. */
+  readonly counts: Record<'snapshots' | 'largeRevisions' | 'measurements' | 'hastyCopies', number>;
 }
 
 export const peerUrlOf = (name: string): string => `http://${name}:2380`;
@@ -72,6 +74,7 @@ export class Machine {
   readonly #options: MachineOptions;
   readonly #dice: Dice;
   readonly volume: Volume;
+  readonly thresholds: Thresholds;
   /** More flags for its next starts. */
   ownFlags: readonly string[] = [];
   life: Life | null = null;
@@ -79,6 +82,8 @@ export class Machine {
   /** Whether it is meant to vote. */
   isVoter = true;
   onSetAside: () => void = () => {};
+  /** Called while it cannot write for lack of space. */
+  onNoSpace: () => void = () => {};
   sideFault: SideFault | null = null;
   isBusy = true;
   /** Whether it must not start. */
@@ -92,12 +97,12 @@ export class Machine {
     this.#options = options;
     this.#dice = new Dice(options.seed);
     this.name = options.name;
+    this.thresholds = { ...defaultThresholds, ...options.thresholds };
     this.#endTrouble = options.troubles.begin(options.name);
     this.peerUrl = peerUrlOf(options.name);
     const { name, world, diskMs } = options;
     this.health = new Health(name, world);
     this.volume = new Volume(`/nonexistent/${name}`, {
-      onFull: () => this.#noteFull(),
       clock: world.clock,
       random: this.#dice.random,
       faults: { diskMs, diskFailure: 0, syncFailure: 0, lostWrites: 0.4, looseSectors: 0.3 },
@@ -121,25 +126,30 @@ export class Machine {
     return outgoing.length === 0 && peers.includes(member.node);
   }
 
-  /** For how long it has reported that it has no room for what the others send, in milliseconds. */
-  get lackingMs(): number | null {
-    return this.conditions.find(({ key }) => key === 'space')?.ageMs ?? null;
+  /** Whether it says that it stays behind, or cannot write, for lack of space. */
+  get asksForSpace(): boolean {
+    return this.life?.awaitsSpace || this.conditions.some(({ key }) => key === 'space');
+  }
+
+  get hasAlarm(): boolean {
+    return this.conditions.some(({ key }) => key === 'nospace');
   }
 
   start(): void {
     if (this.life !== null || this.isHeld) return;
-    const { name, world, thresholds } = this.#options;
+    const { name, world } = this.#options;
     world.tell(`${name} starts`);
     const life: Life = {
       name,
       clock: new NodeClock({ clock: world.clock, rate: 1, deferMs: this.#dice.one([0, 0.05]) }),
       thresholds: {
-        ...defaultThresholds,
-        ...thresholds,
+        ...this.thresholds,
         onMode: (mode) => {
           if (mode === 'a revision is too large for a watch') life.counts.largeRevisions++;
           if (mode === 'the size is measured') life.counts.measurements++;
           if (mode === 'a message finds no space') this.ignoredMessages++;
+          if (mode === 'the member waits for space') this.onNoSpace();
+          if (/^rewritten keys|finds no place/.test(mode)) life.counts.hastyCopies++;
           if (mode === 'a scrub finds all files intact') this.health.noteScrub();
           world.reach(mode);
         },
@@ -149,13 +159,14 @@ export class Machine {
       offer: null,
       isReady: false,
       isStopping: false,
+      awaitsSpace: false,
       closers: new Set(),
       isTroubled: () =>
         this.life !== life ||
         life.isStopping ||
         this.volume.hasFailedWrite ||
         this.volume.hasFailedRead,
-      counts: { snapshots: 0, largeRevisions: 0, measurements: 0 },
+      counts: { snapshots: 0, largeRevisions: 0, measurements: 0, hastyCopies: 0 },
     };
     this.life = life;
     this.#run(life).then(
@@ -247,6 +258,7 @@ export class Machine {
       front: {
         open: async (offer) => {
           life.member = offer.member;
+          life.awaitsSpace = false;
           void offer.ready.then(() => {
             if (this.life === life && isOpen && !life.isStopping) life.offer = offer;
           });
@@ -269,6 +281,10 @@ export class Machine {
       world.break('no task of a member fails', `${name}: ${message}: ${JSON.stringify(fields)}`);
     if (message === 'this member has replaced its previous incarnation')
       world.reach('a member replaces its previous incarnation');
+    if (message === 'the member waits for disk space') {
+      life.awaitsSpace = true;
+      this.onNoSpace();
+    }
     if (/space is short, so the files/.test(message))
       world.reach('files that were set aside make room');
     if (message === 'the files of earlier healings are deleted') world.reach(message);
@@ -294,13 +310,6 @@ export class Machine {
     this.start();
   }
 
-  #noteFull(): void {
-    const { name, volume } = this;
-    if (volume.hasOtherProgram) return;
-    const detail = `${name} gets ENOSPC with ${volume.usedBytes} of ${volume.capacityBytes} bytes`;
-    this.#options.world.break('a member does not fill its disk', detail);
-  }
-
   #noteEnd(life: Life, failure: string | null): void {
     const { world } = this.#options;
     if (this.life !== life) return;
@@ -315,6 +324,8 @@ export class Machine {
     const { name, world } = this.#options;
     world.tell(`  ${name} fails: ${failure}`);
     if (/ is damaged/.test(failure)) this.health.noteReport(failure);
+    else if (/ENOSPC/.test(failure))
+      world.break('no member exits for lack of space', `${name}: ${failure}`);
     else if (this.volume.hasFailedWrite) world.excuse('failedWrite');
     else if (life.running === null && this.volume.hasFailedRead) world.excuse('failedRead');
     else world.break('only a failed write ends a running member', `${name}: ${failure}`);

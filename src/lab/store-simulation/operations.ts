@@ -42,8 +42,9 @@ export interface Read<Response extends Answer = Answer> extends Operation<Respon
 export interface Write<Response extends Answer = Answer> extends Operation<Response> {
   /** Whether the quota may refuse it. */
   readonly takesSpace?: boolean;
-  /** Whether a full disk may refuse it, although the quota may not. */
-  readonly deletes?: boolean;
+  /** What it does to keys, or the lease that it ends. A full disk may refuse either, even if the quota may not. */
+  readonly changes?: kv.TxnRequest;
+  readonly revokes?: bigint;
   /** How to find it in the log, if the member encodes its request again. Other requests carry a tag. */
   readonly name?: string;
   /** @throws Refused */
@@ -129,6 +130,7 @@ export function put(requestPut: kv.PutRequest): Write<kv.PutResponse> {
     ...asTransaction(request),
     response: kv.putResponse,
     takesSpace: true,
+    changes: request,
     apply(model) {
       // Outside a transaction, etcd looks for the lease first.
       model.checkLease(requestPut);
@@ -143,7 +145,7 @@ export function deletion(requestDeleteRange: kv.DeleteRangeRequest): Write<kv.De
     ...callOf('KV/DeleteRange', kv.deleteRangeRequest, requestDeleteRange),
     ...asTransaction(request),
     response: kv.deleteRangeResponse,
-    deletes: true,
+    changes: request,
     apply: (model) => model.transact(request).responses[0]?.responseDeleteRange ?? {},
   };
 }
@@ -154,7 +156,7 @@ export const transaction = (request: kv.TxnRequest): Write<kv.TxnResponse> => ({
   ...asTransaction(request),
   response: kv.txnResponse,
   takesSpace: operationsIn(request).some(({ requestPut }) => requestPut !== undefined),
-  deletes: true,
+  changes: request,
   apply: (model) => model.transact(request),
 });
 
@@ -185,7 +187,7 @@ export const grant = (id: bigint, ttl: number): Write<Answer & { ID: bigint; TTL
 export const revocation = (id: bigint): Write => ({
   ...callOf('Lease/LeaseRevoke', leaseRequest, { ID: id }),
   response: kv.headerResponse,
-  deletes: true,
+  revokes: id,
   isPermitted: byLease(id, true),
   apply(model) {
     model.revoke(id);

@@ -7,7 +7,12 @@ import type { SideFault } from './side-faults.ts';
 /** Begins a fault, and returns a function that ends it. All machines that share a fault get equal dice. */
 type Begin = (machine: Machine, dice: Dice) => () => void;
 
-export type FaultKind = 'failing reads' | 'a slow disk' | 'a frozen disk' | SideFault;
+export type FaultKind =
+  | 'failing reads'
+  | 'a slow disk'
+  | 'a frozen disk'
+  | 'a full disk'
+  | SideFault;
 
 function beginSideFault(machine: Machine, fault: SideFault): () => void {
   machine.sideFault = fault;
@@ -20,6 +25,10 @@ export const faults: { readonly [kind in FaultKind]: Begin } = {
   'failing reads': ({ volume }, dice) => volume.failReads(dice.one([0.2, 1, 1])),
   'a slow disk': ({ volume }, dice) => volume.slowDown(dice.one([200, 1000, 2500])),
   'a frozen disk': ({ volume }) => volume.freeze(),
+  'a full disk': ({ volume }, dice) => {
+    volume.fill(dice.chance(0.5));
+    return () => volume.release();
+  },
   'a hanging side volume': (machine) => beginSideFault(machine, 'a hanging side volume'),
   'silent names': (machine) => beginSideFault(machine, 'silent names'),
 };

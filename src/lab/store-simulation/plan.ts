@@ -3,7 +3,8 @@
  * plan, and its steps do much the same.
  */
 
-import { defaultThresholds, type ThresholdName } from '../../store/tuning/thresholds.ts';
+import { ownLevel } from '../../store/server/config/version.ts';
+import type { ThresholdName } from '../../store/tuning/thresholds.ts';
 import { Dice } from './dice.ts';
 import { drawNetwork, type Network, perfectNetwork, timerFlags, worst } from './network.ts';
 import { drawPassingFault, type PassingFault } from './passing-faults.ts';
@@ -81,6 +82,8 @@ export interface Plan {
   readonly seed: number;
   /** How many members found the cluster. */
   readonly founders: number;
+  /** The cluster's level during the steps. Below the highest one, the last founder starts only in the audit. */
+  readonly firstLevel: number;
   /** Of the founders, and of one more member that may be added. */
   readonly thresholds: readonly DrawnThresholds[];
   /** The flags that all members get. */
@@ -108,6 +111,8 @@ export interface Plan {
   readonly steps: readonly Step[];
   /** Whether the audit lets a follower with a stalled watch miss a compaction. */
   readonly strandsWatches: boolean;
+  /** How many writes the audit compares with their price. */
+  readonly weighedWrites: number;
   /** They come one at a time, after the steps. */
   readonly passingFaults: readonly PassingFault[];
 }
@@ -140,13 +145,17 @@ const smallDisksEvery = 4;
 /** One seed in this many compacts when its quota or a disk is nearly full. */
 const spaceModeEvery = 17;
 
-const ofSmallDisks = {
-  // Larger disks would take long to fill.
-  leastFileBytes: 1000,
-  // A deletion that finds no place copies all its keys, however little space is left.
-  deferredDeletions: defaultThresholds.deferredDeletions,
-  reservedDeletions: defaultThresholds.reservedDeletions,
-};
+/** A disk of this many times `leastFileBytes` has all promises: 256 MiB with the default. */
+export const promisedFiles = 4096;
+
+/** The least size of such a disk in a run. A larger one would take long to fill. */
+const promisedBytes = promisedFiles * 1000;
+
+/** The defaults have these proportions to 256 MiB. */
+function drawScale(dice: Dice): DrawnThresholds {
+  const leastFileBytes = dice.between(500, promisedBytes / promisedFiles);
+  return { leastFileBytes, reserveBytes: 1024 * leastFileBytes };
+}
 
 export function drawPlan(seed: number): Plan {
   const dice = new Dice(seed);
@@ -162,11 +171,15 @@ export function drawPlan(seed: number): Plan {
   // On far links, the steps come more slowly.
   const pace = 1 + worst(network, ({ roundTripMs }) => roundTripMs) / 200;
   const hasSmallDisks = !isSlow && seed % smallDisksEvery === 0;
+  const isPromised = hasSmallDisks && dice.chance(0.5);
   const quotaBytes =
     !isSlow && !hasSmallDisks && dice.chance(0.25) ? dice.between(5000, 300_000) : 2 ** 31;
-  const maxRequestBytes = !isSlow && dice.chance(0.2) ? 3000 : 1_500_000;
+  const usualRequestBytes = isPromised ? Math.floor(promisedBytes / 170) : 1_500_000;
+  const maxRequestBytes = !isSlow && dice.chance(0.2) ? 3000 : usualRequestBytes;
   const comparesHashes = dice.chance(0.4);
   const hasUsers = dice.chance(0.2);
+  // An absent founder and a damaged member would be no minority.
+  const isLate = founders >= 3 && victims === 'none' && dice.chance(hasSmallDisks ? 0.5 : 0.2);
   const largeValueBytes = isSlow ? dice.one([100_000, 300_000, 900_000]) : 0;
   // With such a short log, a follower that misses large values needs a snapshot.
   const shortLog = isSlow && dice.chance(0.5) ? { logBytes: largeValueBytes } : {};
@@ -175,15 +188,16 @@ export function drawPlan(seed: number): Plan {
     (own) => ({
       ...own,
       ...shortLog,
-      ...(hasSmallDisks && ofSmallDisks),
+      ...(isPromised && drawScale(dice)),
       ...(victims !== 'none' && drawQuickScrub(dice)),
     }),
   );
   return {
     seed: ownSeed,
     founders,
+    firstLevel: isLate ? dice.one([0, dice.below(ownLevel)]) : ownLevel,
     thresholds,
-    capacities: hasSmallDisks ? drawCapacities(dice, founders + 1) : null,
+    capacities: hasSmallDisks ? drawCapacities(dice, founders + 1, isPromised) : null,
     flags: [
       `--quota-backend-bytes=${quotaBytes}`,
       `--max-request-bytes=${maxRequestBytes}`,
@@ -212,21 +226,23 @@ export function drawPlan(seed: number): Plan {
     steps: drawSteps(dice, {
       hasUsers,
       needsMember: comparesHashes && founders === 1,
-      floods: hasSmallDisks ? 3 : 0,
+      floods: hasSmallDisks ? 2 : 0,
       corruptions: { none: 0, any: 5, inTurn: 2 * founders, same: 8, majority: 3 }[victims],
     }).map((step) => ({ ...step, atMs: pace * step.atMs })),
     // Their clients need room for puts.
     passingFaults:
-      hasSmallDisks || quotaBytes < 2 ** 31
-        ? []
-        : dice.some(dice.one([0, 1, 1, 2]), () => drawPassingFault(dice)),
+      quotaBytes < 2 ** 31 ? [] : dice.some(dice.one(hasSmallDisks ? [0, 0, 1] : [0, 1, 1, 2]), () => drawPassingFault(dice)),
+    weighedWrites: isSlow ? 0 : dice.one([0, 0, 8]),
     strandsWatches: founders >= 3 && !isSlow && dice.chance(0.25),
   };
 }
 
-/** A member needs 256 times its `leastFileBytes`. In half of the runs, all disks are alike. */
-function drawCapacities(dice: Dice, count: number): number[] {
-  const draw = (): number => dice.between(256, 600) * ofSmallDisks.leastFileBytes;
+/** In half of the runs, all disks are alike. */
+function drawCapacities(dice: Dice, count: number, isPromised: boolean): number[] {
+  const draw = (): number =>
+    isPromised
+      ? dice.between(promisedBytes, 1.3 * promisedBytes)
+      : dice.between(150_000, 1_000_000);
   return dice.chance(0.5) ? dice.some(count, draw) : Array(count).fill(draw());
 }
 

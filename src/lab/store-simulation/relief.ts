@@ -1,77 +1,69 @@
-/** What an operator does about a full disk. */
+/** What an operator does about a full disk. It follows the advice of the members, and does nothing else. */
 
 import { putRequest } from '../../store/api/kv.ts';
-import type { Client } from './client.ts';
+import { attemptAt } from './attempt.ts';
+import { type Client, isNoSpace, type Scene } from './client.ts';
 import type { Cluster } from './cluster.ts';
+import type { Exemption } from './exemptions.ts';
 import type { Machine } from './machine.ts';
 import { compaction, deletion, put, revocation } from './operations.ts';
+import { spareBytes } from './space-rules.ts';
 import { allKeys } from './workload.ts';
-import type { World } from './world.ts';
 
-/** How long a member stays behind before the operator acts, in milliseconds. */
-const patienceMs = 5000;
+/** How long a member asks for space before the operator acts, in milliseconds. */
+const patienceMs = 3000;
 
-const statusOf = ({ life }: Machine) => life?.member?.replica.status();
-
-/** The machines whose reserve is smaller than any member's snapshot file. Only results make that file so large. */
-function tooSmallForResults(machines: readonly Machine[]): Machine[] {
-  const snapshots = machines
-    .flatMap(({ volume }) => [...volume.log.files])
-    .filter(([name]) => name.endsWith('.snapshot'));
-  return machines.filter(({ volume }) =>
-    snapshots.some(([, { length }]) => length > volume.capacityBytes / 8),
-  );
-}
-
-/**
- * A member that was away may have no room for what it has missed. It must catch up once the keys are deleted. Disks get
- * more space only in the cases that docs/store/disk-space.md names as limits.
- */
-export async function keepRelieving(
-  world: World,
-  { machines }: Cluster,
-  clearAt: (machine: Machine) => Promise<boolean>,
-): Promise<never> {
-  const most = (index: 'lastIndex' | 'commitIndex'): number =>
-    Math.max(...machines.map((machine) => statusOf(machine)?.[index] ?? 0));
-  // The report outlasts the lack.
-  const isStuck = (machine: Machine): boolean =>
-    (machine.lackingMs ?? 0) >= patienceMs &&
-    (statusOf(machine)?.lastIndex ?? 0) < most('lastIndex');
-  const enlarge = (some: readonly Machine[], reason: string): void => {
-    for (const { name, volume } of some) {
-      world.tell(`the disk of ${name} is enlarged, because ${reason}`);
-      volume.capacityBytes *= 2;
-    }
+/** A member that stays behind must catch up once the keys are deleted. Disks grow only at the documented limits. */
+export function keepRelieving(scene: Scene, cluster: Cluster): void {
+  const { world } = scene;
+  const { machines } = cluster;
+  const enlarge = ({ name, volume }: Machine, exemption: Exemption): void => {
+    world.tell(`a person enlarges the disk of ${name}`);
+    world.excuse(exemption);
+    volume.capacityBytes *= 2;
+    volume.release();
   };
-  const failedSnapshots = (): number =>
-    world.reached.get('results beyond the reserve fail a snapshot') ?? 0;
-  for (;;) {
-    const failedBefore = failedSnapshots();
+  const relieve = async (behind: readonly Machine[]): Promise<void> => {
+    const other = machines.find((machine) => machine.life?.isReady && !behind.includes(machine));
+    if (other !== undefined) await attemptAt(scene, other, 'the relief', clearAndPut);
     await world.sleep(patienceMs);
-    if (!machines.some(isStuck)) continue;
-    world.reach('a member stays behind until keys are deleted');
-    const committed = most('commitIndex');
-    const other = machines.find((machine) => machine.life?.isReady && !isStuck(machine));
-    if (other !== undefined) await clearAt(other);
-    if (most('commitIndex') === committed && most('lastIndex') > committed)
-      enlarge(machines.filter(isStuck), 'no majority has room');
-    else if (machines.some(isStuck)) {
-      const hasFailed = failedSnapshots() > failedBefore;
-      enlarge(
-        hasFailed ? machines : tooSmallForResults(machines),
-        'a snapshot keeps a large result',
-      );
-    }
-  }
+    const left = behind.filter(({ asksForSpace }) => asksForSpace);
+    if (left.length === 0) world.reach('a member stays behind until keys are deleted');
+    if (!cluster.isMinority(left)) return;
+    const tableBytes = cluster.leader?.volume.tables.usedBytes ?? 0;
+    for (const machine of left)
+      if (spareBytes(machine) < tableBytes) enlarge(machine, 'staysBehind');
+  };
+  let asking: readonly Machine[] = [];
+  let relieving: Promise<null> | null = null;
+  world.clock.every(patienceMs, () => {
+    const before = asking;
+    asking = machines.filter((it) => it.asksForSpace || (it.volume.isTiny && it.hasAlarm));
+    const stuck = asking.filter((machine) => before.includes(machine));
+    for (const machine of stuck) if (machine.volume.isTiny) enlarge(machine, 'tinyDiskGrows');
+    const behind = stuck.filter(({ volume }) => !volume.isTiny);
+    if (behind.length > 0) relieving ??= relieve(behind).then(() => (relieving = null));
+  });
 }
 
-/** Deletes all keys, and compacts. Resolves to whether both have succeeded. */
-export async function clear(root: Client): Promise<boolean> {
-  const { answer } = await root.write(deletion({ ...allKeys, prevKv: false }));
-  // On a full disk, a compaction may have to come first.
+async function compact(root: Client): Promise<boolean> {
   const { error } = await root.write(compaction(root.scene.ledger.model.state.revision, false));
-  return answer !== undefined && (error === undefined || /compacted/.test(error.message));
+  return error === undefined || /compacted/.test(error.message);
+}
+
+/** Deletes all keys: after a refusal fewer at a time, with a compaction after each part. Resolves to whether all are gone. */
+export async function clear(root: Client): Promise<boolean> {
+  const { world, ledger } = root.scene;
+  for (let count = Number.POSITIVE_INFINITY; count >= 1; ) {
+    const pairs = ledger.model.timeline.stateAt(ledger.model.state.revision);
+    const rangeEnd = pairs[count]?.key ?? allKeys.rangeEnd;
+    const { error } = await root.write(deletion({ ...allKeys, rangeEnd, prevKv: false }));
+    if (!(await compact(root)) || (error && !isNoSpace(error))) return false;
+    if (!error && count >= pairs.length) return true;
+    if (!error) world.reach('keys are deleted in parts');
+    count = error ? Math.floor(Math.min(count, pairs.length) / 2) : count;
+  }
+  return false;
 }
 
 export async function clearWithLeases(root: Client): Promise<boolean> {
@@ -83,6 +75,6 @@ export async function clearWithLeases(root: Client): Promise<boolean> {
 /** The compacted revision keeps its tombstones. After the put, the next compaction can drop them. */
 export async function clearAndPut(root: Client): Promise<boolean> {
   const isCleared = await clearWithLeases(root);
-  await root.write(put(putRequest.create({ key: 'relief' })));
-  return isCleared;
+  const { error } = await root.write(put(putRequest.create({ key: 'relief' })));
+  return (await compact(root)) && isCleared && error === undefined;
 }

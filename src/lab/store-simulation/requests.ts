@@ -43,9 +43,7 @@ export class Requests {
   key(): string {
     const dice = this.#dice;
     const key = this.#keyAt(this.#number());
-    // A small disk has no room for a manifest with many long keys.
-    const lengths = this.#plan.capacities === null ? [1500, 20_000] : [200];
-    if (dice.chance(this.#plan.longChance)) return key.padEnd(dice.one(lengths), '.');
+    if (dice.chance(this.#plan.longChance)) return key.padEnd(dice.one([1500, 20_000]), '.');
     return dice.chance(0.1) ? key + dice.one(oddEndings) : key;
   }
 
@@ -161,10 +159,10 @@ export class Requests {
   }
 
   /** Puts values that cannot be compressed. */
-  putAll(keys: readonly string[], valueBytes: number): kv.TxnRequest {
+  putAll(keys: readonly string[], valueBytes: number, lease: bigint): kv.TxnRequest {
     const success = keys.map((key) => {
       const value = this.#dice.bytes(valueBytes).toString('latin1');
-      return kv.requestOp.create({ requestPut: kv.putRequest.create({ key, value }) });
+      return kv.requestOp.create({ requestPut: kv.putRequest.create({ key, value, lease }) });
     });
     return kv.txnRequest.create({ success });
   }

@@ -26,7 +26,7 @@ const ranges: { readonly [name in ThresholdName]: Range | null } = {
   tableBytes: [2000, 100_000],
   replacedBytes: [1000, 100_000],
   reserveBytes: [40_000, 200_000],
-  leastFileBytes: [1000, 4000],
+  leastFileBytes: [500, 4000],
   plentyBytes: [2_000_000, 20_000_000],
   spaceLookMs: [50, 200],
   spaceWaitMs: [2000, 5000],

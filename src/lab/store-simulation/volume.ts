@@ -6,7 +6,7 @@
 import { basename, dirname, join } from 'node:path';
 import { nextFraction } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
-import { stateDirectory } from '../../store/server/directory/state-directory.ts';
+import { reserveDirectory, stateDirectory } from '../../store/server/directory/state-directory.ts';
 import { NodeClock } from '../simulation/node-clock.ts';
 import { SimulatedDisk, type SimulatedDiskOptions } from '../simulation/simulated-disk.ts';
 import { SimulatedFile } from '../simulation/simulated-file.ts';
@@ -24,7 +24,18 @@ export class Volume {
   readFailure = 0;
   /** In the present life of the process. */
   hasFailedRead = false;
+  /** Whether a write or a sync has failed in that life. Lack of space does not count. */
+  hasFailedWrite = false;
   capacityBytes: number = hugeBytes;
+  /** Whether it was drawn below the size for which docs/store/disk-space.md makes all promises. */
+  isTiny = false;
+  /** When it has last answered ENOSPC although it reported free space. */
+  surprisedMs: number = Number.NEGATIVE_INFINITY;
+  /** Until when another program has filled it. */
+  takenMs: number = Number.NEGATIVE_INFINITY;
+  /** Whether that program uses up a quota, which the file system does not report. */
+  #isHidden = false;
+  readonly #now: () => number;
   #options: SimulatedDiskOptions;
   /** Null unless another program fills the disk. It leaves this much to the member's files, or takes each free byte. */
   #left: number | 'nothing' | null = null;
@@ -34,7 +45,16 @@ export class Volume {
   constructor(dataDir: string, options: SimulatedDiskOptions & { readonly clock: Clock }) {
     this.dataDir = dataDir;
     this.clock = new NodeClock({ clock: options.clock, rate: 1, deferMs: 0 });
-    this.#options = { ...options, clock: this.clock, roomBytes: () => this.freeBytes };
+    this.#now = () => options.clock.now();
+    this.#options = {
+      ...options,
+      clock: this.clock,
+      roomBytes: () => this.freeBytes,
+      onFailure: (code, isInjected) => {
+        if (code === 'EIO') this.hasFailedWrite = true;
+        else if (isInjected || this.#isHidden) this.surprisedMs = this.#now();
+      },
+    };
   }
 
   get log(): SimulatedDisk {
@@ -47,8 +67,12 @@ export class Volume {
 
   /** A file with two names counts once. */
   get usedBytes(): number {
-    const files = new Set([...this.#folders.values()].flatMap(({ files }) => [...files.values()]));
-    return [...files].reduce((sum, { length }) => sum + length, 0);
+    const counted = new Set<SimulatedFile>();
+    let bytes = 0;
+    for (const { files } of this.#folders.values())
+      for (const file of files.values()) counted.add(file);
+    for (const { length } of counted) bytes += length;
+    return bytes;
   }
 
   get freeBytes(): number {
@@ -58,23 +82,42 @@ export class Volume {
     return limitBytes === hugeBytes ? hugeBytes : Math.max(0, limitBytes - this.usedBytes);
   }
 
-  get hasOtherProgram(): boolean {
-    return this.#left !== null;
+  get reportedBytes(): number {
+    return this.#isHidden ? this.capacityBytes - this.usedBytes : this.freeBytes;
+  }
+
+  /** The free bytes and the reserve. */
+  get writableBytes(): number {
+    return (
+      this.freeBytes + (this.#folders.get(join(this.dataDir, reserveDirectory))?.usedBytes ?? 0)
+    );
+  }
+
+  get isLimited(): boolean {
+    return this.capacityBytes < hugeBytes;
+  }
+
+  /** The size of the largest file with such a name. */
+  largestBytes(pattern: RegExp): number {
+    let bytes = 0;
+    for (const { files } of this.#folders.values())
+      for (const [name, { length }] of files)
+        if (length > bytes && pattern.test(name)) bytes = length;
+    return bytes;
   }
 
   /** Another program takes the last byte. A greedy one also takes each byte that the member frees. */
-  fill(isGreedy: boolean): void {
+  fill(isGreedy: boolean, isHidden = false): void {
+    this.#isHidden = isHidden;
+    this.takenMs = Number.POSITIVE_INFINITY;
     this.#left = isGreedy ? 'nothing' : this.usedBytes;
   }
 
   /** That program deletes its files. */
   release(): void {
     this.#left = null;
-  }
-
-  /** Whether a write or a sync has failed in the present life of the process. */
-  get hasFailedWrite(): boolean {
-    return [...this.#folders.values()].some(({ hasFailed }) => hasFailed);
+    this.#isHidden = false;
+    this.takenMs = Math.min(this.takenMs, this.#now());
   }
 
   /** The result of each read passes here. @param path of a folder that is listed @throws Error when the read fails */
@@ -174,9 +217,10 @@ export class Volume {
   /** The process has ended. */
   kill(isPowerCut: boolean): void {
     this.hasFailedRead = false;
+    this.hasFailedWrite = false;
     for (const disk of this.#folders.values()) {
       // A file system reuses blocks only when their release is durable. Otherwise files would return and not fit.
-      if (this.capacityBytes < hugeBytes) disk.syncNames(disk.nameChanges);
+      if (this.isLimited) disk.syncNames(disk.nameChanges);
       if (isPowerCut) disk.crash();
       else disk.kill();
     }

@@ -2,7 +2,7 @@
 
 import { headerResponse } from '../../store/api/kv.ts';
 import * as api from '../../store/api/maintenance.ts';
-import { Client, type Scene } from './client.ts';
+import { Client, isError, type Scene } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import { type Caller, Connection } from './connection.ts';
 import { Dice } from './dice.ts';
@@ -58,6 +58,8 @@ export class Workload {
   readonly leases: LeaseCalls;
   readonly locks: LockCalls;
   streams: WatchStream[] = [];
+  /** How many steps are filling the disks. */
+  floods = 0;
   readonly #scene: Scene;
   readonly #cluster: Cluster;
   /** The open connections to each process. Some of their clients read slowly. */
@@ -163,7 +165,10 @@ export class Workload {
       case 'keepWriting':
         return keepWriting(means);
       case 'flood':
-        return flood(means, Math.min(...(this.#scene.plan.capacities ?? [])));
+        this.floods++;
+        return flood(means, Math.min(...(this.#scene.plan.capacities ?? []))).finally(
+          () => this.floods--,
+        );
       case 'range':
         return client.read(operations.range(requests.range()));
       case 'streamRange':
@@ -295,19 +300,29 @@ async function keepWriting({ dice, requests, root }: Means): Promise<void> {
 /** Puts values until a disk is full. Then it often deletes keys and compacts. */
 async function flood(means: Means, capacityBytes: number): Promise<void> {
   const { dice, requests, root } = means;
-  const [valueBytes, prefix] = [dice.between(30, capacityBytes / 30), `c/flood${dice.below(3)}/`];
-  const perWrite = Math.min(100, Math.ceil(capacityBytes / 100 / valueBytes));
+  const { world, plan, ledger } = root.scene;
+  const mostBytes = Math.floor(Math.min(0.8 * plan.maxRequestBytes, capacityBytes / 30));
+  const [drawnBytes, prefix] = [dice.between(30, mostBytes), `c/flood${dice.below(3)}/`];
+  const padding = dice.bytes(dice.chance(0.3) ? drawnBytes : 0).toString('latin1');
+  const lease = ledger.model.state.leases.size > 0 && dice.chance(0.2) ? requests.lease() : 0n;
   const overwrites = dice.chance(0.3);
   let count = 0;
   const write = async (): Promise<void> => {
-    while (count < 4000 && root.connection.isOpen && !root.scene.world.isCalm) {
-      const keys = dice.some(perWrite, () => prefix + (overwrites ? count++ % 100 : count++));
-      if ((await root.write(operations.transaction(requests.putAll(keys, valueBytes)))).error)
-        return;
+    while (count < 4000 && root.connection.isOpen && !world.isCalm) {
+      // Small pairs alone would take long to fill a disk.
+      const pairBytes = count < 1000 ? drawnBytes : mostBytes;
+      const perWrite = Math.max(1, Math.min(100, Math.floor(mostBytes / (pairBytes + 40))));
+      const keys = dice.some(
+        perWrite,
+        () => prefix + (overwrites ? count++ % 100 : count++) + padding,
+      );
+      const request = requests.putAll(keys, pairBytes - padding.length, lease);
+      const { error } = await root.write(operations.transaction(request));
+      if (error && !isError(error, 'tooManyRequests')) return;
     }
   };
   await Promise.all(dice.some(dice.one([1, 1, 4, 16]), write));
-  if (dice.chance(0.5) && !root.scene.world.isCalm) await clearAndWrite(means);
+  if (dice.chance(0.5) && !world.isCalm) await clearAndWrite(means);
 }
 
 /** Frees most of the space while puts go on. */

@@ -5,6 +5,7 @@ import { perfectNetwork } from '../../../src/lab/store-simulation/network.ts';
 import type { Plan, StepKind } from '../../../src/lab/store-simulation/plan.ts';
 import { simulatePlan } from '../../../src/lab/store-simulation/run.ts';
 import type { DrawnThresholds } from '../../../src/lab/store-simulation/thresholds.ts';
+import { ownLevel } from '../../../src/store/server/config/version.ts';
 
 /** How a plan differs from three members without steps and faults. */
 export interface Direction extends Partial<Omit<Plan, 'seed' | 'steps' | 'thresholds'>> {
@@ -32,6 +33,7 @@ export function directedPlan(direction: Direction, variant = 1): Plan {
   return {
     seed: dice.seed(),
     founders,
+    firstLevel: ownLevel,
     thresholds: Array(founders + 1).fill({ ...smallFiles, ...thresholds }),
     flags: ['--strict-reconfig-check=false', ...flags],
     quotaBytes: 2 ** 31,
@@ -48,6 +50,7 @@ export function directedPlan(direction: Direction, variant = 1): Plan {
     capacities: null,
     spreadMs: 10,
     steps: steps.map((kind, at) => ({ number: at + 1, atMs: at * gapMs, kind, seed: dice.seed() })),
+    weighedWrites: 0,
     strandsWatches: false,
     passingFaults: [],
     ...rest,

@@ -174,8 +174,8 @@ export function drawPlan(seed: number): Plan {
   const isPromised = hasSmallDisks && dice.chance(0.5);
   const quotaBytes =
     !isSlow && !hasSmallDisks && dice.chance(0.25) ? dice.between(5000, 300_000) : 2 ** 31;
-  const usualRequestBytes = isPromised ? Math.floor(promisedBytes / 170) : 1_500_000;
-  const maxRequestBytes = !isSlow && dice.chance(0.2) ? 3000 : usualRequestBytes;
+  const drawnRequestBytes = !isSlow && dice.chance(0.2) ? 3000 : 1_500_000;
+  const maxRequestBytes = isPromised ? Math.floor(promisedBytes / 170) : drawnRequestBytes;
   const comparesHashes = dice.chance(0.4);
   const hasUsers = dice.chance(0.2);
   // An absent founder and a damaged member would be no minority.

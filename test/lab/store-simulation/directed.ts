@@ -71,3 +71,15 @@ export const healing: Direction = {
   flags: ['--rejoin', '--snapshot-count=10'],
   thresholds: { scrubPauseMs: 300, scrubBytesPerSecond: 1e7 },
 };
+
+/** Three members that fill disks of the promised size. The scale is small, so that this is quick. */
+export const filling: Direction = {
+  capacities: [2_050_000, 2_050_000, 2_050_000],
+  thresholds: { leastFileBytes: 500, reserveBytes: 512_000, stepBytes: 4000, apartBytes: 100 },
+  maxRequestBytes: 12_000,
+  flags: ['--max-request-bytes=12000'],
+  steps: ['flood'],
+};
+
+/** One of them has half the space of the others. */
+export const oneSmaller: Direction = { ...filling, capacities: [2_050_000, 4_100_000, 4_100_000] };

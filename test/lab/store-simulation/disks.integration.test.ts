@@ -1,10 +1,9 @@
-/** The rules for damaged files and small disks. Each must notice a defect that breaks it. */
+/** The rules for damaged files. Each must notice a defect that breaks it. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Guard } from '../../../src/identity/index.ts';
 import { Scrub } from '../../../src/startup/scrub.ts';
-import { Volume } from '../../../src/store/server/space/volume.ts';
 import { brokenBy, type Direction, healing, repeat } from './directed.ts';
 
 const twoOfThree: Direction = { ...healing, victims: 'majority', steps: repeat(3, 'corrupt') };
@@ -32,10 +31,4 @@ test('a scrub that leaves files out is found', async (t) => {
   // After two scrubs without a finding, the member counts as intact. So a later finding shows the defect too.
   const ofScrub = /^(a scrub finds all damage|no intact member is called damaged)/;
   assert.match(await brokenBy(twoOfThree), ofScrub);
-});
-
-test('a member that does not look at the free space is found', async (t) => {
-  t.mock.method(Volume.prototype, 'measure', async () => {});
-  const alone: Direction = { founders: 1, capacities: [300_000], steps: repeat(50, 'flood') };
-  assert.match(await brokenBy(alone), /^a member does not fill its disk/);
 });

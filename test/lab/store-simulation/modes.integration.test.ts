@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { simulatePlan, simulateStore } from '../../../src/lab/store-simulation/run.ts';
 import { allModes, type Reached } from '../../../src/lab/store-simulation/world.ts';
 import { isDeep } from '../../tiers.ts';
-import { type Direction, directedPlan, healing, repeat } from './directed.ts';
+import { type Direction, directedPlan, filling, healing, oneSmaller, repeat } from './directed.ts';
 
 /** If the last test misses a mode, add a plan that leads to it. */
 const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
@@ -43,7 +43,9 @@ const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
     ['a write tries its ranges first', 'a result is left out'],
     {
       gapMs: 1,
-      thresholds: { resultBytes: 300, answersBytes: 3000, smallAnswerBytes: 0 },
+      maxRequestBytes: 3000,
+      flags: ['--max-request-bytes=3000'],
+      thresholds: { messageOverheadBytes: 0, resultBytes: 300, answersBytes: 3000, smallAnswerBytes: 0 },
       steps: [...repeat(10, 'fill'), ...repeat(60, 'transact')],
     },
   ],
@@ -56,6 +58,27 @@ const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
       flags: ['--quota-backend-bytes=10000', '--auto-compaction-retention=1s'],
       steps: repeat(20, 'fill'),
     },
+  ],
+  [
+    ['a full follower gets a snapshot', 'a member stays behind until keys are deleted', 'a full leader hands over'],
+    oneSmaller,
+  ],
+  [['keys are deleted in parts'], { ...filling, firstLevel: 0 }],
+  [
+    ['little space causes a compaction'],
+    { ...filling, founders: 1, flags: ['--auto-compaction-mode=space'] },
+  ],
+  [
+    ['a deletion has no space for its copies'],
+    { ...filling, founders: 1, thresholds: { ...filling.thresholds, deferredDeletions: 0 } },
+  ],
+  [
+    ['the member waits for space', 'a file system has a hidden limit', 'a merge loses its space'],
+    { founders: 1, capacities: [300_000], gapMs: 100, keyCount: 1000, thresholds: { memtableBytes: 4000 }, steps: repeat(20, 'fill', 'fill', 'breakDisk') },
+  ],
+  [
+    ['results beyond the reserve fail a snapshot'],
+    { founders: 1, capacities: [200_000], longChance: 0.03, flags: ['--snapshot-count=3'], steps: repeat(30, 'fill', 'transact', 'transact') },
   ],
   [['a user logs in'], { hasUsers: true, steps: ['setUpUsers', ...repeat(20, 'logIn')] }],
   [

@@ -22,7 +22,7 @@ Runs a cluster of the store and its clients on virtual time, in one process. The
 \`raftwright serve\` without sockets, each with its own small thresholds. They crash, pause, lose their
 disks and are cut off. Every answer, event and size must match a simple model. Every fifth seed draws far,
 thin or lossy links, on which the cluster must make progress without needless elections or copies. Every
-third seed damages files, and its members must heal. Every fourth has small disks, which no member may fill.
+third seed damages files, and its members must heal. Every fourth has small disks, which clients fill.
 Half of the seeds try faults that pass, and rolling replacements. The cluster must recover by itself.
 The same seed gives the same run. A single run prints all that happens. Many runs show their progress on
 stderr. The summary counts the modes that were reached, and the exemptions that the judges have made.

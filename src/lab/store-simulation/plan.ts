@@ -231,7 +231,11 @@ export function drawPlan(seed: number): Plan {
     }).map((step) => ({ ...step, atMs: pace * step.atMs })),
     // Their clients need room for puts.
     passingFaults:
-      quotaBytes < 2 ** 31 ? [] : dice.some(dice.one(hasSmallDisks ? [0, 0, 1] : [0, 1, 1, 2]), () => drawPassingFault(dice)),
+      quotaBytes < 2 ** 31
+        ? []
+        : dice.some(dice.one(hasSmallDisks ? [0, 0, 1] : [0, 1, 1, 2]), () =>
+            drawPassingFault(dice),
+          ),
     weighedWrites: isSlow ? 0 : dice.one([0, 0, 8]),
     strandsWatches: founders >= 3 && !isSlow && dice.chance(0.25),
   };

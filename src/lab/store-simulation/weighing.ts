@@ -49,7 +49,8 @@ export async function weigh(root: Client, write: Write): Promise<void> {
     const isHasty = !isTight && counts.hastyCopies > hastyCopies;
     const detail = `${root.name} sets ${asideBytes} bytes aside, and takes ${takenBytes} for ${write.text}`;
     if (takenBytes > asideBytes && isHasty) world.excuse('hastyCopies');
-    else if (takenBytes > asideBytes) world.break('a write takes no more than was set aside', detail);
+    else if (takenBytes > asideBytes)
+      world.break('a write takes no more than was set aside', detail);
   }
   await writing;
 }

@@ -45,7 +45,12 @@ const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
       gapMs: 1,
       maxRequestBytes: 3000,
       flags: ['--max-request-bytes=3000'],
-      thresholds: { messageOverheadBytes: 0, resultBytes: 300, answersBytes: 3000, smallAnswerBytes: 0 },
+      thresholds: {
+        messageOverheadBytes: 0,
+        resultBytes: 300,
+        answersBytes: 3000,
+        smallAnswerBytes: 0,
+      },
       steps: [...repeat(10, 'fill'), ...repeat(60, 'transact')],
     },
   ],
@@ -60,7 +65,11 @@ const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
     },
   ],
   [
-    ['a full follower gets a snapshot', 'a member stays behind until keys are deleted', 'a full leader hands over'],
+    [
+      'a full follower gets a snapshot',
+      'a member stays behind until keys are deleted',
+      'a full leader hands over',
+    ],
     oneSmaller,
   ],
   [['keys are deleted in parts'], { ...filling, firstLevel: 0 }],
@@ -74,11 +83,24 @@ const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
   ],
   [
     ['the member waits for space', 'a file system has a hidden limit', 'a merge loses its space'],
-    { founders: 1, capacities: [300_000], gapMs: 100, keyCount: 1000, thresholds: { memtableBytes: 4000 }, steps: repeat(20, 'fill', 'fill', 'breakDisk') },
+    {
+      founders: 1,
+      capacities: [300_000],
+      gapMs: 100,
+      keyCount: 1000,
+      thresholds: { memtableBytes: 4000 },
+      steps: repeat(20, 'fill', 'fill', 'breakDisk'),
+    },
   ],
   [
     ['results beyond the reserve fail a snapshot'],
-    { founders: 1, capacities: [200_000], longChance: 0.03, flags: ['--snapshot-count=3'], steps: repeat(30, 'fill', 'transact', 'transact') },
+    {
+      founders: 1,
+      capacities: [200_000],
+      longChance: 0.03,
+      flags: ['--snapshot-count=3'],
+      steps: repeat(30, 'fill', 'transact', 'transact'),
+    },
   ],
   [['a user logs in'], { hasUsers: true, steps: ['setUpUsers', ...repeat(20, 'logIn')] }],
   [

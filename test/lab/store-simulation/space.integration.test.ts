@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LifeCycle } from '../../../src/startup/life-cycle.ts';
 import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import { SpaceReports, verdicts } from '../../../src/store/server/space/reports.ts';
 import { Volume } from '../../../src/store/server/space/volume.ts';
-import { LifeCycle } from '../../../src/startup/life-cycle.ts';
 import { brokenBy, type Direction, filling, oneSmaller, repeat } from './directed.ts';
 
 const alone: Direction = { ...filling, founders: 1 };

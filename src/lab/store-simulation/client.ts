@@ -220,12 +220,14 @@ export class Client {
     operation: Refusable & Pick<Write, 'isPermitted' | 'faults'>,
     { reply: { error }, local, hasWaited }: Pick<Ended<unknown>, 'reply' | 'local' | 'hasWaited'>,
   ): boolean {
-    const { world, plan } = this.scene;
+    const { world, plan, space } = this.scene;
     if (error === undefined) return false;
     if (isNoSpace(error)) return this.#isRefusedForSpace(operation, local, hasWaited);
     // The tag and etcd's own overhead count too.
     if (isError(error, 'requestTooLarge'))
       return operation.request.length + 30 > plan.maxRequestBytes;
+    if (isError(error, 'tooManyRequests') && hasWaited && plan.capacities !== null)
+      space.judgeLongWait(this.connection.life.name, operation, local);
     if (error.code === codes.resourceExhausted) {
       world.reach('a request is refused for memory');
       return world.excuse('overloaded');

@@ -99,6 +99,12 @@ export class SpaceRules {
     );
   }
 
+  /** A write has waited for room in vain. Without a fault, that needs the same reason as a refusal. */
+  judgeLongWait(name: string, write: Refusable, states: readonly State[]): void {
+    const { machines, troubles } = this.#cluster;
+    if (!machines.some((it) => troubles.has(it.name))) this.judgeRefusal(name, write, states);
+  }
+
   /** The reserve of a member is gone, and it cannot write. */
   #judgeWait(machine: Machine): void {
     const world = this.#world;

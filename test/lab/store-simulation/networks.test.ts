@@ -9,6 +9,7 @@ import { drawPlan } from '../../../src/lab/store-simulation/plan.ts';
 import { reduce } from '../../../src/lab/store-simulation/reduce.ts';
 import { simulatePlan, simulateStore } from '../../../src/lab/store-simulation/run.ts';
 import { SteadyClients } from '../../../src/lab/store-simulation/steady-clients.ts';
+import { World } from '../../../src/lab/store-simulation/world.ts';
 import { RelayingTransport } from '../../../src/replica/index.ts';
 import { LeaseClock } from '../../../src/store/server/leases/lease-clock.ts';
 import { integrationTest } from '../../tiers.ts';
@@ -99,8 +100,11 @@ test('seeds draw three and five members, timer flags, a remote member, and the w
 
 integrationTest('a failure is reduced to the links that it needs', async (t) => {
   const { open } = Wire.prototype;
+  const until = t.mock.method(World.prototype, 'until');
   const defective: typeof open = function (this: Wire, ...rest) {
-    if (this.link !== perfectLink) throw new Error('a defect');
+    // A member might catch an exception, and then break another rule.
+    const world = until.mock.calls.at(-1)?.this as World;
+    if (this.link !== perfectLink) world.break('a rule', 'a defect');
     return open.apply(this, rest);
   };
   t.mock.method(Wire.prototype, 'open', defective);

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Cluster } from '../../../src/lab/store-simulation/cluster.ts';
 import { Dice } from '../../../src/lab/store-simulation/dice.ts';
 import { type Exemption, exemptions } from '../../../src/lab/store-simulation/exemptions.ts';
 import { reduce } from '../../../src/lab/store-simulation/reduce.ts';
@@ -42,14 +43,21 @@ integrationTest('a member with other keys heals when the last member has started
   }),
 );
 
-integrationTest('a new member that is damaged at once joins with an empty directory', () =>
-  needs('unknownDirectory', {
-    ...healing,
-    victims: 'any',
-    steps: ['addMember', 'partition', ...repeat(3, 'corrupt')],
-    gapMs: 50,
-  }),
-);
+integrationTest('a new member that is damaged at once joins with an empty directory', (t) => {
+  const { startSpare } = Cluster.prototype;
+  // It is cut off as soon as it has files, so the cluster does not learn of its directory.
+  t.mock.method(Cluster.prototype, 'startSpare', function (this: Cluster) {
+    startSpare.call(this);
+    const { volume } = this.spare;
+    const stop = volume.clock.every(1, () => {
+      if (volume.log.files.size === 0) return;
+      stop();
+      volume.clock.after(2000, this.cutOff(this.spare));
+    });
+  });
+  const steps = ['addMember' as const, ...repeat(3, 'corrupt')];
+  return needs('unknownDirectory', { ...healing, victims: 'any', steps, gapMs: 200 });
+});
 
 integrationTest('a seed repeats exactly, also in another process', async () => {
   for (const seed of [2, 3]) {

@@ -161,6 +161,8 @@ export class SimulatedDisk {
   take(): void {
     if (this.#isTaken) throw new Error('the simulated disk is used by another process');
     this.#isTaken = true;
+    // As in `kill`. To the system, a process that opens its directory again is like a new one.
+    this.#changes.unshift(...this.#failedChanges.splice(0));
   }
 
   giveUp(): void {

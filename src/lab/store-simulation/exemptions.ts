@@ -22,7 +22,7 @@ export const exemptions = {
   failedRead: 'a start ends after EIO from a read',
   damagedMajority: 'a cluster with a damaged majority gets no audit',
   sparedJson: 'damage spares the JSON files of a member that is alone, new or damaged',
-  unknownDirectory: 'a person empties the damaged directory of a new member',
+  unknownDirectory: 'a person empties the damaged directory of a new or wiped member',
   absentMember: 'a person starts an added member, because a healing needs a higher level',
   // Disk space.
   ignoredMessage: 'a message is sent again to a member that had no room for it',

@@ -9,7 +9,7 @@ const healingsPerDay = 3;
 export class Health {
   /** False until the member has joined, and from each damage or loss until it is back in its role. */
   isWhole = false;
-  /** Whether it has been whole at some time. */
+  /** Whether it has been whole at some time since it got its directory. */
   hasJoined = false;
   /** When the member has first called itself damaged since it was whole. */
   reportedMs: number | null = null;
@@ -63,6 +63,7 @@ export class Health {
   noteWipe(): void {
     this.#harms = [];
     this.#healings = [];
+    this.hasJoined = false;
     this.isWhole = false;
   }
 

@@ -97,9 +97,11 @@ const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
     {
       founders: 1,
       capacities: [200_000],
-      longChance: 0.03,
-      flags: ['--snapshot-count=3'],
-      steps: repeat(30, 'fill', 'transact', 'transact'),
+      // Values that can be compressed are much larger in a result than in a table.
+      longChance: 0.3,
+      keyCount: 6,
+      flags: ['--snapshot-count=1'],
+      steps: repeat(30, 'put', 'transact', 'transact', 'breakDisk'),
     },
   ],
   [['a user logs in'], { hasUsers: true, steps: ['setUpUsers', ...repeat(20, 'logIn')] }],

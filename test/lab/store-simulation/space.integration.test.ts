@@ -54,3 +54,13 @@ test('a price without the copies of a low level is found', async (t) => {
   t.mock.getter(Keyspace.prototype, 'copyBytes', () => 0);
   assert.match(await brokenBy(direction, 5), /^a write takes no more than was set aside/);
 });
+
+test('members get through failing and full disks', async () => {
+  const direction = {
+    gapMs: 150,
+    flags: ['--snapshot-count=10'],
+    thresholds: { memtableBytes: 4000 },
+    steps: repeat(12, 'fill', 'transact', 'breakDisk'),
+  };
+  assert.equal(await brokenBy(direction, 25), 'nothing');
+});

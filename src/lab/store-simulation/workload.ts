@@ -319,6 +319,7 @@ async function flood(means: Means, capacityBytes: number): Promise<void> {
       const request = requests.putAll(keys, pairBytes - padding.length, lease);
       const { error } = await root.write(operations.transaction(request));
       if (error && !isError(error, 'tooManyRequests')) return;
+      if (error) await world.sleep(100);
     }
   };
   await Promise.all(dice.some(dice.one([1, 1, 4, 16]), write));

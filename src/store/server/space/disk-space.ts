@@ -127,14 +127,13 @@ export class DiskSpace {
     if (tables?.waitsForSpace) this.#run('merge', () => tables.compacted());
     const isHeld = this.#options.volumes.data.decision.actions.holdCollector;
     if (!isHeld) this.#releaseCollector?.();
-    if (
-      this.#running.has('thin') ||
-      tables?.isThinning ||
-      (isCollecting(member.machine) && !isHeld)
-    )
-      this.#workedMs = clock.now();
+    if (this.#isThinning || (isCollecting(member.machine) && !isHeld)) this.#workedMs = clock.now();
     this.#report();
     onReport();
+  }
+
+  get #isThinning(): boolean {
+    return this.#running.has('thin') || this.#options.state.tables?.isThinning === true;
   }
 
   get #unwrittenBytes(): number {
@@ -169,6 +168,7 @@ export class DiskSpace {
       unwrittenBytes: this.#unwrittenBytes,
       dirtyBytes: state.dirtyBytes,
       hasReplacedTables: state.replacedBytes > 0,
+      isThinning: this.#isThinning,
       garbage: isCollecting(member.machine) ? 'collecting' : isThinned ? 'thinned' : 'collected',
       behind: this.#behind,
     };

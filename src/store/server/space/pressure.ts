@@ -27,6 +27,7 @@ export interface Measurements {
   /** What has been written since the last thinning. */
   readonly dirtyBytes: number;
   readonly hasReplacedTables: boolean;
+  readonly isThinning: boolean;
   /** The garbage of the last compaction. */
   readonly garbage: 'collecting' | 'collected' | 'thinned';
   /** Who stays behind: this member, or a follower that would have room for its tables without their garbage. */
@@ -70,6 +71,7 @@ export const nothingMeasured: Measurements = {
   unwrittenBytes: 0,
   dirtyBytes: 0,
   hasReplacedTables: false,
+  isThinning: false,
   garbage: 'thinned',
   behind: null,
   wasShort: false,
@@ -107,7 +109,7 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
   const isTight = isUrgent || pressure === 'tight';
   const looseBytes = releasableBytes + found.unwrittenBytes;
   // Tombstones need space before they free any. So the collector takes turns with thinning.
-  const isTurnOver = found.dirtyBytes > Math.max(leastFileBytes, availableBytes / 4);
+  const isTurnOver = found.dirtyBytes > Math.max(leastFileBytes, (availableBytes - stepBytes) / 4);
   const isThinningDue = isTurnOver && (isUrgent || garbage === 'collecting');
   return {
     pressure,
@@ -121,7 +123,8 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
         ? releasableBytes > 0 || looseBytes >= fileBytes / 4
         : looseBytes >= (isTight ? fileBytes : shareBytes / 16),
       thin: isTight && (isThinningDue || garbage === 'collected'),
-      holdCollector: isTight && (isTurnOver || availableBytes < floors.thinning),
+      holdCollector:
+        isTight && (isTurnOver || found.isThinning || availableBytes < floors.thinning),
     },
   };
 }

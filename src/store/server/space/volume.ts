@@ -244,9 +244,11 @@ export class Volume implements StateSpace {
    * its result is. `Member` confirms large ones soon, and the core tries again.
    */
   *ifFitting(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
+    let mostBytes = Math.max(this.fileBytes, (this.freeBytes + this.reserve.bytes) / 2);
     for (const part of parts) {
-      if (2 * part.length > Math.max(this.fileBytes, this.freeBytes + this.reserve.bytes))
-        this.#fail('results beyond the reserve fail a snapshot');
+      if (part.length > mostBytes) this.#fail('results beyond the reserve fail a snapshot');
+      // Only the first part has results.
+      mostBytes = Number.POSITIVE_INFINITY;
       yield part;
     }
   }

@@ -159,7 +159,11 @@ test('a full follower stops no put, and is ready again with the space that it as
   assert.doesNotMatch(problemsOf(small), /NOSPACE/);
   assert.equal(small.life?.offer?.services.health.obstacles.length, 1);
 
-  small.volume.capacityBytes += Math.ceil(1000 * Number(need()));
+  // It cannot know how much it has missed, so it may ask again.
+  for (let round = 0; round < 3; round++) {
+    small.volume.capacityBytes += Math.ceil(1000 * Number(need() ?? 0));
+    await cluster.pass(6000);
+  }
   await untilCaughtUp();
   assert.deepEqual(small.life?.offer?.services.health.obstacles, []);
 });

@@ -207,12 +207,22 @@ export class DiskSpace {
   }
 
   async #thin(): Promise<void> {
-    const { member, state } = this.#options;
+    const { member, state, clock } = this.#options;
     const { machine, thresholds } = member;
     const compactRevision = isCollecting(machine) ? -1 : machine.keyspace.compactRevision;
+    const look = (): Promise<void> => wait(clock, thresholds.spaceLookMs);
     thresholds.onMode?.('tables are thinned');
     machine.keyspace.collectedBytes = 0;
     await state.thin();
+    // Larger tables may fit once a snapshot has released those that were replaced.
+    let beforeBytes = Number.POSITIVE_INFINITY;
+    while (state.tables?.waitsForSpace && state.diskBytes < beforeBytes) {
+      beforeBytes = state.diskBytes;
+      const untilMs = clock.now() + thresholds.spaceWaitMs;
+      while (state.tables.replacedInSnapshotsBytes > 0 && clock.now() < untilMs) await look();
+      await look();
+      await state.tables.compacted();
+    }
     this.#thinnedRevision = compactRevision;
   }
 

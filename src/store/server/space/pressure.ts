@@ -119,9 +119,10 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
     reserveBytes: stepBytes + marginBytes + Math.min(found.debtBytes, reserveBytes),
     actions: {
       deleteSetAside: isLacking,
-      snapshot: isUrgent
-        ? releasableBytes > 0 || looseBytes >= fileBytes / 4
-        : looseBytes >= (isTight ? fileBytes : shareBytes / 16),
+      snapshot:
+        isUrgent || found.isThinning
+          ? releasableBytes > 0 || looseBytes >= fileBytes / 4
+          : looseBytes >= (isTight ? fileBytes : shareBytes / 16),
       thin: isTight && (isThinningDue || garbage === 'collected'),
       holdCollector:
         isTight && (isTurnOver || found.isThinning || availableBytes < floors.thinning),

@@ -40,8 +40,14 @@ async function found(
   for (let count = 0; count < size; count++) cluster.add(founders);
   const [first, small] = [cluster.machines[0], cluster.machines.at(-1)] as [Machine, Machine];
   small.volume.capacityBytes = smallBytes;
+  small.onNoSpace = () => {
+    if (small.volume.takenMs < 0)
+      cluster.world.break('a member does not fill its disk', small.name);
+  };
   for (const machine of cluster.machines) machine.start();
   await cluster.until('the founding', () => cluster.machines.every(({ life }) => life?.isReady));
+  // The level rises.
+  await cluster.pass(500);
   const loadAt = (machine: Machine): Load =>
     new Load(
       (path, request) => cluster.within(10_000, cluster.begin(machine, path, request)),
@@ -146,29 +152,32 @@ integrationTest('a lease ends although its keys have filled the disk', async () 
   await load.check();
 });
 
-test('a full follower stops no put, and is ready again with the space that it asks for', async () => {
-  const { cluster, first, small, load, problemsOf, untilCaughtUp } = await found(3);
-  const need = (): string | undefined =>
-    /needs at least ([\d.]+) kB/.exec(small.conditions.map(({ cause }) => cause).join())?.[1];
-  while (need() === undefined) {
-    assert.ok(load.end < 200, 'the follower names its need');
-    assert.ok(await load.add(1));
-    await cluster.pass(200);
-  }
-  assert.equal(problemsOf(first), '');
-  assert.doesNotMatch(problemsOf(small), /NOSPACE/);
-  assert.equal(small.life?.offer?.services.health.obstacles.length, 1);
+integrationTest(
+  'a full follower stops no put, and is ready again with the space that it asks for',
+  async () => {
+    const { cluster, first, small, load, problemsOf, untilCaughtUp } = await found(3);
+    const need = (): string | undefined =>
+      /needs at least ([\d.]+) kB/.exec(small.conditions.map(({ cause }) => cause).join())?.[1];
+    while (need() === undefined) {
+      assert.ok(load.end < 200, 'the follower names its need');
+      assert.ok(await load.add(1));
+      await cluster.pass(200);
+    }
+    assert.equal(problemsOf(first), '');
+    assert.doesNotMatch(problemsOf(small), /NOSPACE/);
+    assert.equal(small.life?.offer?.services.health.obstacles.length, 1);
 
-  // It cannot know how much it has missed, so it may ask again.
-  for (let round = 0; round < 3; round++) {
-    small.volume.capacityBytes += Math.ceil(1000 * Number(need() ?? 0));
-    await cluster.pass(6000);
-  }
-  await untilCaughtUp();
-  assert.deepEqual(small.life?.offer?.services.health.obstacles, []);
-});
+    // It cannot know how much it has missed, so it may ask again.
+    for (let round = 0; round < 3; round++) {
+      small.volume.capacityBytes += Math.ceil(1000 * Number(need() ?? 0));
+      await cluster.pass(6000);
+    }
+    await untilCaughtUp();
+    assert.deepEqual(small.life?.offer?.services.health.obstacles, []);
+  },
+);
 
-test('a full leader hands over once, and no put is refused', async () => {
+integrationTest('a full leader hands over once, and no put is refused', async () => {
   const { cluster, small, load } = await found(3);
   void memberAt(cluster.byRole[0]).replica.transferLeadership(asNodeId(small.name));
   await cluster.pass(1000);
@@ -179,7 +188,7 @@ test('a full leader hands over once, and no put is refused', async () => {
   assert.equal(memberAt(small).raftTerm, raftTerm + 1);
 });
 
-test('puts stop for one full voter while the majority needs it', async () => {
+integrationTest('puts stop for one full voter while the majority needs it', async () => {
   const { cluster, first, load, problemsOf } = await found(3);
   const away = cluster.machines[1] as Machine;
   away.kill(false);
@@ -193,19 +202,25 @@ test('puts stop for one full voter while the majority needs it', async () => {
   await load.untilTaken();
 });
 
-test('at level 0, a deletion that would copy too much is refused, and its advice works', async () => {
-  const { first, load } = await found(2, 2000, [], 3);
-  assert.equal(memberAt(first).machine.roster.level, 0);
-  const fullBytes = await load.fill(1);
-  await assert.rejects(load.delete(1), /delete fewer keys at a time, and compact after each part/);
-  await load.check();
-  while (load.first < load.end) {
-    await load.delete(Math.min(1, 3 / (load.end - load.first)));
-    await load.compact();
-  }
-  await load.untilTaken();
-  assert.ok((await load.fill(1)) > 0.8 * fullBytes);
-});
+integrationTest(
+  'at level 0, a deletion that would copy too much is refused, and its advice works',
+  async () => {
+    const { first, load } = await found(2, 2000, [], 3);
+    assert.equal(memberAt(first).machine.roster.level, 0);
+    const fullBytes = await load.fill(1);
+    await assert.rejects(
+      load.delete(1),
+      /delete fewer keys at a time, and compact after each part/,
+    );
+    await load.check();
+    while (load.first < load.end) {
+      await load.delete(Math.min(1, 3 / (load.end - load.first)));
+      await load.compact();
+    }
+    await load.untilTaken();
+    assert.ok((await load.fill(1)) > 0.8 * fullBytes);
+  },
+);
 
 test('a few long keys fill a disk, and leave by one deletion', async () => {
   const { small, load } = await found(1, 1);

@@ -48,7 +48,7 @@ export class Cluster {
         const { address } = sent.connection;
         this.#sentBytes.set(address, this.bytesTo({ address }) + sent.message.length);
         const receiver = this.machines.find(({ name }) => name === nameAt(address));
-        copies?.follow(sent, receiver?.ignoredMessages ?? 0);
+        copies?.follow(sent, receiver?.ignoredMs ?? Number.NEGATIVE_INFINITY);
       },
       onPacketLost: () => world.reach('a packet is lost'),
     });

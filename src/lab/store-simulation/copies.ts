@@ -9,9 +9,12 @@ import type { World } from './world.ts';
 /** A copy of a smaller part costs less than a tenth of a second on the thinnest link. */
 const largeBytes = 10_000;
 
+/** Until a leader learns of an ignored entry, it sends later ones, which are refused for the gap. In milliseconds. */
+const gapMs = 5000;
+
 export class Copies {
   readonly #world: World;
-  /** The names of the large parts that each connection has carried, and how many messages its receiver had ignored then. */
+  /** The names of the large parts that each connection has carried, and when. */
   readonly #carried = new WeakMap<object, Map<string, number>>();
   /** The forwarded commands that were refused, and have not been sent since. */
   readonly #refused = new Set<string>();
@@ -20,8 +23,8 @@ export class Copies {
     this.#world = world;
   }
 
-  /** @param ignored how many messages the receiver had no room for */
-  follow({ connection, from, to, message }: Sent, ignored: number): void {
+  /** @param ignoredMs when the receiver has last had no room for a message */
+  follow({ connection, from, to, message }: Sent, ignoredMs: number): void {
     const packet = decodePacket(message);
     // A relayed message may be lost on a later connection.
     if (packet.kind === 'survey' || (packet.kind === 'relayed' && packet.path.length > 0)) return;
@@ -35,12 +38,12 @@ export class Copies {
     this.#carried.set(connection, carried);
     for (const part of largePartsOf(packet.payload)) {
       const name = `${part} of ${origin}`;
-      const ignoredBefore = carried.get(name);
-      if (!isShortDetour) carried.set(name, ignored);
-      if (ignoredBefore === undefined) continue;
+      const sentMs = carried.get(name);
+      if (!isShortDetour) carried.set(name, this.#world.clock.now());
+      if (sentMs === undefined) continue;
       if (isShortDetour) this.#world.excuse('shortDetour');
       else if (this.#refused.delete(name)) this.#world.excuse('refusedCommand');
-      else if (ignored > ignoredBefore) this.#world.excuse('ignoredMessage');
+      else if (ignoredMs > sentMs - gapMs) this.#world.excuse('ignoredMessage');
       else this.#world.break('nothing large is sent twice', `${from} sends ${name} to ${to} again`);
     }
   }

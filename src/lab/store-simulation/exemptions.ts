@@ -20,6 +20,7 @@ export const exemptions = {
   // Failing disks and damage.
   failedWrite: 'a member ends after EIO from a write or a sync',
   failedRead: 'a start ends after EIO from a read',
+  unreadableLeaders: 'one new leader after the other stops, because all disks fail reads',
   damagedMajority: 'a cluster with a damaged majority gets no audit',
   sparedJson: 'damage spares the JSON files of a member that is alone, new or damaged',
   unknownDirectory: 'a person empties the damaged directory of a new or wiped member',
@@ -31,6 +32,7 @@ export const exemptions = {
   hiddenLimit: 'a member counts as full for a while after an ENOSPC that no free space announced',
   takenSpace: 'a member waits for space beside another program, or after an injected ENOSPC',
   fullMinority: 'a member fills its disk and waits, while the others are a majority',
+  lacksTables: "a member counts as full, because the leader's tables do not fit beside its own",
   staysBehind: "a person adds space, because the leader's tables do not fit beside a member's own",
   tinyDiskFull: 'a member fills a disk below the promised size, and waits',
   tinyDiskGrows: 'a person enlarges a disk below the promised size, because its member asks',

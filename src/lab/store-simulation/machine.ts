@@ -88,8 +88,10 @@ export class Machine {
   isBusy = true;
   /** Whether it must not start. */
   isHeld = false;
-  /** How many messages it had no room for. */
-  ignoredMessages = 0;
+  /** When it has last had no room for a message. */
+  ignoredMs: number = Number.NEGATIVE_INFINITY;
+  /** How often it has stopped leading in order to wait for its disk. */
+  haltsAsLeader = 0;
   /** A member has a trouble until it has joined its cluster. */
   #endTrouble: () => void;
 
@@ -147,7 +149,7 @@ export class Machine {
         onMode: (mode) => {
           if (mode === 'a revision is too large for a watch') life.counts.largeRevisions++;
           if (mode === 'the size is measured') life.counts.measurements++;
-          if (mode === 'a message finds no space') this.ignoredMessages++;
+          if (mode === 'a message finds no space') this.ignoredMs = world.clock.now();
           if (mode === 'the member waits for space') this.onNoSpace();
           if (/^rewritten keys|finds no place/.test(mode)) life.counts.hastyCopies++;
           if (mode === 'a scrub finds all files intact') this.health.noteScrub();
@@ -281,6 +283,8 @@ export class Machine {
       world.break('no task of a member fails', `${name}: ${message}: ${JSON.stringify(fields)}`);
     if (message === 'this member has replaced its previous incarnation')
       world.reach('a member replaces its previous incarnation');
+    const leads = life.member !== null && life.member.replica.leader === life.member.node;
+    if (message === 'the member waits for its disk' && leads) this.haltsAsLeader++;
     if (message === 'the member waits for disk space') {
       life.awaitsSpace = true;
       this.onNoSpace();

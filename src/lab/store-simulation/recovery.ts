@@ -53,6 +53,7 @@ export class Recovery {
     const { machines, troubles, elections } = this.#cluster;
     const [victims, seed] = [this.#victims(target), this.#dice.seed()];
     const { term, won } = elections;
+    for (const machine of machines) machine.haltsAsLeader = 0;
     // A fault beside the data excuses nothing.
     const excused = isSideFault(kind) && !restarts ? [] : victims;
     const endings = victims.flatMap((machine) => {
@@ -69,7 +70,10 @@ export class Recovery {
     await this.#awaitReadiness();
     const [terms, leaders] = [elections.term - term, elections.won - won];
     // A restart and a wait for reads each need a new leader. On slow disks, that election may take many terms.
-    const needed = Number(restarts) + Number(kind === 'failing reads');
+    const halts = machines.reduce((sum, { haltsAsLeader }) => sum + haltsAsLeader, 0);
+    const forReads = kind === 'failing reads' ? Math.max(1, halts) : 0;
+    if (forReads > 1) world.excuse('unreadableLeaders');
+    const needed = Number(restarts) + forReads;
     if (target === 'all' && machines.length > 1 && (needed > 0 ? leaders - needed : terms) > 1)
       world.break(rules.elections, `${terms} terms and ${leaders} leaders with ${kind}`);
     world.reach(`a fault of ${target === 'all' ? 'all members' : 'one member'} passes`);

@@ -13,7 +13,7 @@ const lookMs = 50;
 /** A refusal may rest on a report of this age. */
 const memoryMs = 6000;
 
-/** As docs/store/disk-space.md says, a change writes each key up to six times, and may copy its value. */
+/** A change writes each key up to six times, and may copy its value. */
 const copyBytesOf = (pairs: readonly Pair[]): number =>
   pairs.reduce((sum, { key, value }) => sum + 6 * (key.length + 50) + value.length, 0);
 
@@ -51,6 +51,8 @@ export class SpaceRules {
   readonly #model: Model;
   /** The recent values of `spareBytes`. */
   readonly #looks = new Map<Machine, number[]>();
+  /** When a member has last ignored messages while the leader's tables did not fit. */
+  readonly #behindMs = new Map<Machine, number>();
 
   constructor(world: World, cluster: Cluster, model: Model) {
     this.#world = world;
@@ -70,6 +72,9 @@ export class SpaceRules {
       this.#looks.set(machine, looks);
       looks.push(machine.volume.isLimited ? spareBytes(machine) : Number.POSITIVE_INFINITY);
       if (looks.length > memoryMs / lookMs) looks.shift();
+      if (this.#world.clock.now() - machine.ignoredMs > memoryMs) continue;
+      if (spareBytes(machine) < (this.#cluster.leader?.volume.tables.usedBytes ?? 0))
+        this.#behindMs.set(machine, this.#world.clock.now());
     }
   }
 
@@ -79,6 +84,8 @@ export class SpaceRules {
     const sinceMs = this.#world.clock.now() - memoryMs;
     const { takenMs, surprisedMs } = machine.volume;
     if (takenMs > sinceMs) return true;
+    if ((this.#behindMs.get(machine) ?? sinceMs) > sinceMs)
+      return this.#world.excuse('lacksTables');
     return (
       surprisedMs > sinceMs - machine.thresholds.hiddenLimitMs && this.#world.excuse('hiddenLimit')
     );

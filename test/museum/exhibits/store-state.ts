@@ -208,8 +208,8 @@ export const storeState: readonly Exhibit[] = [
     title: 'readers share a view of the engine across a write',
     note: 'A read misses a write that was acknowledged.',
     file: 'store/server/state/engine-versions.ts',
-    find: '    this.#unshare();\n    this.dirtyBytes',
-    replace: '    this.dirtyBytes',
+    find: '    this.#unshare();\n    this.#files.engine.write(',
+    replace: '    this.#files.engine.write(',
     caughtBy: { 'simulated store': '100' },
   },
   {

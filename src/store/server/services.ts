@@ -229,7 +229,8 @@ export class Services {
     this.health = health;
     const isReady = (): boolean => health.obstacles.length === 0;
     const ask = (leader: string): void => tell(leader, Uint8Array.of(channels.leadership));
-    const mayLead = (): boolean => isReady() && disk.volumes.data.roomFor('merges') >= 0;
+    const mayLead = (): boolean =>
+      isReady() && space.volumes.every((it) => it.roomFor('merges') >= 0);
     this.preferredLeader = new PreferredLeader({ ...shared, ask, isReady: mayLead });
     // The last lines are written when all other timers have ended.
     const lasting = {
@@ -291,14 +292,8 @@ export class Services {
       ...leaseService(member, times, limits, drawLeaseId),
       ...concurrencyServices(
         member,
-        new Locks({
-          member,
-          hub,
-          times,
-          clock,
-          newLeaseId: drawLeaseId,
-          quota,
-        }),
+        new Locks({ member, hub, times, clock, newLeaseId: drawLeaseId }),
+        admission,
       ),
       ...browseService(member, clock),
       snapshotService(member, { clock, problems, ...taking }),

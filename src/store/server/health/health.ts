@@ -7,6 +7,7 @@ import type { Clock } from '../../../replica/index.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problems } from '../log/problems.ts';
 import { wait } from '../pauses.ts';
+import { repeatMs } from '../space/reports.ts';
 import { type Condition, conditions, type Evidence } from './conditions.ts';
 import { lookMs } from './log-disk.ts';
 
@@ -29,11 +30,14 @@ export class Health {
   constructor(options: HealthOptions) {
     const { clock, member, logDisk, reports } = options;
     this.#options = options;
+    let fullMs = 0;
     clock.every(lookMs, () => {
       logDisk.look(member.replica.status(), member.replica.patienceMs());
       this.examine();
       const { successors } = reports;
-      if (successors.length > 0) this.#handOver('the disk is full', successors);
+      // If all disks fill at once, the reports of the others may still be on their way.
+      fullMs = successors.length > 0 ? fullMs + lookMs : 0;
+      if (fullMs > 1.5 * repeatMs) this.#handOver('the disk is full', successors);
       else if (logDisk.isBehindMajority) this.#handOver('the disk stalls');
     });
   }

@@ -14,15 +14,28 @@ import {
   unlockRequest,
 } from '../../api/concurrency.ts';
 import type { KeyValue } from '../../api/kv.ts';
+import type { Admission } from '../kv/admission.ts';
 import type { Member } from '../member/member.ts';
 import { grpcErrorOf, unary } from '../net/unary.ts';
 import { type Candidacy, fault, type Locks } from './locks.ts';
 
-export function concurrencyServices(member: Member, all: Locks): [path: string, method: Method][] {
+export function concurrencyServices(
+  member: Member,
+  all: Locks,
+  admission: Admission,
+): [path: string, method: Method][] {
+  const waiting = (handle: Handler): Method =>
+    unary((bytes, call) => run(all, handle, bytes, call));
+  const putting = (handle: Handler): Method =>
+    unary((bytes, call) =>
+      admission.admit(bytes, call, { hasPut: true }, (admitted) =>
+        run(all, handle, admitted, call),
+      ),
+    );
   return [
     [
       '/v3lockpb.Lock/Lock',
-      waiting(all, async (bytes, locks, signal) => {
+      putting(async (bytes, locks, signal) => {
         const { name, lease } = lockRequest.decode(bytes);
         const { key, wonAt } = await locks.win(name, lease, '', signal);
         return [member.header(wonAt), lockResponse.encode({ key })];
@@ -30,14 +43,14 @@ export function concurrencyServices(member: Member, all: Locks): [path: string, 
     ],
     [
       '/v3lockpb.Lock/Unlock',
-      waiting(all, async (bytes, locks) => {
+      waiting(async (bytes, locks) => {
         const revision = await locks.delete(unlockRequest.decode(bytes).key);
         return [member.header(revision)];
       }),
     ],
     [
       '/v3electionpb.Election/Campaign',
-      waiting(all, async (bytes, locks, signal) => {
+      putting(async (bytes, locks, signal) => {
         const { name, lease, value } = campaignRequest.decode(bytes);
         const won = await locks.win(name, lease, value, signal);
         const leader = { name, key: won.key, rev: won.revision, lease: won.lease };
@@ -47,7 +60,7 @@ export function concurrencyServices(member: Member, all: Locks): [path: string, 
     ],
     [
       '/v3electionpb.Election/Proclaim',
-      waiting(all, async (bytes, locks) => {
+      putting(async (bytes, locks) => {
         const { leader, value } = proclaimRequest.decode(bytes);
         const revision = await locks.proclaim(candidacyOf(leader), value);
         return [member.header(revision)];
@@ -55,14 +68,14 @@ export function concurrencyServices(member: Member, all: Locks): [path: string, 
     ],
     [
       '/v3electionpb.Election/Resign',
-      waiting(all, async (bytes, locks) => {
+      waiting(async (bytes, locks) => {
         const revision = await locks.resign(candidacyOf(proclaimRequest.decode(bytes).leader));
         return [member.header(revision)];
       }),
     ],
     [
       '/v3electionpb.Election/Leader',
-      waiting(all, async (bytes, locks) => {
+      waiting(async (bytes, locks) => {
         const { kv, revision } = await locks.first(leaderRequest.decode(bytes).name);
         if (kv === undefined) throw fault('election: no leader');
         return [member.header(revision), leaderResponse.encode({ kv })];
@@ -83,17 +96,17 @@ function candidacyOf(leader: LeaderKey | undefined): Candidacy {
 }
 
 /** A method that may wait a long time. `signal` is aborted when the client cancels or its deadline passes. */
-function waiting(
-  all: Locks,
-  handle: (request: Buffer, locks: Locks, signal: AbortSignal) => Promise<readonly Uint8Array[]>,
-): Method {
-  return unary((bytes, call) => {
-    const signal = signalOf(call);
-    handle(Buffer.from(bytes), all.as(call), signal).then(
-      (parts) => call.reply(...parts),
-      (error) => call.fail(clientErrorOf(error)),
-    );
-  });
+type Handler = (
+  request: Buffer,
+  locks: Locks,
+  signal: AbortSignal,
+) => Promise<readonly Uint8Array[]>;
+
+function run(all: Locks, handle: Handler, request: Buffer, call: UnaryCall): void {
+  handle(Buffer.from(request), all.as(call), signalOf(call)).then(
+    (parts) => call.reply(...parts),
+    (error) => call.fail(clientErrorOf(error)),
+  );
 }
 
 function signalOf(call: UnaryCall): AbortSignal {

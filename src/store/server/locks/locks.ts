@@ -7,7 +7,6 @@
 
 import type { Clock } from '../../../replica/index.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
-import { apiError } from '../../api/errors.ts';
 import {
   compare,
   deleteRangeRequest,
@@ -29,7 +28,6 @@ import { releasing } from '../../mvcc/ordered-map.ts';
 import { readRange } from '../../mvcc/ranges.ts';
 import { compareTargets, rangeOf, sortOrders, sortTargets } from '../../mvcc/requests.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
-import type { Quota } from '../kv/quota.ts';
 import type { LeaseTimes } from '../leases/lease-times.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
@@ -42,8 +40,6 @@ export interface LocksOptions {
   readonly times: LeaseTimes;
   readonly newLeaseId: () => bigint;
   readonly clock: Clock;
-  /** As in etcd, the quota stops no lock. */
-  readonly quota: Pick<Quota, 'areDisksFull'>;
   /** The user whose rights apply to reads and writes. */
   readonly identity?: Identity | undefined;
   /** The call that they are for. */
@@ -223,8 +219,6 @@ export class Locks {
     success: Partial<RequestOp>,
     failure?: Partial<RequestOp>,
   ): Promise<{ succeeded: boolean; revision: number; found: KeyValue | undefined }> {
-    if (success.requestPut !== undefined && this.#options.quota.areDisksFull)
-      throw apiError('noSpace');
     const request = txnRequest.encode({
       compare: [compare.create({ target: compareTargets.create, key, createRevision })],
       success: [requestOp.create(success)],

@@ -30,6 +30,8 @@ export interface SpaceReport {
 /** A report, and the price of this member's writes that had ended before it. */
 type Known = SpaceReport & { readonly countedBytes: number; readonly atMs: number };
 
+type Call = { readonly isOver: boolean };
+
 /** In the order of their worth. */
 export const verdicts = { refuse: 0, wait: 1, pass: 2 } as const;
 
@@ -51,7 +53,7 @@ export class SpaceReports {
   readonly known: Map<string, Known> = new Map();
   readonly #options: ReportsOptions;
   #status: RaftStatus;
-  #open: { readonly bytes: number; readonly call: { readonly isOver: boolean } }[] = [];
+  #open: { readonly bytes: number; readonly atMs: number; readonly call: Call }[] = [];
   #passedBytes = 0;
 
   constructor(options: ReportsOptions) {
@@ -64,7 +66,8 @@ export class SpaceReports {
     const { member, clock } = this.#options;
     const atMs = clock.now();
     this.#status = member.replica.status();
-    this.#open = this.#open.filter(({ call }) => !call.isOver);
+    // A call for a lock stays open long after its write.
+    this.#open = this.#open.filter((it) => !it.call.isOver && atMs - it.atMs < validMs);
     const countedBytes = this.#open.reduce((sum, { bytes }) => sum - bytes, this.#passedBytes);
     if (report === null) this.known.delete(node);
     else this.known.set(node, { ...report, countedBytes, atMs });
@@ -101,13 +104,14 @@ export class SpaceReports {
     if (leader === undefined || leader.putBytes > 0) return [];
     const leastBytes = leader.putBytes + leader.reserveBytes * (leader.isFreeing ? 1 : 1 / 4);
     if (this.ofQuorum(({ putBytes }) => putBytes) < leastBytes) return [];
+    if (this.ofQuorum(({ deletionBytes }) => deletionBytes) <= 0) return [];
     const hasMore = (voter: NodeId): boolean =>
       (this.known.get(voter)?.putBytes ?? leastBytes) >= leastBytes;
     return this.#status.membership.voters.filter(hasMore);
   }
 
   /** If the verdict is `pass`, the price is set aside until the reports count the write. */
-  ask(price: Price, hasPut: boolean, call: { readonly isOver: boolean }): number {
+  ask(price: Price, hasPut: boolean, call: Call): number {
     let bytes = 0;
     const verdictAt = (report: Known, roomBytes: number): number => {
       const neededBytes = price.bytes + Math.min(price.rangeBytes, report.copyBytes);
@@ -129,7 +133,7 @@ export class SpaceReports {
       Math.max(atLeader ?? verdicts.pass, this.successors.length > 0 ? verdicts.wait : 0),
     );
     if (verdict !== verdicts.pass) return verdict;
-    this.#open.push({ bytes, call });
+    this.#open.push({ bytes, call, atMs: this.#options.clock.now() });
     this.#passedBytes += bytes;
     return verdict;
   }

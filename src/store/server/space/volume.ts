@@ -200,6 +200,7 @@ export class Volume implements StateSpace {
     const hasPiece = this.reserve.bytes > 0;
     if (hasPiece) this.#giveUp();
     await this.#removal;
+    this.owner?.lookSoon();
     return hasPiece;
   }
 

@@ -3,8 +3,10 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
+import { Dice } from '../../../../src/lab/store-simulation/dice.ts';
 import type { Machine } from '../../../../src/lab/store-simulation/machine.ts';
 import { asNodeId } from '../../../../src/raft/index.ts';
+import { campaignRequest } from '../../../../src/store/api/concurrency.ts';
 import {
   deleteRangeRequest,
   putRequest,
@@ -221,6 +223,20 @@ integrationTest(
     assert.ok((await load.fill(1)) > 0.8 * fullBytes);
   },
 );
+
+test('the values of an election fill a disk no further than puts', async () => {
+  const { load } = await found(1);
+  await load.call('Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 9999, ID: 7n }));
+  const dice = new Dice(1);
+  await assert.rejects(async () => {
+    for (;;) {
+      const request = { name: 'a', lease: 7n, value: dice.bytes(2000).toString('latin1') };
+      await load.call('/v3electionpb.Election/Campaign', campaignRequest.encode(request));
+    }
+  }, noSpace);
+  await load.compact();
+  await load.untilTaken();
+});
 
 test('a few long keys fill a disk, and leave by one deletion', async () => {
   const { small, load } = await found(1, 1);

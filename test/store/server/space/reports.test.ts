@@ -55,6 +55,7 @@ test('a price stays set aside until a report comes after the end of its write', 
 
 test('a leader hands over only to voters with clearly more room, and writes wait for that', () => {
   assert.deepEqual(reportsOf({ a: -1, b: 5, c: 5 }).reports.successors, []);
+  assert.deepEqual(reportsOf({ a: -999, b: -99, c: -99 }).reports.successors, []);
   const { reports, replica, put } = reportsOf({ a: -99, b: 500 });
   assert.deepEqual([reports.successors, put()], [['b', 'c'], verdicts.wait]);
   replica.leader = 'b';

@@ -1,7 +1,7 @@
 /** The space that is set aside for a write. The price need not be exact: a member that runs out of space waits. */
 
 import { copyBytesIn, copyBytesOf } from '../../mvcc/copy-bytes.ts';
-import { valueAt } from '../../mvcc/ordered-map.ts';
+import { isOneKey, oneKey, valueAt } from '../../mvcc/ordered-map.ts';
 import { type Operation, rangeOf } from '../../mvcc/requests.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import { lengthOf, type VersionsView } from '../../mvcc/versions.ts';
@@ -39,7 +39,7 @@ export function* priceOf(
 ): Steps<Price> {
   const price = { bytes: requestCopies * requestBytes, rangeBytes: 0 };
   for (const key of revokedKeys) {
-    price.bytes += yield* copyBytesIn(state, rangeOf({ key, rangeEnd: '' }));
+    price.bytes += yield* copyBytesIn(state, oneKey(key));
     yield;
   }
   for (const { requestPut: put, requestDeleteRange: deletion } of operationsIn(operation)) {
@@ -49,14 +49,11 @@ export function* priceOf(
       const inlineBytes = before === undefined ? state.thresholds.apartBytes : 0;
       price.bytes += copyBytesOf(before ?? { key: put.key, value: '' }) + inlineBytes;
       if (put.ignoreValue) price.bytes += lengthOf(before?.value ?? 0);
-    } else if (deletion?.rangeEnd === '')
-      price.bytes += yield* copyBytesIn(state, rangeOf(deletion));
-    else if (deletion !== undefined)
-      price.rangeBytes += yield* copyBytesIn(
-        state,
-        rangeOf(deletion),
-        mostBytes - price.rangeBytes,
-      );
+    } else if (deletion !== undefined) {
+      const range = rangeOf(deletion);
+      if (isOneKey(range)) price.bytes += yield* copyBytesIn(state, range);
+      else price.rangeBytes += yield* copyBytesIn(state, range, mostBytes - price.rangeBytes);
+    }
   }
   return price;
 }

@@ -40,7 +40,7 @@ export const repeatMs = 1000;
 const validMs = 5 * repeatMs;
 
 export interface ReportsOptions {
-  readonly member: Pick<Member, 'node' | 'replica'>;
+  readonly member: Pick<Member, 'node' | 'replica' | 'thresholds'>;
   readonly guard: Pick<Guard, 'connectedMs'>;
   readonly clock: Pick<Clock, 'now'>;
 }
@@ -98,11 +98,12 @@ export class SpaceReports {
     });
   }
 
-  /** The voters to which the leader should hand over: it is short of space, and a quorum has clearly more. */
+  /** The voters to which the leader should hand over: a long request may not fit there, and a quorum has clearly more. */
   get successors(): NodeId[] {
     const leader = this.#leader;
-    if (leader === undefined || leader.putBytes > 0) return [];
-    const leastBytes = leader.putBytes + leader.reserveBytes * (leader.isFreeing ? 1 : 1 / 4);
+    if (!leader || leader.putBytes > this.#options.member.thresholds.reserveBytes / 8) return [];
+    const gapBytes = leader.reserveBytes * (leader.isFreeing ? 1 : 1 / 4);
+    const leastBytes = Math.max(leader.putBytes, 4 * leader.putBytes) + gapBytes;
     if (this.ofQuorum(({ putBytes }) => putBytes) < leastBytes) return [];
     if (this.ofQuorum(({ deletionBytes }) => deletionBytes) <= 0) return [];
     const hasMore = (voter: NodeId): boolean =>

@@ -21,7 +21,7 @@ function reportsOf(rooms: Record<string, number>, connectedMs: Record<string, nu
   const membership = { voters: ['a', 'b', 'c'], outgoing: [], learners: ['d'] };
   const replica = { leader: 'a', status: () => ({ membership }) };
   const reports = new SpaceReports({
-    member: { node: 'a', replica },
+    member: { node: 'a', replica, thresholds: { reserveBytes: 200 } },
     guard: { connectedMs: (node: string) => (node in connectedMs ? connectedMs[node] : 9000) },
     clock: { now: () => 0 },
   } as unknown as ReportsOptions);
@@ -56,6 +56,7 @@ test('a price stays set aside until a report comes after the end of its write', 
 test('a leader hands over only to voters with clearly more room, and writes wait for that', () => {
   assert.deepEqual(reportsOf({ a: -1, b: 5, c: 5 }).reports.successors, []);
   assert.deepEqual(reportsOf({ a: -999, b: -99, c: -99 }).reports.successors, []);
+  assert.equal(reportsOf({ a: 5 }).put(99), verdicts.wait);
   const { reports, replica, put } = reportsOf({ a: -99, b: 500 });
   assert.deepEqual([reports.successors, put()], [['b', 'c'], verdicts.wait]);
   replica.leader = 'b';

@@ -49,6 +49,25 @@ test('a file that is gone because of a newer snapshot is no failure of the disk'
   assert.match(String(await write()), /EIO/);
 });
 
+test('the files of a snapshot that may be stored stay until the next one is', async () => {
+  const released: number[] = [];
+  let index = 0;
+  const inner: Partial<Store<string>> = {
+    saveSnapshot: (_meta, _data, done) => done(index === 2 ? new Error('the sync failed') : null),
+  };
+  const filesAt = (at: number): Partial<StateFiles> => ({
+    manifest: Uint8Array.of(at),
+    release: () => void released.push(at),
+  });
+  const files: Partial<MachineFiles> = { save: async () => filesAt(index) as StateFiles };
+  const store = new StoreWithFiles(inner as Store<string>, files as MachineFiles);
+  for (const expected of [[], [], [1, 2]]) {
+    const meta = { index: ++index } as SnapshotMeta;
+    await new Promise((resolve) => store.saveSnapshot(meta, Uint8Array.of(7), resolve));
+    assert.deepEqual(released, expected);
+  }
+});
+
 test('a snapshot with files arrives whole, wherever the one before it has stopped', async () => {
   let written: number[] = [];
   const receive = async (manifest: Uint8Array): Promise<ReceivingFiles> => {

@@ -132,8 +132,9 @@ export class LeaseTimes {
         end();
         for (const { fail } of questions) fail(apiError(leader === null ? 'noLeader' : 'timedOut'));
       } else if (leader !== null && (term !== last.term || nowMs >= last.againMs)) {
-        // The leader may need a round trip of its own.
-        const waitMs = 2 * (member.replica.measures(leader)?.patienceMs ?? 0);
+        // The leader may need a round trip of its own. But a lost question must be repeated well before its deadline.
+        const patienceMs = member.replica.measures(leader)?.patienceMs ?? 0;
+        const waitMs = Math.min(2 * patienceMs, member.timeoutMs / 3);
         last = { term, againMs: nowMs + Math.max(repeatMs, waitMs) };
         this.#send(leader, leaseNote.create({ number, isRenewal, ids, term }));
       }

@@ -6,7 +6,7 @@ import type { FileStore } from '../../../storage/index.ts';
 import { wait } from '../pauses.ts';
 import { collectGarbage, isCollecting } from '../state/garbage-collection.ts';
 import { Intake, type IntakeOptions, manifestCopies } from './intake.ts';
-import { type Action, decide, type Measurements, nothingMeasured } from './pressure.ts';
+import { type Action, decide, type Measurements } from './pressure.ts';
 import { requestCopies } from './price.ts';
 import { parseReport, repeatMs, type SpaceReport, type SpaceReports } from './reports.ts';
 import type { Volume } from './volume.ts';
@@ -28,7 +28,8 @@ export class DiskSpace {
   readonly intake: Intake;
   readonly #options: DiskSpaceOptions;
   #looking: Promise<void> | null = null;
-  #cancelLook: Cancel = () => {};
+  /** Null unless it rests between two looks. */
+  #cancelRest: Cancel | null = () => {};
   readonly #running = new Set<Action | 'merge'>();
   #workedMs = Number.NEGATIVE_INFINITY;
   /** The snapshot that a new one should replace, and when that was first and last asked for. */
@@ -91,26 +92,36 @@ export class DiskSpace {
   /** Ends the waits of writes, too. */
   async close(): Promise<void> {
     for (const volume of this.volumes) volume.owner = null;
-    await this.#looking;
+    await this.#looking?.catch(() => {});
   }
 
   /** Looks follow each other, because they would pile up on a disk that stalls. */
   readonly #lookSoon = (): void => {
-    this.#looking ??= this.#look();
+    if (this.#cancelRest === null) return;
+    this.#cancelRest();
+    this.#cancelRest = null;
+    this.#options.clock.after(0, () => {
+      this.#looking = this.#look();
+      return this.#looking;
+    });
   };
 
   async #look(): Promise<void> {
     const { clock, member, volumes } = this.#options;
-    this.#cancelLook();
-    for (const volume of this.volumes) await volume.measure();
-    // The clock turns an error into a problem, and runs nothing after the member's end.
-    clock.after(0, () => this.#step());
-    const isCalm = this.volumes.every(({ decision }) => decision.pressure === 'none');
-    let nextMs = isCalm ? repeatMs : member.thresholds.spaceLookMs;
-    for (const volume of this.volumes)
-      if (volumes.data.owner !== null && (await volume.adjustReserve())) nextMs = 0;
-    this.#looking = null;
-    this.#cancelLook = clock.after(nextMs, this.#lookSoon);
+    let restMs = member.thresholds.spaceLookMs;
+    try {
+      for (const volume of this.volumes) await volume.measure();
+      if (volumes.data.owner === null) return;
+      this.#step();
+      if (this.#isCalm) restMs = repeatMs;
+      for (const volume of this.volumes) if (await volume.adjustReserve()) restMs = 0;
+    } finally {
+      this.#cancelRest = clock.after(restMs, this.#lookSoon);
+    }
+  }
+
+  get #isCalm(): boolean {
+    return this.volumes.every(({ decision }) => decision.pressure === 'none');
   }
 
   #step(): void {
@@ -145,12 +156,7 @@ export class DiskSpace {
     const { member, state, volumes, logStore, snapshotBytes } = this.#options;
     const { segments = 0, bytes = 0 } = (volume === volumes.log && logStore.logUsage) || {};
     const ofLog = {
-      ...nothingMeasured,
-      freeBytes: volume.freeBytes,
-      reserveBytes: volume.reserve.bytes,
-      availableBytes: volume.availableBytes,
-      ownBytes: volume.owner?.ownBytes() ?? 0,
-      debtBytes: volume.owner?.debtBytes() ?? 0,
+      ...volume.measurements,
       dataBytes: bytes,
       // The current segment and the next one always stay.
       releasableBytes: segments > 2 ? (bytes * (segments - 2)) / segments : 0,
@@ -262,8 +268,8 @@ export class DiskSpace {
       const rooms = this.volumes.map((volume) => volume.roomFor(work));
       return Math.floor(Math.min(isBehind ? -1 : Number.MAX_SAFE_INTEGER, ...rooms));
     };
-    const isCalm = this.volumes.every(({ decision }) => decision.pressure === 'none');
-    if (isCalm && least('puts') > Math.min(copyBytes, 3 * member.machine.keyspace.bytes))
+    // A deletion that is not deferred may copy the whole state, with each key several times.
+    if (this.#isCalm && least('puts') > Math.min(copyBytes, 3 * member.machine.keyspace.bytes))
       return null;
     // The compacted revision keeps its tombstones. Only a new revision lets the next compaction drop them.
     const needsPut = (deferred.isPostponed || databaseBytes === 0) && revision === compactRevision;

@@ -33,6 +33,11 @@ export interface Measurements {
   /** Who stays behind: this member, or a follower that would have room for its tables without their garbage. */
   readonly behind: 'self' | 'follower' | null;
   readonly wasShort: boolean;
+  /** What a limit still allows that the file system does not report. Infinite if none is known. */
+  readonly allowedBytes: number;
+  /** The time since a file has last grown, and since the file system has last refused a call. */
+  readonly idleMs: number;
+  readonly sinceRefusalMs: number;
 }
 
 /** From `limited` on, writes get a price. From `tight` on, merges wait. From `short` on, there is no room for puts. */
@@ -52,8 +57,10 @@ export interface Decision {
   readonly floors: Floors;
   /** The size of new segments, memtables and tables, unless their thresholds are lower. */
   readonly fileBytes: number;
-  /** The size that the reserve should have. */
-  readonly reserveBytes: number;
+  /** The reserve leaves this much free: for small files, for whole blocks, and for entries that exceed a segment. */
+  readonly cushionBytes: number;
+  /** What the reserve does next. A number is the size of a new piece. */
+  readonly reserve: number | 'shrink' | 'keep';
   readonly actions: Readonly<Record<Action, boolean>>;
 }
 
@@ -75,6 +82,9 @@ export const nothingMeasured: Measurements = {
   garbage: 'thinned',
   behind: null,
   wasShort: false,
+  allowedBytes: Number.POSITIVE_INFINITY,
+  idleMs: 0,
+  sinceRefusalMs: Number.POSITIVE_INFINITY,
 };
 
 export function decide(found: Measurements, thresholds: Thresholds): Decision {
@@ -111,12 +121,13 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
   // Tombstones need space before they free any. So the collector takes turns with thinning.
   const isTurnOver = found.dirtyBytes > Math.max(leastFileBytes, (availableBytes - stepBytes) / 4);
   const isThinningDue = isTurnOver && (isUrgent || garbage === 'collecting');
+  const cushionBytes = 4 * leastFileBytes + marginBytes / 16;
+  const sizes = { marginBytes, floors, fileBytes: Math.floor(fileBytes), cushionBytes };
+  const wantedBytes = stepBytes + marginBytes + Math.min(found.debtBytes, reserveBytes);
   return {
+    ...sizes,
     pressure,
-    marginBytes,
-    floors,
-    fileBytes: Math.floor(fileBytes),
-    reserveBytes: stepBytes + marginBytes + Math.min(found.debtBytes, reserveBytes),
+    reserve: stepOfReserve(found, wantedBytes, sizes, thresholds),
     actions: {
       deleteSetAside: isLacking,
       snapshot:
@@ -128,6 +139,24 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
         isTight && (isTurnOver || found.isThinning || availableBytes < floors.thinning),
     },
   };
+}
+
+function stepOfReserve(
+  found: Measurements,
+  wantedBytes: number,
+  { floors, fileBytes, cushionBytes }: Pick<Decision, 'floors' | 'fileBytes' | 'cushionBytes'>,
+  { leastFileBytes, spaceLookMs, spaceWaitMs }: Thresholds,
+): Decision['reserve'] {
+  const { reserveBytes, freeBytes, allowedBytes } = found;
+  const hasLimit = Number.isFinite(allowedBytes);
+  const isIdle = found.idleMs >= 5 * spaceLookMs;
+  if (isIdle && !hasLimit && reserveBytes > 1.5 * wantedBytes) return 'shrink';
+  if (found.sinceRefusalMs < spaceWaitMs) return 'keep';
+  const bytes = Math.floor(Math.max(leastFileBytes, Math.min(wantedBytes / 16, fileBytes / 2)));
+  const isDue = reserveBytes < wantedBytes && freeBytes >= bytes + 2 * cushionBytes;
+  // Only a write can show whether a hidden limit was raised.
+  const isProbe = allowedBytes < 0 || (hasLimit && isIdle && found.availableBytes < floors.merges);
+  return isDue || isProbe ? bytes : 'keep';
 }
 
 function pressureAt(availableBytes: number, floors: Floors, plentyBytes: number): Pressure {

@@ -11,7 +11,13 @@ import type { Host } from '../host.ts';
 import { wait } from '../pauses.ts';
 import type { StateSpace } from '../state/state-space.ts';
 import { withoutSync } from '../state/without-sync.ts';
-import { type Decision, decide, type Floors, nothingMeasured } from './pressure.ts';
+import {
+  type Decision,
+  decide,
+  type Floors,
+  type Measurements,
+  nothingMeasured,
+} from './pressure.ts';
 import { Reserve } from './reserve.ts';
 
 /** The running member. */
@@ -31,7 +37,7 @@ export async function openVolumes(flags: Flags, host: Host): Promise<Volumes> {
   const open = async (path: string): Promise<Volume> => {
     const volume = new Volume(path, flags, host);
     await volume.measure();
-    volume.decision = decide({ ...nothingMeasured, freeBytes: volume.freeBytes }, flags.thresholds);
+    volume.decision = decide(volume.measurements, flags.thresholds);
     return volume;
   };
   const data = await open(flags.dataDir);
@@ -88,7 +94,7 @@ export class Volume implements StateSpace {
 
   /** Whether a write waits, because the reserve is gone. */
   get isStalled(): boolean {
-    return this.#isRecent(this.#stalledMs);
+    return this.#host.clock.now() - this.#stalledMs < 5 * this.#thresholds.spaceLookMs;
   }
 
   /** Whether the file system refuses writes although it reports space, as under a quota or without inodes. */
@@ -101,12 +107,24 @@ export class Volume implements StateSpace {
     return limit && this.#host.clock.now() < limit.untilMs ? limit.bytes : Number.POSITIVE_INFINITY;
   }
 
-  #isRecent(atMs: number): boolean {
-    return this.#host.clock.now() - atMs < 5 * this.#thresholds.spaceLookMs;
-  }
-
   get #heldBytes(): number {
     return (this.owner?.ownBytes() ?? 0) + this.reserve.bytes;
+  }
+
+  /** As far as the file system shows them. */
+  get measurements(): Measurements {
+    const nowMs = this.#host.clock.now();
+    return {
+      ...nothingMeasured,
+      freeBytes: this.freeBytes,
+      reserveBytes: this.reserve.bytes,
+      availableBytes: this.availableBytes,
+      ownBytes: this.owner?.ownBytes() ?? 0,
+      debtBytes: this.owner?.debtBytes() ?? 0,
+      allowedBytes: this.#limitBytes - this.#heldBytes,
+      idleMs: nowMs - this.#grownMs,
+      sinceRefusalMs: nowMs - this.#refusedMs,
+    };
   }
 
   async measure(): Promise<void> {
@@ -159,11 +177,6 @@ export class Volume implements StateSpace {
     if (this.#writtenSinceLook > this.decision.marginBytes / 8) this.owner?.lookSoon();
   }
 
-  /** The reserve leaves this much free: for small files, for whole blocks, and for entries that exceed a segment. */
-  get #cushionBytes(): number {
-    return 4 * this.#thresholds.leastFileBytes + this.decision.marginBytes / 16;
-  }
-
   /** Lets a file grow. The reserve makes way first, because some file systems refuse only the sync. */
   async grow(bytes: number, write: () => Promise<void>): Promise<void> {
     this.#grownBytes += bytes;
@@ -171,7 +184,7 @@ export class Volume implements StateSpace {
     this.freeBytes -= bytes;
     this.#grownMs = this.#host.clock.now();
     this.noteWritten(bytes);
-    while (this.freeBytes < this.#cushionBytes && this.reserve.bytes > 0) this.#giveUp();
+    while (this.freeBytes < this.decision.cushionBytes && this.reserve.bytes > 0) this.#giveUp();
     await this.#removal;
     await write().finally(() => {
       this.#writingBytes -= bytes;
@@ -192,7 +205,8 @@ export class Volume implements StateSpace {
     this.#refusedMs = clock.now();
     const limit = { bytes: this.#heldBytes, untilMs: clock.now() + hiddenLimitMs };
     // Some file systems keep a few blocks that they report as free.
-    if (this.owner !== null && (await this.#ask()) > this.#cushionBytes + 16 * leastFileBytes) {
+    const keptBytes = this.decision.cushionBytes + 16 * leastFileBytes;
+    if (this.owner !== null && (await this.#ask()) > keptBytes) {
       this.#thresholds.onMode?.('a file system has a hidden limit');
       diskLimits.set(this.path, limit);
     }
@@ -214,25 +228,14 @@ export class Volume implements StateSpace {
     return true;
   }
 
-  /** Adds or deletes one piece of the reserve, if that is due. Resolves to whether it has added one. */
+  /** Resolves to whether it has added a piece. */
   async adjustReserve(): Promise<boolean> {
-    const { reserve, hasHiddenLimit } = this;
-    const { reserveBytes, fileBytes } = this.decision;
-    const isIdle = !this.#isRecent(this.#grownMs);
-    const isTooLarge = reserve.bytes > 1.5 * reserveBytes && !hasHiddenLimit;
-    if (isTooLarge && isIdle) this.#giveUp();
-    const bytes = Math.floor(
-      Math.max(this.#thresholds.leastFileBytes, Math.min(reserveBytes / 16, fileBytes / 2)),
-    );
-    const isDue = reserve.bytes < reserveBytes && this.freeBytes >= bytes + 2 * this.#cushionBytes;
-    // Only a write can show whether a hidden limit was raised.
-    const isWorthIt = hasHiddenLimit && isIdle && this.roomFor('merges') < 0;
-    const isProbe = isWorthIt || this.#heldBytes > this.#limitBytes;
-    const isResting = this.#host.clock.now() - this.#refusedMs < this.#thresholds.spaceWaitMs;
-    if (!(isDue || isProbe) || isResting) return false;
+    const step = this.decision.reserve;
+    if (step === 'shrink') this.#giveUp();
+    if (typeof step !== 'number') return false;
     try {
-      await reserve.grow(bytes);
-      this.freeBytes = Math.max(0, this.freeBytes - bytes);
+      await this.reserve.grow(step);
+      this.freeBytes = Math.max(0, this.freeBytes - step);
       return true;
     } catch (error) {
       if (isDiskFull(error)) await this.noteRefusal();

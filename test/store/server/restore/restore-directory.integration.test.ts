@@ -150,7 +150,7 @@ test('files that clients have saved count by their revisions, and belong to the 
 test('a restore ends before it fills the disk, and does not try an older backup', async (t) => {
   const directory = new Directory();
   await directory.scheduled('a', 1, 2);
-  t.mock.method(fs, 'statfsSync', () => ({ bsize: 2 ** 20, blocks: 1000, bavail: 10 }));
+  t.mock.method(fs, 'statfsSync', () => ({ bsize: 4096, blocks: 256_000, bavail: 2560 }));
   syncBuiltinESMExports();
   await assert.rejects(directory.restore(), /is too full: it lacks at least 42 MB/);
   t.mock.restoreAll();

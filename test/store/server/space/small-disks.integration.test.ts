@@ -43,10 +43,10 @@ test(
   'a full member says so, and starts again without a free byte, twice',
   needsSmallDisk,
   async () => {
-    const disk = await SmallDisk.mount(16);
+    const disk = await SmallDisk.mount(64);
     const members = await startOn([disk]);
     const load = loadAt(members, 0, 10_000);
-    assert.ok((await load.fill(10)) > 10 * megabyte);
+    assert.ok((await load.fill(10)) > 48 * megabyte);
     await members.untilLogged(0, /alarm NOSPACE: a disk is full.*delete keys and then compact/);
     assert.match(await ctl(members, 'doctor'), /BROKEN +n0 has a full disk/);
 
@@ -61,7 +61,7 @@ test(
     disk.giveBack();
     await load.untilTaken();
     await load.fill(10);
-    await disk.resize(64 * megabyte);
+    await disk.resize(128 * megabyte);
     await load.untilTaken();
   },
 );

@@ -176,8 +176,11 @@ export function progressFindings(picture: Picture, take: Take): Finding[] {
     }
     if (leader === undefined) return undefined;
     if (one.isLagging && !(isExplained && report?.leader === '')) {
+      const what = `${name} lags ${counted(lag, 'entry', 'entries')} behind`;
+      if (report?.problems.some(({ kind }) => kind === 'space'))
+        return { what, cause: 'it is short of disk space', remedy: 'add space, and ask again' };
       return {
-        what: `${name} lags ${counted(lag, 'entry', 'entries')} behind`,
+        what,
         cause:
           'it catches up after a start or an outage, or its disk, processor or network is too slow',
         remedy:

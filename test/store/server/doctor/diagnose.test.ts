@@ -123,6 +123,13 @@ test('a member lags if it lacks what was committed seconds ago, and not because 
   assert.deepEqual(outline(three({}, stalled)), ['attention', 0, 'n3 lags 30 entries behind']);
 });
 
+test('the lag of a member without space is not blamed on its speed', () => {
+  const { findings } = diagnose(
+    three({}, { n3: { appliedIndex: 80, problems: [problem('space')] } }),
+  );
+  assert.match(findings.find(({ what }) => what.includes('lags'))?.cause ?? '', /disk space/);
+});
+
 test('a slow disk is what its member calls one', () => {
   const slow = { syncCount: 20, usualSyncMicros: 60_000, slowSyncMicros: 90_000 };
   assert.deepEqual(outline(three(slow)), ['well', 1]);

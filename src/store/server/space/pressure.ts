@@ -141,6 +141,19 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
   };
 }
 
+/**
+ * A leader hands over if a quorum has this much room for puts. That is clearly more than its own, so members with
+ * similar disks do not take turns. Undefined while a long request still fits at the leader.
+ */
+export function successorBytes(
+  leader: Readonly<{ putBytes: number; reserveBytes: number; isFreeing: boolean }>,
+  thresholds: Thresholds,
+): number | undefined {
+  const { putBytes, reserveBytes, isFreeing } = leader;
+  if (putBytes > thresholds.reserveBytes / 8) return undefined;
+  return Math.max(putBytes, 4 * putBytes) + (isFreeing ? reserveBytes : reserveBytes / 4);
+}
+
 function stepOfReserve(
   found: Measurements,
   wantedBytes: number,

@@ -8,6 +8,7 @@ import type { NodeId, RaftStatus } from '../../../raft/index.ts';
 import { quorumValue } from '../../../raft/quorum.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Member } from '../member/member.ts';
+import { successorBytes } from './pressure.ts';
 import type { Price } from './price.ts';
 
 /** The message, in JSON. 0.4.0 sends and reads the same fields, except the last. Sizes are in bytes. */
@@ -35,7 +36,7 @@ type Call = { readonly isOver: boolean };
 /** In the order of their worth. */
 export const verdicts = { refuse: 0, wait: 1, pass: 2 } as const;
 
-/** A report is repeated after the first time, and forgotten after the second. In milliseconds. */
+/** A report is repeated after the first time, and forgotten after the second. All versions share both. */
 export const repeatMs = 1000;
 const validMs = 5 * repeatMs;
 
@@ -98,13 +99,12 @@ export class SpaceReports {
     });
   }
 
-  /** The voters to which the leader should hand over: a long request may not fit there, and a quorum has clearly more. */
+  /** The voters to which the leader should hand over. */
   get successors(): NodeId[] {
     const leader = this.#leader;
-    if (!leader || leader.putBytes > this.#options.member.thresholds.reserveBytes / 8) return [];
-    const gapBytes = leader.reserveBytes * (leader.isFreeing ? 1 : 1 / 4);
-    const leastBytes = Math.max(leader.putBytes, 4 * leader.putBytes) + gapBytes;
-    if (this.ofQuorum(({ putBytes }) => putBytes) < leastBytes) return [];
+    const leastBytes = leader && successorBytes(leader, this.#options.member.thresholds);
+    if (leastBytes === undefined || this.ofQuorum(({ putBytes }) => putBytes) < leastBytes)
+      return [];
     if (this.ofQuorum(({ deletionBytes }) => deletionBytes) <= 0) return [];
     const hasMore = (voter: NodeId): boolean =>
       (this.known.get(voter)?.putBytes ?? leastBytes) >= leastBytes;

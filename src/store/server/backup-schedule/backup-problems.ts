@@ -7,7 +7,6 @@ import { Hanging } from '../../../common/side-volume.ts';
 import { systemCodeOf } from '../../../common/system-remedy.ts';
 import { isDiskFull } from '../../../storage/disk.ts';
 import { damageOf } from '../../../storage/file-damage.ts';
-import { NoRoom } from '../backup/room.ts';
 import { ScratchFault } from '../backup/scratch.ts';
 import { remedyFor } from '../log/failed-tasks.ts';
 import type { Problem } from '../log/problems.ts';
@@ -28,7 +27,7 @@ export function failure(error: unknown, directory: string): Problem {
 function remedyOf(error: unknown, directory: string): Text {
   const code = systemCodeOf(error);
   if (error instanceof ScratchFault) return 'make room on the disk of the data directory';
-  if (error instanceof NoRoom || isDiskFull(error))
+  if (isDiskFull(error))
     return phrase`make room on the disk of ${directory}, or lower ${setting('backup-keep')}: it must hold one backup more than that`;
   if (error instanceof Hanging || error instanceof Unverified)
     return phrase`check the disk or the file server of ${directory}, or choose another ${bareSetting('backup-dir')}`;

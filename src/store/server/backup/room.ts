@@ -7,8 +7,10 @@ import { blockBytesOf } from '../directory/block-size.ts';
 import { DataFault } from '../directory/data-fault.ts';
 
 /** A file cannot be written, because its disk has too little room. */
-export class NoRoom extends DataFault {
+class NoRoom extends DataFault {
   override readonly name: string = 'NoRoom';
+  /** A member that restores at its start then waits, as for any full disk. */
+  readonly code = 'ENOSPC';
 }
 
 /** How many bytes may still be written to a directory. Negative if too few are free already. */

@@ -66,6 +66,23 @@ test(
   },
 );
 
+test('--force-new-cluster waits for the space that its copy needs', needsSmallDisk, async () => {
+  const disk = await SmallDisk.mount(256);
+  const members = await startOn([disk], ['--snapshot-count=1', '--memory-bytes=128MiB']);
+  const load = loadAt(members, 0, 10_000);
+  for (let round = 0; round < 20; round++) await load.add(100);
+  await members.kill(0, 'SIGTERM');
+  await disk.resize(disk.usedBytes + megabyte);
+  members.setFlags(0, '--force-new-cluster');
+  await members.restart(0, /the member waits for disk space.*it lacks at least/);
+
+  await disk.resize(256 * megabyte);
+
+  await members.untilLogged(0, /ready to serve client requests/);
+  await load.untilTaken();
+  await load.check();
+});
+
 test('with 8 % free, a compaction frees the history, and puts go on', needsSmallDisk, async () => {
   const disk = await SmallDisk.mount(1024);
   const members = await startOn([disk], ['--memory-bytes=256MiB', '--keys-in-memory-bytes=0']);

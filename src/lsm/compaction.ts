@@ -9,6 +9,7 @@
 import type { Disk } from '../storage/disk.ts';
 import { compareBytes } from './bytes.ts';
 import type { Cursor } from './cursor.ts';
+import { leastKeys } from './manifest.ts';
 import type { GetBlock } from './run.ts';
 import type { Table } from './table.ts';
 import { type TableInfo, tableName } from './table-format.ts';
@@ -21,7 +22,7 @@ const entryCost = 100;
 
 export interface TableOptions {
   readonly disk: Disk;
-  /** A table ends when it has this many bytes. */
+  /** A table ends when it has this many bytes, or more with very long keys. */
   readonly tableBytes: number;
   /** Sorted keys. No table has entries up to one of them, and also behind it. */
   readonly cuts: readonly Uint8Array[];
@@ -66,7 +67,9 @@ export async function writeTables(
       options.onWritten?.(writer.size - size);
       await writer.write();
       const isCut = !source.isAtEnd && isBehind(source, cut);
-      if (!writer.isEmpty && (isCut || writer.size >= tableBytes)) {
+      const keyBytes = source.isAtEnd ? 0 : source.keyEnd - source.keyStart;
+      const isFull = writer.size >= Math.max(tableBytes, leastKeys * keyBytes);
+      if (!writer.isEmpty && (isCut || isFull)) {
         await finish(writer);
         writer = null;
       }

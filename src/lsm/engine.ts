@@ -28,7 +28,13 @@ import { EngineFault } from './fault.ts';
 import { Flusher } from './flusher.ts';
 import type { Change, Entries, Loaded, Needs, Receiving, Snapshot, View } from './handles.ts';
 import { bytesOf, sumOf } from './levels.ts';
-import { decodeManifest, type Manifest, type Position, tableNumbers } from './manifest.ts';
+import {
+  decodeManifest,
+  leastKeys,
+  type Manifest,
+  type Position,
+  tableNumbers,
+} from './manifest.ts';
 import { Memtable } from './memtable.ts';
 import { type OpenedFiles, openFiles } from './opening.ts';
 import { type EngineOptions, maxFull, shapeFor, withDefaults } from './options.ts';
@@ -225,7 +231,8 @@ export class Engine {
     this.#isWithinEntry = position === null;
     if (position === null) return;
     this.#position = position;
-    if (this.#memtable.size >= this.#memtableBytes) this.#endMemtable();
+    const { size, meanKeyBytes } = this.#memtable;
+    if (size >= Math.max(this.#memtableBytes, leastKeys * meanKeyBytes)) this.#endMemtable();
   }
 
   #checkWritable(): void {

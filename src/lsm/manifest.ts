@@ -46,6 +46,8 @@ const format = 0x314d4c52; // RLM1
 const headerBytes = 8;
 /** The bytes of all numbers of a table. */
 export const tableNumbers = 32;
+/** A full table is at least as long as this many of its keys. Otherwise the manifest would repeat most long keys. */
+export const leastKeys = 16;
 
 export function encodeManifest({ nextNumber, position, levels }: Manifest): Uint8Array {
   const keyBytes = levels

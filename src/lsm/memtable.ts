@@ -71,6 +71,8 @@ export class Memtable {
    */
   readonly #fingers = new Map<number, Int32Array>();
   #random = 0x9e3779b9;
+  #writes = 0;
+  #keyBytes = 0;
 
   /** @param capacity about how many bytes it will get. Memory is used only as it fills */
   constructor(capacity: number) {
@@ -83,6 +85,10 @@ export class Memtable {
   /** How much memory its entries take. */
   get size(): number {
     return 4 * this.#used;
+  }
+
+  get meanKeyBytes(): number {
+    return this.#keyBytes / Math.max(1, this.#writes);
   }
 
   get isEmpty(): boolean {
@@ -109,6 +115,8 @@ export class Memtable {
     this.numbers[node + valueLengthOf] = value === undefined ? deleted : length;
     if (value !== undefined) copyBytes(value, 0, length, this.bytes, valueStart);
     this.#used = (valueStart + length + 3) >>> 2;
+    this.#writes++;
+    this.#keyBytes += key.length;
     addKey(this.#filter, hash);
   }
 

@@ -49,3 +49,16 @@ test('a writer that outruns the merging never waits for a whole compaction', asy
   assert.ok(hasLagged);
   assert.ok(longest <= 15, `it has waited for ${longest} steps`);
 });
+
+test('keys as long as a memtable do not make the manifest as large as the tables', async () => {
+  const engine = await Engine.open(new MemoryDisk(), { memtableBytes: 70_000, tableBytes: 70_000 });
+  for (let at = 0; at < 200; at++) {
+    engine.write([[Buffer.from(`${(at * 769) % 200}`.padEnd(70_000)), new Uint8Array(0)]]);
+    await engine.room();
+  }
+  await engine.flush();
+  await engine.compacted();
+  const share = engine.manifestBytes / (200 * 70_000);
+  await engine.close();
+  assert.ok(share < 0.3, `it repeats ${share} of the keys`);
+});

@@ -239,6 +239,29 @@ function hasManyVersions(old: Entries<Version>, firstPairs: number): boolean {
   return old.length > 0 && keys.size * firstPairs <= old.length;
 }
 
+/** Versions that were read from one map. */
+interface Window {
+  readonly entries: Entries<Version>;
+  /** The map may have more versions from this key on. Null if it has none. */
+  readonly end: string | null;
+}
+
+function* readWindow(
+  map: VersionsView['live' | 'old'],
+  range: KeyRange,
+  count: number,
+  bytes: number,
+): Steps<Window> {
+  const entries = (yield map.read(range, count, false, bytes)) as Entries<Version>;
+  return { entries, end: mayHaveMore(entries, count) ? (entries.at(-1)?.[1].key ?? '') : null };
+}
+
+/** Null if a window is used up. To read it again before that would skip the same deleted keys at each step. */
+function restOf({ entries, end }: Window, from: string): Window | null {
+  if (end !== null && end <= from) return null;
+  return { entries: entries.filter(([, { key }]) => key >= from), end };
+}
+
 /** Reads an earlier state: each key's last version that is not later than `revision`. */
 function* takeOld(
   { live, old, thresholds }: VersionsView,
@@ -249,14 +272,15 @@ function* takeOld(
   let count = 0;
   const { firstPairs, stepBytes } = thresholds;
   let step = firstPairs;
+  let ofLive: Window = { entries: [], end: range.from };
+  let ofOld = ofLive;
   for (let from: string | null = range.from; from !== null; ) {
     const rest: KeyRange = { from, to: range.to };
-    const newer = (yield live.read(rest, step, false, stepBytes)) as Entries<Version>;
-    const older = (yield old.read(oldRange(rest), step, false, stepBytes)) as Entries<Version>;
+    ofLive = restOf(ofLive, from) ?? (yield* readWindow(live, rest, step, stepBytes));
+    ofOld = restOf(ofOld, from) ?? (yield* readWindow(old, oldRange(rest), step, stepBytes));
+    const [newer, older] = [ofLive.entries, ofOld.entries];
     /** Later keys are left for the next step, because not all of their versions were read. */
-    const ends: string[] = [newer, older].flatMap((entries) =>
-      mayHaveMore(entries, step) ? [entries.at(-1)?.[1].key ?? ''] : [],
-    );
+    const ends: string[] = [ofLive.end, ofOld.end].filter((key) => key !== null);
     step = hasManyVersions(older, firstPairs)
       ? firstPairs
       : nextStep([...newer, ...older], thresholds);

@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { readRange } from '../../../src/store/mvcc/ranges.ts';
+import { atOnce } from '../../../src/store/mvcc/steps.ts';
+import { defaultThresholds } from '../../../src/store/tuning/thresholds.ts';
+import { keyspaceInMemory } from './in-memory.ts';
+import { putOf, rangeOf } from './requests.ts';
+
+test('a read from before a deletion passes the deleted keys once, and not at each step', (t) => {
+  const keyspace = keyspaceInMemory({ ...defaultThresholds, firstPairs: 4, stepPairs: 4 });
+  const keys = ['a', ...Array.from({ length: 50 }, (_, at) => `k${100 + at}`), 'z'];
+  for (const key of keys) atOnce(keyspace.put(putOf(key)));
+  const { revision } = keyspace;
+  atOnce(keyspace.delete({ key: 'k', rangeEnd: 'l', prevKv: false }));
+  const view = keyspace.view();
+  const read = t.mock.method(view.live, 'read');
+
+  const { kvs } = atOnce(readRange(view, rangeOf('a', '\0', { revision })));
+
+  assert.deepEqual(
+    kvs.map(({ key }) => key),
+    keys,
+  );
+  assert.equal(read.mock.callCount(), 1);
+});

@@ -198,7 +198,7 @@ export class DiskSpace {
   #askForSnapshot(): void {
     const { member, logStore, clock } = this.#options;
     const { spaceWaitMs, onMode } = member.thresholds;
-    const index = member.replica.status().snapshotIndex;
+    const { snapshotIndex: index, lastIndex } = member.replica.status();
     const nowMs = clock.now();
     // Followers still get these entries from memory.
     logStore.compact(index);
@@ -207,8 +207,8 @@ export class DiskSpace {
     if (nowMs - this.#asked.lastMs < repeatMs) return;
     this.#asked.lastMs = nowMs;
     onMode?.('little space causes a snapshot');
-    // A member that stays behind has no use for one more entry.
-    if (this.intake.lack === null) member.renewSnapshot(true);
+    // A needless entry would be a debt, and so a reason for the next snapshot.
+    if (lastIndex === index && this.intake.lack === null) member.renewSnapshot(true);
     else member.replica.snapshotSoon(true);
   }
 

@@ -450,3 +450,17 @@ test('a member that waits for space still stops', async () => {
   small.stop();
   await cluster.until('the stop', () => small.life !== life);
 });
+
+test('a full member adds an entry for a snapshot only if its log has no new one', async (t) => {
+  const { small, load } = await found(1);
+  const member = memberAt(small);
+  const renew = member.renewSnapshot.bind(member);
+  let needless = 0;
+  t.mock.method(member, 'renewSnapshot', (isUrgent?: boolean) => {
+    const { lastIndex, snapshotIndex } = member.replica.status();
+    if (isUrgent && lastIndex > snapshotIndex) needless++;
+    renew(isUrgent);
+  });
+  await load.fill(1);
+  assert.equal(needless, 0);
+});

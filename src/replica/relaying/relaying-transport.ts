@@ -134,7 +134,9 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     const nowMs = clock.now();
     if (peer.conversation.noteSent(kind, nowMs)) this.#watch();
     // A receiver that restarts between two copies takes both, and a forwarded command forbids that.
-    const isChecking = !isDirect(peer) && kind !== 'forwardRequest' && takeCheck(peer, nowMs);
+    // The copy of a snapshot's short part could overtake a long one, which would then be sent again.
+    const mayCopy = kind !== 'forwardRequest' && kind !== 'snapshotRequest';
+    const isChecking = !isDirect(peer) && mayCopy && takeCheck(peer, nowMs);
     this.#sendTo(peer, encode(message), isChecking);
   }
 

@@ -199,12 +199,18 @@ export class AddressBook {
   /**
    * Adds members that joined while this one was away. The log cannot announce such a member if it is the leader,
    * because this member must know it before it accepts its entries.
+   *
+   * A member that waits for its admission also corrects addresses. It may have got them from one that was behind.
    */
-  learn({ members }: Introduction): void {
+  learn({ members, isNewest, identity }: Introduction): void {
     const { removed } = this.#options.machine.roster;
-    const unknown = members.filter(({ node }) => !this.#addresses.has(node) && !removed.has(node));
-    for (const { node, peerURLs } of unknown) this.#locate(node, peerURLs);
-    if (unknown.length > 0) this.#save();
+    const knowsBetter = isNewest && Boolean(identity) && this.#options.identity() === null;
+    let isNew = false;
+    for (const { node, peerURLs } of members) {
+      const isWanted = !removed.has(node) && (knowsBetter || !this.#addresses.has(node));
+      if (isWanted && this.#locate(node, peerURLs)) isNew = true;
+    }
+    if (isNew) this.#save();
   }
 
   /**

@@ -112,3 +112,28 @@ test("with etcd's timer flags, a member is isolated after two to three election 
   assert.ok(!isIsolated);
   await cluster.until('the isolation', () => isIsolated, 5000);
 });
+
+test('a member that rejoins corrects an outdated address from its introduction', async (t) => {
+  const cluster = await FarCluster.found({ size: 3, linkOf: () => ({}) });
+  const { hosts } = cluster;
+  const [, rejoining] = cluster.machines as [Machine, Machine];
+  await cluster.pass(2000);
+  const ask = hosts.ask.bind(hosts);
+  const outdated = t.mock.method(hosts, 'ask', async (...args: Parameters<typeof ask>) => {
+    const reply = await ask(...args);
+    if (reply.kind !== 'answer') return reply;
+    return { ...reply, text: reply.text.replace('//n3:', '//n3.old:') };
+  });
+  rejoining.loseDirectory();
+  rejoining.peerUrl = 'http://n2.new:2380';
+  rejoining.ownFlags = [
+    '--rejoin',
+    `--initial-cluster=n1=${peerUrlOf('n1')},n2=${rejoining.peerUrl}`,
+  ];
+  rejoining.start();
+  await cluster.until('the start', () => Boolean(rejoining.life?.member));
+
+  outdated.mock.restore();
+
+  await cluster.until('the rejoin', () => rejoining.life?.isReady);
+});

@@ -58,6 +58,9 @@ const lacksRevision = /^Cluster\/|^Maintenance\/(Defragment|MoveLeader)$/;
 export const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
   message === apiError(name).message;
 
+const needsRoom = ({ takesSpace, changes, revokes }: Refusable): boolean =>
+  Boolean(takesSpace || changes) || revokes !== undefined;
+
 /** The refusal of a deletion goes on with advice. */
 export const isNoSpace = ({ message }: CallError): boolean =>
   message.startsWith(apiError('noSpace').message);
@@ -226,7 +229,7 @@ export class Client {
     // The tag and etcd's own overhead count too.
     if (isError(error, 'requestTooLarge'))
       return operation.request.length + 30 > plan.maxRequestBytes;
-    if (isError(error, 'tooManyRequests') && hasWaited && plan.capacities !== null)
+    if (isError(error, 'tooManyRequests') && hasWaited && plan.capacities && needsRoom(operation))
       space.judgeLongWait(this.connection.life.name, operation, local);
     if (error.code === codes.resourceExhausted) {
       world.reach('a request is refused for memory');
@@ -248,7 +251,7 @@ export class Client {
     }
     if (write.takesSpace && hasWaited && ledger.moments.some(({ state }) => isOverQuota(state)))
       return world.excuse('unmeasured');
-    if (!write.takesSpace && !write.changes && write.revokes === undefined) return false;
+    if (!needsRoom(write)) return false;
     world.reach('a write is refused for a disk');
     space.judgeRefusal(this.connection.life.name, write, states);
     return true;

@@ -216,7 +216,7 @@ export class Services {
     const quota = new Quota(member, quotaBytes, reports, history);
     this.quota = quota;
     const reads = new Reads(thresholds, clock, loop);
-    const admission = new Admission({ member, quota, reports, reads, problems, clock });
+    const admission = new Admission({ member, quota, reports, problems, clock });
     const ofSpace = { ...disk, state, reports, tell: tellOn(channels.space) };
     const space = new DiskSpace({ ...ofSpace, member, clock, onReport: admission.advance });
     this.space = space;

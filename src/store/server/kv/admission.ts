@@ -15,24 +15,27 @@ import { grpcErrorOf } from '../net/unary.ts';
 import { operationsIn, type Price, priceOf, type Write } from '../space/price.ts';
 import { type SpaceReports, verdicts } from '../space/reports.ts';
 import type { Quota } from './quota.ts';
-import type { Reads } from './reads.ts';
+import { Reads } from './reads.ts';
 
 export interface AdmissionOptions {
   readonly member: Member;
   readonly quota: Quota;
   readonly reports: SpaceReports;
-  readonly reads: Reads;
   readonly problems: Pick<Problems, 'note'>;
-  readonly clock: Pick<Clock, 'after'>;
+  readonly clock: Pick<Clock, 'after' | 'now'>;
 }
 
 export class Admission {
   readonly #options: AdmissionOptions;
+  /** Prices have slots of their own, so that no write waits for a client's long read. */
+  readonly #reads: Reads;
   /** The oldest first. Each checks whether its wait is over. */
   readonly #queue = new Set<() => void>();
 
   constructor(options: AdmissionOptions) {
+    const { member, clock } = options;
     this.#options = options;
+    this.#reads = new Reads(member.thresholds, clock, member.loop);
   }
 
   /** Calls `next` with the request, now or later, or ends the call. */
@@ -91,7 +94,7 @@ export class Admission {
   }
 
   async #priceOf(call: UnaryCall, write: Write, requestBytes: number): Promise<Price> {
-    const { member, reports, reads } = this.#options;
+    const { member, reports } = this.#options;
     let price = { bytes: requestBytes, rangeBytes: 0 };
     if (reports.hasPlenty) return price;
     const operations = operationsIn(write.operation);
@@ -99,7 +102,7 @@ export class Admission {
     if (operations.some(({ requestDeleteRange }) => requestDeleteRange?.rangeEnd))
       await new Promise((done, fail) => member.query(done, { timeoutMs: call.timeoutMs, fail }));
     const mostBytes = Math.max(0, ...Array.from(reports.known.values(), (it) => it.copyBytes));
-    await reads.run(call, operations.length, function* (slot) {
+    await this.#reads.run(call, operations.length, function* (slot) {
       price = yield* priceOf(slot.view(member.machine.keyspace), write, requestBytes, mostBytes);
     });
     return price;

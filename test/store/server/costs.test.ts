@@ -1,0 +1,116 @@
+/**
+ * Counts the work of three simulated members for small requests. Unlike times, the counts are the same on each machine.
+ * If one has changed on purpose, record the new one, and give the reason in the commit.
+ */
+
+import assert from 'node:assert/strict';
+import type { HeapProfiler } from 'node:inspector';
+import { Session } from 'node:inspector/promises';
+import { mock, test } from 'node:test';
+import { setFlagsFromString } from 'node:v8';
+import { Connection } from '../../../src/lab/simulation/host-connection.ts';
+import { SimulatedFile } from '../../../src/lab/simulation/simulated-file.ts';
+import type { Machine } from '../../../src/lab/store-simulation/machine.ts';
+import { lockRequest, lockResponse, unlockRequest } from '../../../src/store/api/concurrency.ts';
+import { putRequest, rangeRequest } from '../../../src/store/api/kv.ts';
+import { leaseGrantRequest } from '../../../src/store/api/lease.ts';
+import { FarCluster } from './far-cluster.ts';
+
+interface Costs {
+  readonly messages: number;
+  readonly writes: number;
+  readonly syncs: number;
+  /** What is allocated on V8's heap, for the major versions of Node.js that CI runs. */
+  readonly kilobytes: Readonly<Record<number, number>>;
+}
+
+const recorded = {
+  'a put': { messages: 6.7, writes: 3.1, syncs: 3.1, kilobytes: { 20: 130, 26: 140 } },
+  'a get': { messages: 2.7, writes: 0, syncs: 0, kilobytes: { 20: 36, 26: 37 } },
+  'a lock': { messages: 16.5, writes: 6.1, syncs: 6.1, kilobytes: { 20: 412, 26: 438 } },
+  'an idle 100 ms': { messages: 2.2, writes: 0, syncs: 0, kilobytes: { 20: 220, 26: 206 } },
+} satisfies Record<string, Costs>;
+
+type Operation = (cluster: FarCluster, machine: Machine) => Promise<unknown>;
+
+const calling =
+  (path: string, request: Uint8Array): Operation =>
+  (cluster, machine) =>
+    cluster.within(1000, cluster.begin(machine, path, request));
+
+const operations: Record<keyof typeof recorded, Operation> = {
+  'a put': calling('KV/Put', putRequest.encode({ key: 'key', value: 'x'.repeat(100) })),
+  'a get': calling('KV/Range', rangeRequest.encode({ key: 'key' })),
+  async 'a lock'(cluster, machine) {
+    const request = lockRequest.encode({ name: 'lock', lease: 1n });
+    const { key } = await cluster.call(1000, machine, '/v3lockpb.Lock/Lock', request, lockResponse);
+    await calling('/v3lockpb.Lock/Unlock', unlockRequest.encode({ key }))(cluster, machine);
+  },
+  'an idle 100 ms': (cluster) => cluster.pass(100),
+};
+
+const repeats = 90;
+
+// Optimized code allocates less, and is ready after a time that depends on the machine.
+setFlagsFromString('--no-turbofan');
+setFlagsFromString('--no-maglev');
+
+/** Leaves out the simulator and the test. Code of Node.js counts for its caller. */
+function productBytes(node: HeapProfiler.SamplingHeapProfileNode, isCallerProduct = false): number {
+  const { url } = node.callFrame;
+  const isProduct = url.startsWith('file:') ? /\/dist\/src\/(?!lab\/)/.test(url) : isCallerProduct;
+  const ownBytes = isProduct ? node.selfSize : 0;
+  return node.children.reduce((sum, child) => sum + productBytes(child, isProduct), ownBytes);
+}
+
+async function allocatedBytes(work: () => Promise<void>): Promise<number> {
+  const session = new Session();
+  const withGarbage = {
+    samplingInterval: 1024,
+    includeObjectsCollectedByMinorGC: true,
+    includeObjectsCollectedByMajorGC: true,
+  };
+  session.connect();
+  await session.post('HeapProfiler.startSampling', withGarbage);
+  await work();
+  const { profile } = await session.post('HeapProfiler.stopSampling');
+  session.disconnect();
+  return productBytes(profile.head);
+}
+
+async function countCalls(work: () => Promise<void>): Promise<Omit<Costs, 'kilobytes'>> {
+  const send = mock.method(Connection.prototype, 'send').mock;
+  const write = mock.method(SimulatedFile.prototype, 'write').mock;
+  const sync = mock.method(SimulatedFile.prototype, 'sync').mock;
+  await work().finally(() => mock.reset());
+  return { messages: send.callCount(), writes: write.callCount(), syncs: sync.callCount() };
+}
+
+for (const name of Object.keys(recorded) as (keyof typeof recorded)[])
+  test(`${name} costs at most a tenth more than is recorded`, async (t) => {
+    const thresholds = { segmentBytes: 500_000, reserveBytes: 50_000 };
+    const cluster = await FarCluster.found({ size: 3, linkOf: () => ({}), thresholds });
+    const [leader] = cluster.byRole;
+    await calling('Lease/LeaseGrant', leaseGrantRequest.encode({ ID: 1n, TTL: 600 }))(
+      cluster,
+      leader,
+    );
+    await operations['a put'](cluster, leader);
+    await cluster.pass(3000);
+    const work = async (): Promise<void> => {
+      for (const machine of cluster.byRole)
+        for (let count = 0; count < repeats / 3; count++) await operations[name](cluster, machine);
+    };
+
+    // The first round also compiles all functions.
+    const found = { ...(await countCalls(work)), kilobytes: (await allocatedBytes(work)) / 1000 };
+
+    const { kilobytes, ...counts }: Costs = recorded[name];
+    const usual = { ...counts, kilobytes: kilobytes[Number.parseInt(process.versions.node, 10)] };
+    const kinds = Object.keys(found) as (keyof Costs)[];
+    t.diagnostic(kinds.map((kind) => `${kind}: ${(found[kind] / repeats).toFixed(2)}`).join(', '));
+    const grown = kinds.filter(
+      (kind) => found[kind] / repeats > 1.1 * (usual[kind] ?? Number.POSITIVE_INFINITY),
+    );
+    assert.deepEqual(grown, []);
+  });

@@ -58,7 +58,7 @@ const forNode = { bundle: true, platform: 'node', target: 'node20.19', logLevel:
 await build({
   ...forNode,
   entryPoints: {
-    raftwright: 'dist/src/main.js',
+    'raftwright-modules': 'dist/src/main.js',
     'raft-node-modules': 'dist/src/cli/raft-node.js',
     'maelstrom-presets': 'dist/src/lab/cli/maelstrom-presets/main.js',
     'member-thread': 'dist/src/store/thread/main.js',
@@ -76,31 +76,50 @@ await build({
   plugins: [version, urls],
 });
 
-// A test starts many nodes at once. So a node is also built as one file, and compiled in advance.
-// The package leaves that out, because bytecode fits only one version of Node.js.
-const nodeBundle = resolve(programs, 'raft-node.cjs');
+/**
+ * Also builds a program as one file, and compiles it in advance. The package leaves that out, because bytecode fits
+ * only one version of Node.js.
+ *
+ * @param isCovered an expression that says whether the file has all code for `main(...args)`
+ */
+async function compile(name, entry, isCovered = 'true', plugins = []) {
+  const outfile = resolve(programs, `${name}.cjs`);
+  await build({
+    ...forNode,
+    entryPoints: [entry],
+    format: 'cjs',
+    define: { 'import.meta.url': 'bundleUrl' },
+    supported: { 'dynamic-import': false },
+    outfile,
+    plugins: [version, urls, ...plugins],
+  });
+  saveBytecode(pathToFileURL(outfile));
+  await build({
+    ...forNode,
+    stdin: {
+      contents: `import { runBundle } from './dist/src/cli/compiled-bundle.js';
+        const bundle = new URL('${name}.cjs', import.meta.url);
+        export async function main(...args) {
+          const hasBundle = ${isCovered} && process.getBuiltinModule('node:fs').existsSync(bundle);
+          return (hasBundle ? runBundle(bundle) : await import('./${name}-modules.js')).main(...args);
+        }`,
+      resolveDir: '.',
+    },
+    external: [`./${name}-modules.js`],
+    format: 'esm',
+    outfile: resolve(programs, `${name}.js`),
+  });
+}
 
-await build({
-  ...forNode,
-  entryPoints: ['dist/src/cli/raft-node.js'],
-  format: 'cjs',
-  define: { 'import.meta.url': 'bundleUrl' },
-  supported: { 'dynamic-import': false },
-  outfile: nodeBundle,
-  plugins: [version, urls],
-});
-saveBytecode(pathToFileURL(nodeBundle));
-
-await build({
-  ...forNode,
-  stdin: {
-    contents: `import { runBundle } from './dist/src/cli/compiled-bundle.js';
-      const bundle = new URL('raft-node.cjs', import.meta.url);
-      const hasBundle = process.getBuiltinModule('node:fs').existsSync(bundle);
-      export const { main } = hasBundle ? runBundle(bundle) : await import('./raft-node-modules.js');`,
-    resolveDir: '.',
+const onlyServe = {
+  name: 'only-serve',
+  setup({ onResolve }) {
+    onResolve({ filter: /-command\.js$/ }, ({ path, kind }) =>
+      kind === 'dynamic-import' && !path.endsWith('/serve-command.js') ? { external: true } : null,
+    );
   },
-  external: ['./raft-node-modules.js'],
-  format: 'esm',
-  outfile: resolve(programs, 'raft-node.js'),
-});
+};
+
+// A test starts many nodes at once, and an upgrade waits for each member.
+await compile('raft-node', 'dist/src/cli/raft-node.js');
+await compile('raftwright', 'dist/src/main.js', "args[0][0] === 'serve'", [onlyServe]);

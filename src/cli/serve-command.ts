@@ -134,7 +134,6 @@ async function run(flags: MemberFlags, given: Given, output: LogOutput): Promise
   surviveHangUp(log);
   log('info', 'starting a member', { version, 'memory-bytes': flags.thresholds.budgetBytes });
   fitGarbageCollector(flags.thresholds.budgetBytes);
-  compileEarly();
   const running = await serve({ socketMode, ...flags }, log).catch((error: unknown) => {
     const { dataDir } = flags;
     const told = { error: failureOf(error, dataDir).text, 'data-dir': dataDir };
@@ -149,6 +148,8 @@ async function run(flags: MemberFlags, given: Given, output: LogOutput): Promise
     process.exit(1);
   });
   watchLogOutput(running, output);
+  // Most code of a start runs only once, and is not worth compiling.
+  void running.ready.then(compileEarly);
   void running.ready.then(() => notifySystemd(running.problems, log));
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     process.once(signal, () => {

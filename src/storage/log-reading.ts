@@ -71,7 +71,8 @@ export async function readLog<Command>(
     const file = segmentName(number);
     const expected = (segments.at(-1)?.number ?? number - 1) + 1;
     if (number !== expected) return broken(missing(expected));
-    const bytes = Buffer.from(await readOrRefuse(disk, file));
+    const { buffer, byteOffset, length } = await readOrRefuse(disk, file);
+    const bytes = Buffer.from(buffer, byteOffset, length);
     let filledBytes = 0;
     let last = { from: 0, to: 0 };
     const scan = scanSegment(bytes, {

@@ -270,7 +270,7 @@ function createState<Command>(options: RaftOptions<Command>): RaftState<Command>
   return state;
 }
 
-/** Builds the log from the store. Drops the entries if the snapshot covers all of them. */
+/** Builds the log from the store. Entries that lead up to the snapshot stay, for followers that are behind. */
 function createLogAfter<Command>(
   snapshot: SnapshotMeta | null,
   entries: readonly Entry<Command>[],
@@ -278,7 +278,8 @@ function createLogAfter<Command>(
   if (snapshot === null) return createLog(entries);
   const [first, ...rest] = entries;
   const last = entries.at(-1);
-  const isCovered = last === undefined || last.index <= snapshot.index;
+  const endsAlike = last?.index === snapshot.index && last.term === snapshot.term;
+  const isCovered = !endsAlike && (last?.index ?? 0) <= snapshot.index;
   if (first === undefined || isCovered || first.index > snapshot.index) {
     return createLog(isCovered ? [] : entries, snapshot);
   }

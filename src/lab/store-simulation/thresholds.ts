@@ -34,6 +34,7 @@ const ranges: { readonly [name in ThresholdName]: Range | null } = {
   hiddenLimitMs: [5000, 60_000],
   snapshotPartBytes: [1, 10_000],
   snapshotChunkBytes: [2000, 100_000],
+  lastSnapshotMs: [0, 200],
   apartBytes: [1, 500],
   countedKeys: [1, 20],
   stepBytes: [100, 30_000],

@@ -48,6 +48,8 @@ export interface Thresholds {
   readonly snapshotPartBytes: number;
   /** How much of a snapshot and its tables one message carries. */
   readonly snapshotChunkBytes: number;
+  /** How long a member that stops waits for its last snapshot. */
+  readonly lastSnapshotMs: number;
   /** Values of at least this many bytes are kept apart from their keys. */
   readonly apartBytes: number;
   /** The keys are counted in parts of this many. A part is divided when it has four times as many. */
@@ -200,6 +202,7 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
     replacedBytes: 32 * mebibyte,
     snapshotPartBytes: 128 * kibibyte,
     snapshotChunkBytes: mebibyte,
+    lastSnapshotMs: 2000,
     apartBytes: kibibyte,
     countedKeys: 1000,
 

@@ -30,7 +30,6 @@ import { registerStoreMetrics, type StoreMetrics } from '../maintenance/metrics.
 import { Member } from '../member/member.ts';
 import { Clients } from '../net/clients.ts';
 import { descriptorsForClients, reservePartSize } from '../net/descriptors.ts';
-import { wait } from '../pauses.ts';
 import { Services } from '../services.ts';
 import type { Intake } from '../space/intake.ts';
 import { patientDisk } from '../space/patient-disk.ts';
@@ -40,6 +39,7 @@ import { withoutSync } from '../state/without-sync.ts';
 import type { Lifetime } from './lifetime.ts';
 import { createFileWatch } from './scrubbing.ts';
 import type { Offer, Setup } from './setup.ts';
+import { handOver, stopGracefully } from './stopping.ts';
 
 /** What each phase returns. */
 interface Parts {
@@ -323,15 +323,7 @@ export function startServices(
   life.atEnd('services', services.stop);
   if (backups !== null) life.atEnd('backups', () => backups.stop());
   if (auditLog !== null) life.atEnd('auditLog', () => auditLog.close());
-  life.stop = async (waitMs) => {
-    const handedOver = handOver(member, services);
-    await (waitMs === undefined
-      ? handedOver
-      : Promise.race([handedOver, wait(life.timers, waitMs)]));
-    await front.close(waitMs);
-    replica.stop();
-    await life.ended;
-  };
+  life.stop = (waitMs) => stopGracefully({ member, services, front, life }, waitMs);
   handlers.hasRoomFor = (message) => space.intake.hasRoomFor(message);
   handlers.onTold = (from, bytes) => services.receive(from, bytes);
   handlers.onRoleChange = ({ role, term, leader }) => {
@@ -366,15 +358,6 @@ export function watchFiles(
     otherDamage: () => peers.otherKeys(),
     onLook: () => serving.services.health.examine(),
   });
-}
-
-/** Transfers leadership to another voter, if this member leads. */
-async function handOver({ node, replica }: Member, services: Services): Promise<void> {
-  services.preferredLeader.withdraw();
-  const { voters } = replica.status().membership;
-  if (replica.leader === node && voters.some((voter) => voter !== node)) {
-    await replica.transferLeadership();
-  }
 }
 
 /** Phase 6: accepts clients, and publishes the member's addresses to the cluster. */

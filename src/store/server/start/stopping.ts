@@ -1,0 +1,45 @@
+/** A graceful stop: the member hands over, answers its open calls, and takes a snapshot. */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { Member } from '../member/member.ts';
+import { wait } from '../pauses.ts';
+import type { Services } from '../services.ts';
+import type { Lifetime } from './lifetime.ts';
+import type { Setup } from './setup.ts';
+
+interface Parts extends Pick<Setup, 'front'> {
+  readonly member: Member;
+  readonly services: Services;
+  readonly life: Lifetime;
+}
+
+/** How often to check whether the snapshot is durable. */
+const lookMs = 5;
+
+/** @param waitMs shortens the wait for each of the three steps */
+export async function stopGracefully({ member, services, front, life }: Parts, waitMs?: number): Promise<void> {
+  const handedOver = handOver(member, services);
+  await (waitMs === undefined ? handedOver : Promise.race([handedOver, wait(life.timers, waitMs)]));
+  await front.close(waitMs);
+  const longestMs = Math.min(member.thresholds.lastSnapshotMs, waitMs ?? Number.POSITIVE_INFINITY);
+  await Promise.race([takeSnapshot(member, life.timers, longestMs), life.ended]);
+  member.replica.stop();
+  await life.ended;
+}
+
+/** Transfers leadership to another voter, if this member leads. */
+export async function handOver({ node, replica }: Member, services: Services): Promise<void> {
+  services.preferredLeader.withdraw();
+  const { voters } = replica.status().membership;
+  if (replica.leader === node && voters.some((voter) => voter !== node)) {
+    await replica.transferLeadership();
+  }
+}
+
+/** The next start then has no entries to apply. If the disk is too slow or too full, the log still has them. */
+async function takeSnapshot({ replica }: Member, clock: Clock, longestMs: number): Promise<void> {
+  const { appliedIndex } = replica.status();
+  const untilMs = clock.now() + longestMs;
+  replica.snapshotSoon(true);
+  while (replica.status().snapshotIndex < appliedIndex && clock.now() < untilMs) await wait(clock, lookMs);
+}

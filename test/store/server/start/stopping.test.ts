@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Machine } from '../../../../src/lab/store-simulation/machine.ts';
+import { putRequest, rangeRequest, rangeResponse } from '../../../../src/store/api/kv.ts';
+import { FarCluster, memberAt } from '../far-cluster.ts';
+
+async function found(size: number) {
+  const thresholds = { segmentBytes: 50_000, leastFileBytes: 1000, reserveBytes: 50_000 };
+  const cluster = await FarCluster.found({ size, linkOf: () => ({}), thresholds });
+  const all = rangeRequest.encode({ key: '\0', rangeEnd: '\0' });
+  return {
+    cluster,
+    put: (machine: Machine, key: string) =>
+      cluster.within(5000, cluster.begin(machine, 'KV/Put', putRequest.encode({ key }))),
+    countAt: async (machine: Machine) =>
+      (await cluster.call(5000, machine, 'KV/Range', all, rangeResponse)).count,
+    async stop(machine: Machine) {
+      machine.isHeld = true;
+      machine.stop();
+      await cluster.until('the stop', () => machine.life === null, 5000);
+    },
+    async start(...machines: readonly Machine[]) {
+      for (const machine of machines) {
+        machine.isHeld = false;
+        machine.start();
+      }
+      await cluster.until('the start', () => machines.every(({ life }) => life?.isReady));
+    },
+  };
+}
+
+test('after a graceful stop, a member applies no entry again', async () => {
+  const { cluster, put, countAt, stop, start } = await found(3);
+  for (const [at, machine] of cluster.byRole.entries()) {
+    await put(machine, machine.name);
+    assert.equal(await countAt(machine), at + 1);
+    const { appliedIndex } = memberAt(machine).replica.status();
+
+    await stop(machine);
+    await start(machine);
+
+    assert.ok(memberAt(machine).replica.status().snapshotIndex >= appliedIndex);
+    assert.equal(await countAt(machine), at + 1);
+  }
+});
+
+test('after all have stopped, a member that is a little behind gets entries and no tables', async () => {
+  const { cluster, put, countAt, stop, start } = await found(3);
+  const [leader, behind, third] = cluster.byRole as [Machine, Machine, Machine];
+  await stop(behind);
+  await put(leader, 'missed');
+  await countAt(third);
+  await stop(third);
+  await stop(leader);
+
+  await start(leader, behind, third);
+
+  assert.equal(await countAt(behind), 1);
+  assert.equal(behind.life?.counts.snapshots, 0);
+});
+
+test('a member without space for its last snapshot stops all the same, and loses nothing', async () => {
+  const { cluster, put, countAt, stop, start } = await found(1);
+  const [machine] = cluster.machines as [Machine];
+  await put(machine, 'kept');
+  const { capacityBytes } = machine.volume;
+  machine.volume.capacityBytes = 1000;
+
+  await stop(machine);
+  machine.volume.capacityBytes = capacityBytes;
+  await start(machine);
+
+  assert.equal(memberAt(machine).replica.status().snapshotIndex, 0);
+  assert.equal(await countAt(machine), 1);
+});

@@ -19,6 +19,7 @@ import { loop } from './loop.ts';
 import { networks } from './networks.ts';
 import { nodes } from './nodes.ts';
 import { withRun, withSection } from './page.ts';
+import { restart } from './restart.ts';
 import { rpc } from './rpc.ts';
 import { samples } from './samples.ts';
 import { saturated } from './saturated.ts';
@@ -31,6 +32,7 @@ import { workloads } from './workloads.ts';
 const benchmarks: readonly Benchmark[] = [
   store,
   growth,
+  restart,
   networks,
   engine,
   rpc,

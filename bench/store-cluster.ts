@@ -77,14 +77,15 @@ export class StoreCluster {
   }
 
   /**
-   * Starts the members, for the first time or again.
+   * Starts the members that do not run, for the first time or again.
    *
    * @throws Error when one of them ends
    */
   async run(): Promise<void> {
-    this.#children = this.#members.map(({ command: [file = '', ...args] }) =>
-      spawn(file, args, { stdio: 'ignore' }),
-    );
+    this.#children = this.#members.map(({ command: [file = '', ...args] }, at) => {
+      const child = this.#children[at];
+      return child && isRunning(child) ? child : spawn(file, args, { stdio: 'ignore' });
+    });
     for (const port of this.ports) {
       while (!(await isHealthy(port, this.tls))) {
         const ended = this.#children.find((child) => !isRunning(child));
@@ -127,10 +128,11 @@ export class StoreCluster {
     return sum(all) / all.length;
   }
 
-  async stop(): Promise<void> {
-    const running = this.#children.filter(isRunning);
+  /** @param count how many members to stop, from the first on */
+  async stop(signal: NodeJS.Signals = 'SIGKILL', count: number = this.ports.length): Promise<void> {
+    const running = this.#children.slice(0, count).filter(isRunning);
     const ended = running.map((child) => once(child, 'exit'));
-    for (const child of running) child.kill('SIGKILL');
+    for (const child of running) child.kill(signal);
     await Promise.all(ended);
   }
 }

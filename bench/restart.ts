@@ -1,0 +1,84 @@
+/** Measures how long one member of three is away when it restarts. */
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type Benchmark, figure, table } from './benchmark.ts';
+import { settle } from './settle.ts';
+import { findEtcd } from './store.ts';
+import { ownStore, StoreCluster } from './store-cluster.ts';
+import { StoreSide } from './store-side.ts';
+
+const runs = 3;
+
+const situations = [
+  { signal: 'SIGTERM', keys: 10, sizes: [30, 600] },
+  { signal: 'SIGTERM', keys: 50_000, sizes: [30, 600] },
+  { signal: 'SIGKILL', keys: 50_000, sizes: [30, 600] },
+  { signal: 'SIGTERM', keys: 300, sizes: [30_000, 900_000] },
+] as const;
+
+interface Times {
+  readonly stopMs: number;
+  readonly startMs: number;
+}
+
+async function msOf(action: () => Promise<void>): Promise<number> {
+  const startMs = performance.now();
+  await action();
+  return performance.now() - startMs;
+}
+
+async function restartOnce(
+  command: readonly string[],
+  { signal, keys, sizes }: (typeof situations)[number],
+): Promise<Times> {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-restart-'));
+  const cluster = await StoreCluster.start(command, directory, 3);
+  try {
+    const side = new StoreSide(cluster);
+    await side.fill(1, keys, sizes).finally(() => side.close());
+    await settle(cluster);
+    const stopMs = await msOf(() => cluster.stop(signal, 1));
+    return { stopMs, startMs: await msOf(() => cluster.run()) };
+  } finally {
+    await cluster.stop();
+    rmSync(directory, { recursive: true });
+  }
+}
+
+const spanOf = (values: readonly number[]): string =>
+  `${figure(Math.min(...values))} to ${figure(Math.max(...values))}`;
+
+export const restart: Benchmark = {
+  name: 'restart',
+  title: 'A restart',
+  async measure(print) {
+    const programs = [{ name: 'raftwright', command: ownStore }, ...findEtcd()];
+    const rows = [
+      ['values', 'signal', ...programs.flatMap(({ name }) => [`${name} stops`, 'starts'])],
+    ];
+    for (const situation of situations) {
+      const turns = programs.map(({ command }) => ({ command, times: [] as Times[] }));
+      for (let run = 0; run < runs; run++)
+        for (const { command, times } of turns) times.push(await restartOnce(command, situation));
+      const row = [
+        `${figure(situation.keys)} of ${spanOf(situation.sizes)} bytes`,
+        situation.signal,
+        ...turns.flatMap(({ times }) => [
+          spanOf(times.map(({ stopMs }) => stopMs)),
+          spanOf(times.map(({ startMs }) => startMs)),
+        ]),
+      ];
+      print(row.join('  '));
+      rows.push(row);
+    }
+    return `Three new members take some values in transactions. Then one of them, which may be the leader, is restarted. Its start
+ends when \`/health\` succeeds at all three. Times are in milliseconds, as the range of ${runs} runs.
+
+${table(rows)}
+
+A clone and the container image have bytecode for the Node.js that built them. From an installed package, a start takes longer.
+The only member of a cluster waits half a second after it has opened its files, in case members that it has forgotten call it.`;
+  },
+};

@@ -17,7 +17,10 @@ interface Parts extends Pick<Setup, 'front'> {
 const lookMs = 5;
 
 /** @param waitMs shortens the wait for each of the three steps */
-export async function stopGracefully({ member, services, front, life }: Parts, waitMs?: number): Promise<void> {
+export async function stopGracefully(
+  { member, services, front, life }: Parts,
+  waitMs?: number,
+): Promise<void> {
   const handedOver = handOver(member, services);
   await (waitMs === undefined ? handedOver : Promise.race([handedOver, wait(life.timers, waitMs)]));
   await front.close(waitMs);
@@ -41,5 +44,6 @@ async function takeSnapshot({ replica }: Member, clock: Clock, longestMs: number
   const { appliedIndex } = replica.status();
   const untilMs = clock.now() + longestMs;
   replica.snapshotSoon(true);
-  while (replica.status().snapshotIndex < appliedIndex && clock.now() < untilMs) await wait(clock, lookMs);
+  while (replica.status().snapshotIndex < appliedIndex && clock.now() < untilMs)
+    await wait(clock, lookMs);
 }

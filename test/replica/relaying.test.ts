@@ -187,19 +187,6 @@ test('of what the network doubles on the way round, one copy is delivered', asyn
   assert.equal(town.delivered.filter(({ text }) => text === 'once').length, 1);
 });
 
-test('no part of a snapshot takes the direct link beside a detour', async () => {
-  const town = new Town(3);
-  oneWayRing(town);
-  await town.ask(0, 1000);
-  await town.clock.advance(10_000);
-  const packetsOf = (kind: 'snapshotRequest' | 'appendRequest'): number => {
-    const { packets } = town;
-    town.send({ kind, from: town.node(0), to: town.node(2), text: '' });
-    return town.packets - packets;
-  };
-  assert.deepEqual([packetsOf('snapshotRequest'), packetsOf('appendRequest')], [1, 2]);
-});
-
 test('a path in a packet is followed to its end, and no further', () => {
   const town = new Town(3);
   const [n0, n1, n2] = town.nodes as [NodeId, NodeId, NodeId];

@@ -49,6 +49,17 @@ const isOvertaken = ({ reply: { error }, local }: Ended<Answer>): boolean =>
   isError(error, 'userEmpty') &&
   new Set(local.map(({ users }) => users.isEnabled)).size > 1;
 
+/** Whether another client has attached a key that this one may not write to a lease from the time of the call. */
+function isNewLeaseDenied(client: Client, key: string, since: readonly State[]): boolean {
+  const putWith = (lease: bigint) =>
+    transaction(kv.txnRequest.create({ success: [kv.requestOp.create(writing(key, lease))] }));
+  return since.some((state) =>
+    [...state.leases.keys()].some(
+      (lease) => !since[0]?.leases.has(lease) && !client.mayBePermitted(putWith(lease), [state]),
+    ),
+  );
+}
+
 const isSamePair = (told: kv.KeyValue | undefined, pair: Pair | undefined): boolean =>
   pair !== undefined &&
   told?.key === pair.key &&
@@ -232,6 +243,8 @@ export class LockCalls {
         }
         const { error } = reply;
         if (error.message === late.message) return !isPatient;
+        if (isError(error, 'permissionDenied'))
+          return lease === 0n && isNewLeaseDenied(client, own, ended.since);
         const isLost = ['mutex: session is expired', 'election: not leader'].includes(
           error.message,
         );

@@ -112,6 +112,14 @@ export class SpaceRules {
     if (!machines.some((it) => troubles.has(it.name))) this.judgeRefusal(name, write, states);
   }
 
+  /** Whether keys exceed the limit in docs/store/disk-space.md, and have made the manifest large. */
+  #hasLongBounds({ volume }: Machine): boolean {
+    const hasLongKey = this.#model.events.some(
+      ({ key }) => key.length > volume.capacityBytes / 1000,
+    );
+    return hasLongKey && volume.largestBytes(/manifest/i) > volume.capacityBytes / 50;
+  }
+
   /** The reserve of a member is gone, and it cannot write. */
   #judgeWait(machine: Machine): void {
     const world = this.#world;
@@ -121,6 +129,7 @@ export class SpaceRules {
       world.excuse('takenSpace');
     else if (volume.isTiny) world.excuse('tinyDiskFull');
     else if (this.#cluster.isMinority(waiting)) world.excuse('fullMinority');
+    else if (this.#hasLongBounds(machine)) volume.isTiny = world.excuse('longKeys');
     else {
       const detail = `${name} waits with ${volume.usedBytes} of ${volume.capacityBytes} bytes`;
       world.break('a member does not fill its disk', detail);

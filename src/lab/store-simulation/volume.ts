@@ -27,7 +27,7 @@ export class Volume {
   /** Whether a write or a sync has failed in that life. Lack of space does not count. */
   hasFailedWrite = false;
   capacityBytes: number = hugeBytes;
-  /** Whether it was drawn below the size for which docs/store/disk-space.md makes all promises. */
+  /** Whether it is below the size for which docs/store/disk-space.md makes all promises. */
   isTiny = false;
   /** When it has last answered ENOSPC although it reported free space. */
   surprisedMs: number = Number.NEGATIVE_INFINITY;

@@ -107,6 +107,7 @@ test('the direct link is checked with copies, but never with one of a forwarded 
   const ends = { from: town.node(0), to: town.node(3), text: '' };
   for (const [kind, packets] of [
     ['forwardRequest', 2],
+    ['snapshotRequest', 2],
     ['commitHint', 3],
   ] as const) {
     town.forget();

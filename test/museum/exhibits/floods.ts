@@ -50,8 +50,8 @@ export const floods: readonly Exhibit[] = [
     title: 'a forwarded command is copied to check a direct link',
     note: 'If the leader restarts between the copies, it refuses a command that is in its log.',
     file: 'replica/relaying/relaying-transport.ts',
-    find: " && kind !== 'forwardRequest' && ",
-    replace: ' && ',
+    find: "kind !== 'forwardRequest' && ",
+    replace: '',
     caughtBy: {
       stories:
         'replica/detours.test: the direct link is checked with copies, but never with one of a forwarded command',

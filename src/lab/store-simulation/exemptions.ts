@@ -34,7 +34,7 @@ export const exemptions = {
   fullMinority: 'a member fills its disk and waits, while the others are a majority',
   lacksTables: "a member counts as full, because the leader's tables do not fit beside its own",
   staysBehind: "a person adds space, because the leader's tables do not fit beside a member's own",
-  longKeys: 'a disk counts as below the promised size, because keys exceed 1/1000 of it',
+  longKeys: 'a disk counts as full, because keys beyond 1/1000 of it have enlarged the manifest',
   tinyDiskFull: 'a member fills a disk below the promised size, and waits',
   tinyDiskGrows: 'a person enlarges a disk below the promised size, because its member asks',
 } as const;

@@ -86,6 +86,7 @@ export class SpaceRules {
     if (takenMs > sinceMs) return true;
     if ((this.#behindMs.get(machine) ?? sinceMs) > sinceMs)
       return this.#world.excuse('lacksTables');
+    if (this.#hasLongBounds(machine)) return this.#world.excuse('longKeys');
     return (
       surprisedMs > sinceMs - machine.thresholds.hiddenLimitMs && this.#world.excuse('hiddenLimit')
     );

@@ -1,5 +1,6 @@
 /** The rules for disk space. They look at the files of the volumes, and not at what a member makes of them. */
 
+import { decodeManifest, manifestName } from '../../lsm/manifest.ts';
 import { within } from '../store/model.ts';
 import type { Pair } from '../store/timeline.ts';
 import type { Cluster } from './cluster.ts';
@@ -45,6 +46,19 @@ export function spareBytes({ volume, life, thresholds }: Machine): number {
   return volume.writableBytes - volume.largestBytes(/\.table$/) - marginBytes - debtBytes;
 }
 
+/** The mean size of a table's line in the manifest. 0 unless it has a key beyond the limit in docs/store/disk-space.md. */
+function longBoundsBytes({ volume }: Machine): number {
+  try {
+    const file = volume.tables.file(manifestName);
+    const tables = decodeManifest(file.read(0, file.length)).levels.flat();
+    const lengths = tables.flatMap(({ smallest, largest }) => [smallest.length, largest.length]);
+    return Math.max(...lengths) > volume.capacityBytes / 1000 ? file.length / tables.length : 0;
+  } catch {
+    // The manifest may be missing or damaged.
+    return 0;
+  }
+}
+
 export class SpaceRules {
   readonly #world: World;
   readonly #cluster: Cluster;
@@ -80,13 +94,14 @@ export class SpaceRules {
 
   /** Whether a member has recently had less than this to spare. */
   #lacks(machine: Machine, bytes: number): boolean {
-    if (Math.min(spareBytes(machine), ...(this.#looks.get(machine) ?? [])) < bytes) return true;
+    const leastBytes = Math.min(spareBytes(machine), ...(this.#looks.get(machine) ?? []));
+    if (leastBytes < bytes) return true;
     const sinceMs = this.#world.clock.now() - memoryMs;
     const { takenMs, surprisedMs } = machine.volume;
     if (takenMs > sinceMs) return true;
     if ((this.#behindMs.get(machine) ?? sinceMs) > sinceMs)
       return this.#world.excuse('lacksTables');
-    if (this.#hasLongBounds(machine)) return this.#world.excuse('longKeys');
+    if (leastBytes - 32 * longBoundsBytes(machine) < bytes) return this.#world.excuse('longKeys');
     return (
       surprisedMs > sinceMs - machine.thresholds.hiddenLimitMs && this.#world.excuse('hiddenLimit')
     );
@@ -113,14 +128,6 @@ export class SpaceRules {
     if (!machines.some((it) => troubles.has(it.name))) this.judgeRefusal(name, write, states);
   }
 
-  /** Whether keys exceed the limit in docs/store/disk-space.md, and have made the manifest large. */
-  #hasLongBounds({ volume }: Machine): boolean {
-    const hasLongKey = this.#model.events.some(
-      ({ key }) => key.length > volume.capacityBytes / 1000,
-    );
-    return hasLongKey && volume.largestBytes(/manifest/i) > volume.capacityBytes / 50;
-  }
-
   /** The reserve of a member is gone, and it cannot write. */
   #judgeWait(machine: Machine): void {
     const world = this.#world;
@@ -130,7 +137,7 @@ export class SpaceRules {
       world.excuse('takenSpace');
     else if (volume.isTiny) world.excuse('tinyDiskFull');
     else if (this.#cluster.isMinority(waiting)) world.excuse('fullMinority');
-    else if (this.#hasLongBounds(machine)) volume.isTiny = world.excuse('longKeys');
+    else if (longBoundsBytes(machine) > 0) volume.isTiny = world.excuse('longKeys');
     else {
       const detail = `${name} waits with ${volume.usedBytes} of ${volume.capacityBytes} bytes`;
       world.break('a member does not fill its disk', detail);

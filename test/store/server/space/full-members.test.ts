@@ -333,13 +333,14 @@ integrationTest(
 integrationTest(
   'a second deletion of a range waits for a compaction if its copies do not fit',
   async () => {
-    const { small, load } = await found(1, 200);
+    const { cluster, small, load } = await found(1, 200);
     const all = deleteRangeRequest.encode({ key: 'key/', rangeEnd: 'key0' });
     await load.fill(10);
     await load.call('KV/DeleteRange', all);
     load.first = load.end;
     small.volume.capacityBytes += smallBytes / 4;
-    await load.untilTaken();
+    // One small put may fit before the member has seen the new space.
+    await cluster.pass(1000);
     await load.fill(10);
     await assert.rejects(load.call('KV/DeleteRange', all), noSpace);
     await load.compact();

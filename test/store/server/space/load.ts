@@ -45,11 +45,14 @@ export class Load {
   }
 
   /** False if there is no space for these new keys. */
-  async add(count: number): Promise<boolean> {
+  async add(count: number, repeats = 20): Promise<boolean> {
     try {
       await this.put(this.end, count);
       return true;
     } catch (error) {
+      // A slow machine may still be freeing space when the wait ends. Clients repeat the request then.
+      if (repeats > 0 && /too many requests/.test(String(error)))
+        return this.add(count, repeats - 1);
       assert.match(String(error), noSpace);
       return false;
     }

@@ -49,7 +49,7 @@ const isOvertaken = ({ reply: { error }, local }: Ended<Answer>): boolean =>
   isError(error, 'userEmpty') &&
   new Set(local.map(({ users }) => users.isEnabled)).size > 1;
 
-/** Whether another client has attached a key that this one may not write to a lease from the time of the call. */
+/** Whether a lease was granted during the call, and has a key that this client may not write. */
 function isNewLeaseDenied(client: Client, key: string, since: readonly State[]): boolean {
   const putWith = (lease: bigint) =>
     transaction(kv.txnRequest.create({ success: [kv.requestOp.create(writing(key, lease))] }));

@@ -18,6 +18,7 @@ import {
   coordinate,
   failOver,
   replaceMember,
+  settleSnapshots,
   shortLog,
   writeLarge,
 } from './scenarios.ts';
@@ -56,7 +57,8 @@ const catchesUp =
     Cluster.with({ size, link: {}, flags: by === 'snapshot' ? shortLog : [] }, (cluster) =>
       calmly(t, cluster, {}, async () => {
         const missingBytes = 2_000_000;
-        assertSentOnce((await catchUp(cluster, link, missingBytes)).bytes, missingBytes);
+        const settle = by === 'snapshot' ? settleSnapshots : undefined;
+        assertSentOnce((await catchUp(cluster, link, missingBytes, settle)).bytes, missingBytes);
         const metrics = await cluster.metrics(size - 1);
         const installed = by === 'snapshot' ? 1 : 0;
         assert.ok(metrics.includes(`snapshots_installed_total{result="installed"} ${installed}\n`));

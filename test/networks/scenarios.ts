@@ -57,6 +57,20 @@ export async function writeLarge(cluster: Cluster): Promise<void> {
 /** With these flags, the leader's log no longer has what `catchUp` writes. */
 export const shortLog: readonly string[] = ['--snapshot-count', '10'];
 
+/** Waits until a leader with `shortLog` has no snapshot due. A new snapshot would replace the one that it sends. */
+export function settleSnapshots(cluster: Cluster): Promise<void> {
+  const writer = cluster.client(0);
+  return eventually(async () => {
+    const metrics = await cluster.metrics(0);
+    const gauge = (name: string): number =>
+      Number.parseInt(metrics.split(`\n${name} `)[1] ?? '', 10);
+    const entries = gauge('raft_last_log_index') - gauge('raft_snapshot_last_index');
+    // Each member draws its own count, from 7 to 10.
+    if (entries >= 7 && entries < 10) await writer.put('filler', '');
+    return entries < 7;
+  });
+}
+
 /**
  * The last member misses some writes, and returns behind a slow link.
  *
@@ -66,12 +80,14 @@ export async function catchUp(
   cluster: Cluster,
   link: Link,
   missingBytes: number,
+  beforeReturn?: (cluster: Cluster) => Promise<void>,
 ): Promise<{ readonly bytes: number; readonly ms: number }> {
   const [last, writer, count] = [lastOf(cluster), cluster.client(0), 50];
   await cluster.kill(last);
   await cluster.network.set(link, last);
   for (let at = 0; at < count; at++)
     await writer.put(`key/${at}`, randomText(missingBytes / count));
+  await beforeReturn?.(cluster);
   const [before, startMs] = [await cluster.network.bytesTo(last), performance.now()];
   await cluster.start(last);
   await cluster.untilServing(last);

@@ -18,6 +18,9 @@ export class Elections {
   isFull: (machine: Machine) => boolean = () => false;
   readonly #world: World;
   readonly #troubles: Troubles;
+  #formerLeader: Machine | null = null;
+  /** The members that have heard from the leader of the newest term. */
+  readonly #informed = new Set<Machine>();
 
   constructor(world: World, troubles: Troubles) {
     this.#world = world;
@@ -25,12 +28,15 @@ export class Elections {
   }
 
   /** @param machines all that are meant to run */
-  follow(machine: Machine, { role, term }: RoleChange, machines: readonly Machine[]): void {
+  follow(machine: Machine, { role, term, leader }: RoleChange, machines: readonly Machine[]): void {
     if (term > this.term) {
       if (this.leader !== null) this.#judge(this.leader, machine, term, machines);
       this.term = term;
+      this.#formerLeader = this.leader ?? this.#formerLeader;
       this.leader = null;
+      this.#informed.clear();
     }
+    if (term === this.term && leader !== null) this.#informed.add(machine);
     if (role !== 'leader' || term !== this.term) return;
     this.leader = machine;
     this.won++;
@@ -43,6 +49,8 @@ export class Elections {
     const troubled = machines.filter(({ name, isVoter }) => isVoter && this.#troubles.has(name));
     if (this.#troubles.has(leader.name) || 2 * troubled.length >= fewestVoters) return;
     if (this.isFull(leader)) return void this.#world.excuse('fullLeader');
+    const isFailover = this.#formerLeader !== null && this.#troubles.has(this.#formerLeader.name);
+    if (isFailover && !this.#informed.has(first)) return void this.#world.excuse('unheardWinner');
     const detail = `${first.name} begins term ${term}, although ${leader.name} and a quorum have no fault`;
     this.#world.break('no needless election', detail);
   }

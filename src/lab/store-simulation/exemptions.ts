@@ -17,6 +17,7 @@ export const exemptions = {
   refusedCommand: 'a command is forwarded again after its refusal',
   shortDetour: 'a short message is sent again on a detour',
   newDetour: 'a trial allows time for a detour around a thin or lossy link of the leader',
+  unheardWinner: 'a member campaigns before it has heard who follows a leader with a fault',
   // Failing disks and damage.
   failedWrite: 'a member ends after EIO from a write or a sync',
   failedRead: 'a start ends after EIO from a read',

@@ -133,6 +133,10 @@ export class Machine {
     return this.life?.awaitsSpace || this.conditions.some(({ key }) => key === 'space');
   }
 
+  get keepsGarbage(): boolean {
+    return this.conditions.some(({ key }) => key === 'space:garbage');
+  }
+
   get hasAlarm(): boolean {
     return this.conditions.some(({ key }) => key === 'nospace');
   }

@@ -38,7 +38,9 @@ export function keepRelieving(scene: Scene, cluster: Cluster): void {
   let relieving: Promise<null> | null = null;
   world.clock.every(patienceMs, () => {
     const before = asking;
-    asking = machines.filter((it) => it.asksForSpace || (it.volume.isTiny && it.hasAlarm));
+    asking = machines.filter(
+      (it) => it.asksForSpace || (it.volume.isTiny && (it.hasAlarm || it.keepsGarbage)),
+    );
     const stuck = asking.filter((machine) => before.includes(machine));
     for (const machine of stuck) if (machine.volume.isTiny) enlarge(machine, 'tinyDiskGrows');
     const behind = stuck.filter(({ volume }) => !volume.isTiny);
@@ -61,6 +63,7 @@ export async function clear(root: Client): Promise<boolean> {
     if (!(await compact(root)) || (error && !isNoSpace(error))) return false;
     if (!error && count >= pairs.length) return true;
     if (!error) world.reach('keys are deleted in parts');
+    else await world.sleep(100);
     count = error ? Math.floor(Math.min(count, pairs.length) / 2) : count;
   }
   return false;

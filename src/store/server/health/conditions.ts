@@ -28,6 +28,7 @@ import type { LogDisk } from './log-disk.ts';
 import {
   compactCommand,
   fullestOf,
+  keepsGarbage,
   nearlyFull,
   refusedPuts,
   stalled,
@@ -61,7 +62,7 @@ export interface Evidence {
   readonly files: Pick<FileWatch, 'damaged' | 'unreadable'>;
   readonly logDisk: LogDisk;
   readonly quota: Pick<Quota, 'bytes' | 'alarm' | 'isUsedUp' | 'areDisksFull' | 'history'>;
-  readonly space: Pick<DiskSpace, 'volumes' | 'intake' | 'isFreeing'>;
+  readonly space: Pick<DiskSpace, 'volumes' | 'intake' | 'isFreeing' | 'holdsCollector'>;
   readonly reports: Pick<SpaceReports, 'known' | 'successors'>;
 }
 
@@ -236,6 +237,10 @@ export const conditions: { readonly [key: string]: Row } = {
     if (full !== undefined) return { ...stalled(full), fails: 'linearizable_read' };
     if (lack === null || (isFreeing && !isOpen)) return null;
     return { ...staysBehind(fullestOf(volumes), lack), fails: 'linearizable_read' };
+  },
+
+  'space:garbage'({ space: { volumes, holdsCollector, isFreeing } }, isOpen) {
+    return holdsCollector && (isOpen || !isFreeing) ? keepsGarbage(fullestOf(volumes)) : null;
   },
 
   /** Merges and snapshots take space for a moment, so the warning ends at a higher value. */

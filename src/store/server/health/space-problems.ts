@@ -53,6 +53,12 @@ export const stalled = (volume: Volume): Problem => ({
   remedy: `stop any program that fills the disk, and ${moreSpaceFor(volume)}. The member then goes on by itself`,
 });
 
+export const keepsGarbage = (volume: Volume): Problem => ({
+  what: 'this member has no room to finish a compaction',
+  cause: `it writes new tables before it deletes old ones, and ${needOf(volume)}`,
+  remedy: `${moreSpaceFor(volume)}. The member then goes on by itself`,
+});
+
 export function staysBehind(volume: Volume, { kind, bytes }: Lack): Problem {
   if (kind === 'entries') {
     return {

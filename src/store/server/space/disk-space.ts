@@ -68,6 +68,12 @@ export class DiskSpace {
     return isRecent && !this.volumes.some(({ isStalled }) => isStalled);
   }
 
+  /** Whether compacted versions stay on the disk, because their tombstones do not fit. */
+  get holdsCollector(): boolean {
+    const { member, volumes } = this.#options;
+    return isCollecting(member.machine) && volumes.data.roomFor('thinning') < 0;
+  }
+
   /** Resolves when the garbage of the last compaction is collected, and no more space will come back. */
   async free(): Promise<void> {
     const { machine, loop, thresholds } = this.#options.member;

@@ -167,8 +167,10 @@ function stepOfReserve(
   if (found.sinceRefusalMs < spaceWaitMs) return 'keep';
   const bytes = Math.floor(Math.max(leastFileBytes, Math.min(wantedBytes / 16, fileBytes / 2)));
   const isDue = reserveBytes < wantedBytes && freeBytes >= bytes + 2 * cushionBytes;
-  // Only a write can show whether a hidden limit was raised.
-  const isProbe = allowedBytes < 0 || (hasLimit && isIdle && found.availableBytes < floors.merges);
+  // Only a write can show whether a hidden limit was raised. That write competes with others,
+  // so a busy member tries only once it refuses puts.
+  const floorBytes = isIdle ? floors.merges : floors.puts;
+  const isProbe = allowedBytes < 0 || (hasLimit && found.availableBytes < floorBytes);
   return isDue || isProbe ? bytes : 'keep';
 }
 

@@ -125,7 +125,7 @@ integrationTest(
 );
 
 integrationTest('the collector leaves space for thinning while a view keeps tables', async () => {
-  const { cluster, small, load } = await found(1, 1);
+  const { cluster, small, load, problemsOf } = await found(1, 1);
   await assert.rejects(async () => {
     for (let at = 0; ; at = (at + 50) % 100) await load.put(at, 50);
   }, noSpace);
@@ -137,9 +137,11 @@ integrationTest('the collector leaves space for thinning while a view keeps tabl
   const files = [...small.volume.log.files.values(), ...small.volume.tables.files.values()];
   const leftBytes = files.reduce((left, { length }) => left - length, smallBytes);
   assert.ok(leftBytes > smallBytes / 12, `${leftBytes}`);
+  assert.match(problemsOf(small), /no room to finish a compaction: enlarge/);
   view.release();
   await load.untilTaken();
   await load.check();
+  await cluster.until('the end of the problem', () => !problemsOf(small).includes('no room'));
 });
 
 integrationTest('a lease ends although its keys have filled the disk', async () => {

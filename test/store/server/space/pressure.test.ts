@@ -56,11 +56,14 @@ test('a leader frees garbage for a full follower, and keeps the files of its hea
   assert.deepEqual(decideWith(2000, found).due, ['snapshot', 'thin']);
 });
 
-test('the reserve grows into free space, and beyond a hidden limit only while nothing else writes', () => {
+test('the reserve grows into free space, and beyond a hidden limit while the member is idle or refuses puts', () => {
   assert.equal(typeof decideWith(500).reserve, 'number');
   assert.equal(decideWith(500, { reserveBytes: 300 * mebibyte, idleMs: 999 }).reserve, 'shrink');
   const atLimit = { allowedBytes: 0, idleMs: 999 };
   assert.equal(typeof decideWith(0, atLimit).reserve, 'number');
-  assert.equal(decideWith(0, { ...atLimit, idleMs: 0 }).reserve, 'keep');
+  assert.equal(typeof decideWith(0, { ...atLimit, idleMs: 0 }).reserve, 'number');
+  const tight = { ...atLimit, reserveBytes: 40 * mebibyte, availableBytes: 40 * mebibyte };
+  assert.equal(typeof decideWith(0, tight).reserve, 'number');
+  assert.equal(decideWith(0, { ...tight, idleMs: 0 }).reserve, 'keep');
   assert.equal(decideWith(0, { ...atLimit, sinceRefusalMs: 999 }).reserve, 'keep');
 });

@@ -76,3 +76,9 @@ export function figure(value: number, digits = 0): string {
     maximumFractionDigits: digits,
   });
 }
+
+/** The least and the greatest value, or the only one. */
+export function spanOf(values: readonly number[], digits = 0): string {
+  const ends = [Math.min(...values), Math.max(...values)].map((value) => figure(value, digits));
+  return [...new Set(ends)].join(' to ');
+}

@@ -1,4 +1,4 @@
-/** Compares the store with etcd, where that is installed, on the emulated links of the tests. */
+/** Compares the store with etcd on the emulated links of the tests. */
 
 import { setTimeout } from 'node:timers/promises';
 import {
@@ -11,7 +11,7 @@ import {
 import { whyNoEmulator } from '../test/networks/emulator.ts';
 import { catchUp, coordinate } from '../test/networks/scenarios.ts';
 import { type Benchmark, figure, table } from './benchmark.ts';
-import { findEtcd } from './store.ts';
+import { findEtcd } from './go-programs.ts';
 
 const limitSeconds = 120;
 
@@ -97,7 +97,7 @@ export const networks: Benchmark = {
   async measure(print) {
     const obstacle = whyNoEmulator();
     if (obstacle) return `Not measured: ${obstacle}.`;
-    const programs = [{ name: 'raftwright', command: ownStore }, ...findEtcd()];
+    const programs = [{ name: 'raftwright', command: ownStore }, findEtcd()];
     const rows = [['', ...programs.map(({ name }) => name)]];
     for (const one of cases) {
       const row = [one.title];

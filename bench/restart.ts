@@ -3,11 +3,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Benchmark, figure, table } from './benchmark.ts';
+import { type Benchmark, figure, spanOf, table } from './benchmark.ts';
+import { findEtcd } from './go-programs.ts';
 import { settle } from './settle.ts';
-import { findEtcd } from './store.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
-import { StoreSide } from './store-side.ts';
+import { StoreLoad } from './store-load.ts';
 
 const runs = 3;
 
@@ -36,8 +36,8 @@ async function restartOnce(
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-restart-'));
   const cluster = await StoreCluster.start(command, directory, 3);
   try {
-    const side = new StoreSide(cluster);
-    await side.fill(1, keys, sizes).finally(() => side.close());
+    const load = new StoreLoad(cluster);
+    await load.run({ name: 'fill', seed: 1, keys, sizes }).finally(() => load.close());
     await settle(cluster);
     const stopMs = await msOf(() => cluster.stop(signal, 1));
     return { stopMs, startMs: await msOf(() => cluster.run()) };
@@ -47,14 +47,11 @@ async function restartOnce(
   }
 }
 
-const spanOf = (values: readonly number[]): string =>
-  `${figure(Math.min(...values))} to ${figure(Math.max(...values))}`;
-
 export const restart: Benchmark = {
   name: 'restart',
   title: 'A restart',
   async measure(print) {
-    const programs = [{ name: 'raftwright', command: ownStore }, ...findEtcd()];
+    const programs = [{ name: 'raftwright', command: ownStore }, findEtcd()];
     const rows = [
       ['values', 'signal', ...programs.flatMap(({ name }) => [`${name} stops`, 'starts'])],
     ];

@@ -21,6 +21,8 @@ export const ownStore: readonly string[] = [
 
 /** Members and clients all show one certificate, and trust only that one. As PEM. */
 export interface Tls {
+  /** Has cert.pem and key.pem. */
+  readonly directory: string;
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
@@ -165,7 +167,7 @@ function writeCertificate(directory: string): { tls: Tls; flags: readonly string
     ...[`${start}cert-file`, certFile, `${start}key-file`, keyFile],
     ...[`${start}trusted-ca-file`, certFile, `${start}client-cert-auth`],
   ]);
-  return { tls: { ca: cert, cert, key }, flags };
+  return { tls: { directory, ca: cert, cert, key }, flags };
 }
 
 function isHealthy(port: number, tls: Tls | undefined): Promise<boolean> {

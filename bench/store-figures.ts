@@ -1,7 +1,7 @@
 /** Sums up the rounds of the store's workloads, and sets two stores side by side. */
 
-import { figure, median, table } from './benchmark.ts';
-import type { Round } from './store-round.ts';
+import { figure, median, spanOf, table } from './benchmark.ts';
+import type { Round } from './store-load.ts';
 
 /** A round, with what the members have used. */
 export interface MeasuredRound extends Round {
@@ -14,7 +14,7 @@ export interface MeasuredRound extends Round {
 }
 
 /** Of one store in one workload. */
-export interface Figures {
+interface Figures {
   readonly perSecond: number;
   /** Of all members, for one operation. */
   readonly cpuMicros: number;
@@ -31,9 +31,9 @@ export interface Result {
   readonly name: string;
   /** Whether the rate is fixed, so that the 99th percentile stands for the speed. */
   readonly isPaced: boolean;
-  readonly own: Figures;
-  /** Missing if etcd is not installed. */
-  readonly peer: Figures | undefined;
+  /** One round of each run. */
+  readonly own: readonly MeasuredRound[];
+  readonly peer: readonly MeasuredRound[];
 }
 
 const percentile = ({ waitsMs }: Round, share: number): number =>
@@ -44,7 +44,7 @@ const percentile = ({ waitsMs }: Round, share: number): number =>
  *
  * @throws Error when no operation of a round has succeeded
  */
-export function summarize(rounds: readonly MeasuredRound[]): Figures {
+function summarize(rounds: readonly MeasuredRound[]): Figures {
   const failed = rounds.find(({ waitsMs }) => waitsMs.length === 0);
   if (failed !== undefined) throw new Error(`no operation has succeeded: ${failed.failures[0]}`);
   return {
@@ -80,25 +80,25 @@ const allColumns: readonly Column[] = [
 ];
 
 /** Above 1 where this project's store is better. */
-const ratios: readonly (readonly [title: string, of: (result: Result, peer: Figures) => number])[] =
-  [
-    [
-      'speed',
-      ({ own, isPaced }, peer) =>
-        isPaced ? peer.p99Ms / own.p99Ms : own.perSecond / peer.perSecond,
-    ],
-    ['processor time', ({ own }, peer) => peer.cpuMicros / own.cpuMicros],
-  ];
+type Ratio = (own: Figures, peer: Figures, isPaced: boolean) => number;
 
-/** The cells of a column of ratios: one for each workload, their geometric mean, and the worst. */
-function ratioCells(results: readonly Result[], values: readonly number[]): readonly string[] {
-  const mean = Math.exp(values.reduce((sum, value) => sum + Math.log(value), 0) / values.length);
-  const worst = Math.min(...values);
-  return [
-    ...values.map((value) => figure(value, 2)),
-    `**${figure(mean, 2)}**`,
-    `${figure(worst, 2)} (${results[values.indexOf(worst)]?.name})`,
-  ];
+const ratios: Readonly<Record<string, Ratio>> = {
+  speed: (own, peer, isPaced) =>
+    isPaced ? peer.p99Ms / own.p99Ms : own.perSecond / peer.perSecond,
+  'processor time': (own, peer) => peer.cpuMicros / own.cpuMicros,
+};
+
+const geometricMean = (values: readonly number[]): number =>
+  Math.exp(values.reduce((sum, value) => sum + Math.log(value), 0) / values.length);
+
+/** The range of the runs for each workload, and for their geometric mean. Each ratio is from within one run. */
+function ratioCells(results: readonly Result[], ratio: Ratio): readonly string[] {
+  const runs = [...(results[0]?.own.keys() ?? [])];
+  const inRun = ({ own, peer, isPaced }: Result, run: number): number =>
+    ratio(summarize(own.slice(run, run + 1)), summarize(peer.slice(run, run + 1)), isPaced);
+  const rows = results.map((result) => runs.map((run) => inRun(result, run)));
+  const means = runs.map((run) => geometricMean(results.map((result) => inRun(result, run))));
+  return [...rows.map((row) => spanOf(row, 2)), `**${spanOf(means, 2)}**`];
 }
 
 /** The table of all workloads, and a line for each in which operations have failed. */
@@ -107,21 +107,18 @@ export function resultTable(
   columns: readonly Column[] = allColumns,
 ): string {
   const pair = ({ own, peer }: Result, show: (figures: Figures) => string): string =>
-    peer === undefined ? show(own) : `${show(own)} / ${show(peer)}`;
-  const hasPeer = results.every(({ peer }) => peer !== undefined);
-  const ratioColumns = (hasPeer ? ratios : []).map(([title, of]) => {
-    const values = results.flatMap((result) => (result.peer ? [of(result, result.peer)] : []));
-    return [`ratio of ${title}`, ...ratioCells(results, values)];
-  });
-  const names = ['workload', ...results.map(({ name }) => name)];
-  if (hasPeer) names.push('**geometric mean**', 'worst');
+    `${show(summarize(own))} / ${show(summarize(peer))}`;
+  const names = ['workload', ...results.map(({ name }) => name), '**geometric mean**'];
   const cells = [
     names,
-    ...ratioColumns,
+    ...Object.entries(ratios).map(([title, of]) => [
+      `ratio of ${title}`,
+      ...ratioCells(results, of),
+    ]),
     ...columns.map(([title, show]) => [title, ...results.map((result) => pair(result, show))]),
   ];
   const failures = results
-    .filter(({ own, peer }) => own.failures > 0 || (peer?.failures ?? 0) > 0)
+    .filter(({ own, peer }) => summarize([...own, ...peer]).failures > 0)
     .map(
       (result) =>
         `Failed operations in ${result.name}: ${pair(result, (it) => figure(it.failures))}.`,
@@ -135,9 +132,8 @@ export function resultTable(
 export const mainThreadTable = (results: readonly Result[]): string =>
   table([
     ['workload', 'time for an operation, µs', 'bound, operations a second'],
-    ...results.map(({ name, own: { mainThreadMicros } }) => [
-      name,
-      figure(mainThreadMicros),
-      figure(1e6 / mainThreadMicros),
-    ]),
+    ...results.map(({ name, own }) => {
+      const { mainThreadMicros } = summarize(own);
+      return [name, figure(mainThreadMicros), figure(1e6 / mainThreadMicros)];
+    }),
   ]);

@@ -1,15 +1,10 @@
-/**
- * Compares the store with etcd, where that is installed: three members each, in turns, first without
- * and then with TLS and users.
- */
+/** Compares the store with etcd: three members each, in turns, first without and then with TLS and users. */
 
-import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { segmentNumbers } from '../src/storage/segment-file.ts';
-import { type Benchmark, figure, table } from './benchmark.ts';
+import { type Benchmark, figure, median, spanOf, table } from './benchmark.ts';
+import { findEtcd, type Program } from './go-programs.ts';
 import { settle } from './settle.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
 import {
@@ -18,12 +13,14 @@ import {
   type Result,
   rateColumns,
   resultTable,
-  summarize,
 } from './store-figures.ts';
-import { connectionCount, StoreSide } from './store-side.ts';
-import { type Dataset, datasets, largestDataset, type StoreWorkload } from './store-workloads.ts';
+import { StoreLoad } from './store-load.ts';
+import { type Dataset, datasets, type StoreWorkload } from './store-workloads.ts';
 
-const rounds = 3;
+const runs = 3;
+
+/** A 99th percentile needs more operations, so a round at a fixed rate is this many times as long. */
+const pacedLength = 3;
 
 interface Settings {
   /** Draws keys and values. */
@@ -31,27 +28,30 @@ interface Settings {
   /** Multiplies the numbers of keys. */
   readonly scale: number;
   readonly roundMs: number;
-  /** This project's store, and then etcd if it is installed. */
-  readonly programs: readonly Program[];
+  readonly etcd: Program;
   readonly print: (line: string) => void;
 }
 
-export interface Program {
-  readonly name: string;
-  readonly command: readonly string[];
-  /** Whether a path within a member's directory belongs to the Raft log. */
-  readonly isLog: (path: string) => boolean;
+/** The time of a fill, and the sizes of one member right after it. */
+interface Fill {
+  readonly dataset: Dataset;
+  readonly ms: number;
+  readonly directoryBytes: number;
+  readonly stateBytes: number;
+  readonly memoryBytes: number;
 }
 
-const own: Program = {
-  name: 'raftwright',
-  command: ownStore,
-  isLog: (path) => segmentNumbers([path]).length > 0,
-};
+/** A program, and what all runs have measured of it. */
+interface Measured extends Program {
+  readonly fills: Fill[];
+  readonly rounds: (MeasuredRound & { readonly workload: StoreWorkload })[];
+}
 
-interface Side {
-  readonly program: Program;
-  readonly store: StoreSide;
+type Comparison = readonly [own: Measured, peer: Measured];
+
+interface Side extends Measured {
+  readonly cluster: StoreCluster;
+  readonly load: StoreLoad;
 }
 
 /** @throws Error when the variable of the environment is not a positive number */
@@ -61,168 +61,164 @@ function setting(name: string, usual: number): number {
   throw new Error(`${name} must be a positive number, not ${process.env[name]}`);
 }
 
-/** @throws Error when `ETCD` names something else than etcd */
-export function findEtcd(): readonly Program[] {
-  const given = process.env['ETCD'];
-  const file = given || 'etcd';
-  const { stdout } = spawnSync(file, ['--version'], { encoding: 'utf8' });
-  const version = /etcd Version: (\S+)/.exec(stdout ?? '')?.[1];
-  if (version !== undefined)
-    return [
-      { name: `etcd ${version}`, command: [file], isLog: (path) => path.startsWith('member/wal/') },
-    ];
-  if (given) throw new Error(`ETCD must be the path of etcd, but ${given} --version shows no etcd`);
-  return [];
-}
-
 const keysOf = ({ keys }: Dataset, { scale }: Settings): number => Math.ceil(keys * scale);
 
-/** Fills each store, and returns a row for each: how long it took, and the space of a member. */
 async function fill(
+  { cluster, load, fills }: Side,
   dataset: Dataset,
-  sides: readonly Side[],
   settings: Settings,
-): Promise<string[][]> {
-  const rows: string[][] = [];
-  for (const { program, store } of sides) {
-    const startMs = performance.now();
-    const bytes = await store.fill(settings.seed, keysOf(dataset, settings), dataset.sizes);
-    const seconds = `${figure((performance.now() - startMs) / 1000, 1)} s`;
-    const [all, log] = [store.cluster.diskBytes(), store.cluster.diskBytes(program.isLog)];
-    const sizes = [bytes, all, all - log, store.cluster.memoryBytes];
-    const row = [program.name, seconds, ...sizes.map((size) => `${figure(size / 1e6)} MB`)];
-    settings.print(`filled: ${row.join('  ')}`);
-    rows.push(row);
-    await settle(store.cluster);
-  }
-  return rows;
+): Promise<void> {
+  const [keys, { sizes }] = [keysOf(dataset, settings), dataset];
+  const { elapsedMs } = await load.run({ name: 'fill', seed: settings.seed, keys, sizes });
+  fills.push({
+    dataset,
+    ms: elapsedMs,
+    directoryBytes: cluster.diskBytes(),
+    stateBytes: cluster.diskBytes((path) => !/\.wal$|^member\/wal\/|^reserve\//.test(path)),
+    memoryBytes: cluster.memoryBytes,
+  });
+  await settle(cluster);
 }
-
-const fillHead = [
-  '',
-  'written in',
-  'keys and values',
-  'directory',
-  'without the Raft log',
-  'memory',
-];
 
 /**
- * A turn ends when the members are idle again, so that a store's background work counts as its own
+ * A round ends when the members are idle again, so that a store's background work counts as its own
  * processor time, and does not slow the other store.
  */
-async function takeTurns(
+async function runRound(
+  { cluster, load }: Side,
+  { sizes }: Dataset,
   workload: StoreWorkload,
-  sides: readonly Side[],
-  { roundMs, print }: Settings,
-): Promise<Result> {
-  const turns = sides.map((side) => ({ side, measured: [] as MeasuredRound[] }));
-  for (let count = 0; count < rounds; count++) {
-    for (const { side, measured } of turns) {
-      const { cluster } = side.store;
-      const { cpuMs: startCpuMs, mainThreadsMs: before } = cluster;
-      const round = await workload.run(side.store, roundMs);
-      const { memoryBytes } = cluster;
-      const cpuMs = (await settle(cluster)) - startCpuMs;
-      const mainThreadsMs = cluster.mainThreadsMs.map((ms, at) => ms - (before[at] as number));
-      measured.push({ cpuMs, mainThreadsMs, memoryBytes, ...round });
-      const done = `${round.waitsMs.length} in ${figure(round.elapsedMs)} ms, ${cpuMs} ms of processor time`;
-      print(
-        [`${workload.name}: ${side.program.name}: ${done}`, ...new Set(round.failures)].join('; '),
-      );
-    }
-  }
-  const [first, peer] = turns.map(({ measured }) => summarize(measured));
-  assert.ok(first);
-  return { name: workload.name, isPaced: workload.perSecond !== undefined, own: first, peer };
+  ms: number,
+): Promise<MeasuredRound> {
+  const { cpuMs: startCpuMs, mainThreadsMs: before } = cluster;
+  const round = await load.run({ ...workload, sizes, ms });
+  const { memoryBytes } = cluster;
+  const cpuMs = (await settle(cluster)) - startCpuMs;
+  const mainThreadsMs = cluster.mainThreadsMs.map((after, at) => after - (before[at] as number));
+  return { cpuMs, mainThreadsMs, memoryBytes, ...round };
 }
 
-/** Runs all workloads on one cluster of each program. Returns their results, and the table of space. */
-async function compare(
+async function takeTurns(
+  sides: readonly Side[],
+  dataset: Dataset,
   settings: Settings,
-  hasTls: boolean,
-): Promise<{ readonly results: readonly Result[]; readonly space: string }> {
+): Promise<void> {
+  const { roundMs, print } = settings;
+  for (const side of sides) await fill(side, dataset, settings);
+  for (const workload of dataset.workloads) {
+    // The first round only warms the members up.
+    for (const side of sides) await runRound(side, dataset, workload, roundMs);
+    for (const side of sides) {
+      const ms = workload.perSecond ? pacedLength * roundMs : roundMs;
+      const round = await runRound(side, dataset, workload, ms);
+      side.rounds.push({ ...round, workload });
+      const done = `${round.waitsMs.length} in ${figure(round.elapsedMs)} ms, ${round.cpuMs} ms of processor time`;
+      print([`${workload.name}: ${side.name}: ${done}`, ...new Set(round.failures)].join('; '));
+    }
+  }
+  for (const { load, cluster } of sides) {
+    await load.run({ name: 'empty' });
+    await settle(cluster);
+  }
+}
+
+/** Runs all workloads on a new cluster of each program. */
+async function runOnce(programs: Comparison, settings: Settings, hasTls: boolean): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-'));
+  const clusters: StoreCluster[] = [];
   const sides: Side[] = [];
   try {
-    for (const [at, program] of settings.programs.entries()) {
+    for (const [at, program] of programs.entries()) {
       const command = [...program.command, '--quota-backend-bytes', String(2 ** 36)];
       const cluster = await StoreCluster.start(command, join(directory, `${at}`), 3, hasTls);
-      const store = new StoreSide(cluster);
-      sides.push({ program, store });
-      await store.open();
+      clusters.push(cluster);
+      sides.push({ ...program, cluster, load: new StoreLoad(cluster) });
     }
-    const results: Result[] = [];
-    let space = '';
-    for (const dataset of datasets) {
-      const rows = await fill(dataset, sides, settings);
-      if (dataset === largestDataset) space = table([fillHead, ...rows]);
-      for (const workload of dataset.workloads)
-        results.push(await takeTurns(workload, sides, settings));
-      for (const { store } of sides) {
-        await store.empty();
-        await settle(store.cluster);
-      }
-    }
-    return { results, space };
+    for (const dataset of datasets) await takeTurns(sides, dataset, settings);
   } finally {
-    for (const { store } of sides) {
-      store.close();
-      await store.cluster.stop();
-    }
+    for (const { load } of sides) load.close();
+    for (const cluster of clusters) await cluster.stop();
     rmSync(directory, { recursive: true, force: true });
   }
 }
 
+async function compare(settings: Settings, count: number, hasTls: boolean): Promise<Comparison> {
+  const programs: Comparison = [
+    { name: 'raftwright', command: ownStore, fills: [], rounds: [] },
+    { ...settings.etcd, fills: [], rounds: [] },
+  ];
+  for (let run = 0; run < count; run++)
+    await runOnce(programs, { ...settings, seed: settings.seed + run }, hasTls);
+  return programs;
+}
+
+const resultsOf = ([own, peer]: Comparison): readonly Result[] =>
+  datasets
+    .flatMap(({ workloads }) => workloads)
+    .map((workload) => ({
+      name: workload.name,
+      isPaced: workload.perSecond !== undefined,
+      own: own.rounds.filter((round) => round.workload === workload),
+      peer: peer.rounds.filter((round) => round.workload === workload),
+    }));
+
+const valuesOf = (dataset: Dataset, settings: Settings): string =>
+  dataset.keys === 0
+    ? 'none'
+    : `${figure(keysOf(dataset, settings))} of ${spanOf(dataset.sizes)} bytes`;
+
 function workloadTable(settings: Settings): string {
-  const rows = datasets.flatMap((dataset) => {
-    const sizes = dataset.sizes.map((size) => figure(size)).join(' to ');
-    const keys =
-      dataset.keys === 0 ? 'none' : `${figure(keysOf(dataset, settings))} of ${sizes} bytes`;
-    return dataset.workloads.map(({ name, operation, clients }) => [
-      name,
-      operation,
-      clients,
-      keys,
-    ]);
-  });
+  const rows = datasets.flatMap((dataset) =>
+    dataset.workloads.map((it) => [it.name, it.operation, it.clients, valuesOf(dataset, settings)]),
+  );
   return table([['workload', 'one operation', 'clients', 'values at the start'], ...rows]);
+}
+
+function fillTable(programs: Comparison, settings: Settings): string {
+  const rowOf = (dataset: Dataset): string[] => {
+    const both = programs.map(({ fills }) => fills.filter((it) => it.dataset === dataset));
+    const seconds = both.map((fills) => fills.map(({ ms }) => ms / 1000));
+    const sizes = (['directoryBytes', 'stateBytes', 'memoryBytes'] as const).map((size) =>
+      both.map((fills) => figure(median(fills.map((it) => it[size] / 1e6)))).join(' / '),
+    );
+    return [valuesOf(dataset, settings), seconds.map((it) => spanOf(it, 1)).join(' / '), ...sizes];
+  };
+  const head = ['values', 'seconds', 'directory, MB', 'without log and reserve, MB', 'memory, MB'];
+  return table([head, ...datasets.filter(({ keys }) => keys > 0).map(rowOf)]);
 }
 
 export const store: Benchmark = {
   name: 'store',
   title: 'The store',
   async measure(print) {
-    const [etcd] = findEtcd();
     const settings: Settings = {
-      seed: setting('SEED', 1),
+      seed: Math.ceil(setting('SEED', 1)),
       scale: setting('SCALE', 1),
-      roundMs: setting('ROUND_MS', 3000),
-      programs: [own, ...(etcd ? [etcd] : [])],
+      roundMs: Math.ceil(setting('ROUND_MS', 5000)),
+      etcd: findEtcd(),
       print,
     };
-    const plain = await compare(settings, false);
-    const secured = await compare(settings, true);
-    print(resultTable(secured.results));
-    const peer = etcd
-      ? `The peer is ${etcd.name}. A pair of figures is raftwright / etcd. A ratio above 1 means that raftwright is better.`
-      : 'The peer is etcd, which was not installed.';
-    return `Each store has three members, which sync each write to disk. Members and clients share the processors. Clients
-share ${connectionCount} connections to all members, and their reads are linearizable. Values compress about as well as Kubernetes'
-objects.
+    const plain = await compare(settings, runs, false);
+    print(resultTable(resultsOf(plain)));
+    const secured = resultsOf(await compare(settings, 1, true));
+    print(resultTable(secured));
+    return `Each store has three members, which sync each write to disk. Members and clients share the processors. The clients use
+etcd's Go library, with 12 connections to all members, and their reads are linearizable. Values compress about as well
+as Kubernetes' objects.
 
 ${workloadTable(settings)}
 
-The workloads run in this order. In each, the stores take turns for ${rounds} rounds of ${figure(settings.roundMs / 1000, 1)} s.
+Each of ${runs} runs starts new members, and takes the workloads in this order. For each, the stores take turns: a round
+of ${figure(settings.roundMs / 1000, 1)} s warms them up, and a second one is measured. That of *steady* is ${pacedLength} times as long.
 
-- Figures are medians of the rounds. The longest wait and the memory of a member are maxima.
+- Ratios are the range of the runs. The longest wait and the memory of a member are maxima, and the rest medians.
 - Processor time is that of all members for one operation. It includes background work until the members are idle,
   and in *steady*, *update* and *blob* a compaction after each round.
 - The speed of *steady* is its 99th percentile, measured from the moment when an operation was due.
 
-${peer}
+The peer is ${settings.etcd.name}. A pair of figures is raftwright / etcd. A ratio above 1 means that raftwright is better.
 
-${resultTable(plain.results)}
+${resultTable(resultsOf(plain))}
 
 The clients' own work limits the ratio of speed, so processor time is the better guide.
 
@@ -231,22 +227,22 @@ The clients' own work limits the ratio of speed, so processor time is the better
 A member does nearly all its work in one thread. So the busiest such thread bounds the rate of
 members that have machines to themselves. At a higher rate more operations share a batch, and each takes less time.
 
-${mainThreadTable(plain.results)}
+${mainThreadTable(resultsOf(plain))}
 
 ### With TLS and users
 
-All connections use mutual TLS. The clients log in with a password, as a user who may read and write one prefix.
+In one more run, all connections use mutual TLS. The clients log in with a password, as a user who may read and write one prefix.
 
-${resultTable(secured.results, rateColumns)}
+${resultTable(secured, rateColumns)}
 
 ### Space
 
-One member without TLS, right after the ${figure(keysOf(largestDataset, settings))} objects of *list* and *read* were written. The directory includes
-what earlier workloads have left, and the newest writes may be only in the Raft log.
+Four clients write the values, up to 100 in a transaction. The first fill meets members that have just started. Sizes are
+those of one member right afterwards, with what earlier workloads have left. The newest writes may be only in the Raft log.
 
-${plain.space}
+${fillTable(plain, settings)}
 
-To repeat this section, put etcd into \`PATH\`, or its path into \`ETCD\`. The settings were
+The benchmark builds etcd and the clients with Go; \`ETCD\` may name another etcd. The settings were
 \`SEED=${settings.seed} SCALE=${settings.scale} ROUND_MS=${settings.roundMs}\`; the scale multiplies the number of values at the start.`;
   },
 };

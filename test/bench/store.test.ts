@@ -1,57 +1,52 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deflateRawSync } from 'node:zlib';
 import { excerpt, table } from '../../bench/benchmark.ts';
 import { withRun, withSection } from '../../bench/page.ts';
 import { settle } from '../../bench/settle.ts';
-import { StoreData } from '../../bench/store-data.ts';
-import {
-  type Figures,
-  mainThreadTable,
-  resultTable,
-  summarize,
-} from '../../bench/store-figures.ts';
+import { type MeasuredRound, mainThreadTable, resultTable } from '../../bench/store-figures.ts';
 
-const figures = (waitsMs: readonly number[], cpuMs: number, failures: string[] = []): Figures =>
-  summarize([
-    {
-      waitsMs,
-      cpuMs,
-      mainThreadsMs: [cpuMs / 8, cpuMs / 2],
-      failures,
-      elapsedMs: 1000,
-      memoryBytes: 1e6,
-    },
-  ]);
+const figures = (
+  waitsMs: readonly number[],
+  cpuMs: number,
+  failures: string[] = [],
+): MeasuredRound[] => [
+  {
+    waitsMs,
+    cpuMs,
+    mainThreadsMs: [cpuMs / 8, cpuMs / 2],
+    failures,
+    elapsedMs: 1000,
+    memoryBytes: 1e6,
+  },
+];
 
 test('a ratio is above 1 where the store is better, and a paced workload counts by its waits', () => {
   const text = resultTable([
     { name: 'busy', isPaced: false, own: figures([1, 3], 1), peer: figures([5], 4, ['lost']) },
     { name: 'calm', isPaced: true, own: figures([8], 1), peer: figures([1], 2) },
   ]);
-  const rows = text.split('\n').slice(2, 6);
+  const rows = text.split('\n').slice(2, 5);
   assert.deepEqual(
     rows.map((row) => row.split(' | ').slice(1, 3)),
     [
       ['2.00', '8.00'],
       ['0.13', '2.00'],
       ['**0.50**', '**4.00**'],
-      ['0.13 (calm)', '2.00 (calm)'],
     ],
   );
   assert.match(text, /Failed operations in busy: 0 \/ 1\.$/);
 });
 
-test('without etcd, the table has no ratios', () => {
-  const text = resultTable([
-    { name: 'busy', isPaced: false, own: figures([2], 1), peer: undefined },
-  ]);
-  assert.equal(text.split('\n').at(-1), '| busy | 1 | 1,000 | 2.0 | 2 | 2 | 1 |');
+test('the range of a ratio compares only rounds of the same run', () => {
+  const own = [...figures([1], 1), ...figures([1], 10)];
+  const peer = [...figures([1], 2), ...figures([1], 30)];
+  const text = resultTable([{ name: 'busy', isPaced: false, own, peer }]);
+  assert.ok(text.includes('| busy | 1.00 | 2.00 to 3.00 |'), text);
 });
 
 test('the busiest main thread bounds the rate', () => {
   const own = figures([1, 1], 1);
-  const text = mainThreadTable([{ name: 'busy', isPaced: false, own, peer: undefined }]);
+  const text = mainThreadTable([{ name: 'busy', isPaced: false, own, peer: own }]);
   assert.equal(text.split('\n').at(-1), '| busy | 250 | 4,000 |');
 });
 
@@ -63,14 +58,6 @@ test('work after a round counts until the members are idle', async () => {
   };
   assert.equal(await settle(members, wait), 2200);
   await assert.rejects(settle(members, wait), /still busy 120 s after the load/);
-});
-
-test('a seed repeats its values, and they compress to about a quarter', () => {
-  const [value, again, other] = [1, 1, 2].map((seed) => new StoreData(seed).value([4000, 4000]));
-  assert.equal(value, again);
-  assert.notEqual(value, other);
-  const share = deflateRawSync(value ?? '').length / 4000;
-  assert.ok(share > 0.2 && share < 0.3, `${share}`);
 });
 
 test('a section replaces only the one with its heading', () => {

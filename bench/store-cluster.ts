@@ -100,6 +100,10 @@ export class StoreCluster {
     }
   }
 
+  get isWhole(): boolean {
+    return this.#children.every(isRunning);
+  }
+
   /** The URL for clients of each member in turn. */
   url(turn: number): string {
     return urlOf(this.ports[turn % this.ports.length], this.tls);

@@ -19,10 +19,8 @@ export interface Round {
   readonly elapsedMs: number;
 }
 
-/** Only an order that hangs takes this long. */
-const hangMs = 1_800_000;
-
 export class StoreLoad {
+  readonly #cluster: StoreCluster;
   readonly #child;
   readonly #lines: AsyncIterator<string>;
 
@@ -30,17 +28,19 @@ export class StoreLoad {
   constructor(cluster: StoreCluster) {
     const flags = cluster.tls ? ['-tls', cluster.tls.directory] : [];
     const urls = cluster.ports.map((_, at) => cluster.url(at));
+    this.#cluster = cluster;
     this.#child = spawn(buildLoad(), [...flags, ...urls], { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
   }
 
-  /** @throws Error when the store has given a wrong answer, or none */
+  /** @throws Error when the store has given a wrong answer, or a member has ended */
   async run(order: Order): Promise<Round> {
     this.#child.stdin.write(`${JSON.stringify(order)}\n`);
-    const timer = setTimeout(() => this.close(), hangMs);
+    // The Go client would wait for ever for a member that has ended.
+    const timer = setInterval(() => this.#cluster.isWhole || this.close(), 1000);
     const { done, value } = await this.#lines.next();
-    clearTimeout(timer);
-    if (done) throw new Error(`the load has ended during ${order.name}`);
+    clearInterval(timer);
+    if (done) throw new Error(`the load or a member has ended during ${order.name}`);
     return { waitsMs: [], failures: [], ...JSON.parse(value) };
   }
 

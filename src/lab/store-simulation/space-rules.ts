@@ -86,6 +86,8 @@ export class SpaceRules {
       this.#looks.set(machine, looks);
       looks.push(machine.volume.isLimited ? spareBytes(machine) : Number.POSITIVE_INFINITY);
       if (looks.length > memoryMs / lookMs) looks.shift();
+      if (machine.keepsGarbage && !machine.volume.isTiny && longBoundsBytes(machine) > 0)
+        machine.volume.isTiny = this.#world.excuse('longKeys');
       if (this.#world.clock.now() - machine.ignoredMs > memoryMs) continue;
       if (spareBytes(machine) < (this.#cluster.leader?.volume.tables.usedBytes ?? 0))
         this.#behindMs.set(machine, this.#world.clock.now());

@@ -241,14 +241,14 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   /**
-   * Removes collected versions from the tables. That writes the others again, so it waits until the garbage has a
-   * quarter of their size, and that of a memtable.
+   * Removes collected versions from the tables. That writes the others again, so it waits until the garbage is as
+   * large as they are, and as a memtable.
    *
    * @returns whether it has done so. The space is then back with the next snapshot
    */
   async reclaim(keyspace: Keyspace): Promise<boolean> {
     const { collectedBytes, bytes } = keyspace;
-    if (collectedBytes < Math.max(this.#thresholds.memtableBytes, bytes / 4)) return false;
+    if (collectedBytes < Math.max(this.#thresholds.memtableBytes, bytes)) return false;
     if (!this.#has(keyspace)) return false;
     keyspace.collectedBytes = 0;
     this.#purgingSinceMs = Math.min(this.#purgingSinceMs, this.#loop.now());

@@ -38,12 +38,19 @@ export class FrameReader {
    * @throws ConnectionFault when these are no frames
    */
   push(chunk: Buffer, onFrame: (frame: Frame) => void): void {
-    let bytes = chunk;
-    if (this.#kept.length > 0) {
-      this.#kept.add(chunk);
-      if (this.#kept.length < this.#needs) return;
-      bytes = this.#kept.take();
+    let rest = chunk;
+    // Only the frame that has begun is copied: first its header, and then its payload.
+    while (this.#kept.length > 0) {
+      const missing = this.#needs - this.#kept.length;
+      this.#kept.add(rest.subarray(0, missing));
+      if (rest.length < missing) return;
+      rest = rest.subarray(missing);
+      this.#read(this.#kept.take(), onFrame);
     }
+    this.#read(rest, onFrame);
+  }
+
+  #read(bytes: Buffer, onFrame: (frame: Frame) => void): void {
     const end = bytes.length;
     let at = this.#prefaceLeft === '' ? 0 : this.#skipPreface(bytes);
     this.#needs = frameHeaderBytes;

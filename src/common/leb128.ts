@@ -20,7 +20,7 @@ export function leb128Bytes(value: number): number {
 }
 
 /** Writes a safe integer, and returns the position behind it. */
-export function writeLeb128(bytes: Uint8Array | number[], start: number, value: number): number {
+export function writeLeb128(bytes: Uint8Array, start: number, value: number): number {
   let at = start;
   let rest = value;
   for (; rest > 127; rest = Math.floor(rest / 128)) bytes[at++] = (rest & 127) | 128;

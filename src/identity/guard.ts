@@ -321,7 +321,7 @@ export class Guard implements Gate {
     const core = this.#core;
     knowledge.advance({ heard, called, core, hasTriedAll, hasWaited }, saver.saved);
     if (knowledge.awaitsDeparture) this.#lookAfter(departureMs);
-    const isUrgent = urgentPart(knowledge.state) !== urgentPart(saver.saved);
+    const isUrgent = !isTick && urgentPart(knowledge.state) !== urgentPart(saver.saved);
     if (isTick || (isUrgent && !this.#hasSaveFailed)) saver.save(knowledge.state);
     this.#health.follow(heard, knowledge, core);
     this.#updateCheckpoints(isTick);

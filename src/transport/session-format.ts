@@ -71,33 +71,37 @@ class LongCommands<Command> {
 /** Whether these bytes are a command in this form, and not in the JSON of older logs. */
 export const isBinaryCommand = (bytes: Uint8Array): boolean => bytes[0] === commandMark;
 
+/** The mark and the fields of the command that is being encoded. */
+const header = Buffer.alloc(64, commandMark);
+
 function encodeCommand<Command>(
   command: SessionCommand<Command>,
   format: BinaryFormat<Command, unknown>,
 ): Uint8Array {
-  const header = [commandMark];
+  let at = 1;
   let rest: Uint8Array;
   if (command.kind === 'openSession') {
     const { node, life } = command.owner;
     rest = Buffer.from(node);
-    addField(header, fields.life, life);
-    addField(header, fields.node, rest.length);
+    at = addField(at, fields.life, life);
+    at = addField(at, fields.node, rest.length);
   } else {
-    addField(header, fields.session, command.session);
-    addField(header, fields.sequence, command.sequence);
-    addField(header, fields.firstOpen, command.firstOpen);
     rest = format.command.encode(command.command);
+    at = addField(at, fields.session, command.session);
+    at = addField(at, fields.sequence, command.sequence);
+    at = addField(at, fields.firstOpen, command.firstOpen);
   }
-  header.push(0);
-  const bytes = Buffer.allocUnsafe(header.length + rest.length);
-  for (let at = 0; at < header.length; at++) bytes[at] = header[at] as number;
-  bytes.set(rest, header.length);
+  header[at++] = 0;
+  const bytes = Buffer.allocUnsafe(at + rest.length);
+  for (let byte = 0; byte < at; byte++) bytes[byte] = header[byte] as number;
+  bytes.set(rest, at);
   return bytes;
 }
 
-function addField(header: number[], field: number, value: number): void {
-  header.push(field);
-  writeLeb128(header, header.length, value);
+/** Returns the position behind the field. */
+function addField(at: number, field: number, value: number): number {
+  header[at] = field;
+  return writeLeb128(header, at + 1, value);
 }
 
 const wrong = (what: string): TypeError => new TypeError(`a command ${what}`);

@@ -17,6 +17,11 @@ import {
 
 type Stored = Pick<HistoryState, 'old' | 'changes' | 'thresholds'>;
 
+function* changesIn(state: Stored, range: KeyRange, limit: number): Steps<Entries<ChangeRecord>> {
+  const { changes, thresholds } = state;
+  return (yield changes.read(range, limit, false, thresholds.stepBytes)) as Entries<ChangeRecord>;
+}
+
 export class Collector {
   readonly #versions: Versions;
   readonly #onDropped: (version: Version) => void;
@@ -46,15 +51,7 @@ export class Collector {
     const compacted = sortable(until);
     if (until > this.#until) this.lastHiddenBytes = 0;
     this.#until = until;
-    const read = function* (range: KeyRange): Steps<Entries<ChangeRecord>> {
-      return (yield state.changes.read(
-        range,
-        limit,
-        false,
-        state.thresholds.stepBytes,
-      )) as Entries<ChangeRecord>;
-    };
-    const useless = yield* read({ from: this.#collectedUntil, to: compacted });
+    const useless = yield* changesIn(state, { from: this.#collectedUntil, to: compacted }, limit);
     // A transaction may delete a key twice. That leaves one tombstone, which a view still shows after it is dropped.
     const deletedAt = new Map<string, number>();
     for (const [at, { key, replaced, isDeletion, hidden }] of useless) {
@@ -74,7 +71,7 @@ export class Collector {
       return true;
     }
     const from = this.#droppedUntil > compacted ? this.#droppedUntil : compacted;
-    const last = yield* read({ from, to: sortable(until + 1) });
+    const last = yield* changesIn(state, { from, to: sortable(until + 1) }, limit);
     for (const [at, { key, replaced, hidden }] of last) {
       if (hidden === undefined) yield* this.#drop(state, key, replaced);
       else this.lastHiddenBytes += databaseBytesOf(hidden);

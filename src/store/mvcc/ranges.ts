@@ -58,6 +58,9 @@ function* readKey({ live, values, revision, hold }: RangeState, key: string): St
   return { kvs: [yield* pairOf(values, version)], more: false, count: 1, revision };
 }
 
+/** A generator function within another function would get a new prototype at each call, which is slow. */
+function* noSteps(): Steps<void> {}
+
 function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult> {
   const at = revisionAt(state, request.revision);
   const { revision, thresholds } = state;
@@ -69,16 +72,17 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
     const count =
       at === revision
         ? ((yield state.live.count(range)) as number)
-        : yield* takeOld(state, range, at, { limit: 0, *take() {} });
+        : yield* takeOld(state, range, at, { limit: 0, take: noSteps });
     return { kvs: [], more: false, count, revision };
   }
   let read: Version[] = [];
-  function* take(versions: readonly Version[]): Steps<void> {
+  function take(versions: readonly Version[]): Steps<void> {
     const wanted = isFiltered ? versions.filter((kv) => isWithin(kv, request)) : versions;
     const kept = readsValues(request) ? wanted : wanted.map(withoutValue);
     const isByValue = request.sortTarget === sortTargets.value;
-    if (isByValue) yield* takePairs(state, kept, keep);
-    else keep(kept);
+    if (isByValue) return takePairs(state, kept, keep);
+    keep(kept);
+    return noSteps();
   }
   function keep(kept: readonly Version[]): void {
     state.hold?.(bytesOfAll(kept));

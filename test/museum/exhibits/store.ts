@@ -121,8 +121,8 @@ export const store: readonly Exhibit[] = [
     title: 'a compaction deletes versions that the compacted revision still has',
     note: 'A range of this revision lacks the keys that the next one has changed.',
     file: 'store/mvcc/collector.ts',
-    find: 'const last = yield* read({ from, to: sortable(until + 1) });',
-    replace: 'const last = yield* read({ from, to: sortable(until + 2) });',
+    find: 'const last = yield* changesIn(state, { from, to: sortable(until + 1) }, limit);',
+    replace: 'const last = yield* changesIn(state, { from, to: sortable(until + 2) }, limit);',
     caughtBy: {
       'stories of the store':
         'store/mvcc/history.test: the events of each revision lead from the state before to the state after',

@@ -31,7 +31,7 @@ export function limitOfGroups(read: (path: string) => string): number {
   const membership = read('/proc/self/cgroup');
   const paths = hierarchies.flatMap(({ line, root, files }) => {
     const [, group] = line.exec(membership) ?? [];
-    // Such a group is outside the process's namespace, so the visible groups are not above it.
+    // A group under /.. is outside the process's namespace, so the visible groups are not above it.
     if (group === undefined || group.startsWith('/..')) return [];
     return withAncestors(group).flatMap((it) => files.map((file) => posix.join(root, it, file)));
   });

@@ -128,7 +128,7 @@ export class ControlClient {
   }
 
   #ended(open: OpenRequest, failure: Failure | null): void {
-    // It did not lead any more, or was elected less than a round trip ago. Nothing has happened, so ask again.
+    // The asked node no longer led, or was elected less than a round trip ago. Nothing has happened, so ask again.
     const isPassing = failure?.reason === 'notLeader' || failure?.reason === 'termNotCommitted';
     if (isPassing && !failure.mayHaveHappened) open.at = null;
     else this.#end(open, failure);

@@ -46,7 +46,7 @@ export interface Lasting<Query> {
 }
 
 export interface IncarnationOptions<Query> extends Lasting<Query> {
-  /** It names the replica's session, so it differs between incarnations. */
+  /** Names the replica's session, so it differs between incarnations. */
   readonly seed: number;
   /** The backup with which an empty log begins, or null. */
   readonly backup: string | null;

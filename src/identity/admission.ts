@@ -23,7 +23,7 @@ import { type Binding, bindingOf, type ClusterRecord, isSameClaim, unbound } fro
 /** How long a member must have been silent before another directory replaces it, in milliseconds. */
 const silenceMs = 5000;
 
-/** That is also at least this many election timeouts, because the leader seldom asks an idle member. */
+/** The silence also lasts at least this many election timeouts, because the leader seldom asks an idle member. */
 const silentTimeouts = 3;
 
 /** The claims of connected members whose names are vacant. Any admitted node may add them. */

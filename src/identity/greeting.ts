@@ -47,7 +47,7 @@ export interface Greeting extends Health {
   readonly pledge: string | null;
   /** Why the node must not count, if it has found that out. */
   readonly loss: string | null;
-  /** Such a node stays connected after a loss, although no messages pass. */
+  /** A node that may rejoin stays connected after a loss, although no messages pass. */
   readonly mayRejoin: boolean;
   /** Not null while the node asks to replace its previous incarnation. */
   readonly rejoinsAs: RejoinRole | null;

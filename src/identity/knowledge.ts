@@ -42,11 +42,11 @@ export type Standing =
   | { readonly kind: 'admitted' }
   /** They take part, but nothing is checked, because some member runs 0.2.0. */
   | { readonly kind: 'unidentified' }
-  /** It waits for a majority of the first members. */
+  /** The node waits for a majority of the first members. */
   | { readonly kind: 'founding' }
-  /** It waits until it is a member, and a majority of the others has saved its claim. */
+  /** The node waits until it is a member, and a majority of the others has saved its claim. */
   | { readonly kind: 'waiting' }
-  /** It has lost its data, or a part of it. */
+  /** The node has lost its data, or a part of it. */
   | { readonly kind: 'lost'; readonly reason: string };
 
 export interface KnowledgeOptions {

@@ -40,7 +40,7 @@ interface Part {
   readonly info: TableInfo;
   received: number;
   file: DiskFile | null;
-  /** It is a table of this engine. A caller that does not look at `missing` may send it anyway. */
+  /** This engine has the table already. A caller that does not look at `missing` may send it anyway. */
   isOwn?: boolean;
 }
 

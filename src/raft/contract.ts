@@ -257,7 +257,7 @@ export type Refusal =
 
 /** Why a message was dropped. */
 export type DropReason =
-  /** It belongs to something that is over: an older term, campaign or leadership. */
+  /** The message belongs to something that is over: an older term, campaign or leadership. */
   | 'stale'
   /** A vote request while a leader is heard. Its term is ignored too. (Dissertation 4.2.3) */
   | 'leaderIsAlive'

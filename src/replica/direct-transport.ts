@@ -18,7 +18,7 @@ export class DirectTransport<Message extends Addressed, Payload> {
     this.#wiring = wiring;
   }
 
-  /** It does not watch its links, so it takes all of them to work. */
+  /** This transport does not watch its links, and assumes that all work. */
   reaches(_node: NodeId): boolean {
     return true;
   }

@@ -45,7 +45,7 @@ export interface ReplicaOptions<Command, Query, Result> {
   /** The size of a client's command in bytes, for flow control. */
   readonly sizeOf: (command: Command) => number;
   /**
-   * Such a result is not sent to the node that has forwarded the command. When that node has applied
+   * A large result is not sent to the node that has forwarded the command. When that node has applied
    * the command, its client gets the same result from there. Default: none.
    */
   readonly isLargeResult?: (result: Result) => boolean;

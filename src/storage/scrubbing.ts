@@ -37,6 +37,6 @@ export async function* scrubStore(
     after = check.chainEnd;
   }
   yield* snapshots.scrub(stepBytes);
-  // It comes last, so that nothing is written into a directory that was emptied or replaced.
+  // The identity file comes last, so that nothing is written into a directory that was emptied or replaced.
   yield await scrubSmallFile(disk, identityFile, writtenIdentity(identity));
 }

@@ -253,7 +253,7 @@ function beginningWith(write: Operation, operations: readonly Operation[]): read
   });
 }
 
-/** It may have happened at any time from its invocation on, or never. */
+/** A pending operation may have happened at any time from its invocation on, or never. */
 function asPending(operation: Operation): Operation {
   return operation.outcome === 'ok' ? { ...operation, outcome: 'info' } : operation;
 }

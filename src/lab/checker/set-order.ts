@@ -105,7 +105,7 @@ function findApart(chain: readonly SetRead[]): SetDisorder | null {
       return { kind: 'back', reads: [smaller, larger], element: missing };
     }
     const had = new Set(smaller.elements);
-    // It is as large at least, and so has one that the smaller has not.
+    // The larger set must have an element that the smaller one lacks.
     const other = larger.elements.find((element) => !had.has(element)) ?? '';
     return isBefore(larger, smaller)
       ? { kind: 'back', reads: [larger, smaller], element: other }

@@ -11,7 +11,7 @@ export interface Standing {
   readonly lane: string;
   /** Null if the step shows only the term. */
   readonly role: 'leader' | 'candidate' | 'pre-candidate' | 'follower' | 'down' | 'starts' | null;
-  /** That of a pre-candidate is the term for which it asks. */
+  /** For a pre-candidate, the term for which it asks. */
   readonly term: number | null;
 }
 

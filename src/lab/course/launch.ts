@@ -150,7 +150,7 @@ function esbuildFor(path: string): string | null {
     try {
       return createRequire(from).resolve('esbuild/bin/esbuild');
     } catch {
-      // It is not installed there.
+      // esbuild is not installed there.
     }
   }
   return null;

@@ -28,7 +28,7 @@ export type Accident = (typeof accidents)[number];
 
 interface Copy {
   readonly disk: SimulatedDisk;
-  /** It has no more than this. */
+  /** The most that the copy can hold. */
   readonly holdings: Position;
   readonly generation: number;
 }
@@ -37,7 +37,7 @@ interface Copy {
 interface Loss {
   /** Its directory, if a person is to put that back. */
   readonly original: SimulatedDisk | null;
-  /** It is over when the machine is a voter of this generation or a later one. */
+  /** The loss is over when the machine is a voter of this generation or a later one. */
   readonly generation: number;
 }
 

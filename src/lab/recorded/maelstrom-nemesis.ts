@@ -48,7 +48,7 @@ export class NemesisReader {
       case 'start': {
         const started = taken(this.#down, nodes);
         for (const node of started) this.#paused.delete(node);
-        // It is done when the nodes have answered `init`.
+        // The start is done when the nodes have answered `init`.
         return [
           { ...common, f, value: { nodes: started } },
           ...started.map(

@@ -13,7 +13,7 @@ interface CachedWrite {
   readonly order: number;
   readonly position: number;
   data: Uint8Array;
-  /** It will not be written to the medium any more, because it was written or has failed. */
+  /** The write has reached the medium or has failed, so no sync repeats it. */
   isClean: boolean;
 }
 

@@ -8,7 +8,7 @@
 import { nextFraction, type Random } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
 
-/** It is the same in both directions. */
+/** A link is the same in both directions. */
 export interface Link {
   readonly roundTripMs: number;
   readonly bitsPerSecond: number;

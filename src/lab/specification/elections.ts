@@ -34,7 +34,7 @@ export function noteVotes(node: Node, message: MessageView): void {
 export function judgeTermAndRole(world: World, node: Node, input: InputView, view: NodeView): void {
   const role = view.role.kind;
   if (view.role.kind === 'preCandidate' && view.role.firstRound !== node.firstPreVoteRound) {
-    // It starts a new pre-vote and a new count.
+    // The node starts a new pre-vote and a new count.
     beginPreVote(node);
     node.firstPreVoteRound = view.role.firstRound;
   }

@@ -46,7 +46,7 @@ export interface Read {
   readonly asker: string | null;
   /** At a leader: the latest round before it arrived. At a follower: null. */
   readonly roundBefore: number | null;
-  /** It may be answered without a confirmation by a quorum. */
+  /** The read may be answered without a confirmation by a quorum. */
   readonly isByLease: boolean;
   /** The leader has heard from a quorum since it arrived. */
   isConfirmed: boolean;

@@ -21,7 +21,7 @@ const nameAt = (address: string): string => address.replace(/^tcp:\/\/|(\.new)*:
 export class Cluster {
   /** Those that are meant to run. */
   readonly machines: Machine[];
-  /** It runs only when a client has added it. */
+  /** The spare machine runs only when a client has added it. */
   readonly spare: Machine;
   readonly troubles: Troubles;
   readonly elections: Elections;

@@ -189,7 +189,7 @@ export class LockCalls {
     });
   }
 
-  /** It goes on until its connection ends. */
+  /** Observes an election until the connection ends. */
   observe(client: Client, name: string): void {
     const { world, ledger } = this.#scene;
     const text = `${client.name}: Observe ${name}`;

@@ -113,7 +113,7 @@ export class Volume {
     this.#left = isGreedy ? 'nothing' : this.usedBytes;
   }
 
-  /** That program deletes its files. */
+  /** The other program deletes its files. */
   release(): void {
     this.#left = null;
     this.#isHidden = false;

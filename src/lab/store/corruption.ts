@@ -39,7 +39,7 @@ export async function corrupt(
     const corruption = {
       name,
       harm: context.one(harms),
-      // It gets --rejoin at its next start.
+      // A stopped member gets --rejoin at its next start.
       isStopped: !members.mayHeal(name) || context.one([true, false, false]),
       choose: (files: readonly string[]) => drawFile(files, context.random),
     };

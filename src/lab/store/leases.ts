@@ -177,7 +177,7 @@ export class LeaseTimes {
   readonly #gone = new Map<string, { readonly revision: number; readonly ms: number }>();
   readonly faults: string[] = [];
 
-  /** It lasts its whole time from when it was asked for, or from later. */
+  /** A lease lasts at least its time to live from the moment of the request. */
   renewed(key: string, ttlSeconds: number, askedMs: number): void {
     this.#notBeforeMs.set(key, askedMs + 1000 * ttlSeconds);
     const gone = this.#gone.get(key);
@@ -245,7 +245,7 @@ export class LeaseAges {
   #answeredMs = 0;
   readonly faults: string[] = [];
 
-  /** It was granted or renewed, or that may have happened. */
+  /** The lease was granted or renewed, or that may have happened. */
   renewed(id: bigint, ttlSeconds: number): void {
     this.#leases.set(id, { ttlSeconds, ageMs: 0 });
   }

@@ -263,7 +263,7 @@ export class StoreMembers {
   }
 
   /**
-   * It is no fault if a member exits with a refusal. Returns what ends that for its later processes.
+   * Allows a member to exit with a refusal. Returns a function that forbids it again for its later processes.
    *
    * @param when `ifEmpty`: only for a process that has started without a cluster
    */

@@ -85,7 +85,7 @@ export async function watchShortly(
   const until = await ended;
   stopAsking();
   stream.cancel();
-  // It may have lost its member. The next one goes to another.
+  // The client may have lost its member. The next one goes to another.
   if (until === null) client.retire();
   if (until === null) return null;
   return requests.map((request, at): Watched => {

@@ -110,7 +110,7 @@ export class SmallDisks {
     let isRefused = false;
     const writeOne = async (): Promise<boolean> => {
       const key = `${ballastPrefix}${this.#keyCount++}`;
-      // It cannot be compressed.
+      // Random bytes cannot be compressed.
       const value = randomBytes((valueBytes * 3) / 4).toString('base64');
       const error = await putLarge(context.one(context.members.endpoints), key, value).catch(
         String,

@@ -44,7 +44,7 @@ export async function sendDrawn(channel: Channel, request: TxnRequest): Promise<
   }, failure);
 }
 
-/** Such a call needs no transaction. */
+/** A single put needs no transaction. */
 const isOnePut = ({ condition, reads, writes }: Transaction): boolean =>
   condition === null && reads.length === 0 && writes.length === 1;
 

@@ -67,7 +67,7 @@ export class Watcher {
     }
   }
 
-  /** It may go on like this for ever. */
+  /** Records a fault and closes the watch, which could repeat the fault for ever. */
   #end(what: string): void {
     this.faults.push(`the watch ${this.#options.name} ${what}`);
     this.close();

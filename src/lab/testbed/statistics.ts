@@ -30,7 +30,7 @@ export interface CompletedOperation {
   readonly process: number;
   readonly f: ClientEvent['f'];
   readonly type: 'ok' | 'fail' | 'info';
-  /** It ended ok, or the register refused it: the key does not exist, or has another value. */
+  /** The operation ended ok, or the register refused it: the key does not exist, or has another value. */
   readonly isAnswered: boolean;
   readonly key: ClientEvent['key'];
   /** The value that was read, or the value of the request. */
@@ -39,7 +39,7 @@ export interface CompletedOperation {
   readonly error: Json;
   readonly startMs: number;
   readonly durationMs: number;
-  /** It was invoked after the quiet time at the end. */
+  /** The operation was invoked after the quiet time at the end. */
   readonly isFinal: boolean;
 }
 

@@ -56,7 +56,7 @@ function restOf(
   const shown = Math.min(count, apartMax);
   const apart = shown === 1 ? 0 : 0.4 / (shown - 1);
   const wanted = shown === 1 ? 0.42 : 0.62 - apart * Math.min(at, apartMax - 1);
-  // It may move this far without passing its neighbours.
+  // The envelope may move this far without passing its neighbours.
   const reach = shown === 1 ? 0.5 : apart / 2;
   const size = envelopeSize(geometry, message);
   const boxAt = (share: number): Box => ({

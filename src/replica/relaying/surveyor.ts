@@ -131,7 +131,7 @@ export class Surveyor {
     // Behind a backlog all nodes are late, and the current survey is already on its way to them.
     if (this.#backoff > 1) return;
     if (this.#cancelSending === null && this.#spentUntilMs <= this.#now) this.#sendTo(node);
-    // It may have restarted, and the answer may not reach it. The next survey will.
+    // The node may have restarted, and the answer may not reach it. The next survey will.
     if (this.#intervalMs === intervalMs.first) return;
     this.#intervalMs = intervalMs.first;
     this.#schedule(intervalMs.first);

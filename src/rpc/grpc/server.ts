@@ -277,7 +277,7 @@ export class ServerCall implements StreamCall {
     this.onOver?.(error, durationMs, this.#sentBytes);
   }
 
-  /** It leaves them when it ends. */
+  /** The call leaves the open streams when it ends. */
   addToOpenStreams(): void {
     if (this.#isOver) return;
     this.#isInOpenStreams = true;

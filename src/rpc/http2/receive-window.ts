@@ -65,7 +65,7 @@ export class ReceiveWindow {
     const windowMs = Math.max(this.roundTripMs, shortestRoundTripMs) + queueMs;
     const sampleMs = windowMs / 2;
     if (nowMs >= this.#sample.untilMs) {
-      // It includes the pause before it: after a lost packet, TCP hands over the data of seconds at once.
+      // A sample includes the pause before it: after a lost packet, TCP hands over the data of seconds at once.
       this.#sample = { bytes: 0, sinceMs: this.#renewedMs, untilMs: nowMs + sampleMs };
     }
     this.#renewedMs = nowMs;

@@ -31,7 +31,7 @@ export interface FilePlan {
 
 /** Is told of each page when it is complete, in the order of the file. */
 export interface PageObserver {
-  /** It has the entries since the last leaf, without the one that is being added. */
+  /** The leaf has the entries since the last leaf, without the one that is being added. */
   onLeaf(page: number): void;
   onBranch(page: number, children: readonly Child[]): void;
 }

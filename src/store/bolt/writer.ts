@@ -33,7 +33,7 @@ export interface Entry {
  */
 export class BoltWriter {
   readonly #plan: FilePlan;
-  /** It makes the same decisions as that of the plan. */
+  /** Repeats the decisions that made the plan. */
   readonly #planner = new Planner({
     onLeaf: (page) => this.#complete.push(leafPage(page, this.#leaf.splice(0), 0)),
     onBranch: (page, children) => this.#complete.push(branchPage(page, children)),

@@ -115,7 +115,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
           this.#waiting = this.#waiting.slice(this.#at);
           this.#at = 0;
         }
-        // It goes on behind what was read.
+        // The watch resumes after the last event that was read.
         if (this.unread === 0) this.#id ??= this.#watching.add(this.#subscription);
         try {
           return { done: false, value: this.#toEvent(event) };

@@ -13,7 +13,7 @@ const tickMs = 1000;
 /** After this silence, the server is asked whether it is there. */
 const silentTicks = 2;
 
-/** It has this time to answer. */
+/** The server has this time to answer. */
 const answerTicks = 5;
 
 /** etcd closes the connection of a client that asks more often than each 5 s. */

@@ -32,7 +32,7 @@ export class Lane {
     return this.#current?.isOpen ? this.#current : null;
   }
 
-  /** That of the last connection; 0 before the first. */
+  /** The round trip of the last connection; 0 before the first. */
   get roundTripMs(): number {
     return this.#current?.roundTripMs ?? 0;
   }

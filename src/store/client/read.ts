@@ -1,6 +1,6 @@
 /** The promise of a read in a transaction. */
 
-/** It knows whether somebody has taken its result. `await` calls the `then` of a subclass. */
+/** A promise that records whether it was awaited. `await` calls the `then` of a subclass. */
 export class Read<Value> extends Promise<Value> {
   static override readonly [Symbol.species]: PromiseConstructor = Promise;
   #isAwaited = false;

@@ -7,7 +7,7 @@ import { codes } from '../../rpc/grpc/status.ts';
 import { Reader } from '../../rpc/protobuf/reader.ts';
 import { StoreError } from './errors.ts';
 
-/** It has the code of a compaction, because the remedy is the same: read again. */
+/** The error has the code of a compaction, because the remedy is the same: read again. */
 export const replacedError = (): StoreError =>
   new StoreError(codes.outOfRange, 'the store was restored or replaced', false);
 

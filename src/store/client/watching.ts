@@ -22,7 +22,7 @@ export interface Subscription {
   next: number;
   /** The `SameStore.signal` of the store that `next` belongs to. `Watching` sets it. */
   store?: AbortSignal;
-  /** That store has had this revision. `Watching` sets it. */
+  /** A revision known to exist in `store`. `Watching` sets it. */
   seen?: number;
   /** Whether it was refused for its rights since it was last in place. `Watching` sets it. */
   wasDenied?: boolean;

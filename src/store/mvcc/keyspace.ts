@@ -221,7 +221,7 @@ export class Keyspace {
     checkLease(this.leases, request);
     if (request.ignoreValue || request.ignoreLease)
       yield* this.#onPresent(({ live }) => checkExists(live, request));
-    // It reads all that it needs before its first write, so nobody can see a part of it.
+    // A put reads all that it needs before its first write, so nobody can see a part of it.
     const result = yield* this.#put(request);
     this.#endRevision();
     return result;
@@ -286,7 +286,7 @@ export class Keyspace {
     }
   }
 
-  /** It reads the maps as they are, also during a long command, so that it sees what it has deleted. */
+  /** The collector reads the maps as they are, also during a long command, so that it sees what it has deleted. */
   *#collect(until: number, limit: number): Steps<boolean> {
     const { old, changes, release } = this.versions.view();
     const { thresholds } = this;

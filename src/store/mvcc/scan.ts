@@ -44,7 +44,7 @@ export class Scan<Value> {
     return entries;
   }
 
-  /** That is faster than a range. */
+  /** A lookup of one key is faster than a range. */
   *#lookUp(key: string): Steps<Entries<Value>> {
     const value = yield* valueAt(this.#view, key);
     this.#rest = null;

@@ -15,7 +15,7 @@ export function ifAtOnce<Result>(steps: Steps<Result>): Result | null {
   let step = steps.next();
   while (!step.done) {
     if (step.value instanceof Promise) {
-      // It is read again later, and may fail there.
+      // The caller repeats the read later, and may fail there.
       step.value.catch(() => {});
       return null;
     }

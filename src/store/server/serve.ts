@@ -56,7 +56,7 @@ export async function serve(
   const ports = new ClientPorts(flags.listenClientUrls);
   let stopMeasuring = (): void => {};
   const start: IncarnationsOptions['start'] = async (callers, log) => {
-    // It comes first, because a start that it refuses must leave no certificates or logs behind.
+    // The directory comes first, because a refused start must leave no certificates or logs behind.
     await prepareDirectory(flags, log);
     const keyMaterial = await readKeyMaterial(flags);
     await awaitOwnNames(flags, host.clock, log);

@@ -33,7 +33,7 @@ test('what is asked and refused again and again is told once, with how often it 
   assert.deepEqual(told(said(...tries)).slice(0, 1), ['(before that the same 3 times)']);
 });
 
-test('what is only alike in part is told as it was', () => {
+test('partly matching events are not merged', () => {
   const texts = ['a', 'b', 'a', 'c', 'b', 'c', 'd'];
   const lines = told(said(...texts));
   assert.deepEqual(

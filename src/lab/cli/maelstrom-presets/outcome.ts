@@ -7,7 +7,7 @@ export type Verdict =
   | 'valid'
   | 'invalid'
   | 'unknown'
-  /** It left no results. */
+  /** The run left no results. */
   | 'broke off'
   | 'interrupted'
   /** This Maelstrom does not know the workload, or the fault. */
@@ -18,7 +18,7 @@ export interface Results {
   readonly verdict: Verdict;
   /** Why it is not valid, for people. */
   readonly reasons: readonly string[];
-  /** It is invalid, but only because too few operations ended ok for `--availability`. */
+  /** The run is invalid, but only because too few operations ended ok for `--availability`. */
   readonly lacksOnlyAvailability: boolean;
   readonly operations: {
     readonly count: number;
@@ -65,7 +65,7 @@ export interface Outcome extends Results {
   readonly isBeyondRaft: boolean;
   readonly nodeWarnings: readonly Warning[];
   readonly otherWarnings: readonly Warning[];
-  /** It came with a group, and this Maelstrom does not know what it asks for. */
+  /** The preset came with a group, and this Maelstrom does not know what it asks for. */
   readonly isSkipped: boolean;
   /** Null when it left none. */
   readonly directory: string | null;

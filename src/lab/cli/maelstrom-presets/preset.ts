@@ -10,7 +10,7 @@ export interface Preset {
   /** The node program in `bin`, if it is not the one for the workload. */
   readonly program?: string;
   readonly goals?: Goals;
-  /** It demands total availability during partitions. */
+  /** The preset demands total availability during partitions. */
   readonly isBeyondRaft?: boolean;
 }
 

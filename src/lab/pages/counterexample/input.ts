@@ -50,7 +50,7 @@ export interface ShownOperation {
   /** What the register holds after it in that order. */
   readonly leaves: string | null;
   readonly isImpossible: boolean;
-  /** It was answered, but here it is treated as an operation that may have happened. */
+  /** The operation was answered, but here it is treated as an operation that may have happened. */
   readonly isLoosened: boolean;
 }
 

@@ -5,7 +5,7 @@
  */
 
 export interface Kept {
-  /** It is not kept any more. */
+  /** Called when the item is dropped. */
   readonly forget?: () => void;
 }
 

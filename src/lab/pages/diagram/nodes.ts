@@ -85,7 +85,7 @@ export class NodeStates {
   ): void {
     const span = this.#current[node];
     if (span !== undefined && span.role === role && span.term === term) {
-      // It has told its state before it told why.
+      // The node has reported its state before the reason for it.
       if (span.leader === leader || leader === null) {
         span.reason ??= reason;
         return;
@@ -107,7 +107,7 @@ export class NodeStates {
     this.#become({ node, fromUs: atUs, role, term, leader, votedFor, reason });
   }
 
-  /** It is gone until it is heard of again. */
+  /** The node counts as down until it is heard of again. */
   down(atUs: number, node: number, reason: string): void {
     if (this.#current[node]?.role === 'down') return;
     const term = this.#current[node]?.term ?? 0;
@@ -115,7 +115,7 @@ export class NodeStates {
     this.#become({ node, fromUs: atUs, ...gone });
   }
 
-  /** It has been started again, and has not yet said what it is. */
+  /** The node has restarted, and has not reported its role yet. */
   back(atUs: number, node: number): void {
     const span = this.#current[node];
     if (span?.role !== 'down') return;

@@ -41,7 +41,7 @@ export class TraceReading {
     this.#roles.note(event);
     this.#conditions.note(event);
     this.#messages.note(event);
-    // That a node answers again is no fault.
+    // A finished restart is no fault.
     if (event.kind === 'fault' && event.fault !== 'restarted') {
       this.#faults.note(event.timeMs, event);
     }

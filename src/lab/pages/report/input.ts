@@ -80,7 +80,7 @@ export interface ReportOperation {
   /** What was written, expected and written, or read. */
   readonly value: string;
   readonly type: OutcomeType;
-  /** It ended ok, or what was asked for itself said no. */
+  /** The operation ended ok, or the state machine refused it. */
   readonly isAnswered: boolean;
   /** Whether any protocol could have answered it; null where that was not asked. */
   readonly attainability: 'attainable' | 'uncertain' | 'unattainable' | null;

@@ -179,7 +179,7 @@ export class BackupSchedule {
   }
 
   async #take(cluster: string): Promise<void> {
-    // It comes before the draft, so that a member that is cut off does not hold up the others.
+    // Catch up before the draft, so that a member that is cut off does not hold up the others.
     const isCurrent = await this.#options.source.catchUp();
     if (this.#isStopped) return;
     if (!isCurrent) return this.#waitBecause('this member reaches no majority');

@@ -15,7 +15,7 @@ export interface BackupName {
   /** See `clusterTag`. */
   readonly cluster: string;
   readonly revision: number;
-  /** It orders the backups of a cluster without a clock: see `nextNumber`. */
+  /** Orders the backups of a cluster without a clock: see `nextNumber`. */
   readonly number: number;
 }
 

@@ -84,7 +84,7 @@ export async function restoredFrom(
   source: string,
 ): Promise<RestoredState> {
   while (await stepByStep(keyspace.deferred.carryOut(), () => files.pause()));
-  // It has the same versions, and no members.
+  // The new machine has the same versions, and no members.
   const machine = files.createMachine();
   machine.keyspace.restore(keyspace.revision, keyspace.compactRevision);
   const { memoryBytes, databaseBytes, isMeasured } = keyspace.sizes;

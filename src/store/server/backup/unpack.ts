@@ -34,7 +34,7 @@ export async function openUnpacked(
   onProgress: OnProgress,
 ): Promise<number> {
   if (path === '-' && isatty(0)) throw new DataFault('- needs a backup on the standard input');
-  // It closes the file that `input` reads.
+  // Also closes the file that `input` reads.
   const copyOf = async (step: string, input: Readable, decoder: Transform): Promise<number> => {
     const copy = openNameless(directory);
     try {

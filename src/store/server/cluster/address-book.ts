@@ -247,7 +247,7 @@ export class AddressBook {
     const { clock, log, end, status } = this.#options;
     log('warn', 'this member is removed from the cluster');
     const cancel = clock.every(lookMs, () => {
-      // It may still be starting.
+      // The member may still be starting.
       if (status() === null || (!this.#isOut() && !this.#isRefused)) return;
       cancel();
       this.#hasLeft = true;

@@ -6,7 +6,7 @@ import { identityFile } from '../../../storage/identity.ts';
 import { DataFault } from './data-fault.ts';
 import { isOfEtcd } from './etcd-files.ts';
 
-/** It is named like a snapshot, so that a log store of any version refuses the directory, too. */
+/** The barrier is named like a snapshot, so that a log store of any version refuses the directory, too. */
 export const barrier = 'restore-was-interrupted.snapshot';
 
 /** @throws DataFault when a restore has begun in this directory, and is not complete */

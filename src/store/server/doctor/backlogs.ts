@@ -60,7 +60,7 @@ class Backlog {
     this.#emptyRoundTripMs = isQueued ? Math.min(this.#emptyRoundTripMs, roundTripMs) : roundTripMs;
     const looks = [...this.#looks, false].slice(-tooSlow.ofMs / lookMs);
     if (isBusy && backlogMs >= Math.max(full.ms, full.roundTrips * this.#emptyRoundTripMs)) {
-      // It has been full since the oldest bytes began to wait for a member that answers.
+      // The link has been full since the oldest bytes began to wait for a member that answers.
       looks.fill(true, -Math.min(this.#busyLooks, Math.ceil(backlogMs / lookMs)));
     }
     const isCalm = !looks.slice(-calmMs / lookMs).includes(true);

@@ -13,7 +13,7 @@ const fullShare = 0.8;
 /** A history that is never compacted gets a note at this length, in revisions. */
 const notableRevisions = 1000;
 
-/** It needs attention at this length, or when the state takes this share of the quota. */
+/** A history needs attention at this length, or when the state takes this share of the quota. */
 const longHistory = { revisions: 100_000, share: 0.25 };
 
 /** After this time without a compaction, the doctor assumes that clients have stopped compacting. In seconds. */

@@ -28,7 +28,7 @@ export class Quota {
 
   get isExceeded(): boolean {
     const { databaseBytes, deferred } = this.#member.machine.keyspace;
-    // Such a deletion waits for a compaction, which needs a new revision.
+    // A postponed deletion waits for a compaction, which needs a new revision.
     return databaseBytes > this.bytes && !deferred.isPostponed;
   }
 

@@ -24,7 +24,7 @@ export class LeaseAges {
   #countedMs = 0;
   /** When each lease was granted or renewed, in `#countedMs`. */
   readonly #renewedMs = new Map<Lease, number>();
-  /** That time for all other leases. */
+  /** The time of renewal for leases that `#renewedMs` lacks. */
   #othersMs = 0;
   /** The newest term whose leader is known to write renewals to the log. */
   #loggedTerm: number | null = null;

@@ -114,7 +114,7 @@ function withoutBlocking(fd: number): number {
     const mayStall = isatty(fd) || fstatSync(fd).isFIFO();
     return mayStall ? openSync(`/dev/fd/${fd}`, O_WRONLY | O_NONBLOCK | O_NOCTTY) : fd;
   } catch {
-    // It belongs to another user, or has no reader.
+    // The output belongs to another user, or has no reader.
     return fd;
   }
 }

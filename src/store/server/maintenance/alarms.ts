@@ -88,7 +88,7 @@ export function alarmMethod(member: Member, options: AlarmOptions): Method {
       // The alarm of a damaged file ends only with the damage.
       if (isReplaced && !machine.roster.corrupt.has(node)) return reply([]);
       const renewal: Renewal = { node, peerURLs: null, isReplaced, disarmed: name };
-      // It is not a command of a client, so it must not have a user.
+      // The renewal is not a command of a client, so it must not have a user.
       const own = { timeoutMs, fail: call.fail.bind(call) };
       member.command(
         commandKinds.renewal,

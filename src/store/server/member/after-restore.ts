@@ -24,7 +24,7 @@ export function queryAfterRestore(member: Member, read: () => void, call: Answer
     if (member.defersRestore)
       return void member.loop.after(lookMs, () => queryAfterRestore(member, read, call));
     const request = restoreEnd.encode({ revision: revisionAt(timeOfDayMs()) });
-    // It is the command of this member, and not of the client's user.
+    // The command belongs to this member, and not to the client's user.
     const own: Answering = { timeoutMs: call.timeoutMs, fail: (error) => call.fail(error) };
     member.command(commandKinds.finishRestore, request, own, () => member.query(read, call));
   }, call);

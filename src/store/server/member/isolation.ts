@@ -8,7 +8,7 @@ import type { Member } from './member.ts';
 /** A member is isolated after this many election timeouts without a leader. etcd waits for two to three. */
 const timeouts = 2.5;
 
-/** It waits at least this long, in milliseconds. */
+/** The shortest time without a leader that counts as isolation, in milliseconds. */
 const leaderlessMs = 1000;
 
 export class Isolation {

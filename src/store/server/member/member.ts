@@ -237,7 +237,7 @@ export class Member {
       account.requests.giveBack(bytes);
       if (outcome.kind === 'done')
         this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);
-      // All members keep a result until then, also in their snapshots.
+      // Members keep a result, also in their snapshots, until the next command confirms it.
       if (outcome.kind === 'done' && outcome.result.length > 4 * this.thresholds.leastFileBytes)
         this.#addEmptyEntry();
       attempt(call, () => {
@@ -263,7 +263,7 @@ export class Member {
     this.#addEmptyEntry();
   }
 
-  /** It changes no key. Like each command, it confirms the results that this member has got. */
+  /** The entry changes no key. Like each command, it confirms the results that this member has got. */
   #addEmptyEntry(): void {
     // Members of all levels understand an expiry without leases.
     const kind = this.supports(commandKinds.batch) ? commandKinds.batch : commandKinds.leaseExpire;

@@ -14,7 +14,7 @@ interface Report {
 
 /** The most files that this process may open. Call it before any socket is open: the report looks their names up. */
 export function maxOpenFiles(): number {
-  // It has no such limit, and two threads that make a report at once crash the process.
+  // Windows has no such limit, and two threads that make a report at once crash the process.
   if (isWindows()) return Number.POSITIVE_INFINITY;
   const limit = (process.report.getReport() as Report).userLimits?.open_files?.soft;
   return typeof limit === 'number' ? limit : Number.POSITIVE_INFINITY;

@@ -63,7 +63,7 @@ export class Http1Server {
     this.#events.onBusy(connection.socket);
     connection.last = response;
     const answer = (): void => this.#answer(connection, request, response);
-    // It waits for the earlier answers, because Node.js would keep its whole answer in memory until then.
+    // A pipelined request waits for the earlier answers, because Node.js would keep its whole answer in memory until then.
     if (response.socket === null) response.once('socket', () => setImmediate(answer));
     else answer();
   }

@@ -46,7 +46,7 @@ interface Source extends Survey, Pick<RestoredState, 'access' | 'wasEnabledInSto
 }
 
 /**
- * It goes on after a failure, so that one run names all of them.
+ * A dry run goes on after a failure, so that one run names all of them.
  *
  * @throws the file system's error, or that of `onProgress`
  */

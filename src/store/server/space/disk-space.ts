@@ -89,7 +89,7 @@ export class DiskSpace {
     if (report === undefined) return;
     reports.note(from, report);
     onReport();
-    // That follower cannot get to the deletion that has made the tables so small, because earlier entries do not fit.
+    // After a deletion, the tables may fit at a follower that has no room for the entries before it.
     if (state.diskBytes + state.replacedBytes >= (report?.tableBytes ?? 0)) return;
     member.thresholds.onMode?.('a full follower gets a snapshot');
     member.replica.preferSnapshot(asNodeId(from));

@@ -64,7 +64,7 @@ async function collectAll(machine: StoreMachine, loop: EventLoop): Promise<void>
       while (await stepByStep(machine.keyspace.collect(), () => null));
     }
   } catch (error) {
-    // It is reported later, because a member that stops closes its tables during a pass.
+    // The error is reported later, because a member that stops closes its tables during a pass.
     failures.set(machine, error);
   }
   running.delete(machine);

@@ -40,7 +40,7 @@ export function checkEtcdData(flags: MemberFlags, log: Log): void {
   );
 }
 
-/** Such a member gets its state from the others. An interrupted takeover may have left a damaged file. */
+/** An outvoted member gets its state from the others. An interrupted takeover may have left a damaged file. */
 function isOutvoted(flags: MemberFlags): boolean {
   try {
     return readBootstrap(flags)?.isOutvoted === true;
@@ -70,7 +70,7 @@ function noteNewerData({ dataDir, etcdDataDir, walDir }: MemberFlags, log: Log):
   }
 }
 
-/** It needs no addresses or certificates, because the members are in etcd's data. */
+/** The command needs no addresses or certificates, because the members are in etcd's data. */
 function commandFor(directory: string, flags: MemberFlags): Text {
   const { walDir, name, clusterToken, forcesNewCluster } = flags;
   const words = [

@@ -62,7 +62,7 @@ const [leastTtl, mostTtl] = [2, 9_000_000_000];
 /** Why etcd refuses a request. The store has no error for a login that is older than a change of users. */
 type Reason = ApiErrorName | 'oldRevision';
 
-/** It is not certain what etcd does with an entry. */
+/** An entry whose effect in etcd is not known for certain. */
 export class UncertainEntry extends DataFault {
   constructor(index: number, what: string) {
     super(

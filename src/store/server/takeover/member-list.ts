@@ -85,7 +85,7 @@ export class MemberList {
     }
   }
 
-  /** It ignores a member that is not in the list. */
+  /** Ignores a member that is not in the list. */
   set(id: string, changed: Partial<EtcdMember>): void {
     const known = this.members.get(id);
     if (known !== undefined) this.members.set(id, { ...known, ...changed });

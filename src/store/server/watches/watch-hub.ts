@@ -322,7 +322,7 @@ export class WatchHub {
         if (events !== undefined) this.#send(watch, revision, events);
         // A watch that begins later, or has missed nothing, just becomes live again.
         watch.next = Math.max(watch.next, known + 1);
-        // It may have ended with these events.
+        // The watch may have ended with these events.
         if (watch.next > this.#seen && this.#behind.delete(watch)) this.#live.add(watch);
       }
     }

@@ -19,7 +19,7 @@ import { dueMs, heartbeatMs, longestTimeoutMs } from '../scene/timing.ts';
 
 export async function hasNoLeader(scene: Scene): Promise<void> {
   scene.situation('Clients write while n1 knows no leader. Later, n2 leads.');
-  // It has heard the leader of its past.
+  // A node with a past still knows its earlier leader.
   if (scene.past.length > 0) await nodeCampaigns(scene);
   await expectNoLeader(scene, 9);
 }

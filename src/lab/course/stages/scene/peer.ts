@@ -21,7 +21,7 @@ export class Peer {
   commitIndex = 0;
   /** Which of the node's messages arrive. */
   link: 'up' | 'down' | 'only heartbeats' | 'only votes' = 'up';
-  /** It grants every vote in later terms. In others, the check answers `RequestVote`, or nobody does. */
+  /** The peer grants every vote in later terms. In others, the check answers `RequestVote`, or nobody does. */
   votesAfterTerm: number = Number.POSITIVE_INFINITY;
   /** Whether its results go to `held`, until the check delivers them. */
   isSlow = false;

@@ -26,7 +26,7 @@ export function reasonOf(error: unknown): string {
 }
 
 export class Gateway {
-  /** It stays in memory, and goes with the page. */
+  /** The token is only in memory, and is lost with the page. */
   #token: string | null = null;
 
   /** @throws GatewayFault, or another error if the member does not answer */

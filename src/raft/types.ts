@@ -113,7 +113,7 @@ export interface MembershipAt {
  * 7, Figure 12)
  */
 export interface SnapshotMeta {
-  /** The snapshot covers all entries up to and including this one. (Figure 13: `lastIncludedIndex`) */
+  /** Covers all entries up to and including this one. (Figure 13: `lastIncludedIndex`) */
   readonly index: LogIndex;
   /** The term of the entry at `index`. (Figure 13: `lastIncludedTerm`) */
   readonly term: Term;

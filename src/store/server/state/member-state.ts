@@ -242,13 +242,15 @@ export class MemberState implements KeyStorage, MachineFiles {
 
   /**
    * Removes collected versions from the tables. That writes the others again, so it waits until the garbage is as
-   * large as they are, and as a memtable.
+   * large as they are, and as a memtable. On a disk without plenty of room, a quarter of their size is enough.
    *
    * @returns whether it has done so. The space is then back with the next snapshot
    */
   async reclaim(keyspace: Keyspace): Promise<boolean> {
     const { collectedBytes, bytes } = keyspace;
-    if (collectedBytes < Math.max(this.#thresholds.memtableBytes, bytes)) return false;
+    const { memtableBytes, plentyBytes } = this.#thresholds;
+    const dueBytes = this.#space.roomFor('merges') < plentyBytes ? bytes / 4 : bytes;
+    if (collectedBytes < Math.max(memtableBytes, dueBytes)) return false;
     if (!this.#has(keyspace)) return false;
     keyspace.collectedBytes = 0;
     this.#purgingSinceMs = Math.min(this.#purgingSinceMs, this.#loop.now());

@@ -122,7 +122,7 @@ metrics: build ## regenerate the tables of docs/maelstrom/metrics.md: every fami
 	UPDATE=1 node --test dist/test/maelstrom/metrics-page.test.js
 
 theatre: build ## regenerate docs/learn/theatre/index.html: the core in a page, to be played by hand
-	UPDATE=1 node --test dist/test/lab/theatre/page.test.js
+	UPDATE=1 node --test dist/test/lab/teach/theatre/page.test.js
 
 soak: build ## simulate many seeds of the core and of the store, on all cores: make soak SEEDS=1..100000
 	bin/raftwright simulate --seeds $(or $(SEEDS),1..1000)
@@ -131,17 +131,17 @@ soak: build ## simulate many seeds of the core and of the store, on all cores: m
 explore: build ## visit every state of all small worlds, some minutes; see docs/testing/simulation.md
 	bin/raftwright explore
 
-exploration: build ## regenerate test/lab/exploration/worlds.md: how many states each world has
-	UPDATE=1 node --test dist/test/lab/exploration/worlds.integration.test.js
+exploration: build ## regenerate test/lab/simulate/exploration/worlds.md: how many states each world has
+	UPDATE=1 node --test dist/test/lab/simulate/exploration/worlds.integration.test.js
 
 museum: build ## put known bugs back in, one at a time, and see which kinds of tests catch them; SEEDS=20000
 	node dist/test/museum/run.js --write --seeds $(or $(SEEDS),1000)
 
 course-comparison: build ## how many mistakes of the course a minute of the bench finds; ARGS='--jobs 2 --only vote'
-	node dist/test/lab/course/compare.js $(ARGS)
+	node dist/test/lab/teach/course/compare.js $(ARGS)
 
 course-mutants: build ## which small changes of the course's solutions the grader misses; ARGS='--solution raft.ts --lines 114..144'
-	node dist/test/lab/course/mutants/run.js $(ARGS)
+	node dist/test/lab/teach/course/mutants/run.js $(ARGS)
 
 bench: build ## measure everything, in up to an hour, and write docs/benchmarks.md; ARGS='core loop' for only these sections
 	node dist/bench/run.js $(ARGS)

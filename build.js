@@ -39,8 +39,8 @@ const version = {
 await build({
   entryPoints: [
     'src/observe/pages/browser/*.ts',
-    'src/lab/pages/browser/*.ts',
-    'src/lab/theatre/main.ts',
+    'src/lab/show/pages/browser/*.ts',
+    'src/lab/teach/theatre/main.ts',
   ],
   bundle: true,
   minify: true,
@@ -63,10 +63,10 @@ await build({
     'maelstrom-presets': 'dist/src/lab/cli/maelstrom-presets/main.js',
     'member-thread': 'dist/src/store/thread/main.js',
     'short-raft': 'dist/course/raft.js',
-    'soak-worker': 'dist/src/lab/simulation/soak-worker.js',
-    'store-soak-worker': 'dist/src/lab/store-simulation/store-soak-worker.js',
-    'jumping-clock': 'dist/src/lab/store/jumping-clock.js',
-    'failing-disk': 'dist/src/lab/store/failing-disk.js',
+    'soak-worker': 'dist/src/lab/simulate/raft/soak-worker.js',
+    'store-soak-worker': 'dist/src/lab/simulate/store/store-soak-worker.js',
+    'jumping-clock': 'dist/src/lab/run/store/jumping-clock.js',
+    'failing-disk': 'dist/src/lab/run/store/failing-disk.js',
   },
   // Each command of `raftwright` stays a file of its own.
   splitting: true,

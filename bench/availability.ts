@@ -2,10 +2,10 @@
  * Measures how many of the requests that could be answered are answered, for each kind of fault.
  */
 
-import type { BenchResult } from '../src/lab/testbed/bench-options.ts';
-import type { Latency } from '../src/lab/testbed/latency.ts';
-import { type FaultKind, faultKinds } from '../src/lab/testbed/nemesis.ts';
-import { linKv } from '../src/lab/workloads/lin-kv.ts';
+import { linKv } from '../src/lab/check/workloads/lin-kv.ts';
+import { type FaultKind, faultKinds } from '../src/lab/ground/faults/nemesis.ts';
+import type { Latency } from '../src/lab/ground/network/latency.ts';
+import type { BenchResult } from '../src/lab/run/bench/bench-options.ts';
 import { repositoryFile } from '../test/process.ts';
 import { runOnce } from './bench-run.ts';
 import { type Benchmark, excerpt, figure } from './benchmark.ts';

@@ -3,9 +3,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { runBench } from '../src/lab/testbed/bench.ts';
-import type { BenchOptions, BenchResult } from '../src/lab/testbed/bench-options.ts';
-import { defaultWorkloadOptions } from '../src/lab/workloads/bench-workload.ts';
+import { defaultWorkloadOptions } from '../src/lab/check/workloads/bench-workload.ts';
+import { runBench } from '../src/lab/run/bench/bench.ts';
+import type { BenchOptions, BenchResult } from '../src/lab/run/bench/bench-options.ts';
 
 /** What differs from one benchmark to the next; `args` is told a directory for the nodes' data. */
 export type BenchRun = Pick<

@@ -1,8 +1,8 @@
 /** Checks histories of one class in a separate process, to measure its memory. */
 
-import { checkHistory, readJsonlHistory, type Verdict } from '../src/lab/checker/index.ts';
-import { plainSearch } from '../test/lab/checker/plain-search.ts';
-import { type Simulated, simulatedHistory } from '../test/lab/checker/simulated.ts';
+import { checkHistory, readJsonlHistory, type Verdict } from '../src/lab/check/checker/index.ts';
+import { plainSearch } from '../test/lab/check/checker/plain-search.ts';
+import { type Simulated, simulatedHistory } from '../test/lab/check/checker/simulated.ts';
 
 export interface Task {
   readonly by: 'checker' | 'plain search';

@@ -1,8 +1,8 @@
 /**
- * Compares the checker with the usual search, test/lab/checker/plain-search.ts: the time, and the
+ * Compares the checker with the usual search, test/lab/check/checker/plain-search.ts: the time, and the
  * histories left undecided. Each class runs in a separate process.
  *
- * The histories are those of test/lab/checker/simulated.ts. One operation in twenty takes up to ten
+ * The histories are those of test/lab/check/checker/simulated.ts. One operation in twenty takes up to ten
  * times as long as the others. Of those that end with info, a quarter never happens, and half may
  * happen much later. A stale read or a double cas makes a history with own values invalid; with few
  * values, many such histories are still valid.
@@ -10,8 +10,8 @@
 
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { Verdict } from '../src/lab/checker/index.ts';
-import type { Simulated } from '../test/lab/checker/simulated.ts';
+import type { Verdict } from '../src/lab/check/checker/index.ts';
+import type { Simulated } from '../test/lab/check/checker/simulated.ts';
 import { answerOf, type Benchmark, excerpt, figure, median } from './benchmark.ts';
 import type { Answer, Checked, Task } from './checker-child.ts';
 

@@ -3,7 +3,7 @@
  * a new leader without need.
  */
 
-import type { Latency } from '../src/lab/testbed/latency.ts';
+import type { Latency } from '../src/lab/ground/network/latency.ts';
 import { type Answer, LiveCluster } from '../test/maelstrom/live-cluster.ts';
 import { type Benchmark, excerpt, figure, median } from './benchmark.ts';
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { LinKvWorkload, linKvProtocol } from '../src/lab/workloads/lin-kv.ts';
+import { LinKvWorkload, linKvProtocol } from '../src/lab/check/workloads/lin-kv.ts';
 import { createRandom } from '../src/raft/index.ts';
 import { type Benchmark, excerpt, figure, median } from './benchmark.ts';
 import { cpuMsOf } from './cpu-time.ts';

@@ -9,9 +9,9 @@ import { mkdtempSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { renderReport } from '../src/lab/pages/report/report.ts';
+import { renderReport } from '../src/lab/show/pages/report/report.ts';
 import { Chromium } from '../test/browser/chromium.ts';
-import { largeReport } from '../test/lab/pages/report-inputs.ts';
+import { largeReport } from '../test/lab/show/pages/report-inputs.ts';
 
 const count = Number(process.argv[2] ?? 100_000);
 const input = largeReport(count);

@@ -5,8 +5,8 @@
 
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import type { BenchResult } from '../src/lab/testbed/bench-options.ts';
-import { linKv } from '../src/lab/workloads/lin-kv.ts';
+import { linKv } from '../src/lab/check/workloads/lin-kv.ts';
+import type { BenchResult } from '../src/lab/run/bench/bench-options.ts';
 import { repositoryFile } from '../test/process.ts';
 import { runOnce } from './bench-run.ts';
 import { type Benchmark, excerpt, figure } from './benchmark.ts';

@@ -1,9 +1,9 @@
 /** Measures messages and availability of clusters of 3 to 25 processes. */
 
-import type { BenchResult } from '../src/lab/testbed/bench-options.ts';
-import type { FaultKind } from '../src/lab/testbed/nemesis.ts';
-import { broadcast } from '../src/lab/workloads/broadcast.ts';
-import { linKv } from '../src/lab/workloads/lin-kv.ts';
+import { broadcast } from '../src/lab/check/workloads/broadcast.ts';
+import { linKv } from '../src/lab/check/workloads/lin-kv.ts';
+import type { FaultKind } from '../src/lab/ground/faults/nemesis.ts';
+import type { BenchResult } from '../src/lab/run/bench/bench-options.ts';
 import { repositoryFile } from '../test/process.ts';
 import { type BenchRun, runOnce } from './bench-run.ts';
 import { type Benchmark, excerpt, figure, table } from './benchmark.ts';

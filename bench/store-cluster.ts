@@ -7,7 +7,7 @@ import { get as getPlain } from 'node:http';
 import { get as getSecure } from 'node:https';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { freePorts } from '../src/lab/testbed/free-ports.ts';
+import { freePorts } from '../src/lab/run/bench/free-ports.ts';
 import { selfSigned } from '../src/store/server/tls/self-signed.ts';
 import { repositoryFile } from '../test/process.ts';
 import { cpuMsOf, mainThreadMsOf } from './cpu-time.ts';

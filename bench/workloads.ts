@@ -1,9 +1,9 @@
 /** Runs every workload while nodes are killed and partitioned, and reports verdict and cost. */
 
-import type { BenchResult } from '../src/lab/testbed/bench-options.ts';
-import type { FaultKind } from '../src/lab/testbed/nemesis.ts';
-import type { BenchWorkload } from '../src/lab/workloads/bench-workload.ts';
-import { workloads as allWorkloads } from '../src/lab/workloads/index.ts';
+import type { BenchWorkload } from '../src/lab/check/workloads/bench-workload.ts';
+import { workloads as allWorkloads } from '../src/lab/check/workloads/index.ts';
+import type { FaultKind } from '../src/lab/ground/faults/nemesis.ts';
+import type { BenchResult } from '../src/lab/run/bench/bench-options.ts';
 import { repositoryFile } from '../test/process.ts';
 import { runOnce } from './bench-run.ts';
 import { type Benchmark, excerpt, figure } from './benchmark.ts';

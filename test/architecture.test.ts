@@ -128,10 +128,10 @@ const product: { readonly [folder: string]: Rule } = {
 
 /** What these folders of the laboratory may import. All others may import all but commands. */
 const laboratory: { readonly [folder: string]: Rule } = {
-  'lab/checker': { values: ['common'] },
-  'lab/specification': { values: [] },
-  'lab/pages': {
-    values: ['observe/pages', 'lab/checker', 'node:'],
+  'lab/check/checker': { values: ['common'] },
+  'lab/check/specification': { values: [] },
+  'lab/show/pages': {
+    values: ['observe/pages', 'lab/check/checker', 'node:'],
     types: ['observe/trace', 'raft'],
   },
 };
@@ -239,8 +239,8 @@ const pure: readonly string[] = [
   'store/tuning',
   'store/mvcc',
   'store/bolt',
-  'lab/checker',
-  'lab/specification',
+  'lab/check/checker',
+  'lab/check/specification',
 ];
 
 test('the core and the machines are pure: no clock, no chance, no I/O', () => {

@@ -27,22 +27,22 @@ export type {
 } from '../observe/trace/format.ts';
 export type * from '../raft/index.ts';
 export type { Operation } from '../replica/index.ts';
-export {
-  type ExplainOptions,
-  explainFailure,
-  type FailureReport,
-} from './shrinking/explain-failure.ts';
-export type { RunPlan, ShrinkOptions } from './shrinking/shrink-plan.ts';
-export { type Faults, noFaults } from './simulation/faults.ts';
-export type { FileFaults } from './simulation/node-log-store.ts';
-export { drawPlan, type Plan, type PlanChanges } from './simulation/plan.ts';
-export { runPlan, type SimulateOptions, simulate } from './simulation/simulate.ts';
-export type { SimulatedDiskFaults } from './simulation/simulated-disk.ts';
+export type { SimulatedDiskFaults } from './ground/disk/simulated-disk.ts';
+export type { SurvivalChances } from './ground/disk/survival.ts';
+export { type Faults, noFaults } from './simulate/raft/faults.ts';
+export type { FileFaults } from './simulate/raft/node-log-store.ts';
+export { drawPlan, type Plan, type PlanChanges } from './simulate/raft/plan.ts';
+export { runPlan, type SimulateOptions, simulate } from './simulate/raft/simulate.ts';
 export type {
   SimulationCounts,
   SimulationOptions,
   SimulationResult,
-} from './simulation/simulation.ts';
-export type { SurvivalChances } from './simulation/survival.ts';
-export type { OnEvent, StateSummary, TraceEvent } from './simulation/trace.ts';
-export type { Net, Violation } from './simulation/violation.ts';
+} from './simulate/raft/simulation.ts';
+export type { OnEvent, StateSummary, TraceEvent } from './simulate/raft/trace.ts';
+export type { Net, Violation } from './simulate/raft/violation.ts';
+export {
+  type ExplainOptions,
+  explainFailure,
+  type FailureReport,
+} from './simulate/shrinking/explain-failure.ts';
+export type { RunPlan, ShrinkOptions } from './simulate/shrinking/shrink-plan.ts';

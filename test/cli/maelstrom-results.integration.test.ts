@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { resultsByLsof, resultsByProc } from '../../src/cli/maelstrom-results.ts';
-import { readSamples } from '../../src/lab/run-pages/read-samples.ts';
+import { readSamples } from '../../src/lab/show/runs/read-samples.ts';
 import { Child, repositoryFile } from '../process.ts';
 
 test('lsof and /proc both find the newest test that has an open log', async (t) => {

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../src/lab/testbed/free-ports.ts';
+import { freePorts } from '../../src/lab/run/bench/free-ports.ts';
 import { Child, hangMs, repositoryFile } from '../process.ts';
 
 /** A store of one member whose client port, and the next one for its peer port, are free. */

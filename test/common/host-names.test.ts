@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Lookups } from '../../src/common/host-names.ts';
 import { SideWork } from '../../src/common/side-work.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 
 /** The system takes five seconds, and knows only `slow`. DNS knows only `near`. */
 function slowServer() {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SideVolume } from '../../src/common/side-volume.ts';
 import { briefLane, namesLane, newCells, SideWork } from '../../src/common/side-work.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 
 function twoThreads() {
   const [clock, cells] = [new VirtualClock(), newCells()];

@@ -18,7 +18,7 @@ import {
 } from '../../src/embedding/index.ts';
 import type { Text } from '../../src/embedding/text.ts';
 import { type Question, TextMachine } from '../../src/embedding/text-machine.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { asLogIndex } from '../../src/raft/index.ts';
 import type { Operation, Outcome } from '../../src/replica/index.ts';
 import { MemoryStore } from '../../src/storage/index.ts';

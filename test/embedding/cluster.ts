@@ -6,7 +6,7 @@ import {
   type RaftNode,
   startNode,
 } from '../../src/embedding/index.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 
 /** Adds numbers up, and can be made to misbehave. */
 export class Sum {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type LoggedCommand, startNode } from '../../src/embedding/index.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { Registry, serveMetrics } from '../../src/observe/metrics/index.ts';
 import { MemoryStore, type Store } from '../../src/storage/index.ts';
 import { leaderOf, passing, Sum, type SumCluster, type SumNode, startSums } from './cluster.ts';

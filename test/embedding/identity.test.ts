@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { LocalNetwork, startNode } from '../../src/embedding/index.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { passing, Sum, type SumNode, type SumOptions } from './cluster.ts';
 
 interface Pair {

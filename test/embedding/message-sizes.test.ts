@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type Settings, startNode, TcpNetwork } from '../../src/embedding/index.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { freeAddresses, turningClock, until } from '../transport/tcp-world.ts';
 
 /** Texts with many characters that JSON escapes. */

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jsonFormat, LocalNetwork, startNode, TcpNetwork } from '../../src/embedding/index.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { simulate } from '../../src/lab/simulator.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
 import { MaelstromNode } from '../../src/maelstrom/index.ts';
 import { Registry, serveMetrics } from '../../src/observe/metrics/index.ts';
 import { Replica } from '../../src/replica/index.ts';

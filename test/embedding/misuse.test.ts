@@ -12,7 +12,7 @@ import {
   type NetworkPlace,
   startNode,
 } from '../../src/embedding/index.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { passing, Sum, type SumNode, type SumOptions, startSums } from './cluster.ts';
 
 function alone(changes: Partial<SumOptions> = {}): SumOptions {

@@ -10,7 +10,7 @@ import {
   startNode,
   TcpNetwork,
 } from '../../src/embedding/index.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { Registry } from '../../src/observe/metrics/registry.ts';
 import { encodeCbor } from '../../src/transport/cbor.ts';
 import { decodePacket } from '../../src/transport/packets.ts';

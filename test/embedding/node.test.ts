@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OperationError, startNode } from '../../src/embedding/index.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { leaderOf, passing, startSums } from './cluster.ts';
 
 test('any node carries out commands and answers queries', async () => {

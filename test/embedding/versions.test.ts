@@ -12,7 +12,7 @@ import {
   type RaftNode,
   startNode,
 } from '../../src/embedding/index.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { MemoryStore } from '../../src/storage/index.ts';
 import { repositoryFile } from '../process.ts';
 import { passing } from './cluster.ts';

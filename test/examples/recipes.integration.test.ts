@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { freePorts } from '../../src/lab/testbed/free-ports.ts';
+import { freePorts } from '../../src/lab/run/bench/free-ports.ts';
 import { connect, type StoreClient } from '../../src/store/client/index.ts';
 import { Child, hangMs } from '../process.ts';
 import { Relay } from '../store/client/relays.ts';

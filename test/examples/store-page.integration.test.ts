@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../src/lab/testbed/free-ports.ts';
+import { freePorts } from '../../src/lab/run/bench/free-ports.ts';
 import { Child, hangMs, run } from '../process.ts';
 import { isDeep } from '../tiers.ts';
 import { codeOf, compileAll } from './page-code.ts';

@@ -1,7 +1,7 @@
 /** A lin-kv node with a stopped clock that gets bytes as input, and records all its actions. */
 
 import assert from 'node:assert/strict';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { parseJson } from '../../src/machine/json.ts';
 import { serveLinKv } from '../../src/maelstrom/lin-kv.ts';
 import type { ServingReplica } from '../../src/maelstrom/serve-workload.ts';

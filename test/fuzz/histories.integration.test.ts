@@ -9,7 +9,7 @@ import {
   readJepsenHistory,
   readJsonlHistory,
   type Value,
-} from '../../src/lab/checker/index.ts';
+} from '../../src/lab/check/checker/index.ts';
 import { nextInteger, type Random } from '../../src/raft/index.ts';
 import { deepText, falseNumerals, happens, pick } from './generators.ts';
 import { fuzz } from './harness.ts';

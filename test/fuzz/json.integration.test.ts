@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import {
   canonicalLosslessJson as checkerText,
   parseLosslessJson as readExactly,
-} from '../../src/lab/checker/lossless-json.ts';
+} from '../../src/lab/check/checker/lossless-json.ts';
 import {
   canonicalJson,
   ExactNumber,

@@ -1,11 +1,11 @@
 /** Each script is refused with file and line, or runs with the same trace each time. */
 
 import assert from 'node:assert/strict';
-import { expectations, nodeExpectations } from '../../src/lab/scenario/expectations.ts';
-import { ScriptFault } from '../../src/lab/scenario/fault.ts';
-import { messageKinds } from '../../src/lab/scenario/messages.ts';
-import { commands, runScenario } from '../../src/lab/scenario/run.ts';
-import { parseScenario, type Scenario } from '../../src/lab/scenario/script.ts';
+import { expectations, nodeExpectations } from '../../src/lab/simulate/scenario/expectations.ts';
+import { ScriptFault } from '../../src/lab/simulate/scenario/fault.ts';
+import { messageKinds } from '../../src/lab/simulate/scenario/messages.ts';
+import { commands, runScenario } from '../../src/lab/simulate/scenario/run.ts';
+import { parseScenario, type Scenario } from '../../src/lab/simulate/scenario/script.ts';
 import { nextInteger, type Random } from '../../src/raft/index.ts';
 import { readScenarios } from '../scenarios/collection.ts';
 import { happens, oddNames, oddNumerals, pick, several } from './generators.ts';

@@ -5,11 +5,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
-import { drawPlan } from '../../src/lab/simulation/plan.ts';
-import { runPlan } from '../../src/lab/simulation/simulate.ts';
-import { simulationHeader } from '../../src/lab/simulation/trace.ts';
-import { checkTrace } from '../../src/lab/testbed/trace-check.ts';
-import { TraceTeller } from '../../src/lab/testbed/trace-words.ts';
+import { checkTrace } from '../../src/lab/check/invariants/trace-check.ts';
+import { drawPlan } from '../../src/lab/simulate/raft/plan.ts';
+import { runPlan } from '../../src/lab/simulate/raft/simulate.ts';
+import { simulationHeader } from '../../src/lab/simulate/raft/trace.ts';
+import { TraceTeller } from '../../src/lab/simulate/shrinking/trace-words.ts';
 import {
   encodeEvent,
   encodeHeader,

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'esbuild';
-import type { ScenarioRun } from '../../src/lab/scenario/run.ts';
+import type { ScenarioRun } from '../../src/lab/simulate/scenario/run.ts';
 import { type Exhibit, mutate } from '../museum/exhibit.ts';
 import { repositoryFile } from '../process.ts';
 
@@ -19,7 +19,7 @@ export function runnerWith(exhibit: Exhibit): Promise<Runner> {
 }
 
 async function makeRunner(exhibit: Exhibit): Promise<Runner> {
-  const module = await importWith(exhibit, 'src/lab/scenario/run.ts');
+  const module = await importWith(exhibit, 'src/lab/simulate/scenario/run.ts');
   if (module === null) {
     throw new Error(
       `no scenario runs src/${exhibit.file}, which exhibit ${exhibit.number} changes`,

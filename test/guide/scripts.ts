@@ -1,7 +1,7 @@
 /** Runs scripts with or without a defect of the museum, and returns them with their traces. */
 
-import { type Played, ScenarioRun } from '../../src/lab/scenario/run.ts';
-import { parseScript, type Step } from '../../src/lab/scenario/script.ts';
+import { type Played, ScenarioRun } from '../../src/lab/simulate/scenario/run.ts';
+import { parseScript, type Step } from '../../src/lab/simulate/scenario/script.ts';
 import { type Runner, runnerWith } from './defect.ts';
 import { exhibitOf } from './exhibits.ts';
 

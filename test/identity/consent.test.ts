@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Consent, Petition, type Remains, readRemains } from '../../src/identity/index.ts';
-import type { Machine } from '../../src/lab/identity/site.ts';
-import { mountDisk } from '../../src/lab/simulation/mounted-disk.ts';
+import { mountDisk } from '../../src/lab/ground/disk/mounted-disk.ts';
+import type { Machine } from '../../src/lab/simulate/identity/site.ts';
 import { byRole, identityOf, leaderOf, Story, standingOf, wipe } from './world.ts';
 
 /** Lets a running node petition. The result fills when it gets the consent. */

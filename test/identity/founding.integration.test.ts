@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Machine } from '../../src/lab/identity/site.ts';
+import type { Machine } from '../../src/lab/simulate/identity/site.ts';
 import { byRole, identityOf, Story, standingOf, votersAt, wipe } from './world.ts';
 
 const connection = { isOutgoing: true, tell() {}, refuse() {}, onOpen() {} };

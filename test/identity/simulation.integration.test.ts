@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simulateIdentity } from '../../src/lab/identity/run.ts';
+import { simulateIdentity } from '../../src/lab/simulate/identity/run.ts';
 import { repositoryFile, run } from '../process.ts';
 import { isDeep } from '../tiers.ts';
 

@@ -1,9 +1,9 @@
 /** Clusters with guards on virtual time, for stories that are told step by step. */
 
 import assert from 'node:assert/strict';
-import { createSite, Machine, type World } from '../../src/lab/identity/site.ts';
-import { Hosts } from '../../src/lab/simulation/hosts.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { Hosts } from '../../src/lab/ground/network/hosts.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { createSite, Machine, type World } from '../../src/lab/simulate/identity/site.ts';
 import { asNodeId, createRandom } from '../../src/raft/index.ts';
 import type { Operation } from '../../src/replica/index.ts';
 

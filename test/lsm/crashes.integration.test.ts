@@ -5,10 +5,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mountDisk } from '../../src/lab/simulation/mounted-disk.ts';
-import { SimulatedDisk } from '../../src/lab/simulation/simulated-disk.ts';
-import { nothingSurvives } from '../../src/lab/simulation/survival.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { mountDisk } from '../../src/lab/ground/disk/mounted-disk.ts';
+import { SimulatedDisk } from '../../src/lab/ground/disk/simulated-disk.ts';
+import { nothingSurvives } from '../../src/lab/ground/disk/survival.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import {
   Engine,
   EngineFault,

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Grudge } from '../../src/lab/testbed/maelstrom-network.ts';
-import { drawPartition } from '../../src/lab/testbed/partitions.ts';
+import { drawPartition } from '../../src/lab/ground/faults/partitions.ts';
+import type { Grudge } from '../../src/lab/ground/network/maelstrom-network.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { deepUnless } from '../tiers.ts';
 import { type Answer, VirtualCluster } from './virtual-cluster.ts';

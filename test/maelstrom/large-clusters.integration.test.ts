@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Latency } from '../../src/lab/testbed/latency.ts';
-import { drawPartition, partitionShapes } from '../../src/lab/testbed/partitions.ts';
+import { drawPartition, partitionShapes } from '../../src/lab/ground/faults/partitions.ts';
+import type { Latency } from '../../src/lab/ground/network/latency.ts';
 import { broadcast } from '../../src/maelstrom/workloads/sets.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { deepUnless } from '../tiers.ts';

@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test';
 import { LiveCluster } from '../maelstrom/live-cluster.ts';
 import { hangMs, patience } from '../process.ts';
 import { deepTest } from '../tiers.ts';
-import '../lab/testbed/patient-client.ts';
+import '../lab/run/bench/patient-client.ts';
 import { expressions } from './dashboard.ts';
 import { families } from './families.ts';
 import { Prometheus } from './prometheus.ts';

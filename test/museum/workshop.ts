@@ -110,7 +110,7 @@ export class Workshop {
       filter: (path) => !path.includes('.exhibit-'),
     });
     // The scripts of pages are compiled in another way.
-    const scripts = ['lab', 'observe'].map((folder) => `dist/src/${folder}/pages/browser`);
+    const scripts = ['lab/show', 'observe'].map((folder) => `dist/src/${folder}/pages/browser`);
     for (const name of ['package.json', 'bin', ...scripts]) {
       cpSync(repositoryFile(name), join(directory, name), { recursive: true });
     }
@@ -119,8 +119,8 @@ export class Workshop {
     for (const [program, file] of [
       ['raftwright', 'main'],
       ['raft-node', 'cli/raft-node'],
-      ['jumping-clock', 'lab/store/jumping-clock'],
-      ['failing-disk', 'lab/store/failing-disk'],
+      ['jumping-clock', 'lab/run/store/jumping-clock'],
+      ['failing-disk', 'lab/run/store/failing-disk'],
     ]) {
       const text = `export * from '../src/${file}.js';\n`;
       writeFileSync(join(directory, `dist/programs/${program}.js`), text);

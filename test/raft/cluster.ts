@@ -6,8 +6,8 @@
  */
 
 import assert from 'node:assert/strict';
-import { Disk } from '../../src/lab/scenario/disk.ts';
-import { Driver } from '../../src/lab/scenario/driver.ts';
+import { Disk } from '../../src/lab/simulate/scenario/disk.ts';
+import { Driver } from '../../src/lab/simulate/scenario/driver.ts';
 import {
   asLogIndex,
   asNodeId,

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type RaftNode, startNode } from '../../src/embedding/index.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { defaultThresholds } from '../../src/store/tuning/thresholds.ts';
 import { deepUnless, integrationTest } from '../tiers.ts';
 import { LonelyFollower } from './lonely-follower.ts';

@@ -1,6 +1,6 @@
 /** Relaying transports on virtual time. */
 
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { asNodeId, type NodeId } from '../../src/raft/index.ts';
 import { type Addressed, type Packet, RelayingTransport } from '../../src/replica/index.ts';
 

@@ -2,7 +2,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { parseScenario, type Scenario } from '../../src/lab/scenario/script.ts';
+import { parseScenario, type Scenario } from '../../src/lab/simulate/scenario/script.ts';
 import { repositoryFile } from '../process.ts';
 
 /** Where a scenario's file is. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { EngineFault } from '../../src/lsm/index.ts';
 import { FileWatch, type Watched } from '../../src/startup/file-watch.ts';
 import { quotaError } from '../common/quota-error.ts';

@@ -6,19 +6,19 @@
  */
 
 import assert from 'node:assert/strict';
-import { LogStoreModel } from '../../src/lab/simulation/log-store-model.ts';
-import { mountDisk } from '../../src/lab/simulation/mounted-disk.ts';
+import { mountDisk } from '../../src/lab/ground/disk/mounted-disk.ts';
 import {
   SimulatedDisk,
   type SimulatedDiskFaults,
-} from '../../src/lab/simulation/simulated-disk.ts';
+} from '../../src/lab/ground/disk/simulated-disk.ts';
 import {
   allSurvives,
   drawSurvival,
   nothingSurvives,
   type Survival,
-} from '../../src/lab/simulation/survival.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+} from '../../src/lab/ground/disk/survival.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { LogStoreModel } from '../../src/lab/simulate/raft/log-store-model.ts';
 import {
   asLogIndex,
   asNodeId,

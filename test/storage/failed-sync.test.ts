@@ -6,10 +6,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mountDisk } from '../../src/lab/simulation/mounted-disk.ts';
-import { SimulatedDisk } from '../../src/lab/simulation/simulated-disk.ts';
-import { nothingSurvives } from '../../src/lab/simulation/survival.ts';
-import { settled, VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { mountDisk } from '../../src/lab/ground/disk/mounted-disk.ts';
+import { SimulatedDisk } from '../../src/lab/ground/disk/simulated-disk.ts';
+import { nothingSurvives } from '../../src/lab/ground/disk/survival.ts';
+import { settled, VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { command, hardState } from '../../src/storage/conformance/samples.ts';
 import { FileStore } from '../../src/storage/file-store.ts';

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { noFaults } from '../../src/lab/simulation/faults.ts';
-import type { FileFaults } from '../../src/lab/simulation/node-log-store.ts';
-import { SimulatedFileStore } from '../../src/lab/simulation/simulated-file-store.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { noFaults } from '../../src/lab/simulate/raft/faults.ts';
+import type { FileFaults } from '../../src/lab/simulate/raft/node-log-store.ts';
+import { SimulatedFileStore } from '../../src/lab/simulate/raft/simulated-file-store.ts';
 import {
   asLogIndex,
   asNodeId,

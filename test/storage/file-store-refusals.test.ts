@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mountDisk } from '../../src/lab/simulation/mounted-disk.ts';
-import { SimulatedDisk } from '../../src/lab/simulation/simulated-disk.ts';
-import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { mountDisk } from '../../src/lab/ground/disk/mounted-disk.ts';
+import { SimulatedDisk } from '../../src/lab/ground/disk/simulated-disk.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { command } from '../../src/storage/conformance/samples.ts';
 import { crc32c } from '../../src/storage/crc32c.ts';

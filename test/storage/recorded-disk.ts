@@ -1,7 +1,7 @@
 /** A disk that records its content and the next operation before each operation. */
 
-import { mountDisk } from '../../src/lab/simulation/mounted-disk.ts';
-import type { SimulatedDisk } from '../../src/lab/simulation/simulated-disk.ts';
+import { mountDisk } from '../../src/lab/ground/disk/mounted-disk.ts';
+import type { SimulatedDisk } from '../../src/lab/ground/disk/simulated-disk.ts';
 import type { Disk, DiskFile } from '../../src/storage/disk.ts';
 
 /** What is about to be written. */

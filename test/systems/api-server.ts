@@ -11,7 +11,7 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { after } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { freePort } from '../../src/lab/testbed/free-ports.ts';
+import { freePort } from '../../src/lab/run/bench/free-ports.ts';
 import { temporaryDirectory } from '../package/packed.ts';
 import { Child, hangMs, repositoryFile } from '../process.ts';
 import { Authority } from '../store/client/certificates.ts';

@@ -1,6 +1,6 @@
 /** Describes the processes in a history for `raftwright check`. */
 
-import type { Clients } from '../checker/index.ts';
+import type { Clients } from '../check/checker/index.ts';
 
 /** Which processes had their events left out, and how clients are numbered where the history has names. */
 export function aboutClients({ others, names }: Clients): readonly string[] {

@@ -6,7 +6,7 @@ import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import type { FlagValues } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
 import { shellWord } from '../../common/shell-word.ts';
-import { canonicalEdn, EdnError, readEdn } from '../checker/edn.ts';
+import { canonicalEdn, EdnError, readEdn } from '../check/checker/edn.ts';
 import {
   type CheckResult,
   Clients,
@@ -17,8 +17,8 @@ import {
   readHistory,
   showValue,
   type Value,
-} from '../checker/index.ts';
-import { nothingEndedOk } from '../testbed/judge-run.ts';
+} from '../check/checker/index.ts';
+import { nothingEndedOk } from '../run/bench/judge-run.ts';
 import { aboutClients } from './about-clients.ts';
 
 export const registerFlagDefinitions = {

@@ -3,10 +3,10 @@
 import { UsageError } from '../../cli/exit-status.ts';
 import { integerFlag, parseFlags } from '../../cli/flags.ts';
 import { shellWord } from '../../common/shell-word.ts';
-import { wholeCluster } from '../course/cluster/stage.ts';
-import { ownCommand } from '../course/files.ts';
-import type { Stage } from '../course/stage.ts';
-import { stages } from '../course/stages.ts';
+import { wholeCluster } from '../teach/course/cluster/stage.ts';
+import { ownCommand } from '../teach/course/files.ts';
+import type { Stage } from '../teach/course/stage.ts';
+import { stages } from '../teach/course/stages.ts';
 import { parseSeeds } from './seed-flags.ts';
 
 export interface CheckFlags {

@@ -10,17 +10,17 @@ import { escapeControls } from '../../common/escape-controls.ts';
 import { isWindows } from '../../common/is-windows.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { realClock } from '../../replica/clock.ts';
-import { ChildProgram } from '../course/child-program.ts';
-import { rules as clusterRules } from '../course/cluster/rules.ts';
-import { failureDiagram } from '../course/failure-diagram.ts';
-import { failureText, wrap } from '../course/failure-text.ts';
-import { ownCommand, pagePath } from '../course/files.ts';
-import { type Launch, launchOf } from '../course/launch.ts';
-import { realTimeMistake } from '../course/real-time.ts';
-import type { Failure, Rule, Stage } from '../course/stage.ts';
-import { failureOfPreVotes, preVote } from '../course/stages/14-pre-vote.ts';
-import { stages } from '../course/stages.ts';
-import { LaunchFault } from '../course/tools.ts';
+import { ChildProgram } from '../teach/course/child-program.ts';
+import { rules as clusterRules } from '../teach/course/cluster/rules.ts';
+import { failureDiagram } from '../teach/course/failure-diagram.ts';
+import { failureText, wrap } from '../teach/course/failure-text.ts';
+import { ownCommand, pagePath } from '../teach/course/files.ts';
+import { type Launch, launchOf } from '../teach/course/launch.ts';
+import { realTimeMistake } from '../teach/course/real-time.ts';
+import type { Failure, Rule, Stage } from '../teach/course/stage.ts';
+import { failureOfPreVotes, preVote } from '../teach/course/stages/14-pre-vote.ts';
+import { stages } from '../teach/course/stages.ts';
+import { LaunchFault } from '../teach/course/tools.ts';
 import { type CheckFlags, readCheckFlags } from './course-check-flags.ts';
 
 /** The stages that introduce timers. */

@@ -1,7 +1,7 @@
 /** `raftwright course`: write Raft yourself, with a grader that explains. */
 
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
-import { pagePath } from '../course/files.ts';
+import { pagePath } from '../teach/course/files.ts';
 import { checkCourse } from './course-check.ts';
 import { startCourse } from './course-start.ts';
 

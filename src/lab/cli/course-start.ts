@@ -7,9 +7,9 @@ import { parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { shellWord } from '../../common/shell-word.ts';
-import { ownCommand, pagePath } from '../course/files.ts';
-import { preparationOf } from '../course/launch.ts';
-import { copySkeleton, type Skeleton, skeletons } from '../course/skeletons.ts';
+import { ownCommand, pagePath } from '../teach/course/files.ts';
+import { preparationOf } from '../teach/course/launch.ts';
+import { copySkeleton, type Skeleton, skeletons } from '../teach/course/skeletons.ts';
 
 export function startCourse(args: readonly string[]): number {
   const { values, positionals } = parseFlags({

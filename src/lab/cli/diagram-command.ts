@@ -11,7 +11,7 @@ import {
   tracesAt,
   withoutPlaces,
 } from '../../observe/trace/index.ts';
-import { renderDiagram } from '../pages/diagram.ts';
+import { renderDiagram } from '../show/pages/diagram.ts';
 
 export const diagramHelp = `Usage: raftwright diagram FILE... [--output FILE] [--title TEXT]
 

@@ -2,7 +2,7 @@
 
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { integerFlag, parseFlags } from '../../cli/flags.ts';
-import { type Exploration, explore, type Figures, worlds } from '../exploration/index.ts';
+import { type Exploration, explore, type Figures, worlds } from '../simulate/exploration/index.ts';
 
 export const exploreHelp = `Usage: raftwright explore [WORLD...] [flags]
 

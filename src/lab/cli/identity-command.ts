@@ -3,7 +3,7 @@
 import { exitStatus } from '../../cli/exit-status.ts';
 import { integerFlag, parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
-import { type IdentityResult, simulateIdentity } from '../identity/run.ts';
+import { type IdentityResult, simulateIdentity } from '../simulate/identity/run.ts';
 import { parseSeeds } from './seed-flags.ts';
 
 const help = `Usage: raftwright simulate --identity [--seed N | --seeds FROM..TO] [flags]

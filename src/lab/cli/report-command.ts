@@ -7,16 +7,16 @@ import { parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
 import { samplesFolder } from '../../observe/samples/sample.ts';
 import { makeDirectories } from '../../storage/make-directories.ts';
-import { plural } from '../pages/report/words.ts';
-import { isBenchRun, readBenchRun } from '../recorded/bench-run.ts';
-import { RunFiles } from '../recorded/files.ts';
-import { type FoundRun, findRun } from '../recorded/find-run.ts';
-import { readMaelstromRun } from '../recorded/maelstrom-run.ts';
-import { RunFault } from '../recorded/run-fault.ts';
-import { samplesAsOpenMetrics } from '../recorded/samples-openmetrics.ts';
-import type { RunRecord } from '../run-pages/run-record.ts';
-import { writeRunPages } from '../run-pages/write-run-pages.ts';
-import { storeCallsName } from '../store/report.ts';
+import { isBenchRun, readBenchRun } from '../run/recorded/bench-run.ts';
+import { RunFiles } from '../run/recorded/files.ts';
+import { type FoundRun, findRun } from '../run/recorded/find-run.ts';
+import { readMaelstromRun } from '../run/recorded/maelstrom-run.ts';
+import { RunFault } from '../run/recorded/run-fault.ts';
+import { samplesAsOpenMetrics } from '../run/recorded/samples-openmetrics.ts';
+import { storeCallsName } from '../run/store/report.ts';
+import { plural } from '../show/pages/report/words.ts';
+import type { RunRecord } from '../show/runs/run-record.ts';
+import { writeRunPages } from '../show/runs/write-run-pages.ts';
 
 export const reportHelp = `Usage: raftwright report DIR [--output DIR] [--openmetrics FILE]
 

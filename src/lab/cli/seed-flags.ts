@@ -3,7 +3,7 @@
 import { randomInt } from 'node:crypto';
 import { UsageError } from '../../cli/exit-status.ts';
 import { integerFlag } from '../../cli/flags.ts';
-import { maxSeed } from '../simulation/simulate.ts';
+import { maxSeed } from '../simulate/raft/simulate.ts';
 
 export function parseSeeds(
   seed: string | undefined,

@@ -4,11 +4,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TraceWriter } from '../../observe/trace/index.ts';
 import { makeDirectories } from '../../storage/make-directories.ts';
-import { renderSoak, type SoakFailure } from '../pages/soak/soak.ts';
-import { SimulationListener } from '../run-pages/simulation-pages.ts';
-import { writeRunPages } from '../run-pages/write-run-pages.ts';
-import { drawPlan } from '../simulation/plan.ts';
-import { runSeed, type SeedResult, type SeedTask } from '../simulation/run-seed.ts';
+import { renderSoak, type SoakFailure } from '../show/pages/soak/soak.ts';
+import { writeRunPages } from '../show/runs/write-run-pages.ts';
+import { drawPlan } from '../simulate/raft/plan.ts';
+import { runSeed, type SeedResult, type SeedTask } from '../simulate/raft/run-seed.ts';
+import { SimulationListener } from '../simulate/raft/simulation-pages.ts';
 import type { SimulationSummary } from './simulation-summary.ts';
 
 /** The most failed seeds that get pages. Each must run again for its pages. */

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { exitStatus } from '../../cli/exit-status.ts';
 import { realClock } from '../../replica/index.ts';
 import { makeDirectories } from '../../storage/make-directories.ts';
-import { plural } from '../pages/report/words.ts';
-import type { SoakInput } from '../pages/soak/soak.ts';
-import { drawPlan, type PlanChanges } from '../simulation/plan.ts';
-import { describePlan } from '../simulation/plan-changes.ts';
-import type { SeedResult } from '../simulation/run-seed.ts';
-import { TraceHash } from '../simulation/trace-hash.ts';
+import { plural } from '../show/pages/report/words.ts';
+import type { SoakInput } from '../show/pages/soak/soak.ts';
+import { drawPlan, type PlanChanges } from '../simulate/raft/plan.ts';
+import { describePlan } from '../simulate/raft/plan-changes.ts';
+import type { SeedResult } from '../simulate/raft/run-seed.ts';
+import { TraceHash } from '../simulate/raft/trace-hash.ts';
 
 export interface SummaryOptions {
   readonly from: number;

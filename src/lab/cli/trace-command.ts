@@ -28,9 +28,9 @@ import {
   tracesAt,
   withoutPlaces,
 } from '../../observe/trace/index.ts';
-import { lawlessFact } from '../scenario/recorder.ts';
-import { checkTrace, type TraceJudgement } from '../testbed/trace-check.ts';
-import { TraceTeller } from '../testbed/trace-words.ts';
+import { checkTrace, type TraceJudgement } from '../check/invariants/trace-check.ts';
+import { lawlessFact } from '../simulate/scenario/recorder.ts';
+import { TraceTeller } from '../simulate/shrinking/trace-words.ts';
 import { explainNode } from './trace-explanation.ts';
 
 export const traceHelp = `Usage: raftwright trace COMMAND FILE... [flags]

@@ -3,10 +3,10 @@
 import { UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, type FlagValues, integerFlag, numberFlag } from '../../cli/flags.ts';
 import { type Json, stringifyJson } from '../../machine/json.ts';
-import type { Availability, BenchOptions } from '../testbed/bench-options.ts';
-import { type BenchWorkload, defaultWorkloadOptions } from '../workloads/bench-workload.ts';
-import { findWorkload, workloads } from '../workloads/index.ts';
-import { topologyNames } from '../workloads/topology.ts';
+import { type BenchWorkload, defaultWorkloadOptions } from '../check/workloads/bench-workload.ts';
+import { findWorkload, workloads } from '../check/workloads/index.ts';
+import { topologyNames } from '../check/workloads/topology.ts';
+import type { Availability, BenchOptions } from '../run/bench/bench-options.ts';
 
 export const workloadFlagDefinitions = {
   workload: { type: 'string', short: 'w', default: 'lin-kv' },

@@ -1,7 +1,7 @@
 /**
  * The thresholds of a member, with their defaults. Members may have different ones, unless the comment says otherwise:
  * they decide how work is done and what is refused, but not the replicated state. The simulator draws them from its seed,
- * so that a few hundred keys reach what otherwise takes millions: see lab/store-simulation/thresholds.ts.
+ * so that a few hundred keys reach what otherwise takes millions: see lab/simulate/store/thresholds.ts.
  */
 
 import type { Mode } from './modes.ts';

@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 import { ClusterSamples, samplesType } from '../../../src/cli/watching/cluster-samples.ts';
 import { RecentLines } from '../../../src/cli/watching/recent-lines.ts';
-import { freePort } from '../../../src/lab/testbed/free-ports.ts';
+import { freePort } from '../../../src/lab/run/bench/free-ports.ts';
 import type { ClusterHead, Reach } from '../../../src/observe/pages/cluster/answer.ts';
 import { parseSample } from '../../../src/observe/samples/parse-sample.ts';
 import { recordedDirectory, recordedSamples } from '../../observe/samples/recorded.ts';

@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { workloads } from '../../../src/lab/check/workloads/index.ts';
 import { checkCommand } from '../../../src/lab/cli/check-command.ts';
-import { workloads } from '../../../src/lab/workloads/index.ts';
 import { runHere } from '../../cli/run-here.ts';
 import { repositoryFile } from '../../process.ts';
 

@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { launchOf } from '../../../src/lab/course/launch.ts';
+import { launchOf } from '../../../src/lab/teach/course/launch.ts';
 import { temporaryDirectory } from '../../package/packed.ts';
 import { Child, hangMs, repositoryFile, run } from '../../process.ts';
 import { deepTest, deepUnless } from '../../tiers.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { diagramCommand } from '../../../src/lab/cli/diagram-command.ts';
 import { scenarioCommand } from '../../../src/lab/cli/scenario-command.ts';
-import { Model } from '../../../src/lab/pages/browser/diagram/model.ts';
+import { Model } from '../../../src/lab/show/pages/browser/diagram/model.ts';
 import { runHere } from '../../cli/run-here.ts';
 import { directory, fileOf, simulatedTrace } from '../../observe/trace/simulated.ts';
 import { repositoryFile, run } from '../../process.ts';

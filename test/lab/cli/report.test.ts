@@ -16,14 +16,14 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { readMaelstromOutcome } from '../../../src/lab/cli/maelstrom-presets/maelstrom-results.ts';
 import { reportCommand } from '../../../src/lab/cli/report-command.ts';
-import { RunFiles } from '../../../src/lab/recorded/files.ts';
+import { RunFiles } from '../../../src/lab/run/recorded/files.ts';
 import { ranHere } from '../../cli/run-here.ts';
 import { repositoryFile } from '../../process.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'raftwright-report-command-'));
 after(() => rmSync(scratch, { recursive: true }));
 
-const maelstrom = repositoryFile('test/lab/recorded/maelstrom');
+const maelstrom = repositoryFile('test/lab/run/recorded/maelstrom');
 let copies = 0;
 
 /** A copy of a run of Maelstrom, changed. */

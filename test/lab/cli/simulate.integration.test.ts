@@ -12,7 +12,7 @@ import { UsageError } from '../../../src/cli/exit-status.ts';
 import { simulateCommand } from '../../../src/lab/cli/simulate-command.ts';
 import { writeSoakPages } from '../../../src/lab/cli/simulation-pages.ts';
 import { SimulationSummary } from '../../../src/lab/cli/simulation-summary.ts';
-import { allNets } from '../../../src/lab/simulation/violation.ts';
+import { allNets } from '../../../src/lab/simulate/raft/violation.ts';
 import { repositoryFile } from '../../process.ts';
 import { deepTest } from '../../tiers.ts';
 

@@ -1,6 +1,6 @@
 /** Runs in a build: executes the named scenarios, or all, and prints the failed ones as JSON. */
 
-import { runScenario } from '../../../src/lab/scenario/run.ts';
+import { runScenario } from '../../../src/lab/simulate/scenario/run.ts';
 import { readScenario, scenarioPaths } from '../../scenarios/collection.ts';
 
 export interface ScenarioFailure {

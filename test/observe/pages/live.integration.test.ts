@@ -13,7 +13,7 @@ import type { LiveStatus } from '../../../src/observe/pages/live-status.ts';
 import { Chromium, type Page, withoutChromium } from '../../browser/chromium.ts';
 import { LiveCluster } from '../../maelstrom/live-cluster.ts';
 import { deepTest } from '../../tiers.ts';
-import '../../lab/testbed/patient-client.ts';
+import '../../lab/run/bench/patient-client.ts';
 import { hangMs, patience } from '../../process.ts';
 
 const skip = withoutChromium;

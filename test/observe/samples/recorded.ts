@@ -4,13 +4,13 @@
  */
 
 import assert from 'node:assert/strict';
-import { RunFiles } from '../../../src/lab/recorded/files.ts';
-import { readMaelstromRun } from '../../../src/lab/recorded/maelstrom-run.ts';
-import type { RunRecord } from '../../../src/lab/run-pages/run-record.ts';
+import { RunFiles } from '../../../src/lab/run/recorded/files.ts';
+import { readMaelstromRun } from '../../../src/lab/run/recorded/maelstrom-run.ts';
+import type { RunRecord } from '../../../src/lab/show/runs/run-record.ts';
 import type { NodeSample, SamplesByNode } from '../../../src/observe/samples/sample.ts';
 import { repositoryFile } from '../../process.ts';
 
-export const recordedDirectory: string = repositoryFile('test/lab/recorded/maelstrom-samples');
+export const recordedDirectory: string = repositoryFile('test/lab/run/recorded/maelstrom-samples');
 export const recordedRun: RunRecord = readMaelstromRun(new RunFiles(recordedDirectory));
 export const recordedSamples: SamplesByNode = recordedRun.samples?.byNode ?? assert.fail();
 export const recordedZeroMs: number = recordedRun.samples?.zeroMs ?? assert.fail();

@@ -6,9 +6,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { BenchTrace } from '../../../src/lab/testbed/bench-trace.ts';
-import type { FaultEvent } from '../../../src/lab/testbed/nemesis.ts';
-import { RunDirectory } from '../../../src/lab/testbed/run-directory.ts';
+import type { FaultEvent } from '../../../src/lab/ground/faults/nemesis.ts';
+import { BenchTrace } from '../../../src/lab/run/bench/bench-trace.ts';
+import { RunDirectory } from '../../../src/lab/run/bench/run-directory.ts';
 import {
   eventKinds,
   innerSchema,

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parseNodeFlags } from '../../../src/cli/node-flags.ts';
 import { traceFile } from '../../../src/cli/node-trace.ts';
-import { checkTrace } from '../../../src/lab/testbed/trace-check.ts';
+import { checkTrace } from '../../../src/lab/check/invariants/trace-check.ts';
 import {
   mergeTraces,
   readPlacedTrace,
@@ -24,7 +24,7 @@ import {
   type Shows,
   sound,
   store,
-} from '../../lab/testbed/benching.ts';
+} from '../../lab/run/bench/benching.ts';
 import { Child, type Ended, patience, run } from '../../process.ts';
 import { deepTest } from '../../tiers.ts';
 

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { drawPlan } from '../../../src/lab/simulation/plan.ts';
-import { runPlan, simulate } from '../../../src/lab/simulation/simulate.ts';
-import { simulationHeader } from '../../../src/lab/simulation/trace.ts';
-import { checkTrace, type TraceJudgement } from '../../../src/lab/testbed/trace-check.ts';
+import { checkTrace, type TraceJudgement } from '../../../src/lab/check/invariants/trace-check.ts';
+import { drawPlan } from '../../../src/lab/simulate/raft/plan.ts';
+import { runPlan, simulate } from '../../../src/lab/simulate/raft/simulate.ts';
+import { simulationHeader } from '../../../src/lab/simulate/raft/trace.ts';
 import { roundMs } from '../../../src/observe/trace/encode.ts';
 import {
   CoreReplay,

@@ -4,10 +4,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
-import { drawPlan, type PlanChanges } from '../../../src/lab/simulation/plan.ts';
-import { runPlan } from '../../../src/lab/simulation/simulate.ts';
-import type { SimulationResult } from '../../../src/lab/simulation/simulation.ts';
-import { simulationHeader } from '../../../src/lab/simulation/trace.ts';
+import { drawPlan, type PlanChanges } from '../../../src/lab/simulate/raft/plan.ts';
+import { runPlan } from '../../../src/lab/simulate/raft/simulate.ts';
+import type { SimulationResult } from '../../../src/lab/simulate/raft/simulation.ts';
+import { simulationHeader } from '../../../src/lab/simulate/raft/trace.ts';
 import { encodeEvent, encodeHeader } from '../../../src/observe/trace/index.ts';
 
 export const directory: string = mkdtempSync(join(tmpdir(), 'raftwright-trace-'));

@@ -1,7 +1,7 @@
 /** Checks whether the source defines a name. */
 
 import { existsSync, readFileSync } from 'node:fs';
-import type { CodeReference } from '../../../src/lab/scenario/script.ts';
+import type { CodeReference } from '../../../src/lab/simulate/scenario/script.ts';
 import { repositoryFile } from '../../process.ts';
 
 /** Whether the file has a function, constant, type or method of this name. */

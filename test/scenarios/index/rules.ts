@@ -5,7 +5,7 @@
  */
 
 import { readFileSync } from 'node:fs';
-import type { CodeReference, Scenario } from '../../../src/lab/scenario/script.ts';
+import type { CodeReference, Scenario } from '../../../src/lab/simulate/scenario/script.ts';
 import { repositoryFile } from '../../process.ts';
 import { scenarioPaths } from '../collection.ts';
 

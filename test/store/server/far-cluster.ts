@@ -1,14 +1,14 @@
 /** Members on virtual time, with slow links between them. Clients are next to their member. */
 
 import assert from 'node:assert/strict';
-import { Hosts } from '../../../src/lab/simulation/hosts.ts';
-import { type Link, perfectLink } from '../../../src/lab/simulation/wire.ts';
-import { Connection } from '../../../src/lab/store-simulation/connection.ts';
-import { Dice } from '../../../src/lab/store-simulation/dice.ts';
-import { Machine, peerUrlOf } from '../../../src/lab/store-simulation/machine.ts';
-import type { DrawnThresholds } from '../../../src/lab/store-simulation/thresholds.ts';
-import { Troubles } from '../../../src/lab/store-simulation/troubles.ts';
-import { World } from '../../../src/lab/store-simulation/world.ts';
+import { Hosts } from '../../../src/lab/ground/network/hosts.ts';
+import { type Link, perfectLink } from '../../../src/lab/ground/network/wire.ts';
+import { Connection } from '../../../src/lab/simulate/store/connection.ts';
+import { Dice } from '../../../src/lab/simulate/store/dice.ts';
+import { Machine, peerUrlOf } from '../../../src/lab/simulate/store/machine.ts';
+import type { DrawnThresholds } from '../../../src/lab/simulate/store/thresholds.ts';
+import { Troubles } from '../../../src/lab/simulate/store/troubles.ts';
+import { World } from '../../../src/lab/simulate/store/world.ts';
 import type { MessageType } from '../../../src/rpc/protobuf/message-type.ts';
 import type { Member } from '../../../src/store/server/member/member.ts';
 

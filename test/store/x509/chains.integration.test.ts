@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { connect, createServer, type SecureVersion, type TlsOptions } from 'node:tls';
-import { freePorts } from '../../../src/lab/testbed/free-ports.ts';
+import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
 import { readTls } from '../../../src/store/client/tls-options.ts';
 import { connectSecurely } from '../../../src/store/client/trusting.ts';
 import { SecureServer } from '../../../src/store/server/net/secure-server.ts';

@@ -1,6 +1,6 @@
 /** Draws the files of both sides of a handshake: chains, host names, and PEM as people edit it. */
 
-import type { Dice } from '../../../src/lab/store-simulation/dice.ts';
+import type { Dice } from '../../../src/lab/simulate/store/dice.ts';
 import {
   address,
   authority,

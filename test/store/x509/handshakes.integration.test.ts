@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
 import { inspect } from 'node:util';
-import { Dice } from '../../../src/lab/store-simulation/dice.ts';
+import { Dice } from '../../../src/lab/simulate/store/dice.ts';
 import { readTls } from '../../../src/store/client/tls-options.ts';
 import { connectSecurely } from '../../../src/store/client/trusting.ts';
 import { SecureServer } from '../../../src/store/server/net/secure-server.ts';

@@ -1,7 +1,7 @@
 /** Reads `results.json` of the bench for the table. Missing fields are left out. */
 
-import type { RunFiles } from '../../recorded/files.ts';
-import { RunFault } from '../../recorded/run-fault.ts';
+import type { RunFiles } from '../../run/recorded/files.ts';
+import { RunFault } from '../../run/recorded/run-fault.ts';
 import { countByName, noResults, type Results, type Verdict } from './outcome.ts';
 
 interface Fields {

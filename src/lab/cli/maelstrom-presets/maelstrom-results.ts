@@ -1,12 +1,12 @@
 /** Reads the results of a run of Maelstrom: `results.edn`, `history.edn` and `jepsen.log`. */
 
-import { canonicalEdn, type Edn, EdnError, readEdn } from '../../checker/edn.ts';
-import { checkHistory, MalformedHistory, readJepsenHistory } from '../../checker/index.ts';
-import { at, isKeyword, numberIn, textIn } from '../../recorded/edn-values.ts';
-import type { RunFiles } from '../../recorded/files.ts';
-import { RunFault } from '../../recorded/run-fault.ts';
-import { workloadIn } from '../../recorded/workload-in.ts';
-import { linKv } from '../../workloads/lin-kv.ts';
+import { canonicalEdn, type Edn, EdnError, readEdn } from '../../check/checker/edn.ts';
+import { checkHistory, MalformedHistory, readJepsenHistory } from '../../check/checker/index.ts';
+import { linKv } from '../../check/workloads/lin-kv.ts';
+import { at, isKeyword, numberIn, textIn } from '../../run/recorded/edn-values.ts';
+import type { RunFiles } from '../../run/recorded/files.ts';
+import { RunFault } from '../../run/recorded/run-fault.ts';
+import { workloadIn } from '../../run/recorded/workload-in.ts';
 import { brief } from './brief.ts';
 import { faultOfNode, findingsIn, type LogFindings } from './log-warnings.ts';
 import { countByName, noResults, type Results, type Verdict } from './outcome.ts';

@@ -2,7 +2,7 @@
 
 import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { RunFiles } from '../../recorded/files.ts';
+import { RunFiles } from '../../run/recorded/files.ts';
 import { readBenchOutcome } from './bench-outcome.ts';
 import { type ChildResult, type Interrupt, runChild } from './child-run.ts';
 import { commandOf, flagsOf } from './command.ts';

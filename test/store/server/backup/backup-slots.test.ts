@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { asNodeId, membershipOf, Replica, realClock } from '../../../../src/replica/index.ts';
 import type { StreamCall } from '../../../../src/rpc/grpc/server.ts';
 import { MemoryStore } from '../../../../src/storage/index.ts';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { freePorts } from '../../../../src/lab/testbed/free-ports.ts';
+import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { type RunningMember, serve } from '../../../../src/store/server/serve.ts';
 import type { Network } from '../../../../src/transport/index.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Machine, peerUrlOf } from '../../../../src/lab/store-simulation/machine.ts';
+import { type Machine, peerUrlOf } from '../../../../src/lab/simulate/store/machine.ts';
 import { putRequest, putResponse } from '../../../../src/store/api/kv.ts';
 import * as api from '../../../../src/store/api/maintenance.ts';
 import { Isolation } from '../../../../src/store/server/member/isolation.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { selfIn } from '../../../../src/store/server/cluster/introduction.ts';
 import { awaitOwnNames } from '../../../../src/store/server/cluster/own-names.ts';
 import { Search } from '../../../../src/store/server/cluster/search.ts';

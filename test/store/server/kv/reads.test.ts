@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
 import type { Steps } from '../../../../src/store/mvcc/steps.ts';

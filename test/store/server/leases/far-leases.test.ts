@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Machine } from '../../../../src/lab/store-simulation/machine.ts';
+import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { lockRequest, lockResponse } from '../../../../src/store/api/concurrency.ts';
 import { putRequest, putResponse } from '../../../../src/store/api/kv.ts';
 import * as api from '../../../../src/store/api/lease.ts';

@@ -1,6 +1,6 @@
 /** Problems on a virtual clock, with the lines that they have logged. */
 
-import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import type { Log } from '../../../../src/store/server/log/logger.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 

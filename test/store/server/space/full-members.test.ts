@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { Dice } from '../../../../src/lab/store-simulation/dice.ts';
-import type { Machine } from '../../../../src/lab/store-simulation/machine.ts';
+import { Dice } from '../../../../src/lab/simulate/store/dice.ts';
+import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { asNodeId } from '../../../../src/raft/index.ts';
 import { campaignRequest } from '../../../../src/store/api/concurrency.ts';
 import {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { KeptHistory } from '../../../../src/store/server/watches/kept-history.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 

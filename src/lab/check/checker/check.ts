@@ -1,0 +1,213 @@
+/** Decides whether a history is linearizable. */
+
+import { checkOptionalsOf, type OptionKinds, shown } from '../../../common/options.ts';
+import type { Contents, History, KeyHistory, Operation, Outcome } from './history.ts';
+import { orderingOf } from './ordering.ts';
+import {
+  initialState,
+  type Register,
+  type RegisterRules,
+  registerOf,
+  type State,
+  type Step,
+} from './register.ts';
+import { type Finding, search } from './search.ts';
+import { type Schedule, scheduleOf } from './segments.ts';
+
+/**
+ * `valid`: linearizable. `invalid`: not linearizable. `unknown`: not decided within the limit; a
+ * higher limit may decide it.
+ */
+export type Verdict = 'valid' | 'invalid' | 'unknown';
+
+/** The strictness of the check, and its limit. */
+export interface CheckOptions extends RegisterRules {
+  /**
+   * Roughly the most configurations to try for one key. Each takes a few microseconds, and a few
+   * hundred bytes while it is stored.
+   */
+  readonly maxConfigurations?: number;
+}
+
+/**
+ * A few seconds. This is enough for almost all histories. An exception is a proof that dozens of
+ * unanswered operations are still too few to explain a history.
+ */
+const defaultMaxConfigurations = 4_000_000;
+
+const optionKinds: OptionKinds<CheckOptions> = {
+  strict: 'boolean',
+  initialValue: 'any',
+  ignoreNullReads: 'boolean',
+  maxConfigurations: 'number',
+};
+
+/** The verdict on a history: `invalid` if any key is, otherwise `unknown` if any key is. */
+export interface CheckResult {
+  /** The worst verdict of all keys. */
+  readonly verdict: Verdict;
+  /** As in the options. */
+  readonly strict: boolean;
+  /** In the order of the history. */
+  readonly keys: readonly KeyResult[];
+  /** The number of operations with each outcome. */
+  readonly operations: Readonly<Record<Outcome, number>>;
+  /** The number of configurations tried. */
+  readonly configurations: number;
+}
+
+interface KeyResultBase {
+  readonly history: KeyHistory;
+  readonly configurations: number;
+}
+
+/** The verdict on one key. Each key is checked alone, because linearizability is local. */
+export type KeyResult =
+  | (KeyResultBase & { readonly verdict: 'valid' })
+  | (KeyResultBase & { readonly verdict: 'invalid'; readonly counterexample: Counterexample })
+  | (KeyResultBase & {
+      readonly verdict: 'unknown';
+      /** The operation whose completion could be neither explained nor refuted. */
+      readonly stoppedAt: Operation;
+    });
+
+/**
+ * Why a key is not linearizable. `operation` is the first to complete such that the history up to
+ * its completion is not linearizable. (In this part of the history, operations that have not
+ * completed yet may have happened, except those that fail later.)
+ */
+export interface Counterexample {
+  /** The operation that cannot be explained. */
+  readonly operation: Operation;
+  /**
+   * A valid order of all operations that completed before it, and of the others that must have
+   * happened.
+   */
+  readonly ordering: readonly Placement[];
+  /** All values that the register can have had when the operation completed, in any order. */
+  readonly possible: readonly Contents[];
+  /** All operations, with any outcome, that overlap with the operation in time. */
+  readonly concurrent: readonly Operation[];
+  /**
+   * Operations that were refused, and so did not happen, but would have produced the value that
+   * the operation saw.
+   */
+  readonly refused: readonly Operation[];
+}
+
+/** An operation in an order. */
+export interface Placement {
+  /** The operation at this place. */
+  readonly operation: Operation;
+  /** The value of the register after it. */
+  readonly leaves: Contents;
+}
+
+/**
+ * Decides whether a history is linearizable, key by key. Deterministic.
+ *
+ * @throws TypeError when it is no history, or an option is wrong
+ */
+export function checkHistory(history: History, options: CheckOptions = {}): CheckResult {
+  if (typeof history?.keys?.map !== 'function') {
+    throw new TypeError(
+      `checkHistory needs { keys }, as readHistory gives it, and not ${shown(history)}`,
+    );
+  }
+  checkOptionalsOf('checkHistory', options, optionKinds);
+  const { strict = false, maxConfigurations = defaultMaxConfigurations } = options;
+  const keys = history.keys.map((it) => checkKey(it, options, maxConfigurations));
+  const operations = { ok: 0, fail: 0, info: 0, open: 0 };
+  for (const key of history.keys) {
+    for (const { outcome } of key.operations) operations[outcome] += 1;
+  }
+  const configurations = keys.reduce((sum, it) => sum + it.configurations, 0);
+  return { verdict: overall(keys), strict, keys, operations, configurations };
+}
+
+function overall(keys: readonly KeyResult[]): Verdict {
+  if (keys.some((it) => it.verdict === 'invalid')) return 'invalid';
+  return keys.some((it) => it.verdict === 'unknown') ? 'unknown' : 'valid';
+}
+
+function checkKey(history: KeyHistory, rules: RegisterRules, maxConfigurations: number): KeyResult {
+  const register = registerOf(history.operations, rules);
+  const schedule = scheduleOf(register.steps);
+  const finding = search(schedule.segments, maxConfigurations);
+  const base = { history, configurations: finding.configurations };
+  switch (finding.kind) {
+    case 'ordered':
+      return { ...base, verdict: 'valid' };
+    case 'exhausted':
+      return { ...base, verdict: 'unknown', stoppedAt: finding.segment.completes.step.operation };
+    case 'contradiction': {
+      const counterexample = counterexampleOf(history, register, schedule, finding);
+      return { ...base, verdict: 'invalid', counterexample };
+    }
+  }
+}
+
+function counterexampleOf(
+  { operations }: KeyHistory,
+  { contents }: Register,
+  { segments, unseen }: Schedule,
+  { segment, before, possible }: Extract<Finding, { kind: 'contradiction' }>,
+): Counterexample {
+  const { step } = segment.completes;
+  const { operation } = step;
+  const contentsOf = (state: State): Contents => contents[state] ?? { kind: 'absent' };
+  let state = initialState;
+  const ordering: Placement[] = [];
+  for (const placed of orderingOf(segments.slice(0, segments.indexOf(segment)), before)) {
+    if (placed.result !== undefined) state = placed.result;
+    ordering.push({ operation: placed.operation, leaves: contentsOf(state) });
+  }
+  const invoked = unseen.filter((it) => it.invoked < segment.rank);
+  const earlier = operations.filter((it) => it.invoked.rank < segment.rank);
+  return {
+    operation,
+    ordering,
+    // Includes unseen steps: the search proved that the needed step is missing even when the
+    // register has one of these values.
+    possible: withUnseen(possible, invoked)
+      .filter((it) => !step.admits(it))
+      .map(contentsOf),
+    concurrent: earlier.filter((it) => it !== operation && endOf(it) > operation.invoked.rank),
+    refused: earlier.filter((it) => wasRefused(it) && bringsAbout(it, operation)),
+  };
+}
+
+/**
+ * The possible values of the register, in order, including the results of pending steps that the
+ * search did not need.
+ */
+function withUnseen(possible: ReadonlySet<State>, unseen: readonly Step[]): readonly State[] {
+  const states = new Set(possible);
+  for (const { kind, result } of unseen) {
+    if (kind === 'write' && result !== undefined) states.add(result);
+  }
+  for (const state of states) {
+    for (const { admits, result } of unseen) {
+      if (result !== undefined && admits(state)) states.add(result);
+    }
+  }
+  return [...states].sort((a, b) => a - b);
+}
+
+/** The rank at which an operation ends. It does not end when its client only gives up. */
+function endOf({ outcome, completed }: Operation): number {
+  const ended = outcome === 'ok' || outcome === 'fail' ? completed?.rank : undefined;
+  return ended ?? Number.POSITIVE_INFINITY;
+}
+
+/** Whether an operation failed for a reason other than the value of the register. */
+function wasRefused({ outcome, observation }: Operation): boolean {
+  return outcome === 'fail' && observation === undefined;
+}
+
+/** Whether an operation, if it happens, produces the value that another one saw. */
+function bringsAbout(it: Operation, other: Operation): boolean {
+  if (it.f === 'read' || other.f === 'write' || other.outcome !== 'ok') return false;
+  const seen = other.f === 'cas' ? other.from : other.value;
+  return (it.f === 'cas' ? it.to : it.value) === seen;
+}

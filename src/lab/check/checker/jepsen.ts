@@ -1,0 +1,143 @@
+/** Reads the histories that Jepsen, Maelstrom and Knossos leave behind: `history.edn`. */
+
+import { observationOf } from '../../ground/workload/observation.ts';
+import { Clients } from './clients.ts';
+import { canonicalEdn, type Edn } from './edn.ts';
+import { type EdnEvent, readEdnEvents } from './edn-events.ts';
+import { fieldNumber, fieldsOf, fieldWord, processIn, showEdn, wordIn } from './event-fields.ts';
+import { type History, MalformedHistory, type Observation, type Value } from './history.ts';
+import { demandOperations, type EventValue, type HistoryEvent, Pairing } from './pairing.ts';
+
+/** An event of a client, before it is known what its value means. */
+interface Op extends Omit<HistoryEvent, 'key' | 'value'> {
+  /** Jepsen has none, but other recorders do. */
+  readonly key: Edn | undefined;
+  readonly value: Edn | undefined;
+}
+
+/**
+ * Reads a history in EDN: one map after the other, or one vector or list of maps, such as
+ *
+ *     {:process 0, :type :invoke, :f :write, :value [3 1], :time 1234, :index 0}
+ *
+ * Maps may be tagged as records. Events of `:nemesis` are skipped. Events may say their `:key`. If
+ * none does, and the value of every event is a pair, and the second half of every cas too, then
+ * values are Jepsen's independent tuples `[key value]`; otherwise the history is of a single register
+ * without a key. Values are compared exactly, as Clojure compares them.
+ *
+ * @throws MalformedHistory on anything else, naming the line.
+ */
+export function readJepsenHistory(text: string): History {
+  return demandOperations(historyOfOps(readEdnEvents(text), new Clients()));
+}
+
+/** @throws MalformedHistory where the events tell no story of registers */
+export function historyOfOps(events: Iterable<EdnEvent>, clients: Clients): History {
+  const ops: Op[] = [];
+  for (const event of events) {
+    const op = opOf(event, clients);
+    if (op !== undefined) ops.push(op);
+  }
+  const named = ops.some(({ key }) => key !== undefined);
+  const keyed =
+    ops.some(({ type, value }) => type === 'invoke' && value !== undefined) &&
+    ops.every(mayBeKeyed);
+  const pairing = new Pairing();
+  for (const op of ops) {
+    if (named && op.type === 'invoke' && op.key === undefined) {
+      throw new MalformedHistory(op.line, 'no :key, which other events have');
+    }
+    const [key, value] = keyed && !named ? tupleOf(op) : [op.key, op.value];
+    pairing.add({
+      ...op,
+      key: key === undefined ? undefined : toValue(key),
+      value: value === undefined ? undefined : eventValueOf(value),
+    });
+  }
+  return pairing.finishAny();
+}
+
+const types = ['invoke', 'ok', 'fail', 'info'] as const;
+const functions = ['read', 'write', 'cas'] as const;
+
+/** Undefined for an event that is not of a client. */
+function opOf(event: EdnEvent, clients: Clients): Op | undefined {
+  const { line } = event;
+  const fields = fieldsOf(event);
+  const type = fieldWord(fields, 'type', types, line);
+  const process = clients.numberOf(processIn(fields, line), type === 'info', line);
+  if (process === undefined) {
+    clients.noteFault(wordIn(fields.get('f')) ?? '');
+    return undefined;
+  }
+  return {
+    line,
+    index: fieldNumber(fields, 'index'),
+    timeNs: fieldNumber(fields, 'time'),
+    process,
+    type,
+    f: fieldWord(fields, 'f', functions, line),
+    key: fields.get('key'),
+    value: fields.get('value'),
+    observation: errorOf(fields.get('error')),
+  };
+}
+
+/**
+ * Whether an event can be of a history with keys. Invocations decide; a completion may have lost
+ * its value.
+ */
+function mayBeKeyed({ type, f, value }: Op): boolean {
+  if (value === undefined || type !== 'invoke') return true;
+  const [, rest] = pairOf(value) ?? [];
+  if (rest === undefined) return false;
+  return f !== 'cas' || pairOf(rest) !== undefined;
+}
+
+/** The key and the value of an event of a history with keys. */
+function tupleOf({ line, type, value }: Op): readonly [Edn | undefined, Edn | undefined] {
+  if (value === undefined) {
+    if (type === 'invoke') throw new MalformedHistory(line, 'no :value, and so no key');
+    return [undefined, undefined];
+  }
+  const pair = pairOf(value);
+  if (pair !== undefined) return pair;
+  if (type === 'fail' || type === 'info') return [undefined, undefined];
+  throw new MalformedHistory(line, `:value is ${showEdn(value)}, not a tuple [key value]`);
+}
+
+function eventValueOf(form: Edn): EventValue {
+  const [from, to] = pairOf(form) ?? [];
+  const isPair = from !== undefined && to !== undefined;
+  return { value: toValue(form), pair: isPair ? [toValue(from), toValue(to)] : undefined };
+}
+
+function toValue(form: Edn): Value {
+  return form.kind === 'nil' ? null : canonicalEdn(form);
+}
+
+/** The halves of a pair, be it a plain vector or a tagged tuple. */
+function pairOf(form: Edn): readonly [Edn, Edn] | undefined {
+  const sequence = form.kind === 'tagged' && form.tag.includes('uple') ? form.form : form;
+  if (sequence.kind !== 'sequence' || sequence.items.length !== 2) return undefined;
+  const [first, second] = sequence.items;
+  return first === undefined || second === undefined ? undefined : [first, second];
+}
+
+/** The code or name of an error may stand alone, lead a list, or be under `:code`. */
+function errorOf(form: Edn | undefined): Observation | undefined {
+  switch (form?.kind) {
+    case 'sequence':
+      return errorOf(form.items[0]);
+    case 'map':
+      return errorOf(form.entries.find(([key]) => wordIn(key) === 'code')?.[1]);
+    case 'integer':
+      return observationOf(Number(form.text));
+    case 'keyword':
+      return observationOf(form.name);
+    case 'string':
+      return observationOf(form.value);
+    default:
+      return undefined;
+  }
+}

@@ -1,0 +1,69 @@
+/** Checks each transition of each node against the specification, until the first violation. */
+
+import type { Settings } from '../../../raft/index.ts';
+import {
+  type EffectView,
+  type InputView,
+  type NodeView,
+  Specification,
+  SpecificationViolation,
+} from '../specification/specification.ts';
+import type { OnBroken } from './cluster-invariants.ts';
+
+export class SecondOpinion {
+  /** Null after a violation, because later results have no meaning. */
+  #specification: Specification | null;
+  readonly #onBroken: OnBroken;
+  /** The nodes that have started. A node that crashes during its start is not among them. */
+  readonly #running = new Set<string>();
+
+  /** @param voters the first voters; empty means all nodes */
+  constructor(
+    nodes: readonly string[],
+    { leaseReads, electionTimeoutTicks }: Pick<Settings, 'leaseReads'> & Partial<Settings>,
+    onBroken: OnBroken,
+    voters: readonly string[] = nodes,
+    learners: readonly string[] = [],
+  ) {
+    // Leases are used only when the clocks are exact enough.
+    const doClocksAgree = leaseReads;
+    const leaseTicks = electionTimeoutTicks?.min ?? Number.MAX_SAFE_INTEGER;
+    this.#specification = new Specification({ nodes, voters, learners, doClocksAgree, leaseTicks });
+    this.#onBroken = onBroken;
+  }
+
+  started(node: string, view: NodeView): void {
+    this.#running.add(node);
+    try {
+      this.#specification?.started(node, view);
+    } catch (error) {
+      this.#report(error);
+    }
+  }
+
+  stepped(node: string, input: InputView, view: NodeView): void {
+    try {
+      this.#specification?.stepped(node, input, view);
+    } catch (error) {
+      this.#report(error);
+    }
+  }
+
+  drained(node: string, effects: readonly EffectView[], view: NodeView): void {
+    try {
+      this.#specification?.drained(node, effects, view);
+    } catch (error) {
+      this.#report(error);
+    }
+  }
+
+  crashed(node: string): void {
+    if (this.#running.delete(node)) this.#specification?.crashed(node);
+  }
+
+  #report(error: unknown): void {
+    if (!(error instanceof SpecificationViolation)) throw error;
+    this.#specification = null;
+    this.#onBroken(error.rule, error.node, error.message);
+  }
+}

@@ -1,0 +1,124 @@
+/**
+ * Transactions with everything that the API has: comparisons of any kind, reads of what was just written,
+ * deletions of ranges, and transactions within. Some write enough keys to fill several blocks and
+ * pages of a store.
+ */
+
+import { nextInteger, type Random } from '../../../raft/index.ts';
+import {
+  type Compare,
+  compare,
+  deleteRangeRequest,
+  putRequest,
+  type RequestOp,
+  requestOp,
+  type TxnRequest,
+  txnRequest,
+} from '../../../store/api/kv.ts';
+import { defaultThresholds } from '../../../store/tuning/thresholds.ts';
+import { drawRange, type Known } from './ranges.ts';
+
+const keyCount = 256;
+/** How many of the keys most transactions use. */
+const usedKeys = 12;
+/** The most puts of a large transaction, and the size of its largest value. */
+const largest = { puts: 100, valueBytes: 300 };
+
+/** The keys that only these transactions write. */
+export const drawnKey = (prefix: string, at: number): string =>
+  `${prefix}many/${String(at).padStart(3, '0')}`;
+
+export const anyDrawnKey = (random: Random, prefix: string): string =>
+  drawnKey(prefix, nextInteger(random, 0, keyCount));
+
+/** Whether a transaction only reads, and says that what it reads may be old. */
+export const mayBeOld = ({ success, failure }: TxnRequest): boolean =>
+  [...success, ...failure].every(({ requestRange }) => requestRange?.serializable === true);
+
+/**
+ * If it writes, then at least one value that begins with `id`.
+ *
+ * @param id the number of the call
+ */
+export function drawTransaction(
+  random: Random,
+  id: number,
+  prefix: string,
+  known: Known,
+): TxnRequest {
+  const draw = (count: number): number => nextInteger(random, 0, count);
+  const isLarge = draw(12) === 0;
+  const from = isLarge || draw(4) > 0 ? 0 : draw(keyCount - usedKeys);
+  const to = isLarge ? keyCount : from + usedKeys;
+  // A key may be written only once, so one part of them is put, and the other one is deleted.
+  const border = from + 4 + draw(to - from - 7);
+  const isFirstPut = draw(2) === 0;
+  const [putFrom, putTo] = isFirstPut ? [from, border] : [border, to];
+  const [goneFrom, goneTo] = isFirstPut ? [border, to] : [from, border];
+  const left = Array.from({ length: putTo - putFrom }, (_, at) => putFrom + at);
+  const key = (): string => drawnKey(prefix, from + draw(to - from));
+  let values = 0;
+
+  const put = (ignoreValue = false): RequestOp => {
+    const [at = 0] = left.splice(draw(left.length), 1);
+    const isApart = !isLarge && draw(8) === 0;
+    const padding = '.'.repeat(
+      isApart ? defaultThresholds.apartBytes : isLarge ? draw(largest.valueBytes) : 0,
+    );
+    const value = ignoreValue ? '' : `${id}.${values++}${padding}`;
+    const request = { key: drawnKey(prefix, at), value, ignoreValue, prevKv: draw(2) === 0 };
+    return requestOp.create({ requestPut: putRequest.create(request) });
+  };
+  const deletion = (): RequestOp => {
+    const first = goneFrom + draw(goneTo - goneFrom);
+    const end = first + draw(goneTo - first + 1);
+    const rangeEnd = end === first ? '' : drawnKey(prefix, end);
+    const request = { key: drawnKey(prefix, first), rangeEnd, prevKv: draw(2) === 0 };
+    return requestOp.create({ requestDeleteRange: deleteRangeRequest.create(request) });
+  };
+  const comparison = (): Compare => {
+    const [target, revision] = [draw(4), known.newest - draw(30)];
+    const wanted = [
+      { version: draw(4) },
+      { createRevision: revision },
+      { modRevision: revision },
+      { value: `${id - draw(60)}.0` },
+    ][target];
+    const [first = '', last = ''] = [key(), key()].sort();
+    const rangeEnd = draw(3) > 0 || first === last ? '' : last;
+    return compare.create({ key: first, rangeEnd, target, result: draw(4), ...wanted });
+  };
+  const operation = (isWriting: boolean, depth: number): RequestOp => {
+    const kind = draw(8);
+    // Some puts are kept for those that each branch must have.
+    if (isWriting && kind < 3 && left.length > 2) return put(draw(10) === 0);
+    if (isWriting && kind < 5) return deletion();
+    if (kind < 7 || depth === 2) {
+      const requestRange = drawRange(random, [key(), key()], known);
+      return requestOp.create({ requestRange: { ...requestRange, revision: 0 } });
+    }
+    return requestOp.create({ requestTxn: transaction(isWriting, depth + 1) });
+  };
+  const operations = (isWriting: boolean, depth: number): RequestOp[] =>
+    Array.from({ length: draw(4) }, () => operation(isWriting, depth));
+  const transaction = (isWriting: boolean, depth: number): TxnRequest =>
+    txnRequest.create({
+      compare: Array.from({ length: draw(3) }, comparison),
+      success: operations(isWriting, depth),
+      failure: operations(isWriting, depth),
+    });
+  /** Its value tells which call has made a revision. */
+  const withPut = (some: readonly RequestOp[]): readonly RequestOp[] => {
+    const at = draw(some.length + 1);
+    return [...some.slice(0, at), put(), ...some.slice(at)];
+  };
+
+  if (isLarge) {
+    const puts = Array.from({ length: Math.min(largest.puts, left.length) }, () => put());
+    return txnRequest.create({ success: [...puts, deletion()] });
+  }
+  const isWriting = draw(4) > 0;
+  const drawn = transaction(isWriting, 0);
+  if (!isWriting) return drawn;
+  return { ...drawn, success: withPut(drawn.success), failure: withPut(drawn.failure) };
+}

@@ -1,0 +1,315 @@
+/**
+ * Judges what clients of a store were answered. The store says itself in which order things happened:
+ * each answer has a revision, and the history of the store says what each revision has changed. So it
+ * is enough to check that both agree, and that the order respects time.
+ */
+
+import type { TxnRequest, TxnResponse } from '../../../store/api/kv.ts';
+import { filterTypes, type WatchCreateRequest } from '../../../store/api/watch.ts';
+import { mayBeOld } from './drawn-transactions.ts';
+import { transact, within } from './model.ts';
+import { showOperations } from './ranges.ts';
+import {
+  firstFrom,
+  type Pair,
+  type StoreEvent,
+  showPair,
+  Timeline,
+  type Write,
+} from './timeline.ts';
+
+export type Answer =
+  | {
+      readonly kind: 'ok';
+      readonly revision: number;
+      /** Whether the condition held, so that the writes were made. */
+      readonly succeeded: boolean;
+      /** What was read, and then what each write has replaced. */
+      readonly values: readonly (string | null)[];
+      /** How many keys were deleted. Default: 0 */
+      readonly deleted?: number;
+      /** To a drawn transaction. */
+      readonly response?: TxnResponse;
+    }
+  /** The call had no effect, and will have none. */
+  | { readonly kind: 'refused' }
+  /** The call may have had its effect, or may still have it. */
+  | { readonly kind: 'unknown' };
+
+/** The value that a key must have; null if there must be no such key. */
+export interface Condition extends Write {
+  /** The revision that has put this value, if that is what is compared. */
+  readonly revision?: number;
+}
+
+/** A transaction: if `condition` holds, it reads, and then writes. Otherwise it only reads. */
+export interface Call {
+  readonly id: number;
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly condition: Condition | null;
+  readonly reads: readonly string[];
+  /** Each that writes puts at least one value. */
+  readonly writes: readonly Write[];
+  readonly answer: Answer;
+  /** A transaction that has none of the above, but what the API has: see drawn-transactions.ts. */
+  readonly drawn?: TxnRequest;
+}
+
+/** What a watch was told from a revision on. */
+export interface Watched {
+  readonly name: string;
+  readonly from: number;
+  /** The store has said that the watch has seen everything up to this revision. */
+  readonly until?: number;
+  readonly seen: readonly StoreEvent[];
+  /** What was to be watched. Default: everything */
+  readonly request?: WatchCreateRequest;
+}
+
+/** The number of the call that has written a value. */
+export const callOf = (value: string): number => Number.parseInt(value, 10);
+
+/** @returns a sentence for each fault, with the calls that show it */
+export function judgeCalls(calls: readonly Call[], events: readonly StoreEvent[]): string[] {
+  const timeline = new Timeline(events);
+  const byId = new Map(calls.map((call) => [call.id, call]));
+  const { effects, faults } = attribute(timeline, byId);
+  for (const call of calls) faults.push(...judgeCall(call, timeline, effects.get(call.id)));
+  faults.push(...judgeTime(calls, effects));
+  return faults;
+}
+
+/** Finds the revision in which each call took effect. */
+function attribute(
+  timeline: Timeline,
+  calls: ReadonlyMap<number, Call>,
+): { readonly effects: ReadonlyMap<number, number>; readonly faults: string[] } {
+  const effects = new Map<number, number>();
+  const faults: string[] = [];
+  for (const [revision, events] of timeline.revisions) {
+    const puts = events.filter(({ value }) => value !== null);
+    // A put may also leave the value of an earlier call.
+    const isNew = ({ key, value }: Write): boolean => timeline.valueAt(key, revision - 1) !== value;
+    const { value } = puts.find(isNew) ?? puts[0] ?? { value: null };
+    const call = value === null ? undefined : calls.get(callOf(value));
+    if (call === undefined) {
+      faults.push(
+        `revision ${revision} has changed ${showWrites(events)}, which no call had asked for`,
+      );
+      continue;
+    }
+    const earlier = effects.get(call.id);
+    if (earlier !== undefined) {
+      faults.push(`${showCall(call)} took effect twice: in revisions ${earlier} and ${revision}`);
+    }
+    effects.set(call.id, revision);
+    const wanted = call.drawn
+      ? transact(call.drawn, timeline, revision).writes
+      : call.writes.filter(
+          ({ key, value }) => value !== null || timeline.valueAt(key, revision - 1) !== null,
+        );
+    if (showWrites(wanted) !== showWrites(events)) {
+      faults.push(`${showCall(call)} has changed ${showWrites(events)} in revision ${revision}`);
+    }
+  }
+  return { effects, faults };
+}
+
+function judgeCall(call: Call, timeline: Timeline, effect: number | undefined): string[] {
+  const { answer, condition, reads, writes } = call;
+  const said = showCall(call);
+  if (answer.kind === 'refused') {
+    return effect === undefined
+      ? []
+      : [`${said} was refused, and took effect in revision ${effect}`];
+  }
+  if (answer.kind === 'unknown') return [];
+  if (call.drawn) return judgeDrawn(call.drawn, said, answer, timeline, effect);
+  const { revision, succeeded, values, deleted = 0 } = answer;
+  const hasWritten = succeeded && writes.length > 0;
+  if (hasWritten && effect !== revision) {
+    const where = effect === undefined ? 'is lost' : `took effect in revision ${effect}`;
+    return [`${said} was acknowledged with revision ${revision}, and ${where}`];
+  }
+  if (!hasWritten && effect !== undefined) {
+    return [
+      `${said} was told that its condition did not hold, and took effect in revision ${effect}`,
+    ];
+  }
+  const seen = hasWritten ? revision - 1 : revision;
+  const told = hasWritten ? [...reads, ...writes.map(({ key }) => key)] : reads;
+  const faults = told.flatMap((key, at) => {
+    const right = timeline.valueAt(key, seen);
+    return values[at] === right
+      ? []
+      : [`${said} read ${key} = ${values[at]} at revision ${seen}, and it was ${right}`];
+  });
+  const gone = writes.filter(({ key, value }) => value === null && timeline.valueAt(key, seen));
+  if (hasWritten && gone.length !== deleted) {
+    faults.push(
+      `${said} was told that it has deleted ${deleted} keys, and there were ${gone.length}`,
+    );
+  }
+  const holds = condition === null || timeline.valueAt(condition.key, seen) === condition.value;
+  if (holds !== succeeded) {
+    faults.push(
+      `${said} was told ${succeeded} of its condition at revision ${seen}, and it was ${holds}`,
+    );
+  }
+  return faults;
+}
+
+/** The whole answer must be what the plain model says. */
+function judgeDrawn(
+  request: TxnRequest,
+  said: string,
+  { revision, response }: Extract<Answer, { kind: 'ok' }>,
+  timeline: Timeline,
+  effect: number | undefined,
+): string[] {
+  // If it has changed nothing, it has seen the revision that it was told.
+  const right = transact(request, timeline, effect ?? revision + 1);
+  if ((effect !== undefined || right.writes.length > 0) && effect !== revision) {
+    const where = effect === undefined ? 'is lost' : `took effect in revision ${effect}`;
+    return [`${said} was acknowledged with revision ${revision}, and ${where}`];
+  }
+  const told = showOperations(response);
+  const answers = showOperations(right.response);
+  const at = answers.findIndex((answer, at) => answer !== told[at]);
+  if (at < 0 && told.length === answers.length) return [];
+  return [`${said} was told ${told[at]} at revision ${revision}, and it was ${answers[at]}`];
+}
+
+/** What began after another call had ended must not come before it. */
+function judgeTime(calls: readonly Call[], effects: ReadonlyMap<number, number>): string[] {
+  const ended = calls
+    .filter(({ answer }) => answer.kind === 'ok')
+    .sort((a, b) => a.endMs - b.endMs);
+  const faults: string[] = [];
+  let next = 0;
+  let last: { readonly call: Call; readonly revision: number } | null = null;
+  for (const call of [...calls].sort((a, b) => a.startMs - b.startMs)) {
+    for (; next < ended.length; next++) {
+      const earlier = ended[next] as Call;
+      if (earlier.endMs >= call.startMs) break;
+      const revision = earlier.answer.kind === 'ok' ? earlier.answer.revision : 0;
+      if (last === null || revision > last.revision) last = { call: earlier, revision };
+    }
+    const effect = effects.get(call.id);
+    const revision = effect ?? (call.answer.kind === 'ok' ? call.answer.revision : null);
+    if (last === null || revision === null) continue;
+    if (effect === undefined && call.drawn && mayBeOld(call.drawn)) continue;
+    const isLate = effect === undefined ? revision < last.revision : revision <= last.revision;
+    if (!isLate) continue;
+    faults.push(
+      `${showCall(call)} is of revision ${revision}, although it began after ` +
+        `${showCall(last.call)} had ended with revision ${last.revision}`,
+    );
+  }
+  return faults;
+}
+
+/** Each revision must have changed something, of which a watch was told. */
+export function judgeRevisions(events: readonly StoreEvent[], last: number): string[] {
+  const known = new Set(events.map(({ revision }) => revision));
+  const all = Array.from({ length: Math.max(0, last - 1) }, (_, at) => at + 2);
+  return all
+    .filter((revision) => !known.has(revision))
+    .map((revision) => `no watch was told of any change in revision ${revision}`);
+}
+
+/** Each watch must have each event once and in order, from where it began, with the value before. */
+export function judgeWatches(watches: readonly Watched[], events: readonly StoreEvent[]): string[] {
+  const timeline = new Timeline(events);
+  return watches.flatMap((watched) => judgeWatch(watched, events, timeline) ?? []);
+}
+
+/** The first fault of one watch, or null. @param timeline of these events */
+export function judgeWatch(
+  { name, from, until, seen, request }: Watched,
+  events: readonly StoreEvent[],
+  timeline: Timeline,
+): string | null {
+  const where = `the watch ${name} from revision ${from}`;
+  const end = until === undefined ? events.length : firstFrom(events, until + 1);
+  const all = events.slice(firstFrom(events, from), end);
+  const wanted = request === undefined ? all : all.filter((event) => isWanted(event, request));
+  const count = until === undefined ? seen.length : wanted.length;
+  for (let at = 0; at < Math.max(count, seen.length); at++) {
+    const [event, right] = [seen[at], wanted[at]];
+    if (event === undefined || right === undefined || showEvent(event) !== showEvent(right)) {
+      const known = until === undefined ? '' : `, and was told that it knows all until ${until}`;
+      return `${where} got ${showEvent(event)} where ${showEvent(right)} comes next${known}`;
+    }
+    const fault = faultOfPairs(event, right, timeline);
+    if (fault !== null) return `${where} ${fault}`;
+  }
+  return null;
+}
+
+/** What is wrong with the pairs that a watch was told with the right event, or null. */
+function faultOfPairs(event: StoreEvent, right: StoreEvent, timeline: Timeline): string | null {
+  const { key, revision, before, previous } = event;
+  // Only the event has a pair that its own transaction has deleted.
+  const pair = event.pair && (timeline.pairAt(key, revision) ?? right.pair);
+  if (event.pair && pair && showPair(event.pair) !== showPair(pair)) {
+    return `got ${showPair(event.pair)}, and it was ${showPair(pair)}`;
+  }
+  // A put that creates its key has no pair before it, even if its transaction has just deleted one.
+  const earlier = event.pair?.version === 1 ? null : timeline.pairAt(key, revision - 1);
+  const [told, was] =
+    previous === undefined
+      ? [before, earlier?.value ?? null]
+      : [previous && showPair(previous), earlier && showPair(earlier)];
+  if (told === undefined || told === was) return null;
+  return `was told that ${key} was ${told} before revision ${revision}, and it was ${was}`;
+}
+
+function isWanted(event: Write, request: WatchCreateRequest): boolean {
+  const filter = event.value === null ? filterTypes.noDelete : filterTypes.noPut;
+  return within([event], request).length > 0 && !request.filters.includes(filter);
+}
+
+/** The state in a backup, as of its revision. */
+export interface Backup {
+  readonly revision: number;
+  /** In the order of their keys. */
+  readonly pairs: readonly Pair[];
+}
+
+/** Each backup must have the state of its revision. */
+export function judgeBackups(backups: readonly Backup[], events: readonly StoreEvent[]): string[] {
+  const timeline = new Timeline(events);
+  return backups.flatMap(({ revision, pairs }) => {
+    const [found, right] = [pairs, timeline.stateAt(revision)].map((some) => some.map(showPair));
+    const [surplus, missing] = [without(found, right), without(right, found)];
+    if (surplus.length + missing.length === 0) return [];
+    const [has, was] = [surplus, missing].map((some) => some.join(', ') || 'nothing');
+    return [`a backup of revision ${revision} has ${has}, and there was ${was}`];
+  });
+}
+
+function without(some: readonly string[] = [], others: readonly string[] = []): string[] {
+  const known = new Set(others);
+  return some.filter((one) => !known.has(one));
+}
+
+const showEvent = (event: StoreEvent | undefined): string =>
+  event === undefined ? 'nothing' : `${showWrites([event])} of revision ${event.revision}`;
+
+export const showWrites = (writes: readonly Write[]): string =>
+  [...writes]
+    .sort((a, b) => (a.key < b.key ? -1 : 1))
+    .map(({ key, value }) => (value === null ? `no ${key}` : `${key} = ${value}`))
+    .join(', ');
+
+function showCall({ id, startMs, endMs, condition, reads, writes, drawn }: Call): string {
+  const parts = [
+    ...(condition === null ? [] : [`if ${showWrites([condition])}`]),
+    ...(reads.length === 0 ? [] : [`read ${reads.join(', ')}`]),
+    ...(writes.length === 0 ? [] : [`write ${showWrites(writes)}`]),
+  ];
+  const what = parts.join('; ') || (drawn ? 'a transaction in calls.jsonl' : 'read a range');
+  return `call ${id} (${what}; ${startMs.toFixed(0)} to ${endMs.toFixed(0)} ms)`;
+}

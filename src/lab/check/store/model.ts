@@ -1,0 +1,167 @@
+/** What the API promises of ranges and transactions, as a plain program over a list of pairs. */
+
+import {
+  type Compare,
+  deleteRangeResponse,
+  keyValue,
+  type PutRequest,
+  putResponse,
+  type RangeRequest,
+  type RangeResponse,
+  type RequestOp,
+  type ResponseOp,
+  rangeResponse,
+  responseHeader,
+  responseOp,
+  type TxnRequest,
+  type TxnResponse,
+  txnResponse,
+} from '../../../store/api/kv.ts';
+import type { Pair, Timeline, Write } from './timeline.ts';
+
+export type Found = Pick<RangeResponse, 'more' | 'count'> & { readonly kvs: readonly Pair[] };
+
+/** What can be sorted by and compared, in the order of the API's numbers. */
+const sortValues: readonly ((pair: Pair) => string | number)[] = [
+  ({ key }) => key,
+  ({ version }) => version,
+  ({ createRevision }) => createRevision,
+  ({ modRevision }) => modRevision,
+  ({ value }) => value,
+];
+
+export const sortTargetCount: number = sortValues.length;
+
+export const within = <Some extends { readonly key: string }>(
+  state: readonly Some[],
+  { key, rangeEnd }: { readonly key: string; readonly rangeEnd: string },
+): Some[] => {
+  const isWithin = (one: Some): boolean =>
+    one.key >= key && (rangeEnd === '\0' || one.key < (rangeEnd || `${key}\0`));
+  return state.filter(isWithin);
+};
+
+/** @param state in the order of the keys */
+export function readRange(state: readonly Pair[], request: RangeRequest): Found {
+  const { limit, sortOrder, sortTarget, keysOnly, countOnly } = request;
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
+  const isWithin = (revision: number, min: number, max: number): boolean =>
+    revision >= min && (max === 0 || revision <= max);
+  const found = within(state, request);
+  const hasFilter = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision].some(
+    Boolean,
+  );
+  // Without an order or a filter, etcd reads one key more than the limit, and sorts only these.
+  const isCut = limit > 0 && sortOrder === 0 && !hasFilter;
+  const wanted = (isCut ? found.slice(0, limit + 1) : found).filter(
+    ({ modRevision, createRevision }) =>
+      !countOnly &&
+      isWithin(modRevision, minModRevision, maxModRevision) &&
+      isWithin(createRevision, minCreateRevision, maxCreateRevision),
+  );
+  const sortValue = sortValues[sortTarget] as (pair: Pair) => string | number;
+  const sign = sortOrder === 2 ? -1 : 1;
+  // Pairs with equal values stay in the order of their keys.
+  wanted.sort((a, b) => {
+    const [first, second] = [sortValue(a), sortValue(b)];
+    if (first === second) return 0;
+    return first < second ? -sign : sign;
+  });
+  const kvs = limit <= 0 ? wanted : wanted.slice(0, limit);
+  return {
+    kvs: keysOnly ? kvs.map((pair) => ({ ...pair, value: '' })) : kvs,
+    more: kvs.length < wanted.length,
+    count: found.length,
+  };
+}
+
+const none: Pair = { key: '', value: '', createRevision: 0, modRevision: 0, version: 0 };
+
+/** A key that is not there has no value to compare, and 0 for all numbers. */
+function holds(state: readonly Pair[], comparison: Compare): boolean {
+  const { target, result, version, createRevision, modRevision, value, lease = 0n } = comparison;
+  const wanted = [version, createRevision, modRevision, value, lease][target] ?? 0;
+  const found = within(state, comparison);
+  if (found.length === 0 && value !== undefined) return false;
+  return (found.length === 0 ? [none] : found).every((pair) => {
+    const actual = sortValues[target + 1]?.(pair) ?? pair.lease ?? 0n;
+    return [actual === wanted, actual > wanted, actual < wanted, actual !== wanted][result];
+  });
+}
+
+export interface Outcome {
+  readonly response: TxnResponse;
+  readonly writes: readonly Write[];
+  /** The operations of the branches that it takes, without the transactions around them. */
+  readonly taken: readonly RequestOp[];
+}
+
+/** @param revision the one that the transaction makes, if it writes */
+export function transact(request: TxnRequest, timeline: Timeline, revision: number): Outcome {
+  const before = timeline.stateAt(revision - 1);
+  const pairs = new Map(before.map((pair) => [pair.key, pair]));
+  const writes: Write[] = [];
+  const taken: RequestOp[] = [];
+  /** An operation tells the new revision once something has changed. */
+  const header = () => responseHeader.create({ revision: revision - (writes.length > 0 ? 0 : 1) });
+  /** What there is now. Later operations see what earlier ones have written. */
+  const state = (): Pair[] => [...pairs.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+  const put = (request: PutRequest): void => {
+    const { key, ignoreValue, ignoreLease } = request;
+    const earlier = pairs.get(key);
+    const value = ignoreValue ? (earlier?.value ?? '') : request.value;
+    const lease = ignoreLease ? (earlier?.lease ?? 0n) : request.lease;
+    const write = { key, value, ...(lease && { lease }) };
+    const createRevision = earlier?.createRevision ?? revision;
+    pairs.set(key, {
+      ...write,
+      modRevision: revision,
+      createRevision,
+      version: (earlier?.version ?? 0) + 1,
+    });
+    writes.push(write);
+  };
+  const carryOut = ({ compare, success, failure }: TxnRequest): TxnResponse => {
+    // All comparisons are made before the first operation.
+    const succeeded = compare.every((comparison) => holds(before, comparison));
+    const responses = (succeeded ? success : failure).map((operation): ResponseOp => {
+      const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
+      if (requestTxn === undefined) taken.push(operation);
+      if (requestRange !== undefined) {
+        const { revision: earlier } = requestRange;
+        const found = readRange(earlier > 0 ? timeline.stateAt(earlier) : state(), requestRange);
+        const kvs = found.kvs.map((pair) => keyValue.create(pair));
+        return responseOp.create({
+          responseRange: rangeResponse.create({ ...found, kvs, header: header() }),
+        });
+      }
+      if (requestPut !== undefined) {
+        const { key, prevKv } = requestPut;
+        const earlier = prevKv ? pairs.get(key) : undefined;
+        put(requestPut);
+        const told = earlier && { prevKv: keyValue.create(earlier) };
+        return responseOp.create({
+          responsePut: putResponse.create({ ...told, header: header() }),
+        });
+      }
+      if (requestDeleteRange !== undefined) {
+        const gone = within(state(), requestDeleteRange);
+        for (const { key } of gone) {
+          pairs.delete(key);
+          writes.push({ key, value: null });
+        }
+        const prevKvs = requestDeleteRange.prevKv ? gone.map((pair) => keyValue.create(pair)) : [];
+        const deletion = deleteRangeResponse.create({
+          deleted: gone.length,
+          prevKvs,
+          header: header(),
+        });
+        return responseOp.create({ responseDeleteRange: deletion });
+      }
+      const nested = carryOut(requestTxn as TxnRequest);
+      return responseOp.create({ responseTxn: { ...nested, header: responseHeader.create({}) } });
+    });
+    return txnResponse.create({ succeeded, responses });
+  };
+  return { response: carryOut(request), writes, taken };
+}

@@ -1,0 +1,123 @@
+/**
+ * The interface of a workload for the bench: how to draw operations, how to convert them to
+ * requests and replies, and how to check the results. Each workload is one file in this
+ * directory; `index.ts` lists them.
+ */
+
+import type { Json } from '../../../machine/json.ts';
+import type { Body } from '../../../maelstrom/message.ts';
+import type { Random } from '../../../raft/index.ts';
+import type { AnswersAlone } from '../../ground/history/availability-bound.ts';
+import type { ClientEvent } from '../../ground/history/history.ts';
+import type { ClientOperation, Completion } from '../../ground/workload/client-operation.ts';
+import type { Protocol, Workload } from '../../ground/workload/workload.ts';
+import type { CheckResult } from '../checker/index.ts';
+import type { TopologyName } from './topology.ts';
+
+export type { ClientEvent } from '../../ground/history/history.ts';
+export type { ClientOperation, Completion } from '../../ground/workload/client-operation.ts';
+
+/** Flags of Maelstrom that only some workloads use. */
+export interface WorkloadOptions {
+  /** `--key-count`: the number of keys that transactions use at a time. */
+  readonly keyCount: number;
+  /** `--max-txn-length`: the most micro-operations in a transaction. */
+  readonly maxTxnLength: number;
+  /** `--max-writes-per-key`: after this many writes, a new key replaces the key. */
+  readonly maxWritesPerKey: number;
+  /** `--topology`: the neighbours that broadcast assigns to nodes. */
+  readonly topology: TopologyName;
+}
+
+/** The defaults of Maelstrom. */
+export const defaultWorkloadOptions: WorkloadOptions = {
+  keyCount: 10,
+  maxTxnLength: 4,
+  maxWritesPerKey: 16,
+  topology: 'grid',
+};
+
+export interface WorkloadSetup {
+  readonly nodes: readonly string[];
+  /** The number of clients; client k is bound to node k mod n. */
+  readonly concurrency: number;
+  readonly random: Random;
+  readonly options: WorkloadOptions;
+}
+
+/** A request to a node before clients begin. */
+export interface SetUpRequest {
+  readonly request: Body;
+  /** @throws MalformedReply when the reply is not valid for this request */
+  readonly accept: (reply: Body) => void;
+}
+
+/** Facts about a run that are not in its history. */
+export interface JudgeContext {
+  readonly nodes: readonly string[];
+  readonly concurrency: number;
+  /**
+   * Whether observations of failed operations are checked, too, such as that a key did not exist.
+   * Only this may reveal a node that loses its data when it is killed.
+   */
+  readonly strict: boolean;
+  /** The models chosen by `--consistency-models`; empty without the flag. */
+  readonly consistencyModels: readonly string[];
+  /** The line of an event in history.jsonl, from 1. */
+  readonly lineOf: (event: ClientEvent) => number;
+  /** Nodes whose output was ignored from some moment on. They need no successful final reads. */
+  readonly silenced?: ReadonlySet<string>;
+}
+
+export interface Judgement {
+  readonly verdict: 'valid' | 'invalid' | 'unknown';
+  /**
+   * Reasons for people, worst first; empty when valid. Each names the anomaly and its operations.
+   */
+  readonly reasons: readonly string[];
+  /** Figures to print and to store in results.json, by name. */
+  readonly figures: { readonly [name: string]: Json };
+  /** The data for the counterexample page, for registers. */
+  readonly linearizability?: CheckResult;
+}
+
+export interface BenchWorkload {
+  readonly name: string;
+  /** All values of `f` in operations, in display order. */
+  readonly functions: readonly string[];
+  /** `--concurrency` must be a multiple of this. */
+  readonly concurrencyUnit: (nodeCount: number) => number;
+  /** The `--consistency-models` that it supports. Without the flag it uses its own rules. */
+  readonly consistencyModels: readonly string[];
+  /**
+   * Stricter models that a good system often satisfies, too. A valid history is also checked
+   * against them, and the result is reported, but it does not change the verdict.
+   */
+  readonly modelsToTell?: readonly string[];
+  /** The meaning of a valid verdict: "the history is linearizable". */
+  readonly claim: (context: Pick<JudgeContext, 'consistencyModels'>) => string;
+  /** The word for a valid run in the report; default: "valid". */
+  readonly validWord?: string;
+  /** Omitted when a node must always ask a majority. */
+  readonly answersAlone?: (consistencyModels: readonly string[]) => AnswersAlone;
+  /**
+   * Whether Maelstrom's clients stay in the network after an operation with an unknown end, and
+   * ignore late replies. Omitted when a new client replaces such a client.
+   */
+  readonly reusesClients?: true;
+  readonly create: (setup: WorkloadSetup) => Workload<ClientOperation, Completion>;
+  readonly protocol: Protocol<ClientOperation, Completion, Body>;
+  /** Sent to every node, one after the other, before clients begin. */
+  readonly setUp?: (setup: WorkloadSetup) => (node: string) => SetUpRequest;
+  /**
+   * The final operations of each client, in order, after the faults and a quiet time. Omitted
+   * when the workload has none. The bench marks them as final. Each is drawn after the previous
+   * one has ended and the workload, which is passed in, has received its result.
+   */
+  readonly final?: (
+    setup: WorkloadSetup,
+    workload: Workload<ClientOperation, Completion>,
+  ) => (client: number) => Iterable<ClientOperation>;
+  /** Checks the history alone. The events are in the order of time. */
+  readonly judge: (events: readonly ClientEvent[], context: JudgeContext) => Judgement;
+}

@@ -1,0 +1,52 @@
+/** Converts a history to the checker's form directly, without a file. */
+
+import type { Json } from '../../../machine/json.ts';
+import type { ClientEvent, HistoryEvent } from '../../ground/history/history.ts';
+import { observationIn } from '../../ground/workload/observation.ts';
+import { type History as CheckerHistory, MalformedHistory, Pairing } from '../checker/index.ts';
+import { textOf } from './value-text.ts';
+
+type Value = string | null;
+
+const functions = ['read', 'write', 'cas'] as const;
+
+/**
+ * @param lineOf the line of an event in a file; default: events are numbered
+ * @throws MalformedHistory when the events contradict each other, or no event is of a client
+ */
+export function asCheckerHistory(
+  events: readonly HistoryEvent[],
+  lineOf?: (event: ClientEvent) => number,
+): CheckerHistory {
+  const pairing = new Pairing();
+  events.forEach((event, position) => {
+    if (event.process === 'nemesis') return;
+    pairing.add({
+      line: lineOf?.(event) ?? position + 1,
+      index: undefined,
+      timeNs: event.time,
+      process: event.process,
+      type: event.type,
+      f: functionOf(event.f, position),
+      key: textOf(event.key),
+      value: { value: toValue(event.value), pair: toPair(event.value) },
+      observation: observationIn(event.error),
+    });
+  });
+  return pairing.finish();
+}
+
+function functionOf(f: string, position: number): (typeof functions)[number] {
+  const known = functions.find((it) => it === f);
+  if (known === undefined) throw new MalformedHistory(position + 1, `${f} is not of a register`);
+  return known;
+}
+
+function toValue(json: Json): Value {
+  return json === null ? null : textOf(json);
+}
+
+function toPair(json: Json): readonly [Value, Value] | undefined {
+  if (!Array.isArray(json) || json.length !== 2) return undefined;
+  return [toValue(json[0]), toValue(json[1])];
+}

@@ -1,0 +1,88 @@
+/**
+ * The requests of a workload and their valid replies. As in Maelstrom, a reply must be an error,
+ * or have exactly the fields in the table. Anything else is an error of the node.
+ */
+
+import type { Json } from '../../../machine/json.ts';
+import { isDefiniteCode } from '../../../maelstrom/errors.ts';
+import type { Body } from '../../../maelstrom/message.ts';
+import type { ClientOperation, Completion } from '../../ground/workload/client-operation.ts';
+import { MalformedReply, type Protocol } from '../../ground/workload/workload.ts';
+
+/** One kind of request, and its reply. */
+export interface Exchange {
+  readonly toRequest: (operation: ClientOperation) => Body;
+  /** The type of the reply. */
+  readonly reply: string;
+  /** The only field of the reply, which is required; undefined when the reply has no field. */
+  readonly result?: string;
+  /** Returns the error in a result, or null when it is valid. */
+  readonly faultOf?: (result: Json, operation: ClientOperation) => string | null;
+  /** The request only reads, so without a reply it has certainly changed nothing. */
+  readonly isHarmless?: boolean;
+}
+
+/** @param exchanges by `f` of the operation */
+export function closedProtocol(exchanges: {
+  readonly [f: string]: Exchange;
+}): Protocol<ClientOperation, Completion, Body> {
+  const exchangeOf = ({ f }: ClientOperation): Exchange => {
+    const exchange = exchanges[f];
+    if (exchange === undefined) throw new Error(`no request for ${f}`);
+    return exchange;
+  };
+  return {
+    toRequest: (operation) => exchangeOf(operation).toRequest(operation),
+    toCompletion(operation, reply) {
+      const { reply: type, result: name, faultOf, isHarmless = false } = exchangeOf(operation);
+      if (reply.type === 'error') return errorCompletion(reply, isHarmless);
+      demandClosedReply(reply, type, name === undefined ? [] : [name]);
+      if (name === undefined) return { type: 'ok' };
+      const value = reply[name] as Json;
+      const fault = faultOf?.(value, operation) ?? null;
+      if (fault !== null) throw new MalformedReply(`"${name}" of ${type} ${fault}`);
+      return { type: 'ok', value };
+    },
+    unanswered: (operation, why) => ({
+      type: exchangeOf(operation).isHarmless === true ? 'fail' : 'info',
+      error: why,
+    }),
+  };
+}
+
+/**
+ * @param names the required fields, in addition to those of every reply
+ * @throws MalformedReply when the type is different, or when fields are missing or unknown
+ */
+export function demandClosedReply(reply: Body, type: string, names: readonly string[]): void {
+  if (reply.type !== type) throw new MalformedReply(`expected ${type}, got ${reply.type}`);
+  const allowed = ['type', 'in_reply_to', 'msg_id', ...names];
+  for (const name of Object.keys(reply)) {
+    if (!allowed.includes(name)) throw new MalformedReply(`${type} must not have "${name}"`);
+  }
+  if (reply.msg_id !== undefined && !Number.isInteger(reply.msg_id)) {
+    throw new MalformedReply('msg_id must be an integer, or be left out');
+  }
+  for (const name of names) {
+    if (reply[name] === undefined) throw new MalformedReply(`${type} must have "${name}"`);
+  }
+}
+
+function errorCompletion(reply: Body, isHarmless: boolean): Completion {
+  const code = typeof reply['code'] === 'number' ? reply['code'] : -1;
+  const text = typeof reply['text'] === 'string' ? reply['text'] : '';
+  return { type: isHarmless || isDefiniteCode(code) ? 'fail' : 'info', error: [code, text] };
+}
+
+/**
+ * Checks that a result is a list. As in Maelstrom, null is an empty list, because Go writes it
+ * so.
+ */
+export function faultOfList(result: Json): string | null {
+  return Array.isArray(result) || result === null ? null : 'must be a list';
+}
+
+/** Checks that a result is a whole number. */
+export function faultOfInteger(result: Json): string | null {
+  return Number.isSafeInteger(result) ? null : 'must be a whole number';
+}

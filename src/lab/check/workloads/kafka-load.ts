@@ -1,0 +1,171 @@
+/**
+ * The load of Maelstrom's kafka workload. From time to time a client is assigned keys. It asks
+ * for their committed offsets, but polls each key from 0 on anyway, like Maelstrom's clients.
+ * Then it polls from its own position, and commits what it has polled. In between it sends
+ * messages, each once to its key.
+ */
+
+import { isJsonObject, type Json } from '../../../machine/json.ts';
+import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
+import type { ClientOperation, Completion } from '../../ground/workload/client-operation.ts';
+import type { Workload } from '../../ground/workload/workload.ts';
+import type { WorkloadOptions } from './bench-workload.ts';
+import { KeyPool } from './key-pool.ts';
+
+/** The chance, for each operation, that a client is assigned other keys. */
+const assignChance = 1 / 16;
+/** The same for a client without keys. Until then it polls no keys, which a node must accept. */
+const firstAssignChance = 1 / 2;
+
+/** The most keys that a client has at a time. */
+const maxAssigned = 8;
+
+/**
+ * For the final polls: the number of keys in one poll, and the most failed polls in a row. The
+ * first is so large that a node reaches its limit for the size of a poll, where it may lose
+ * messages.
+ */
+const finalKeys = 128;
+const maxFailures = 5;
+
+/** The next offset of each key of a client, and the offsets that it still has to commit. */
+interface Consumer {
+  positions: Map<string, number>;
+  readonly processed: Map<string, number>;
+}
+
+export class KafkaLoad implements Workload<ClientOperation, Completion> {
+  readonly #random: Random;
+  readonly #pool: KeyPool;
+  readonly #consumers = new Map<number, Consumer>();
+  /** All keys that any client has sent to. */
+  readonly #keys = new Set<string>();
+  /** For each key, the highest acknowledged offset and the highest polled one. */
+  readonly #sent = new Map<string, number>();
+  readonly #polled = new Map<string, number>();
+  /** The result of each client's last final poll. */
+  readonly #lastFinal = new Map<number, Completion>();
+
+  constructor(random: Random, options: WorkloadOptions) {
+    this.#random = random;
+    this.#pool = new KeyPool(random, options.keyCount, options.maxWritesPerKey);
+  }
+
+  next(client: number): ClientOperation {
+    const { positions, processed } = this.#consumerOf(client);
+    if (processed.size > 0) {
+      const value = Object.fromEntries(processed);
+      processed.clear();
+      return { f: 'commit_offsets', key: null, value };
+    }
+    const chance = positions.size === 0 ? firstAssignChance : assignChance;
+    if (nextFraction(this.#random) < chance) {
+      return { f: 'list_committed_offsets', key: null, value: this.#drawKeys() };
+    }
+    if (nextFraction(this.#random) < 0.5) {
+      return { f: 'poll', key: null, value: Object.fromEntries(positions) };
+    }
+    const { key, value } = this.#pool.drawWrite();
+    this.#keys.add(String(key));
+    return { f: 'send', key: String(key), value };
+  }
+
+  /** A new client has none of the old one's state. */
+  replaceProcess(client: number): void {
+    this.#consumers.delete(client);
+  }
+
+  completed(client: number, operation: ClientOperation, completion: Completion): void {
+    if (operation.final === true) this.#lastFinal.set(client, completion);
+    else if (completion.type === 'ok') this.#note(client, operation, completion.value ?? null);
+  }
+
+  /**
+   * Reads all committed offsets, and then polls each key from its beginning until no more
+   * messages come.
+   */
+  *finalQuestions(client: number): Generator<ClientOperation> {
+    const keys = [...this.#keys];
+    for (let first = 0; first < keys.length; first += finalKeys) {
+      const some = keys.slice(first, first + finalKeys);
+      yield { f: 'list_committed_offsets', key: null, value: some };
+      const positions = new Map(some.map((key) => [key, 0]));
+      let failures = 0;
+      // A poll may omit keys when its reply would be too large, so all keys are polled again.
+      for (let isMore = true; isMore && failures < maxFailures; ) {
+        yield { f: 'poll', key: null, value: Object.fromEntries(positions) };
+        const completion = this.#lastFinal.get(client);
+        if (completion?.type !== 'ok') {
+          failures++;
+          continue;
+        }
+        failures = 0;
+        isMore = false;
+        for (const [key, offset] of lastOffsets(completion.value ?? null)) {
+          // Avoids an endless loop when a node returns the same messages again and again.
+          if (offset < (positions.get(key) ?? Number.POSITIVE_INFINITY)) continue;
+          positions.set(key, offset + 1);
+          isMore = true;
+        }
+      }
+    }
+  }
+
+  #note(client: number, { f, key, value: asked }: ClientOperation, value: Json): void {
+    const consumer = this.#consumerOf(client);
+    if (f === 'send') raise(this.#sent, key as string, value as number);
+    if (f === 'poll') {
+      for (const [polled, offset] of lastOffsets(value)) {
+        raise(this.#polled, polled, offset);
+        raise(consumer.positions, polled, offset + 1);
+        consumer.processed.set(polled, offset);
+      }
+    }
+    if (f === 'list_committed_offsets') {
+      const { positions } = consumer;
+      const keys = asked as readonly string[];
+      consumer.positions = new Map(keys.map((it) => [it, positions.get(it) ?? 0]));
+    }
+  }
+
+  /** Keys of the pool, and sometimes keys that no client has polled to the end. */
+  #drawKeys(): readonly string[] {
+    const keys = new Set<string>();
+    if (nextInteger(this.#random, 0, 3) === 0) {
+      for (const [key, offset] of this.#sent) {
+        if (keys.size < maxAssigned / 2 && (this.#polled.get(key) ?? -1) < offset) keys.add(key);
+      }
+    }
+    const most = nextInteger(this.#random, 1, maxAssigned / 2 + 1);
+    for (let draws = 0; draws < most; draws++) keys.add(String(this.#pool.draw()));
+    return [...keys];
+  }
+
+  #consumerOf(client: number): Consumer {
+    const consumer = this.#consumers.get(client) ?? {
+      positions: new Map<string, number>(),
+      processed: new Map<string, number>(),
+    };
+    this.#consumers.set(client, consumer);
+    return consumer;
+  }
+}
+
+function raise(offsets: Map<string, number>, key: string, offset: number): void {
+  if (offset > (offsets.get(key) ?? -1)) offsets.set(key, offset);
+}
+
+/** The messages of one key in a poll; null means an empty list. */
+export function messagesIn(pairs: Json): readonly (readonly [offset: number, message: Json])[] {
+  return (pairs ?? []) as readonly [number, Json][];
+}
+
+/** The highest offset of each key in a poll. */
+function lastOffsets(messages: Json): ReadonlyMap<string, number> {
+  const last = new Map<string, number>();
+  if (!isJsonObject(messages)) return last;
+  for (const [key, pairs] of Object.entries(messages)) {
+    for (const [offset] of messagesIn(pairs)) raise(last, key, offset);
+  }
+  return last;
+}

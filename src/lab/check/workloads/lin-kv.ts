@@ -1,0 +1,123 @@
+/**
+ * The lin-kv workload as in Maelstrom: reads, writes and compare-and-sets of small numbers. Each
+ * group of clients uses one key at a time.
+ *
+ * A group has twice as many clients as there are nodes. One half reads, the other half writes and
+ * compares-and-sets, and each half covers every node. After enough operations with an unknown
+ * end, the group takes a new key, so that the history of each key stays easy to check.
+ */
+
+import type { Body } from '../../../maelstrom/message.ts';
+import { nextInteger, type Random } from '../../../raft/index.ts';
+import type { ClientOperation, Completion } from '../../ground/workload/client-operation.ts';
+import type { Protocol, Workload } from '../../ground/workload/workload.ts';
+import { checkHistory, describeResult } from '../checker/index.ts';
+import type { BenchWorkload, ClientEvent, JudgeContext, Judgement } from './bench-workload.ts';
+import { asCheckerHistory } from './checker-history.ts';
+import { closedProtocol } from './closed-protocol.ts';
+
+/**
+ * The next operation of a client. `value` is the value to write, or [from, to]; null for a read.
+ */
+export interface Operation extends ClientOperation {
+  readonly f: 'read' | 'write' | 'cas';
+  readonly key: number;
+  readonly value: number | readonly [from: number, to: number] | null;
+}
+
+/** Values are from 0 to 4, so that a compare-and-set succeeds from time to time. */
+const valueCount = 5;
+
+/** The most processes that may use a key, including crashed ones. */
+const processesPerKey = 20;
+
+interface Group {
+  key: number;
+  processes: number;
+}
+
+export class LinKvWorkload implements Workload<Operation> {
+  readonly #random: Random;
+  readonly #groupSize: number;
+  readonly #groups: Group[];
+  #nextKey = 0;
+
+  /** @param concurrency the number of clients, a multiple of twice the number of nodes */
+  constructor(nodeCount: number, concurrency: number, random: Random) {
+    this.#random = random;
+    this.#groupSize = 2 * nodeCount;
+    this.#groups = Array.from({ length: concurrency / this.#groupSize }, () => this.#newGroup());
+  }
+
+  /** The next operation of one of the clients, numbered from 0. */
+  next(client: number): Operation {
+    const { key } = this.#groupOf(client);
+    const isReader = client % this.#groupSize < this.#groupSize / 2;
+    if (isReader) return { f: 'read', key, value: null };
+    const draw = (): number => nextInteger(this.#random, 0, valueCount);
+    // Two compare-and-sets for each write.
+    return nextInteger(this.#random, 0, 3) === 0
+      ? { f: 'write', key, value: draw() }
+      : { f: 'cas', key, value: [draw(), draw()] };
+  }
+
+  /** The client continues as a new process, because the end of its last operation is unknown. */
+  replaceProcess(client: number): void {
+    const group = this.#groupOf(client);
+    group.processes++;
+    if (group.processes > Math.max(processesPerKey, 2 * this.#groupSize)) {
+      Object.assign(group, this.#newGroup());
+    }
+  }
+
+  #groupOf(client: number): Group {
+    const group = this.#groups[Math.floor(client / this.#groupSize)];
+    if (group === undefined) throw new Error(`no group for client ${client}`);
+    return group;
+  }
+
+  #newGroup(): Group {
+    return { key: this.#nextKey++, processes: this.#groupSize };
+  }
+}
+
+export const linKvProtocol: Protocol<ClientOperation, Completion, Body> = closedProtocol({
+  read: {
+    toRequest: ({ key }) => ({ type: 'read', key }),
+    reply: 'read_ok',
+    result: 'value',
+    isHarmless: true,
+  },
+  write: { toRequest: ({ key, value }) => ({ type: 'write', key, value }), reply: 'write_ok' },
+  cas: {
+    toRequest({ key, value }) {
+      const [from, to] = value as Operation['value'] & object;
+      return { type: 'cas', key, from, to };
+    },
+    reply: 'cas_ok',
+  },
+});
+
+function judge(
+  events: readonly ClientEvent[],
+  { strict, lineOf }: Pick<JudgeContext, 'strict' | 'lineOf'>,
+): Judgement {
+  if (events.length === 0) return { verdict: 'valid', reasons: [], figures: {} };
+  const checked = checkHistory(asCheckerHistory(events, lineOf), { strict });
+  const { verdict } = checked;
+  const reasons = verdict === 'valid' ? [] : [describeResult(checked)];
+  return { verdict, reasons, figures: {}, linearizability: checked };
+}
+
+export const linKv: BenchWorkload = {
+  name: 'lin-kv',
+  functions: ['read', 'write', 'cas'],
+  concurrencyUnit: (nodeCount) => 2 * nodeCount,
+  consistencyModels: ['linearizable'],
+  claim: () => 'the history is linearizable',
+  validWord: 'linearizable',
+  reusesClients: true,
+  create: ({ nodes, concurrency, random }) => new LinKvWorkload(nodes.length, concurrency, random),
+  protocol: linKvProtocol,
+  judge,
+};

@@ -1,0 +1,207 @@
+/**
+ * The common part of txn-list-append and txn-rw-register: transactions of reads and writes, drawn
+ * as in Maelstrom. Each is sent to one node in one request.
+ */
+
+import { canonicalJson, type Json } from '../../../machine/json.ts';
+import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
+import type { AnswersAlone } from '../../ground/history/availability-bound.ts';
+import type { ClientOperation } from '../../ground/workload/client-operation.ts';
+import type { Workload } from '../../ground/workload/workload.ts';
+import {
+  type AnomalyName,
+  allModelNames,
+  MalformedHistory,
+  type ModelName,
+  modelNamed,
+  reasonsOfTransactions,
+  type Transaction,
+  type TransactionsResult,
+} from '../checker/index.ts';
+import { ruledOutBy } from '../checker/transactions/models.ts';
+import type {
+  BenchWorkload,
+  JudgeContext,
+  Judgement,
+  WorkloadOptions,
+  WorkloadSetup,
+} from './bench-workload.ts';
+import { callsOf, type TracedCall } from './calls-of.ts';
+import { closedProtocol } from './closed-protocol.ts';
+import { KeyPool } from './key-pool.ts';
+import { textOf } from './value-text.ts';
+
+/** One step of a transaction: the verb, the key, and the value to write; null for a read. */
+type Step = readonly [verb: string, key: Json, value: Json];
+
+export class TransactionWorkload implements Workload<ClientOperation> {
+  readonly #random: Random;
+  readonly #maxLength: number;
+  readonly #writeVerb: string;
+  readonly #pool: KeyPool;
+
+  constructor(random: Random, options: WorkloadOptions, writeVerb: string) {
+    this.#random = random;
+    this.#maxLength = options.maxTxnLength;
+    this.#writeVerb = writeVerb;
+    this.#pool = new KeyPool(random, options.keyCount, options.maxWritesPerKey);
+  }
+
+  next(): ClientOperation {
+    const length = nextInteger(this.#random, 1, this.#maxLength + 1);
+    return { f: 'txn', key: null, value: Array.from({ length }, () => this.#step()) };
+  }
+
+  /** Keys are not bound to processes. */
+  replaceProcess(): void {}
+
+  #step(): Step {
+    if (nextFraction(this.#random) < 0.5) return ['r', this.#pool.draw(), null];
+    const { key, value } = this.#pool.drawWrite();
+    return [this.#writeVerb, key, value];
+  }
+}
+
+/** The differences between the two kinds. */
+export interface TransactionKind<Read> {
+  readonly name: string;
+  /** The verb for a write in a request. */
+  readonly writeVerb: string;
+  /** The result of a read; undefined when the value is not possible. */
+  readonly readOf: (value: Json) => Read | undefined;
+  /** The expected type, for the error message. */
+  readonly expected: string;
+  readonly check: (
+    transactions: readonly Transaction<Read>[],
+    models: readonly ModelName[],
+  ) => TransactionsResult;
+  /** The meaning of a valid verdict. */
+  readonly claimOf: (models: string) => string;
+}
+
+export function transactionWorkload<Read>(kind: TransactionKind<Read>): BenchWorkload {
+  return {
+    name: kind.name,
+    functions: ['txn'],
+    concurrencyUnit: () => 1,
+    consistencyModels: allModelNames,
+    answersAlone: (models) => mayAnswerAlone(kind, modelsOf({ consistencyModels: models })),
+    claim: (context) => kind.claimOf(modelsOf(context).join(', ')),
+    reusesClients: true,
+    create: ({ random, options }: WorkloadSetup) =>
+      new TransactionWorkload(random, options, kind.writeVerb),
+    protocol: closedProtocol({
+      txn: {
+        toRequest: ({ value }) => ({ type: 'txn', txn: value }),
+        reply: 'txn_ok',
+        result: 'txn',
+        faultOf: (result, { value }) => faultOfReply(kind, value, result),
+      },
+    }),
+    judge: (events, context) => judge(kind, callsOf(events, context.lineOf), context),
+  };
+}
+
+/** Maelstrom's default, unless other models are chosen. */
+function modelsOf({ consistencyModels }: Pick<JudgeContext, 'consistencyModels'>): ModelName[] {
+  const asked = consistencyModels.flatMap((name) => modelNamed(name) ?? []);
+  return asked.length > 0 ? [...new Set(asked)] : ['strict-serializable'];
+}
+
+/**
+ * Models with real-time order need a majority for every transaction. In other models, a read-only
+ * transaction can be answered from an old snapshot, but no update may be lost: when a transaction
+ * reads its own append, no other transaction may see another element in that place.
+ */
+function mayAnswerAlone(
+  { writeVerb }: Pick<TransactionKind<unknown>, 'writeVerb'>,
+  models: readonly ModelName[],
+): AnswersAlone {
+  const rulesOut = (name: AnomalyName): boolean => models.some((it) => ruledOutBy(it).has(name));
+  if (rulesOut('G-single-realtime')) return false;
+  const seesOwnAppends = writeVerb === 'append' && rulesOut('internal');
+  return rulesOut('lost-update') || rulesOut('G0-realtime') || seesOwnAppends ? 'sometimes' : true;
+}
+
+/** A reply must have the same steps, with the results of the reads. */
+function faultOfReply<Read>(kind: TransactionKind<Read>, asked: Json, result: Json): string | null {
+  const steps = asked as readonly Step[];
+  if (!Array.isArray(result)) return 'is not an array';
+  if (result.length !== steps.length) {
+    return `has ${result.length} steps, and the request had ${steps.length}`;
+  }
+  for (const [position, [verb, key, value]] of steps.entries()) {
+    const step: Json = result[position] ?? null;
+    if (!Array.isArray(step) || step.length !== 3)
+      return `has a step ${position} not of three parts`;
+    const isSame = step[0] === verb && canonicalJson(step[1]) === canonicalJson(key);
+    if (!isSame) return `has a step ${position} that is not the one that was asked`;
+    if (verb !== 'r') {
+      if (canonicalJson(step[2]) !== canonicalJson(value)) {
+        return `has a step ${position} that writes another value than was asked`;
+      }
+    } else if (kind.readOf(step[2]) === undefined) {
+      return `has a step ${position} whose read is not ${kind.expected}`;
+    }
+  }
+  return null;
+}
+
+function judge<Read>(
+  kind: TransactionKind<Read>,
+  calls: readonly TracedCall[],
+  context: JudgeContext,
+): Judgement {
+  const transactions = calls.map((call) => transactionOf(kind, call));
+  const result = kind.check(transactions, modelsOf(context));
+  return {
+    verdict: result.verdict,
+    reasons: reasonsOfTransactions(result),
+    figures: { ...result.figures, anomalies: { ...result.counts } },
+  };
+}
+
+/** Older histories of Jepsen, and the models of Knossos, use the long names. */
+const shortVerbs: ReadonlyMap<Json, string> = new Map([
+  ['read', 'r'],
+  ['write', 'w'],
+]);
+
+/** Whether a reply has the steps of the request, apart from the values that were read. */
+function answers(value: Json, asked: Json): boolean {
+  // Some recorders write the steps only at the end of a transaction.
+  if (!Array.isArray(asked) || !Array.isArray(value)) return asked === null;
+  const stepOf = (step: Json): string => {
+    const [verb = null, key = null, operand = null] = Array.isArray(step) ? step : [];
+    const isRead = verb === 'r' || verb === 'read';
+    return canonicalJson([verb, key, isRead ? null : operand]);
+  };
+  return asked.length === value.length && asked.every((it, at) => stepOf(it) === stepOf(value[at]));
+}
+
+function transactionOf<Read>(kind: TransactionKind<Read>, call: TracedCall): Transaction<Read> {
+  const { process, invoked, completed } = call;
+  // An open operation also has an unknown end.
+  const outcome = call.outcome === 'open' ? 'info' : call.outcome;
+  const isOk = outcome === 'ok';
+  const value = isOk ? call.result : call.asked;
+  const fault = (problem: string): never => {
+    throw new MalformedHistory((isOk ? completed : invoked)?.line, problem);
+  };
+  if (!Array.isArray(value)) return fault('a transaction is an array of steps');
+  const operations = value.map((step: Json): Transaction<Read>['operations'][number] => {
+    if (!Array.isArray(step) || step.length !== 3) return fault('a step is an array of three');
+    const [said, key, operand] = step as unknown as Step;
+    const verb = shortVerbs.get(said) ?? said;
+    if (verb === kind.writeVerb) return { kind: 'write', key: textOf(key), value: textOf(operand) };
+    if (verb !== 'r') return fault(`a step is "r" or "${kind.writeVerb}", not ${textOf(verb)}`);
+    if (!isOk) return { kind: 'read', key: textOf(key), value: undefined };
+    const read = kind.readOf(operand);
+    if (read === undefined) return fault(`a read is ${kind.expected}, not ${textOf(operand)}`);
+    return { kind: 'read', key: textOf(key), value: read };
+  });
+  if (isOk && !answers(value, call.asked)) {
+    return fault(`the answer has other steps than were asked in line ${invoked.line}`);
+  }
+  return { process, outcome, invoked, completed, operations };
+}

@@ -1,0 +1,296 @@
+/**
+ * A simulated disk. Synced data is on the medium, and the rest is in memory. A crash loses the
+ * memory or a part of it. The disk can be slow, full, failing or corrupted, as configured.
+ */
+
+import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { SimulatedFile } from './simulated-file.ts';
+import { drawSurvival, type Survival, type SurvivalChances } from './survival.ts';
+
+/** How a disk behaves; times by the simulation's clock, chances from 0 to 1. */
+export interface SimulatedDiskFaults extends SurvivalChances {
+  /** The mean duration of a sync; 0 means none. */
+  readonly diskMs: number;
+  /** The chance that a write fails. A part of it may have been written. */
+  readonly diskFailure: number;
+  /** The chance that a sync fails. A part of its data may be durable. */
+  readonly syncFailure: number;
+}
+
+export interface SimulatedDiskOptions {
+  readonly clock: Pick<Clock, 'after'>;
+  readonly random: Random;
+  readonly faults: SimulatedDiskFaults;
+  /** How much its files may still grow, if it shares a capacity with others. */
+  readonly roomBytes?: () => number;
+  /** Called when a write or a sync fails. */
+  readonly onFailure?: (code: 'EIO' | 'ENOSPC', isInjected: boolean) => void;
+  /** Called after a promise was settled, so that its reactions can run. */
+  readonly onTurn?: () => void;
+}
+
+/** Assigns names to files, or removes names. A rename does both in one step. */
+type NameChange = readonly (readonly [name: string, file: SimulatedFile | null])[];
+
+/** How many bytes of a write succeed, and the error if not all do. */
+interface Admission {
+  readonly bytes: number;
+  readonly failure: Error | null;
+}
+
+type Names = Map<string, SimulatedFile>;
+
+export class SimulatedDisk {
+  /** `code` is the error of its failures. Default: EIO. */
+  faults: SimulatedDiskFaults & { readonly code?: 'EIO' | 'ENOSPC' };
+  /** The most bytes that its files may have together. */
+  capacityBytes: number = Number.POSITIVE_INFINITY;
+  readonly #options: SimulatedDiskOptions;
+  #names: Names = new Map();
+  readonly #durableNames: Names = new Map();
+  /** Changes of names since the last sync, in order. */
+  readonly #changes: NameChange[] = [];
+  /** The number of changes before these. */
+  #changesBefore = 0;
+  /** Changes that could not be made durable. */
+  readonly #failedChanges: NameChange[] = [];
+  #isTaken = false;
+  #hasFailed = false;
+  #crashes = 0;
+
+  constructor(options: SimulatedDiskOptions) {
+    this.#options = options;
+    this.faults = options.faults;
+  }
+
+  /** Whether an injected failure has happened since the last crash. */
+  get hasFailed(): boolean {
+    return this.#hasFailed;
+  }
+
+  /** Limits the free space to at most this many bytes from now on. */
+  makeRoom(mostBytes: number): void {
+    this.capacityBytes = this.usedBytes + nextInteger(this.#options.random, 0, mostBytes + 1);
+  }
+
+  get usedBytes(): number {
+    return sumOf(this.#names.values(), ({ length }) => length);
+  }
+
+  /** Its files, by name. */
+  get files(): ReadonlyMap<string, SimulatedFile> {
+    return this.#names;
+  }
+
+  /** The number of changes of names that are not durable. */
+  get pendingNameChanges(): number {
+    return this.#changes.length;
+  }
+
+  /** The number of crashes so far. */
+  get crashes(): number {
+    return this.#crashes;
+  }
+
+  /**
+   * Only the process ends: unsynced data stays in the system's memory. The system does not retry
+   * failed writes of data, but it does retry changes of names, because a journal that cannot be
+   * written would stop it altogether.
+   */
+  kill(): void {
+    this.#crashes++;
+    this.#isTaken = false;
+    this.#hasFailed = false;
+    for (const file of this.#names.values()) file.detach();
+    this.#changes.unshift(...this.#failedChanges.splice(0));
+  }
+
+  /**
+   * The power fails, and pending operations never complete. Which unsynced data survives is
+   * random, unless it is given.
+   */
+  crash(survival: Survival = drawSurvival(this.#options.random, this.faults)): void {
+    this.#failedChanges.length = 0;
+    this.kill();
+    const files = new Set([...this.#names.values(), ...this.#durableNames.values()]);
+    for (const file of files) file.crash(survival);
+    this.#keepNames(this.#takeChanges(this.nameChanges), survival);
+    this.#names = new Map(this.#durableNames);
+  }
+
+  /**
+   * Flips one bit in one of the files whose names `mayRot` accepts.
+   *
+   * @returns the name of the file, or null when these files have no durable data
+   */
+  rot(mayRot: (name: string) => boolean): string | null {
+    const files = [...this.#names].filter(([name]) => mayRot(name));
+    const bits = 8 * sumOf(files, ([, file]) => file.durableLength);
+    if (bits === 0) return null;
+    let bit = nextInteger(this.#options.random, 0, bits);
+    for (const [name, file] of files) {
+      if (bit < 8 * file.durableLength) {
+        file.flip(bit);
+        return name;
+      }
+      bit -= 8 * file.durableLength;
+    }
+    return null;
+  }
+
+  /** A copy with the same data on its medium and in its memory. It is not in use by any process. */
+  copy(): SimulatedDisk {
+    const copy = new SimulatedDisk({ ...this.#options, faults: this.faults });
+    const copies = new Map<SimulatedFile, SimulatedFile>();
+    const copyOf = (file: SimulatedFile): SimulatedFile => {
+      const known = copies.get(file) ?? file.copy();
+      copies.set(file, known);
+      return known;
+    };
+    for (const [name, file] of this.#names) copy.#names.set(name, copyOf(file));
+    for (const [name, file] of this.#durableNames) copy.#durableNames.set(name, copyOf(file));
+    for (const change of this.#changes) {
+      copy.#changes.push(change.map(([name, file]) => [name, file && copyOf(file)]));
+    }
+    return copy;
+  }
+
+  // The rest is for mounted-disk.ts.
+
+  take(): void {
+    if (this.#isTaken) throw new Error('the simulated disk is used by another process');
+    this.#isTaken = true;
+    // As in `kill`. To the system, a process that opens its directory again is like a new one.
+    this.#changes.unshift(...this.#failedChanges.splice(0));
+  }
+
+  giveUp(): void {
+    this.#isTaken = false;
+  }
+
+  /** @throws Error when there is no such file */
+  file(name: string): SimulatedFile {
+    const file = this.#names.get(name);
+    if (file === undefined) {
+      throw Object.assign(new Error(`ENOENT: no such file: ${name}`), { code: 'ENOENT' });
+    }
+    return file;
+  }
+
+  changeNames(...change: NameChange): void {
+    carryOut(change, this.#names);
+    this.#changes.push(change);
+  }
+
+  /** The number of all changes of names so far. */
+  get nameChanges(): number {
+    return this.#changesBefore + this.#changes.length;
+  }
+
+  /** Makes the first `changes` of all changes of names durable. */
+  syncNames(changes: number): void {
+    for (const change of this.#takeChanges(changes)) carryOut(change, this.#durableNames);
+  }
+
+  /**
+   * These changes failed to become durable. Some of them may still be, and they are not retried.
+   */
+  failNames(changes: number): void {
+    const failed = this.#takeChanges(changes);
+    this.#failedChanges.push(...failed);
+    this.#keepNames(failed, this.#drawSurvival());
+  }
+
+  #takeChanges(upTo: number): NameChange[] {
+    const taken = this.#changes.splice(0, Math.max(0, upTo - this.#changesBefore));
+    this.#changesBefore += taken.length;
+    return taken;
+  }
+
+  #keepNames(changes: readonly NameChange[], survival: Survival): void {
+    if (changes.length === 0) return;
+    const kept = changes.slice(0, survival.names(changes.length));
+    for (const change of kept) carryOut(change, this.#durableNames);
+  }
+
+  failFile(file: SimulatedFile, writes: number): void {
+    file.failSync(writes, this.#drawSurvival());
+  }
+
+  #drawSurvival(): Survival {
+    return drawSurvival(this.#options.random, this.faults);
+  }
+
+  /** How many bytes of a write fit and succeed, and the error for the rest. */
+  admit(file: SimulatedFile, bytes: number, position: number): Admission {
+    const { random } = this.#options;
+    if (this.#draws(this.faults.diskFailure)) {
+      return { bytes: nextInteger(random, 0, bytes), failure: this.#inject('write') };
+    }
+    const growth = Math.max(0, position + bytes - file.length);
+    const room = growth === 0 ? 0 : this.#roomBytes;
+    if (growth <= room) return { bytes, failure: null };
+    this.#options.onFailure?.('ENOSPC', false);
+    const fits = Math.max(0, bytes - (growth - room));
+    const written = nextFraction(random) < 0.5 ? 0 : nextInteger(random, 0, fits + 1);
+    return { bytes: written, failure: this.#fail('ENOSPC', 'no space left') };
+  }
+
+  get #roomBytes(): number {
+    if (Number.isFinite(this.capacityBytes))
+      return Math.max(0, this.capacityBytes - this.usedBytes);
+    return this.#options.roomBytes?.() ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** The error of a sync, or null when it succeeds. */
+  syncFailure(): Error | null {
+    return this.#draws(this.faults.syncFailure) ? this.#inject('sync') : null;
+  }
+
+  #draws(chance: number): boolean {
+    return chance > 0 && nextFraction(this.#options.random) < chance;
+  }
+
+  #inject(call: 'write' | 'sync'): Error {
+    const { code = 'EIO' } = this.faults;
+    this.#options.onFailure?.(code, true);
+    return Object.assign(
+      this.#fail(code, `${call} failed`),
+      call === 'sync' && { syscall: 'fsync' },
+    );
+  }
+
+  #fail(code: string, what: string): Error {
+    this.#hasFailed = true;
+    return Object.assign(new Error(`${code}: ${what}`), { code });
+  }
+
+  /** Runs the action after the duration of a sync, but never after a crash. */
+  afterSync(action: () => void): void {
+    const { clock, random } = this.#options;
+    const { diskMs } = this.faults;
+    if (diskMs === 0) return action();
+    const life = this.#crashes;
+    clock.after(2 * diskMs * nextFraction(random), () => {
+      if (life === this.#crashes) action();
+    });
+  }
+
+  turn(): void {
+    this.#options.onTurn?.();
+  }
+}
+
+function carryOut(change: NameChange, names: Names): void {
+  for (const [name, file] of change) {
+    if (file === null) names.delete(name);
+    else names.set(name, file);
+  }
+}
+
+function sumOf<Item>(items: Iterable<Item>, bytesOf: (item: Item) => number): number {
+  let sum = 0;
+  for (const item of items) sum += bytesOf(item);
+  return sum;
+}

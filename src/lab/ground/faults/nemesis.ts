@@ -1,0 +1,182 @@
+/**
+ * Injects faults during a test. Each kind of fault starts and ends independently, at random
+ * times, so different kinds overlap in every possible way.
+ */
+
+import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
+import type { Cancel, Clock } from '../../../replica/index.ts';
+import type { Grudge, MaelstromNetwork } from '../network/maelstrom-network.ts';
+import { drawPartition, type PartitionShape, partitionShapes } from './partitions.ts';
+import { drawTarget, type Target } from './targets.ts';
+
+export const faultKinds = ['partition', 'kill', 'pause'] as const;
+export type FaultKind = (typeof faultKinds)[number];
+
+/** The names of events are Jepsen's. `nodes` are the affected nodes. */
+export type FaultEvent =
+  | { readonly f: 'start-partition'; readonly shape: PartitionShape; readonly grudge: Grudge }
+  | { readonly f: 'stop-partition' }
+  | { readonly f: 'kill' | 'pause'; readonly target: Target; readonly nodes: readonly string[] }
+  | { readonly f: 'start' | 'resume'; readonly nodes: readonly string[] }
+  /** A node has answered `init` again, `tookMs` after its restart began. */
+  | { readonly f: 'restarted'; readonly node: string; readonly tookMs: number }
+  /** Output of a node is ignored from now on, because it has written to a client that had left. */
+  | { readonly f: 'silenced'; readonly node: string; readonly why: string };
+
+/** Operations on the processes of nodes. Each returns the affected nodes. */
+export interface Processes {
+  kill(nodes: readonly string[]): readonly string[];
+  /** Restarts all killed nodes. */
+  startAll(): readonly string[];
+  /** Resolves when the restarted nodes have answered `init`. */
+  whenRestarted(): Promise<void>;
+  /** Skips nodes that are down or have not answered `init` yet. */
+  pause(nodes: readonly string[]): readonly string[];
+  resumeAll(): readonly string[];
+}
+
+export interface NemesisOptions {
+  readonly clock: Clock;
+  readonly kinds: readonly FaultKind[];
+  /** A separate random generator for each kind, so that adding one does not change the others. */
+  readonly randomOf: (kind: FaultKind) => Random;
+  readonly network: Pick<MaelstromNetwork, 'partition' | 'heal'>;
+  readonly processes: Processes;
+  readonly nodes: readonly string[];
+  /** The average duration of a fault, and the average time until the next of its kind. */
+  readonly intervalMs: number;
+  readonly onEvent: (event: FaultEvent) => void;
+}
+
+/**
+ * Starts with a partition at once. Kills and pauses first wait for a random time, because a
+ * cluster that has just started has nothing to lose.
+ *
+ * The returned function ends the faults: paused nodes continue, so that open requests can end.
+ * The network stays as it is, and killed nodes stay down.
+ */
+export function startNemesis(options: NemesisOptions): Cancel {
+  const { kinds, processes, onEvent } = options;
+  const cancels = kinds.map((kind) => alternate(options, kind, faults[kind](options)));
+  return () => {
+    for (const cancel of cancels) cancel();
+    const nodes = processes.resumeAll();
+    if (nodes.length > 0) onEvent({ f: 'resume', nodes });
+  };
+}
+
+interface Fault {
+  readonly begin: (random: Random) => void;
+  /** If it returns a promise, the time until the next fault counts from its end. */
+  readonly end: () => Promise<void> | void;
+}
+
+function alternate(options: NemesisOptions, kind: FaultKind, fault: Fault): Cancel {
+  const { clock, intervalMs } = options;
+  const random = options.randomOf(kind);
+  let isOver = false;
+  let cancel: Cancel = () => {};
+  const wait = (action: () => void): void => {
+    if (!isOver) cancel = clock.after(2 * intervalMs * nextFraction(random), action);
+  };
+  const begin = (): void => {
+    fault.begin(random);
+    wait(end);
+  };
+  const end = (): void => {
+    const ended = fault.end();
+    if (ended === undefined) wait(begin);
+    else void ended.then(() => wait(begin));
+  };
+  if (kind === 'partition') begin();
+  else wait(begin);
+  return () => {
+    isOver = true;
+    cancel();
+  };
+}
+
+const faults: { readonly [Kind in FaultKind]: (options: NemesisOptions) => Fault } = {
+  partition: ({ network, nodes, onEvent }) => ({
+    begin(random) {
+      const shape = partitionShapes[nextInteger(random, 0, partitionShapes.length)] ?? 'one';
+      const grudge = drawPartition(shape, nodes, random);
+      network.partition(grudge);
+      onEvent({ f: 'start-partition', shape, grudge });
+    },
+    end() {
+      network.heal();
+      onEvent({ f: 'stop-partition' });
+    },
+  }),
+  kill: ({ processes, nodes, onEvent }) => ({
+    begin(random) {
+      const drawn = drawTarget(nodes, random);
+      onEvent({ f: 'kill', target: drawn.target, nodes: processes.kill(drawn.nodes) });
+    },
+    end() {
+      onEvent({ f: 'start', nodes: processes.startAll() });
+      return processes.whenRestarted();
+    },
+  }),
+  pause: ({ processes, nodes, onEvent }) => {
+    let isOn = false;
+    return {
+      begin(random) {
+        const drawn = drawTarget(nodes, random);
+        const paused = processes.pause(drawn.nodes);
+        // All chosen nodes may have been killed already.
+        isOn = paused.length > 0;
+        if (isOn) onEvent({ f: 'pause', target: drawn.target, nodes: paused });
+      },
+      end() {
+        const resumed = processes.resumeAll();
+        if (isOn) onEvent({ f: 'resume', nodes: resumed });
+      },
+    };
+  },
+};
+
+/** Whether an event begins or ends a fault; null when it does neither. */
+export function transitionOf(
+  f: FaultEvent['f'],
+): { readonly kind: FaultKind; readonly isBeginning: boolean } | null {
+  switch (f) {
+    case 'start-partition':
+    case 'stop-partition':
+      return { kind: 'partition', isBeginning: f === 'start-partition' };
+    case 'kill':
+    case 'start':
+      return { kind: 'kill', isBeginning: f === 'kill' };
+    case 'pause':
+    case 'resume':
+      return { kind: 'pause', isBeginning: f === 'pause' };
+    case 'restarted':
+    case 'silenced':
+      return null;
+  }
+}
+
+/** The list of whom each node hears grows with the square of their number. */
+const maxListedNodes = 9;
+
+/**
+ * A partition in a few words: "n1 | n0 n2 n3 n4" when it separates the nodes into groups;
+ * otherwise the nodes that each node hears, or in a large cluster how many.
+ */
+export function describeGrudge(grudge: Grudge, nodes: readonly string[]): string {
+  const heardBy = (node: string): readonly string[] =>
+    nodes.filter((other) => !grudge.get(node)?.has(other));
+  const views = new Set(nodes.map((node) => heardBy(node).join(' ')));
+  if (views.size === 1) return 'nobody is cut off';
+  const isSplit = [...views].join(' ').split(' ').length === nodes.length;
+  if (isSplit) return [...views].sort((a, b) => a.length - b.length).join(' | ');
+  if (nodes.length > maxListedNodes) {
+    const counts = nodes.map((node) => heardBy(node).length - 1);
+    const range = new Set([Math.min(...counts), Math.max(...counts)]);
+    return `each node hears ${[...range].join(' to ')} of the ${nodes.length - 1} others`;
+  }
+  return nodes
+    .map((node) => [node, 'hears', ...heardBy(node).filter((other) => other !== node)].join(' '))
+    .join(', ');
+}

@@ -1,0 +1,143 @@
+/** Computes which round trips were possible in a cluster during its faults. */
+
+import { distances } from '../network/reach.ts';
+import type { Condition, Situation } from './situations.ts';
+
+export interface Request {
+  readonly node: string;
+  readonly startMs: number;
+  readonly deadlineMs: number;
+  /** The index of the situation at its invocation. */
+  readonly first: number;
+}
+
+/** Caches results, because many requests need the same ones. */
+export class RoundTrips {
+  readonly #situations: readonly Situation[];
+  readonly #nodes: readonly string[];
+  readonly #linksOfTrips = new Map<string, number | null>();
+  readonly #conceivable = new Map<string, boolean>();
+
+  constructor(situations: readonly Situation[], nodes: readonly string[]) {
+    this.#situations = situations;
+    this.#nodes = nodes;
+  }
+
+  /**
+   * Whether, from some moment until the deadline, there is time for two round trips between the
+   * node and a majority, over links and nodes that work during the whole time. The request takes
+   * one delay to reach its node, which must not be killed before.
+   */
+  isAttainable({ node, startMs, deadlineMs, first }: Request, delayMs: number): boolean {
+    for (let from = first; this.#fromMs(from) < deadlineMs; from++) {
+      if (!['up', 'paused'].includes(this.#condition(from, node))) return false;
+      const startableMs = Math.max(startMs + delayMs, this.#fromMs(from));
+      for (let to = from; this.#fromMs(to) < deadlineMs; to++) {
+        const links = this.#roundTrip(node, from, to);
+        if (links === null) break;
+        const endMs = Math.min(deadlineMs, this.#fromMs(to + 1));
+        if (endMs - startableMs >= 2 * links * delayMs) return true;
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Whether a majority could have received the request and its node a reply, with messages that
+   * take no time.
+   */
+  isConceivable({ node, deadlineMs, first }: Request): boolean {
+    let last = first;
+    while (this.#fromMs(last + 1) <= deadlineMs) last++;
+    return remembered(this.#conceivable, `${node} ${first} ${last}`, () => {
+      const told = this.#toldBy(node, first, last);
+      const answering = this.#nodes.filter((other) => {
+        const at = told.get(other);
+        return at !== undefined && this.#toldBy(other, at, last).has(node);
+      });
+      return answering.length >= this.#majority;
+    });
+  }
+
+  get #majority(): number {
+    return Math.floor(this.#nodes.length / 2) + 1;
+  }
+
+  #fromMs(position: number): number {
+    return this.#situations[position]?.fromMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  #condition(position: number, node: string): Condition {
+    return this.#situations[position]?.conditions.get(node) ?? 'down';
+  }
+
+  /**
+   * The number of links to a majority and back that work in all these situations; null if none
+   * do.
+   */
+  #roundTrip(node: string, from: number, to: number): number | null {
+    return remembered(this.#linksOfTrips, `${node} ${from} ${to}`, () => {
+      const lasting = this.#situations.slice(from, to + 1);
+      const works = (sender: string, receiver: string): boolean =>
+        lasting.every(
+          ({ conditions, grudge }) =>
+            conditions.get(sender) === 'up' &&
+            conditions.get(receiver) === 'up' &&
+            !grudge.get(receiver)?.has(sender),
+        );
+      if (this.#nodes.length === 1) return works(node, node) ? 0 : null;
+      const there = distances(node, this.#nodes, works);
+      const back = distances(node, this.#nodes, (sender, receiver) => works(receiver, sender));
+      const sums = this.#nodes
+        .map(
+          (other) =>
+            (there.get(other) ?? Number.POSITIVE_INFINITY) +
+            (back.get(other) ?? Number.POSITIVE_INFINITY),
+        )
+        .sort((a, b) => a - b);
+      const links = sums[this.#majority - 1] ?? Number.POSITIVE_INFINITY;
+      return links === Number.POSITIVE_INFINITY ? null : links;
+    });
+  }
+
+  /**
+   * The nodes that can have learned by situation `last` what a node knows in situation `first`,
+   * and the earliest situation for each. Messages may take any time, or none. The sender must run
+   * when it sends; then, at the same time or later, there must be no partition between the two;
+   * and then, at the same time or later, the receiver must run.
+   */
+  #toldBy(from: string, first: number, last: number): ReadonlyMap<string, number> {
+    const told = new Map<string, number>();
+    const open: [node: string, at: number | null][] = [[from, this.#runsFrom(from, first, last)]];
+    for (const [node, at] of open) {
+      if (at === null || at >= (told.get(node) ?? Number.POSITIVE_INFINITY)) continue;
+      told.set(node, at);
+      for (const receiver of this.#nodes) {
+        let linked = at;
+        while (linked <= last && this.#isCut(linked, node, receiver)) linked++;
+        open.push([receiver, this.#runsFrom(receiver, linked, last)]);
+      }
+    }
+    return told;
+  }
+
+  #isCut(position: number, sender: string, receiver: string): boolean {
+    return this.#situations[position]?.grudge.get(receiver)?.has(sender) ?? false;
+  }
+
+  /** The first situation in which a node runs. It may be initialised before the bench knows. */
+  #runsFrom(node: string, first: number, last: number): number | null {
+    for (let position = first; position <= last; position++) {
+      if (['up', 'starting'].includes(this.#condition(position, node))) return position;
+    }
+    return null;
+  }
+}
+
+function remembered<Value>(map: Map<string, Value>, key: string, find: () => Value): Value {
+  const known = map.get(key);
+  if (known !== undefined) return known;
+  const found = find();
+  map.set(key, found);
+  return found;
+}

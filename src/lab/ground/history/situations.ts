@@ -1,0 +1,65 @@
+/** The state of nodes and links between one fault event and the next. */
+
+import type { Grudge } from '../network/maelstrom-network.ts';
+import type { HistoryEvent, NemesisEvent } from './history.ts';
+
+/** A node is `starting` from its restart until it has answered `init`. */
+export type Condition = 'up' | 'paused' | 'down' | 'starting';
+
+/** Nothing changes from `fromMs` until `toMs`. The last situation has no end. */
+export interface Situation {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly conditions: ReadonlyMap<string, Condition>;
+  readonly grudge: Grudge;
+}
+
+/** Covers all time from 0 on without gaps. At first all nodes are up. */
+export function situationsIn(
+  events: readonly HistoryEvent[],
+  nodes: readonly string[],
+): Situation[] {
+  const situations: Situation[] = [];
+  let conditions: ReadonlyMap<string, Condition> = new Map(nodes.map((node) => [node, 'up']));
+  let grudge: Grudge = new Map();
+  let fromMs = 0;
+  for (const event of events) {
+    if (event.process !== 'nemesis') continue;
+    const toMs = event.time / 1e6;
+    if (toMs > fromMs) situations.push({ fromMs, toMs, conditions, grudge });
+    fromMs = toMs;
+    grudge = grudgeAfter(grudge, event);
+    conditions = new Map([...conditions, ...conditionsAfter(event)]);
+  }
+  situations.push({ fromMs, toMs: Number.POSITIVE_INFINITY, conditions, grudge });
+  return situations;
+}
+
+function grudgeAfter(grudge: Grudge, event: NemesisEvent): Grudge {
+  if (event.f === 'stop-partition') return new Map();
+  if (event.f !== 'start-partition') return grudge;
+  const pairs = Object.entries(event.value.grudge);
+  return new Map(pairs.map(([node, ignored]) => [node, new Set(ignored)]));
+}
+
+/** The nodes whose condition an event changes, with the new condition. */
+function conditionsAfter(event: NemesisEvent): (readonly [string, Condition])[] {
+  const all = (nodes: readonly string[], condition: Condition): (readonly [string, Condition])[] =>
+    nodes.map((node) => [node, condition]);
+  switch (event.f) {
+    case 'kill':
+      return all(event.value.nodes, 'down');
+    case 'start':
+      return all(event.value.nodes, 'starting');
+    case 'restarted':
+      return all([event.value.node], 'up');
+    case 'pause':
+      return all(event.value.nodes, 'paused');
+    case 'resume':
+      return all(event.value.nodes, 'up');
+    case 'start-partition':
+    case 'stop-partition':
+    case 'silenced':
+      return [];
+  }
+}

@@ -1,0 +1,269 @@
+/** A simulated connection from one host to another: the handshake of `TcpNetwork`, its two lanes, and their pings. */
+
+import { messageOf } from '../../../common/message-of.ts';
+import type { Cancel } from '../../../replica/index.ts';
+import type { Checkpoint } from '../../../transport/gate.ts';
+import type { NetworkPlace, TcpNetworkOptions } from '../../../transport/index.ts';
+import { type Pong, ReceivingMeter, type SendingMeter } from '../../../transport/lane-meter.ts';
+import type { LinkMeter } from '../../../transport/link-meter.ts';
+import type { Lane } from '../../../transport/network.ts';
+import { headerBytes, pongFrame } from '../../../transport/tcp/frames.ts';
+import {
+  maxClosedPortRetryMs,
+  maxRetryMs,
+  pingIntervalMs,
+} from '../../../transport/tcp/options.ts';
+import type { Stream, Wire } from './wire.ts';
+
+/** These do what they do in `TcpNetwork`. */
+export type HostOptions = Pick<TcpNetworkOptions, 'about' | 'admit' | 'introduction' | 'observer'>;
+
+export interface Host {
+  readonly address: string;
+  readonly place: NetworkPlace;
+  readonly options: HostOptions;
+  /** Where its peers are. */
+  readonly addresses: ReadonlyMap<string, string>;
+  /** Of the links to its peers. */
+  readonly meters: ReadonlyMap<string, LinkMeter>;
+  readonly connections: Set<Connection>;
+}
+
+export interface ConnectionOptions {
+  readonly caller: Host;
+  readonly to: string;
+  /** The address that was called. */
+  readonly address: string;
+  readonly meter: LinkMeter;
+  readonly again: (retryMs: number) => void;
+}
+
+/** The usual size of a later greeting, which is sent as a change. Compressing it would make a run depend on zlib's version. */
+const changeBytes = 50;
+
+/** One end of a connection. */
+interface End {
+  readonly host: Host;
+  checkpoint: Checkpoint | undefined;
+  isClosed: boolean;
+}
+
+const endAt = (host: Host): End => ({ host, checkpoint: undefined, isClosed: false });
+
+/** The TCP connection of a lane. */
+interface Socket {
+  readonly out: Stream;
+  readonly back: Stream;
+  readonly sending: SendingMeter;
+  readonly receiving: ReceivingMeter;
+}
+
+export class Connection {
+  readonly caller: Host;
+  readonly address: string;
+  readonly #options: ConnectionOptions;
+  readonly #near: End;
+  #far: End | null = null;
+  readonly #sockets = new Map<Lane, Socket>();
+  #stopPings: Cancel = () => {};
+  #bulkHeardAtMs = 0;
+  #isWelcome = false;
+  #isBroken = false;
+
+  constructor(options: ConnectionOptions) {
+    const { caller, to, address } = options;
+    this.#options = options;
+    this.caller = caller;
+    this.address = address;
+    this.#near = endAt(caller);
+    caller.connections.add(this);
+    this.#near.checkpoint = caller.place.gate?.watch(to, {
+      isOutgoing: true,
+      tell: (greeting) => this.#tell(this.#far, greeting),
+      refuse: () => this.#refuse(this.#near),
+      onOpen: () => caller.place.lost(to),
+    });
+  }
+
+  get callee(): Host | null {
+    return this.#far?.host ?? null;
+  }
+
+  /** @param out the wire to the callee; `back` is the other direction */
+  reach(callee: Host, out: Wire, back: Wire): void {
+    const { caller, meter } = this.#options;
+    const { clock } = caller.place;
+    const { roundTripMs } = out.link;
+    const far = endAt(callee);
+    this.#far = far;
+    callee.connections.add(this);
+    // TCP's own handshake takes a round trip.
+    const open = (lane: Lane): void =>
+      void this.#sockets.set(lane, {
+        out: out.open(callee.place.clock, roundTripMs),
+        back: back.open(clock),
+        sending: meter.lanes[lane],
+        receiving: new ReceivingMeter(callee.place.clock.now() + roundTripMs),
+      });
+    open('main');
+    const helloAtMs = clock.now() + roundTripMs;
+    const greeting = this.#near.checkpoint?.greeting() ?? null;
+    this.#carry(far, greeting?.length ?? 0, () => {
+      this.#welcome(far, greeting);
+      this.#carry(this.#near, 0, () => {
+        meter.noteRoundTrip(clock.now() - helloAtMs);
+        open('bulk');
+        this.#begin(far);
+      });
+    });
+  }
+
+  /** @throws Error saying why the caller is refused */
+  #welcome(far: End, greeting: string | null): void {
+    const { place, options, addresses } = far.host;
+    const { id, cluster } = this.caller.place;
+    const { about } = this.caller.options;
+    try {
+      if (place.cluster !== cluster) throw new Error('this is another cluster');
+      if (place.id !== this.#options.to) throw new Error('this is another node');
+      options.admit?.(id, about ?? null);
+      far.checkpoint = place.gate?.watch(id, {
+        isOutgoing: false,
+        tell: (greeting) => this.#tell(this.#near, greeting),
+        refuse: () => this.#refuse(far),
+        onOpen: () => {},
+      });
+      far.checkpoint?.hear(greeting);
+      if (!addresses.has(id)) throw new Error(`${id} is no peer`);
+    } catch (error) {
+      options.observer?.onTurnedAway?.(null, messageOf(error), about);
+      throw error;
+    }
+    options.observer?.onWelcomed?.(id, about);
+  }
+
+  /** The caller has got its welcome. */
+  #begin(far: End): void {
+    const { caller, to, meter } = this.#options;
+    const { place, options } = caller;
+    this.#isWelcome = true;
+    this.#bulkHeardAtMs = place.clock.now();
+    this.#ping('main');
+    this.#stopPings = place.clock.every(pingIntervalMs, () => {
+      this.#ping('main');
+      if (meter.needsBulkPing(place.clock.now() - this.#bulkHeardAtMs)) this.#ping('bulk');
+      place.measured?.(to);
+    });
+    options.observer?.onConnected?.(to);
+    if (far.checkpoint === undefined) this.#near.checkpoint?.hear(null);
+    place.lost(to);
+  }
+
+  /** Returns whether the message is on its way. */
+  send(message: Uint8Array, lane: Lane): boolean {
+    const [near, far] = [this.#near, this.#far];
+    if (far === null || !this.#isWelcome || near.isClosed || near.checkpoint?.isOpen === false)
+      return false;
+    this.#write(lane, message.length, () => {
+      if (far.checkpoint?.isOpen !== false) far.host.place.receive(this.caller.place.id, message);
+    });
+    return !this.#isBroken;
+  }
+
+  /** Nothing arrives any more. Both ends notice that after a while. */
+  break(afterMs: number, retryMs: number = maxClosedPortRetryMs): void {
+    if (this.#isBroken) return;
+    this.#isBroken = true;
+    for (const { out } of this.#sockets.values()) out.close();
+    for (const end of [this.#near, this.#far]) {
+      end?.host.place.clock.after(afterMs, () => this.#close(end, retryMs));
+    }
+  }
+
+  /** The same, but the ends notice only the silence. */
+  silence(retryMs?: number): void {
+    this.break(this.#options.meter.silenceMs, retryMs);
+  }
+
+  #tell(end: End | null, greeting: string): void {
+    if (end !== null) this.#carry(end, changeBytes, () => end.checkpoint?.hear(greeting));
+  }
+
+  /** Sends a frame to either end, in the main lane. */
+  #carry(end: End, bodyBytes: number, take: () => void): void {
+    if (end === this.#far) this.#write('main', bodyBytes, take);
+    else this.#writeBack('main', headerBytes + bodyBytes, take);
+  }
+
+  #ping(lane: Lane): void {
+    this.#write(lane, 0, null);
+    this.#sockets.get(lane)?.sending.notePing(this.caller.place.clock.now());
+  }
+
+  /** Sends a frame to the callee. @param take null for a ping */
+  #write(lane: Lane, bodyBytes: number, take: (() => void) | null): void {
+    const [socket, far] = [this.#sockets.get(lane), this.#far];
+    if (socket === undefined || far === null) return;
+    socket.sending.noteWritten(headerBytes + bodyBytes);
+    if (this.#isBroken) return;
+    socket.out.write(headerBytes + bodyBytes, (bytes, hasEnd) =>
+      this.#arrive(far, () => {
+        if (hasEnd) take?.();
+        const arrival = { bytes, hasPing: take === null, hasEnd, isUnfinished: !hasEnd };
+        const pong = socket.receiving.noteArrival(arrival, far.host.place.clock.now());
+        if (pong !== null) this.#answer(lane, far, pong);
+      }),
+    );
+  }
+
+  #answer(lane: Lane, far: End, pong: Pong): void {
+    const { caller, to, meter } = this.#options;
+    this.#writeBack(lane, pongFrame(pong).length, () => {
+      if (lane === 'bulk') this.#bulkHeardAtMs = caller.place.clock.now();
+      if (meter.notePong(lane, pong)) caller.place.alive?.(to);
+      else caller.place.measured?.(to);
+    });
+    if (!pong.isSlow || far.checkpoint?.isOpen === false) return;
+    far.host.meters.get(caller.place.id)?.noteSlow();
+    far.host.place.alive?.(caller.place.id);
+  }
+
+  #writeBack(lane: Lane, bytes: number, take: () => void): void {
+    if (this.#isBroken) return;
+    const back = this.#sockets.get(lane)?.back;
+    back?.write(bytes, (_, hasEnd) => hasEnd && this.#arrive(this.#near, take));
+  }
+
+  /** If taking data throws, that end refuses the other. */
+  #arrive(end: End, take: () => void): void {
+    if (this.#isBroken || end.isClosed) return;
+    try {
+      take();
+    } catch (error) {
+      // A refusal is a plain error. Any other one is a defect.
+      if ((error as Error).constructor !== Error)
+        throw new Error(messageOf(error), { cause: error });
+      this.#refuse(end);
+    }
+  }
+
+  #refuse(end: End): void {
+    const other = end === this.#near ? this.#far : this.#near;
+    this.#close(end, maxRetryMs);
+    if (other !== null) this.#carry(other, 0, () => this.#close(other, maxRetryMs));
+  }
+
+  #close(end: End, retryMs: number): void {
+    if (end.isClosed) return;
+    end.isClosed = true;
+    end.checkpoint?.close();
+    end.host.connections.delete(this);
+    if (end !== this.#near) return;
+    const { to, meter, again } = this.#options;
+    this.#stopPings();
+    this.#sockets.get('bulk')?.out.close();
+    meter.restart();
+    if (this.#isWelcome) end.host.options.observer?.onDisconnected?.(to, 'closed');
+    again(retryMs);
+  }
+}

@@ -1,0 +1,194 @@
+/**
+ * Hosts on virtual time, whose networks behave as `TcpNetwork` does. Each pair has a link: see wire.ts. An address can be
+ * made to lead to another host.
+ */
+
+import { nextFraction, type Random } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { Network, TcpNetwork } from '../../../transport/index.ts';
+import { LinkMeter } from '../../../transport/link-meter.ts';
+import type { Reply } from '../../../transport/tcp/ask.ts';
+import { maxClosedPortRetryMs, maxRetryMs } from '../../../transport/tcp/options.ts';
+import {
+  Connection,
+  type ConnectionOptions,
+  type Host,
+  type HostOptions,
+} from './host-connection.ts';
+import { type Link, perfectLink, Wire } from './wire.ts';
+
+export type HostNetwork = Network & Pick<TcpNetwork, 'addNode' | 'moveNode' | 'removeNode'>;
+
+/** A message that a host writes to a connection. */
+export interface Sent {
+  readonly connection: Connection;
+  readonly from: string;
+  readonly to: string;
+  readonly message: Uint8Array;
+}
+
+export interface LinkOptions {
+  /** The link between two addresses. Default: a perfect one. */
+  readonly linkOf?: (from: string, to: string) => Link;
+  readonly onSent?: (sent: Sent) => void;
+  readonly onPacketLost?: () => void;
+}
+
+export class Hosts {
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly #latencyMs: number;
+  readonly #links: LinkOptions;
+  readonly #hosts = new Map<string, Host>();
+  readonly #redirects = new Map<string, string>();
+  /** By the addresses of the sender and the receiver. */
+  readonly #wires = new Map<string, Wire>();
+  #isolated: ReadonlySet<string> = new Set();
+
+  /** @param latencyMs the mean time that each packet takes beside that of its link */
+  constructor(clock: Clock, random: Random, latencyMs: number, links: LinkOptions = {}) {
+    this.#clock = clock;
+    this.#random = random;
+    this.#latencyMs = latencyMs;
+    this.#links = links;
+  }
+
+  /** The network of one process, which knows its peers by these addresses. */
+  networkAt(
+    address: string,
+    first: ReadonlyMap<string, string>,
+    options: HostOptions = {},
+    afterLookup = (_name: string, connect: () => void): void => connect(),
+  ): HostNetwork {
+    const addresses = new Map(first);
+    const outgoing = new Map<string, Connection>();
+    const meters = new Map<string, LinkMeter>();
+    let host: Host | null = null;
+    const call = (peer: string): void => afterLookup(peer, () => connect(peer));
+    const connect = (peer: string): void => {
+      const [caller, at] = [host, addresses.get(peer)];
+      if (caller === null || at === undefined) return;
+      const { clock } = caller.place;
+      const again = (retryMs: number): void =>
+        void clock.after(retryMs * (1 - nextFraction(this.#random) / 2), () => call(peer));
+      const meter = meters.get(peer) ?? new LinkMeter(clock);
+      meters.set(peer, meter);
+      outgoing.set(peer, this.#connect({ caller, to: peer, address: at, meter, again }));
+    };
+    const open: Network['open'] = async (place) => {
+      const peers = (): string[] => [...addresses.keys()].filter((peer) => peer !== place.id);
+      host = { address, place, options, addresses, meters, connections: new Set() };
+      this.#hosts.set(address, host);
+      place.gate?.begin();
+      peers().forEach(call);
+      return {
+        get peers() {
+          return peers();
+        },
+        send: (to, message, lane = 'main') => {
+          const connection = outgoing.get(to);
+          if (connection?.send(message, lane))
+            this.#links.onSent?.({ connection, from: place.id, to, message });
+        },
+        measures: (peer) => meters.get(peer)?.measures ?? null,
+        close: async () => {
+          if (this.#hosts.get(address) === host) this.leave(address, false);
+          host = null;
+        },
+      };
+    };
+    return {
+      maxMessageBytes: 2 ** 24,
+      open,
+      addNode(node, at) {
+        if (addresses.has(node)) return;
+        addresses.set(node, at);
+        call(node);
+        host?.place.added(node);
+      },
+      moveNode: (node, at) => void (addresses.has(node) && addresses.set(node, at)),
+      removeNode(node) {
+        outgoing.get(node)?.break(0);
+        meters.delete(node);
+        if (addresses.delete(node)) host?.place.removed?.(node);
+      },
+    };
+  }
+
+  /** Asks the node at an address for its introduction, as `askNode` does. */
+  ask(from: string, address: string, clock: Clock, timeoutMs: number): Promise<Reply> {
+    return new Promise((resolve) => {
+      const callee = this.#hosts.get(address);
+      // One round trip connects, and the next one asks.
+      const wayMs = this.#latencyMs + this.#wire(from, address).link.roundTripMs;
+      const unreachable = (): void => resolve({ kind: 'unreachable', reason: 'no answer' });
+      clock.after(callee === undefined ? wayMs : timeoutMs, unreachable);
+      if (callee === undefined || this.#isCut({ address: from }, callee)) return;
+      callee.place.clock.after(wayMs, async () => {
+        const text = await callee.options.introduction?.();
+        if (text) clock.after(wayMs, () => resolve({ kind: 'answer', text }));
+      });
+    });
+  }
+
+  #wire(from: string, to: string): Wire {
+    const { linkOf, onPacketLost } = this.#links;
+    const name = `${from} ${to}`;
+    const wire =
+      this.#wires.get(name) ??
+      new Wire({
+        clock: this.#clock,
+        random: this.#random,
+        link: linkOf?.(from, to) ?? perfectLink,
+        jitterMs: 2 * this.#latencyMs,
+        onLost: onPacketLost,
+      });
+    this.#wires.set(name, wire);
+    return wire;
+  }
+
+  #connect(options: ConnectionOptions): Connection {
+    const from = options.caller.address;
+    const to = this.#redirects.get(options.address) ?? options.address;
+    const [callee, out] = [this.#hosts.get(to), this.#wire(from, to)];
+    const connection = new Connection(options);
+    if (callee === undefined) {
+      const jitterMs = 2 * this.#latencyMs * nextFraction(this.#random);
+      connection.break(out.link.roundTripMs + jitterMs, maxClosedPortRetryMs);
+    } else if (this.#isCut(options.caller, callee)) connection.silence(maxRetryMs);
+    else connection.reach(callee, out, this.#wire(to, from));
+    return connection;
+  }
+
+  #isCut(a: Pick<Host, 'address'>, b: Host): boolean {
+    return this.#isolated.has(a.address) !== this.#isolated.has(b.address);
+  }
+
+  /** A process has ended. After a power failure, the others notice that only by its silence. */
+  leave(address: string, isSilent: boolean): void {
+    for (const connection of this.#hosts.get(address)?.connections ?? []) {
+      const { link } = this.#wire(connection.caller.address, connection.address);
+      if (isSilent) connection.silence();
+      else connection.break(link.roundTripMs / 2);
+    }
+    this.#hosts.delete(address);
+  }
+
+  /** Cuts these hosts off from all others, and ends the earlier partition. */
+  partition(addresses: readonly string[]): void {
+    this.#isolated = new Set(addresses);
+    this.#silenceAll(({ caller, callee }) => callee !== null && this.#isCut(caller, callee));
+  }
+
+  /** Lets an address lead to another host, or with null to its own again. */
+  redirect(address: string, target: string | null): void {
+    this.#redirects.set(address, target ?? address);
+    this.#silenceAll((connection) => connection.address === address);
+  }
+
+  #silenceAll(isHit: (connection: Connection) => boolean): void {
+    for (const { connections } of this.#hosts.values()) {
+      for (const connection of connections) if (isHit(connection)) connection.silence();
+    }
+  }
+}

@@ -1,0 +1,332 @@
+/**
+ * The network between nodes, services and clients, with the behaviour of Maelstrom's.
+ *
+ * Each receiver has one queue, ordered by due time. The receiver takes the first message out and
+ * waits until it is due, even if a message that is due earlier arrives meanwhile. A partition
+ * drops messages at the moment when they are taken out. So a message that is already waited for
+ * still arrives, and so does one that is still in the queue when the partition ends. Messages
+ * from and to clients take no time and are never lost.
+ *
+ * The network can also be made worse than Maelstrom's: messages between servers are then lost,
+ * duplicated, delayed and reordered. Messages that may be reordered bypass the queue, and a
+ * partition drops them when they are due.
+ *
+ * With a limited capacity, all messages between servers pass one queue before their latency begins.
+ * The queue has no limit, as in Maelstrom, so each message beyond the capacity delays all later ones.
+ */
+
+import type { Body } from '../../../maelstrom/message.ts';
+import { nextFraction, type Random } from '../../../raft/index.ts';
+import type { Cancel, Clock } from '../../../replica/index.ts';
+import { drawLatencyMs, type Latency } from './latency.ts';
+
+/** The fields that every message body has in Maelstrom. */
+export interface AnyBody {
+  readonly type: string;
+  readonly msg_id?: number;
+  readonly in_reply_to?: number;
+}
+
+export interface NetworkMessage<B extends AnyBody> {
+  readonly src: string;
+  readonly dest: string;
+  readonly body: B;
+}
+
+/** Disturbances of messages between servers, beyond their latency. Chances are from 0 to 1. */
+export interface Disturbance {
+  readonly loss: number;
+  readonly duplication: number;
+  /** Each message is delivered independently; none waits for an earlier one. */
+  readonly isReordering: boolean;
+  /** The chance that a message is delayed by `spikeMs` more. */
+  readonly spikeChance: number;
+  readonly spikeMs: number;
+}
+
+/** For each receiver, the senders whose messages it does not get. */
+export type Grudge = ReadonlyMap<string, ReadonlySet<string>>;
+
+/** The receiver of a message has left; the text says what came too late. */
+export class ReceiverGone extends Error {
+  override readonly name: string = 'ReceiverGone';
+}
+
+export type EndpointKind = 'server' | 'service' | 'client';
+
+/** A message that was sent; `id` counts them. */
+export interface Envelope<B extends AnyBody = Body> {
+  readonly id: number;
+  readonly message: NetworkMessage<B>;
+  /** The result of `textOf`, or empty before its first call. */
+  text: string;
+}
+
+export type NetworkEvent = 'send' | 'receive' | 'lose';
+
+export interface NetworkOptions<B extends AnyBody = Body> {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly latency: Latency;
+  /** Called for every event of a message. */
+  readonly onEvent: (event: NetworkEvent, envelope: Envelope<B>) => void;
+  /** Whether a message may arrive twice; asked only while the network is disturbed. */
+  readonly mayDuplicate?: (body: B) => boolean;
+}
+
+interface Endpoint<B extends AnyBody> {
+  readonly kind: EndpointKind;
+  readonly deliver: (envelope: Envelope<B>) => void;
+  /** Whether the receiver can take another message. */
+  canTake: () => boolean;
+  readonly queue: Queued<B>[];
+  /** Messages kept while the receiver is down; null while it is up. */
+  backlog: Envelope<B>[] | null;
+  /** The first message has been taken out of the queue and is not due yet. */
+  isWaiting: boolean;
+}
+
+interface Queued<B extends AnyBody> {
+  readonly dueMs: number;
+  readonly envelope: Envelope<B>;
+}
+
+/** How many messages are kept for a receiver that is down. */
+const maxBacklog = 10;
+
+export class MaelstromNetwork<B extends AnyBody = Body> {
+  readonly #options: NetworkOptions<B>;
+  readonly #endpoints = new Map<string, Endpoint<B>>();
+  /** For each client that has left, describes a message to it. */
+  readonly #gone = new Map<string, (message: NetworkMessage<B>) => string>();
+  #latency: Latency;
+  #disturbance: Disturbance | null = null;
+  #grudge: Grudge = new Map();
+  #nextId = 0;
+  /** Messages between servers that the network carries in a second. */
+  #capacity = Number.POSITIVE_INFINITY;
+  /** Messages that wait for capacity. The first one is being carried. */
+  readonly #congested: Envelope<B>[] = [];
+  #cancelCarrying: Cancel = () => {};
+  #sentAmongServers = 0;
+
+  constructor(options: NetworkOptions<B>) {
+    this.#options = options;
+    this.#latency = options.latency;
+  }
+
+  /**
+   * Registers a name, which can then send and receive. Messages that arrive while it cannot take
+   * them are lost.
+   */
+  add(
+    name: string,
+    kind: EndpointKind,
+    deliver: (envelope: Envelope<B>) => void,
+    canTake: () => boolean = () => true,
+  ): void {
+    const queue: Queued<B>[] = [];
+    this.#gone.delete(name);
+    this.#endpoints.set(name, { kind, deliver, canTake, queue, backlog: null, isWaiting: false });
+  }
+
+  /**
+   * Removes a client for good. From now on, sending to it is an error of the sender.
+   *
+   * @param explain describes a message that came too late
+   */
+  remove(name: string, explain: (message: NetworkMessage<B>) => string): void {
+    this.#endpoints.delete(name);
+    this.#gone.set(name, explain);
+  }
+
+  /**
+   * The receiver goes down. As in Maelstrom, the first few messages that arrive are kept for its
+   * next life, and all others are lost.
+   */
+  takeDown(name: string): void {
+    this.#endpoint(name).backlog ??= [];
+  }
+
+  /** The receiver is up again, with an empty queue. Returns the messages that were kept. */
+  bringUp(name: string): readonly Envelope<B>[] {
+    const gone = this.#endpoint(name);
+    this.add(name, gone.kind, gone.deliver, gone.canTake);
+    const queued = gone.queue.splice(0).map(({ envelope }) => envelope);
+    const waiting = [...(gone.backlog ?? []), ...queued];
+    // The message taken out of the old queue is not due yet; it will be lost.
+    gone.backlog = null;
+    gone.canTake = () => false;
+    for (const envelope of waiting.slice(maxBacklog)) this.#options.onEvent('lose', envelope);
+    return waiting.slice(0, maxBacklog);
+  }
+
+  /** Delivers the messages that were kept, unless a partition blocks them now. */
+  redeliver(kept: readonly Envelope<B>[]): void {
+    for (const envelope of kept)
+      this.#deliverUncut(this.#endpoint(envelope.message.dest), envelope);
+  }
+
+  kindOf(name: string): EndpointKind | null {
+    return this.#endpoints.get(name)?.kind ?? null;
+  }
+
+  partition(grudge: Grudge): void {
+    this.#grudge = grudge;
+  }
+
+  get isPartitioned(): boolean {
+    return this.#grudge.size > 0;
+  }
+
+  heal(): void {
+    this.#grudge = new Map();
+  }
+
+  /** Applies disturbances to messages between servers from now on; null ends them. */
+  disturb(latency: Latency, disturbance: Disturbance | null): void {
+    this.#latency = latency;
+    this.#disturbance = disturbance;
+  }
+
+  /** Carries at most this many messages between servers a second from now on; with 0, none. */
+  limit(capacity: number): void {
+    this.#capacity = capacity;
+    this.#cancelCarrying();
+    this.#carryFirst();
+  }
+
+  /** The number of messages that wait for capacity. */
+  get congestion(): number {
+    return this.#congested.length;
+  }
+
+  /** The number of messages that servers have sent to each other. */
+  get sentAmongServers(): number {
+    return this.#sentAmongServers;
+  }
+
+  /**
+   * @param text the result of `textOf`, if it is known
+   * @throws ReceiverGone when the receiver has left
+   * @throws Error when sender or receiver is unknown
+   */
+  send(message: NetworkMessage<B>, text = ''): void {
+    const sender = this.#endpoint(message.src);
+    const explain = this.#gone.size === 0 ? undefined : this.#gone.get(message.dest);
+    if (explain !== undefined) throw new ReceiverGone(explain(message));
+    const receiver = this.#endpoint(message.dest);
+    const envelope = { id: this.#nextId++, message, text };
+    this.#options.onEvent('send', envelope);
+    if (sender.kind === 'client' || receiver.kind === 'client') {
+      return this.#enqueue(envelope, receiver, 0);
+    }
+    this.#sentAmongServers++;
+    const isFree = this.#capacity === Number.POSITIVE_INFINITY && this.#congested.length === 0;
+    if (isFree) this.#sendAmongServers(envelope, receiver);
+    else if (this.#congested.push(envelope) === 1) this.#carryFirst();
+  }
+
+  #carryFirst(): void {
+    const [envelope] = this.#congested;
+    if (envelope === undefined || this.#capacity === 0) return;
+    this.#cancelCarrying = this.#options.clock.after(1000 / this.#capacity, () => {
+      this.#congested.shift();
+      this.#carryFirst();
+      this.#sendAmongServers(envelope, this.#endpoint(envelope.message.dest));
+    });
+  }
+
+  #sendAmongServers(envelope: Envelope<B>, receiver: Endpoint<B>): void {
+    if (this.#disturbance !== null) this.#sendDisturbed(envelope, receiver, this.#disturbance);
+    else this.#enqueue(envelope, receiver, this.#drawLatencyMs());
+  }
+
+  #sendDisturbed(envelope: Envelope<B>, receiver: Endpoint<B>, disturbance: Disturbance): void {
+    const { random, mayDuplicate, onEvent } = this.#options;
+    const { loss, duplication, isReordering, spikeChance, spikeMs } = disturbance;
+    if (loss > 0 && nextFraction(random) < loss) return onEvent('lose', envelope);
+    const isDoubled = duplication > 0 && nextFraction(random) < duplication;
+    const copies = isDoubled && (mayDuplicate?.(envelope.message.body) ?? true) ? 2 : 1;
+    for (let copy = 0; copy < copies; copy++) {
+      const isHeldUp = spikeChance > 0 && nextFraction(random) < spikeChance;
+      const delayMs = this.#drawLatencyMs() + (isHeldUp ? spikeMs : 0);
+      if (isReordering) {
+        this.#options.clock.after(delayMs, () => this.#deliverUncut(receiver, envelope));
+      } else {
+        this.#enqueue(envelope, receiver, delayMs);
+      }
+    }
+  }
+
+  #enqueue(envelope: Envelope<B>, receiver: Endpoint<B>, delayMs: number): void {
+    // Most messages have an empty queue before them.
+    const isFirst = receiver.queue.length === 0 && !receiver.isWaiting;
+    if (delayMs <= 0 && isFirst) return this.#deliverUncut(receiver, envelope);
+    insertByDue(receiver.queue, { dueMs: this.#options.clock.now() + delayMs, envelope });
+    this.#advance(receiver);
+  }
+
+  #endpoint(name: string): Endpoint<B> {
+    const endpoint = this.#endpoints.get(name);
+    if (endpoint === undefined) throw new Error(`no such node in the network: ${name}`);
+    return endpoint;
+  }
+
+  #drawLatencyMs(): number {
+    return drawLatencyMs(this.#latency, this.#options.random);
+  }
+
+  /** Delivers what is due, and waits for the next. */
+  #advance(receiver: Endpoint<B>): void {
+    while (!receiver.isWaiting) {
+      const head = receiver.queue.shift();
+      if (head === undefined) return;
+      const waitMs = head.dueMs - this.#options.clock.now();
+      if (waitMs <= 0) {
+        this.#deliverUncut(receiver, head.envelope);
+      } else if (this.#isCut(receiver, head.envelope)) {
+        this.#options.onEvent('lose', head.envelope);
+      } else {
+        receiver.isWaiting = true;
+        this.#options.clock.after(waitMs, () => {
+          receiver.isWaiting = false;
+          this.#deliver(receiver, head.envelope);
+          this.#advance(receiver);
+        });
+      }
+    }
+  }
+
+  /**
+   * Whether a partition blocks a message. For a receiver that is down, this is checked on
+   * delivery.
+   */
+  #isCut({ backlog }: Endpoint<B>, { message: { src, dest } }: Envelope<B>): boolean {
+    return backlog === null && (this.#grudge.get(dest)?.has(src) ?? false);
+  }
+
+  #deliverUncut(receiver: Endpoint<B>, envelope: Envelope<B>): void {
+    if (this.#isCut(receiver, envelope)) this.#options.onEvent('lose', envelope);
+    else this.#deliver(receiver, envelope);
+  }
+
+  #deliver(receiver: Endpoint<B>, envelope: Envelope<B>): void {
+    const { backlog } = receiver;
+    if (backlog !== null && backlog.length < maxBacklog) {
+      backlog.push(envelope);
+      return;
+    }
+    const isLost = backlog !== null || !receiver.canTake();
+    this.#options.onEvent(isLost ? 'lose' : 'receive', envelope);
+    if (!isLost) receiver.deliver(envelope);
+  }
+}
+
+/** Keeps the order of sending among messages that are due at the same time. */
+function insertByDue<B extends AnyBody>(queue: Queued<B>[], item: Queued<B>): void {
+  let at = queue.length;
+  while (at > 0 && (queue[at - 1]?.dueMs ?? 0) > item.dueMs) at--;
+  if (at === queue.length) queue.push(item);
+  else queue.splice(at, 0, item);
+}

@@ -1,0 +1,137 @@
+/**
+ * One direction of the link between two hosts, and the TCP streams on it.
+ *
+ * The streams take turns packet by packet, so they share the bandwidth fairly. A lost packet arrives late, and holds
+ * up all later packets of its stream. There is no congestion window, and no packet is lost twice.
+ */
+
+import { nextFraction, type Random } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+
+/** A link is the same in both directions. */
+export interface Link {
+  readonly roundTripMs: number;
+  readonly bitsPerSecond: number;
+  /** The share of packets that are lost. */
+  readonly loss: number;
+}
+
+export const perfectLink: Link = {
+  roundTripMs: 0,
+  bitsPerSecond: Number.POSITIVE_INFINITY,
+  loss: 0,
+};
+
+/** The data in a TCP packet on Ethernet. */
+export const packetBytes = 1448;
+
+/** The time in which a link sends this many bytes. */
+export const sendingMs = ({ bitsPerSecond }: Link, bytes: number): number =>
+  (8000 * bytes) / bitsPerSecond;
+
+/** How late a lost packet is if only a timer finds the loss. Linux adds at least 200 ms to the round trip. */
+export const retransmissionMs = ({ roundTripMs }: Link): number => roundTripMs + 200;
+
+/** If this many packets follow a lost one, their acknowledgements report it within a round trip. (RFC 5681, 3.2) */
+const reportingPackets = 3;
+
+export interface WireOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly link: Link;
+  /** Each packet takes up to this much longer. */
+  readonly jitterMs: number;
+  readonly onLost?: (() => void) | undefined;
+}
+
+/** Is called for each packet of a write that arrives. */
+export type Arrive = (bytes: number, isLast: boolean) => void;
+
+/** One direction of a connection. */
+export interface Stream {
+  write(bytes: number, arrive: Arrive): void;
+  /** Drops the bytes that were not sent yet. */
+  close(): void;
+}
+
+interface Queue {
+  readonly receiver: Clock;
+  writes: { leftBytes: number; readonly arrive: Arrive }[];
+  /** When the last packet that was sent arrives. */
+  arrivalMs: number;
+}
+
+export class Wire {
+  readonly link: Link;
+  readonly #options: WireOptions;
+  /** The streams that have bytes to send, in the order of their turns. */
+  readonly #turns = new Set<Queue>();
+  #isBusy = false;
+
+  constructor(options: WireOptions) {
+    this.#options = options;
+    this.link = options.link;
+  }
+
+  /**
+   * @param receiver the clock of the receiving process, which may pause or end
+   * @param connectMs the stream sends nothing before this time has passed
+   */
+  open(receiver: Clock, connectMs = 0): Stream {
+    const queue: Queue = { receiver, writes: [], arrivalMs: 0 };
+    let isConnected = connectMs === 0;
+    const offer = (): void => {
+      if (!isConnected || queue.writes.length === 0) return;
+      this.#turns.add(queue);
+      if (!this.#isBusy) this.#sendNext();
+    };
+    if (!isConnected) {
+      this.#options.clock.after(connectMs, () => {
+        isConnected = true;
+        offer();
+      });
+    }
+    return {
+      write: (bytes, arrive) => {
+        queue.writes.push({ leftBytes: bytes, arrive });
+        offer();
+      },
+      close: () => {
+        queue.writes = [];
+        this.#turns.delete(queue);
+      },
+    };
+  }
+
+  #sendNext(): void {
+    const { clock, link } = this.#options;
+    const [queue] = this.#turns;
+    const write = queue?.writes[0];
+    this.#isBusy = false;
+    if (queue === undefined || write === undefined) return;
+    // Without a limit, packets would only cost time.
+    const isLimited = Number.isFinite(link.bitsPerSecond);
+    const bytes = isLimited ? Math.min(write.leftBytes, packetBytes) : write.leftBytes;
+    write.leftBytes -= bytes;
+    const isLast = write.leftBytes === 0;
+    if (isLast) queue.writes.shift();
+    this.#turns.delete(queue);
+    if (queue.writes.length > 0) this.#turns.add(queue);
+    const busyMs = sendingMs(link, bytes);
+    const delayMs = busyMs + this.#travelMs(write.leftBytes);
+    queue.arrivalMs = Math.max(queue.arrivalMs, clock.now() + delayMs) + 0.001;
+    queue.receiver.after(queue.arrivalMs - clock.now(), () => write.arrive(bytes, isLast));
+    this.#isBusy = isLimited;
+    if (isLimited) clock.after(busyMs, () => this.#sendNext());
+    else this.#sendNext();
+  }
+
+  #travelMs(followingBytes: number): number {
+    const { random, link, jitterMs, onLost } = this.#options;
+    const usualMs = link.roundTripMs / 2 + jitterMs * nextFraction(random);
+    if (link.loss === 0 || nextFraction(random) >= link.loss) return usualMs;
+    onLost?.();
+    const isReported = followingBytes >= reportingPackets * packetBytes;
+    return usualMs + (isReported ? link.roundTripMs : retransmissionMs(link));
+  }
+}

@@ -1,0 +1,70 @@
+/** A client of the test: sends a request to one node, and waits for the reply or a timeout. */
+
+import type { Body } from '../../../maelstrom/message.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { AnyBody, MaelstromNetwork, NetworkMessage } from '../network/maelstrom-network.ts';
+
+export class Client<B extends AnyBody = Body> {
+  readonly #network: MaelstromNetwork<B>;
+  readonly #clock: Clock;
+  readonly name: string;
+  #nextMsgId = 1;
+  #waitingFor: { readonly msgId: number; readonly resolve: (reply: B | null) => void } | null =
+    null;
+  /** The time at which each abandoned request was given up, by `msg_id`. */
+  readonly #givenUpMs = new Map<number, number>();
+
+  constructor(network: MaelstromNetwork<B>, clock: Clock, name: string) {
+    this.#network = network;
+    this.#clock = clock;
+    this.name = name;
+    network.add(name, 'client', ({ message: { body } }) => {
+      // A reply to an abandoned request does not count.
+      if (body.in_reply_to !== this.#waitingFor?.msgId) return;
+      this.#waitingFor?.resolve(body);
+    });
+  }
+
+  /** Resolves with the reply, or null after the timeout. Only one request at a time. */
+  call(dest: string, body: B, timeoutMs: number): Promise<B | null> {
+    if (this.#waitingFor !== null) throw new Error('a client asks one thing at a time');
+    const msgId = this.#nextMsgId++;
+    return new Promise((resolve) => {
+      const end = (reply: B | null): void => {
+        cancel();
+        this.#waitingFor = null;
+        if (reply === null) this.#givenUpMs.set(msgId, this.#clock.now());
+        resolve(reply);
+      };
+      const cancel = this.#clock.after(timeoutMs, () => end(null));
+      this.#waitingFor = { msgId, resolve: end };
+      // A literal that begins with a spread is many times slower when shapes differ.
+      const request = { msg_id: msgId, ...body };
+      this.#network.send({ src: this.name, dest, body: request });
+    });
+  }
+
+  /** Whether a request is open. */
+  get isWaiting(): boolean {
+    return this.#waitingFor !== null;
+  }
+
+  /** Ends the open request now, without a reply. */
+  giveUp(): void {
+    this.#waitingFor?.resolve(null);
+  }
+
+  /** Leaves the network. Replies from now on go to an unknown receiver. */
+  close(): void {
+    this.#network.remove(this.name, (message) => this.#describeLate(message));
+  }
+
+  #describeLate({ src, dest, body }: NetworkMessage<B>): string {
+    const givenUpMs = this.#givenUpMs.get(body.in_reply_to ?? 0);
+    if (givenUpMs === undefined) {
+      return `${src} sent ${body.type} to ${dest}, which had its answer and was gone`;
+    }
+    const lateMs = Math.round(this.#clock.now() - givenUpMs);
+    return `${src} answered ${dest} ${lateMs} ms after it had given up`;
+  }
+}

@@ -1,0 +1,220 @@
+/**
+ * The clients of a run. Each is bound to one node and has one open operation at a time. Together
+ * they start operations at random intervals with the given average rate. When all clients are
+ * busy, the next operation starts as soon as one is free, so a slow system gets fewer requests.
+ */
+
+import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
+import type { Cancel, Clock } from '../../../replica/index.ts';
+import type { AnyBody, MaelstromNetwork } from '../network/maelstrom-network.ts';
+import { Client } from './client.ts';
+import { isAnswerOfRegister } from './observation.ts';
+import { type Ending, MalformedReply, type Protocol, type Workload } from './workload.ts';
+
+/** Receives the events of clients. */
+export interface Recorder<Operation, Completion> {
+  /** @param client its name in the network */
+  invoke(timeMs: number, process: number, operation: Operation, client: string): void;
+  complete(timeMs: number, process: number, operation: Operation, completion: Completion): void;
+}
+
+export interface LoadOptions<Operation, Completion extends Ending, B extends AnyBody> {
+  readonly clock: Clock;
+  readonly network: MaelstromNetwork<B>;
+  readonly random: Random;
+  readonly nodes: readonly string[];
+  readonly concurrency: number;
+  /** Operations a second, over all clients. */
+  readonly rate: number;
+  readonly clientTimeoutMs: number;
+  /**
+   * Whether a client leaves the network, and a new one takes its place, after an operation with
+   * an unknown end. Default: no.
+   */
+  readonly replacesClients?: boolean;
+  readonly workload: Workload<Operation, Completion>;
+  readonly protocol: Protocol<Operation, Completion, B>;
+  readonly history: Recorder<Operation, Completion>;
+  /**
+   * Called before each operation, which starts when `done` is called. The next one may be due
+   * from then on. Default: starts at once.
+   */
+  readonly beforeStart?: ((done: () => void) => void) | undefined;
+  /** A node's reply violated the protocol. */
+  readonly onMalformedReply: (node: string, fault: string) => void;
+}
+
+export interface LoadCounts {
+  invoked: number;
+  ok: number;
+  fail: number;
+  /** Operations counted as failed although they were answered: another value, or no such key. */
+  no: number;
+  info: number;
+}
+
+interface Worker<B extends AnyBody> {
+  readonly number: number;
+  readonly node: string;
+  client: Client<B>;
+  process: number;
+  /** The client belongs to an earlier process. */
+  isOutdated: boolean;
+}
+
+export class Load<Operation, Completion extends Ending, B extends AnyBody> {
+  readonly counts: LoadCounts = { invoked: 0, ok: 0, fail: 0, no: 0, info: 0 };
+  readonly #options: LoadOptions<Operation, Completion, B>;
+  readonly #free: Worker<B>[];
+  readonly #startMs: number;
+  /** When the next operation starts, if a client is free. */
+  #dueMs: number;
+  #isDue = false;
+  /** Waiting for the callback of `beforeStart`. */
+  #isStarting = false;
+  #isOver = false;
+  #cancelNext: Cancel = () => {};
+  #onAllFree: () => void = () => {};
+
+  constructor(options: LoadOptions<Operation, Completion, B>) {
+    this.#options = options;
+    const { clock, nodes, concurrency } = options;
+    this.#startMs = clock.now();
+    this.#dueMs = this.#startMs;
+    this.#free = Array.from({ length: concurrency }, (_, number) => ({
+      number,
+      node: nodes[number % nodes.length] ?? '',
+      client: this.#openClient(number),
+      process: number,
+      isOutdated: false,
+    }));
+    if (options.rate > 0) this.#schedule(0);
+  }
+
+  /** The first names are taken by the clients that send `init`. */
+  #openClient(process: number): Client<B> {
+    const { network, clock, nodes } = this.#options;
+    return new Client(network, clock, `c${nodes.length + process}`);
+  }
+
+  /** Milliseconds since the load began. */
+  get elapsedMs(): number {
+    return this.#options.clock.now() - this.#startMs;
+  }
+
+  /** Starts no more operations; resolves when the open ones have ended. */
+  async finish(): Promise<void> {
+    this.#isOver = true;
+    this.#cancelNext();
+    if (this.#free.length === this.#options.concurrency) return;
+    await new Promise<void>((resolve) => {
+      this.#onAllFree = resolve;
+    });
+  }
+
+  /**
+   * Every client sends its operations one after the other, without regard to the rate. Call it
+   * after `finish` has resolved; it resolves when all operations have ended.
+   */
+  async askAll(operationsOf: (client: number) => Iterable<Operation>): Promise<void> {
+    const workers = this.#free.toSorted((a, b) => a.number - b.number);
+    await Promise.all(
+      workers.map(async (worker) => {
+        for (const operation of operationsOf(worker.number)) await this.#ask(worker, operation);
+      }),
+    );
+  }
+
+  #schedule(delayMs: number): void {
+    const { clock } = this.#options;
+    this.#isDue = false;
+    this.#cancelNext();
+    this.#cancelNext = clock.after(delayMs, () => {
+      this.#isDue = true;
+      this.#startDue();
+    });
+  }
+
+  /**
+   * Starts all operations that are due. There can be several, because timers may fire late and
+   * starting an operation takes time, but the average rate must hold.
+   */
+  #startDue(): void {
+    const { clock, random, rate } = this.#options;
+    while (!this.#isOver && !this.#isStarting && this.#free.length > 0) {
+      const position = nextInteger(random, 0, this.#free.length);
+      const [worker] = this.#free.splice(position, 1);
+      if (worker !== undefined) this.#start(worker);
+      this.#dueMs += (2 * 1000 * nextFraction(random)) / rate;
+      const waitMs = this.#dueMs - clock.now();
+      if (waitMs >= 0) return this.#schedule(waitMs);
+    }
+  }
+
+  #start(worker: Worker<B>): void {
+    const { beforeStart, clock } = this.#options;
+    if (beforeStart === undefined) return void this.#perform(worker);
+    this.#isStarting = true;
+    beforeStart(() => {
+      this.#isStarting = false;
+      void this.#perform(worker);
+      if (this.#isDue || clock.now() > this.#dueMs) this.#startDue();
+    });
+  }
+
+  /** A client is free again. Time in which no client was free is not made up for. */
+  #release(worker: Worker<B>): void {
+    const wasNoneFree = this.#free.length === 0;
+    this.#free.push(worker);
+    if (this.#isOver && this.#free.length === this.#options.concurrency) this.#onAllFree();
+    const nowMs = this.#options.clock.now();
+    if (!wasNoneFree || !(this.#isDue || nowMs > this.#dueMs)) return;
+    this.#dueMs = nowMs;
+    this.#startDue();
+  }
+
+  async #perform(worker: Worker<B>): Promise<void> {
+    await this.#ask(worker, this.#options.workload.next(worker.number));
+    this.#release(worker);
+  }
+
+  async #ask(worker: Worker<B>, operation: Operation): Promise<void> {
+    const { workload, protocol, history, clientTimeoutMs, concurrency } = this.#options;
+    const { replacesClients = false } = this.#options;
+    if (worker.isOutdated) this.#replaceClient(worker);
+    history.invoke(this.elapsedMs, worker.process, operation, worker.client.name);
+    this.counts.invoked++;
+    const request = protocol.toRequest(operation);
+    const reply = await worker.client.call(worker.node, request, clientTimeoutMs);
+    const completion =
+      reply === null
+        ? protocol.unanswered(operation, 'net-timeout')
+        : this.#judgeReply(worker.node, operation, reply);
+    history.complete(this.elapsedMs, worker.process, operation, completion);
+    this.counts[completion.type]++;
+    if (completion.type === 'fail' && isAnswerOfRegister(completion.error)) this.counts.no++;
+    workload.completed?.(worker.number, operation, completion);
+    if (completion.type === 'info') {
+      worker.process += concurrency;
+      worker.isOutdated = replacesClients;
+      workload.replaceProcess(worker.number);
+    }
+  }
+
+  #replaceClient(worker: Worker<B>): void {
+    worker.client.close();
+    worker.client = this.#openClient(worker.process);
+    worker.isOutdated = false;
+  }
+
+  #judgeReply(node: string, operation: Operation, reply: B): Completion {
+    const { protocol, onMalformedReply } = this.#options;
+    try {
+      return protocol.toCompletion(operation, reply);
+    } catch (error) {
+      if (!(error instanceof MalformedReply)) throw error;
+      onMalformedReply(node, error.message);
+      return protocol.unanswered(operation, error.message);
+    }
+  }
+}

@@ -1,0 +1,21 @@
+/** Operations of a state machine's clients, numbered so that they can be found in the log. */
+
+import type { Operation, Outcome } from '../../../replica/index.ts';
+import type { Ending } from './workload.ts';
+
+/** A command with the number of its operation. */
+export interface NumberedCommand<Command> {
+  readonly operation: number;
+  readonly command: Command;
+}
+
+/** An operation with its number, which is unique in the run. */
+export interface NumberedOperation<Command, Query> {
+  readonly number: number;
+  readonly operation: Operation<Command, Query>;
+}
+
+export interface OperationEnding<Result> extends Ending {
+  /** Null when there was no reply. */
+  readonly outcome: Outcome<Result> | null;
+}

@@ -1,0 +1,36 @@
+/** Finds errors that reveal the value of a register. */
+
+import type { Observation } from '../../check/checker/history.ts';
+
+/**
+ * What an error tells, by Maelstrom's code or name: 22, precondition-failed, a cas found a value
+ * other than the one it expected; 20, key-does-not-exist, there was no value. Any other error tells
+ * nothing.
+ */
+export function observationOf(codeOrName: number | string): Observation | undefined {
+  switch (codeOrName) {
+    case 22:
+    case 'precondition-failed':
+      return 'precondition-failed';
+    case 20:
+    case 'key-does-not-exist':
+      return 'key-does-not-exist';
+    default:
+      return undefined;
+  }
+}
+
+/**
+ * What the error of an event tells. The bench writes the code of an error, and Maelstrom its name,
+ * such as `:precondition-failed`: alone, or before a text.
+ */
+export function observationIn(error: unknown): Observation | undefined {
+  const first: unknown = Array.isArray(error) ? error[0] : error;
+  if (typeof first === 'number') return observationOf(first);
+  return typeof first === 'string' ? observationOf(first.replace(/^:/, '')) : undefined;
+}
+
+/** Whether an error is an answer of the register itself: there is another value, or no such key. */
+export function isAnswerOfRegister(error: unknown): boolean {
+  return observationIn(error) !== undefined;
+}

@@ -1,0 +1,36 @@
+/** The interfaces for choosing operations, and for sending them and reading their replies. */
+
+import type { AnyBody } from '../network/maelstrom-network.ts';
+
+/** Chooses operations. */
+export interface Workload<Operation, Completion extends Ending = Ending> {
+  /** The next operation of one of the clients, numbered from 0. */
+  next(client: number): Operation;
+  /** A client continues as a new process, because the end of its last operation is unknown. */
+  replaceProcess(client: number): void;
+  /** Called for every operation that ends, if the next choice depends on it. */
+  completed?(client: number, operation: Operation, completion: Completion): void;
+}
+
+/**
+ * How an operation ended: `ok`, it took effect; `fail`, it did not and never will; `info`, its
+ * client does not know.
+ */
+export interface Ending {
+  readonly type: 'ok' | 'fail' | 'info';
+  readonly error?: unknown;
+}
+
+/** Converts operations to requests, and replies to completions. */
+export interface Protocol<Operation, Completion extends Ending, B extends AnyBody> {
+  toRequest(operation: Operation): B;
+  /** @throws MalformedReply when the protocol does not allow this reply to this request */
+  toCompletion(operation: Operation, reply: B): Completion;
+  /** The completion of an operation that had no readable reply. */
+  unanswered(operation: Operation, why: string): Completion;
+}
+
+/** A reply that violates the protocol. */
+export class MalformedReply extends Error {
+  override readonly name: string = 'MalformedReply';
+}

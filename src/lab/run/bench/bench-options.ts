@@ -1,0 +1,94 @@
+/** The options of a run of the bench, and its result. */
+
+import type { Json } from '../../../machine/json.ts';
+import { clientTimeoutMs } from '../../../maelstrom/client-timeout.ts';
+import type { BenchWorkload, WorkloadOptions } from '../../check/workloads/bench-workload.ts';
+import type { FaultKind } from '../../ground/faults/nemesis.ts';
+import type { AvailabilityBound } from '../../ground/history/availability-bound.ts';
+import type { Statistics } from '../../ground/history/statistics.ts';
+import type { Latency } from '../../ground/network/latency.ts';
+
+export interface BenchOptions {
+  readonly workload: BenchWorkload;
+  readonly workloadOptions: WorkloadOptions;
+  /** A path, not looked up in PATH. */
+  readonly bin: string;
+  readonly args: readonly string[];
+  readonly nodes: readonly string[];
+  readonly timeLimitSeconds: number;
+  /** Operations a second, over all clients. */
+  readonly rate: number;
+  /** The number of clients: a multiple of the workload's unit. */
+  readonly concurrency: number;
+  readonly latency: Latency;
+  /** Extra processor time for each message, in milliseconds; see message-cost.ts. */
+  readonly messageCostMs: number;
+  readonly faults: readonly FaultKind[];
+  readonly nemesisIntervalSeconds: number;
+  /** Time from the end of all faults to the final phase, for workloads that have one. */
+  readonly quietSeconds: number;
+  /** The operations that must end ok; null when this is not checked. */
+  readonly availability: Availability | null;
+  /** Some of the workload's models; empty when only its own rules are checked. */
+  readonly consistencyModels: readonly string[];
+  readonly seed: number;
+  readonly store: string;
+  readonly logStderr: boolean;
+  readonly logNetSend: boolean;
+  readonly logNetRecv: boolean;
+  /** The trace file, for events of the run and inside the nodes; null for none. */
+  readonly trace: string | null;
+  /** Lines for people. */
+  readonly print: (line: string) => void;
+  /** Ends the run early; the history so far is checked. */
+  readonly interrupt?: AbortSignal;
+}
+
+/** Every operation, or at least this share, from 0 to 1. */
+export type Availability = 'total' | number;
+
+export type Verdict = 'valid' | 'invalid' | 'unknown';
+
+export interface BenchResult {
+  readonly verdict: Verdict;
+  /** Why the run is not valid; empty when it is. */
+  readonly reasons: readonly string[];
+  /** Warnings to show whatever the verdict is. */
+  readonly warnings: readonly string[];
+  /** The meaning of a valid verdict: "the history is linearizable". */
+  readonly claim: string;
+  /** What the workload's checker has counted. */
+  readonly figures: { readonly [name: string]: Json };
+  readonly statistics: Statistics;
+  readonly bound: AvailabilityBound;
+  readonly directory: string;
+}
+
+/** How long clients wait; the same as in Maelstrom. */
+export function timeoutOf({
+  workload,
+  latency,
+}: Pick<BenchOptions, 'workload' | 'latency'>): number {
+  return clientTimeoutMs(workload.name, latency.meanMs);
+}
+
+/**
+ * Whether a client leaves the network after an operation with an unknown end. A late reply to it
+ * then silences the node. False when nodes are killed or paused, because that alone makes replies
+ * late.
+ */
+export function replacesClients({
+  workload,
+  faults,
+}: Pick<BenchOptions, 'workload' | 'faults'>): boolean {
+  return workload.reusesClients !== true && !faults.some((kind) => kind !== 'partition');
+}
+
+/**
+ * Whether the observations of failed operations are checked, too: that a key did not exist, or
+ * had another value. Only this catches a node that loses all its data when it is killed, because
+ * no read then returns an old value.
+ */
+export function isStrict({ faults }: Pick<BenchOptions, 'faults'>): boolean {
+  return faults.includes('kill');
+}

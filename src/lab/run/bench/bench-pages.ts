@@ -1,0 +1,49 @@
+/** The pages of a run of the bench, written when it is over. */
+
+import type { HistoryEvent } from '../../ground/history/history.ts';
+import { plural } from '../../show/pages/report/words.ts';
+import { noTraceOfNodes, recordOfHistory } from '../../show/runs/history-record.ts';
+import { openRunTrace } from '../../show/runs/open-trace.ts';
+import { readSamples } from '../../show/runs/read-samples.ts';
+import type { RunTrace } from '../../show/runs/run-record.ts';
+import { writeRunPages } from '../../show/runs/write-run-pages.ts';
+import { benchFacts } from './bench-facts.ts';
+import type { BenchOptions } from './bench-options.ts';
+import type { JudgedRun } from './judge-run.ts';
+
+export function writeBenchPages(
+  directory: string,
+  options: BenchOptions,
+  events: readonly HistoryEvent[],
+  judged: JudgedRun,
+): void {
+  const write = (trace: RunTrace | null): void => {
+    const { workload, nodes, timeLimitSeconds } = options;
+    const { judgement, ...found } = judged;
+    const record = recordOfHistory({
+      ...found,
+      validWord: workload.validWord ?? 'valid',
+      answersAlone: workload.answersAlone?.(options.consistencyModels) ?? false,
+      figures: judgement.figures,
+      checked: judgement.linearizability ?? null,
+      title: `${workload.name}: ${plural(nodes.length, 'node')}`,
+      warnings: [],
+      facts: benchFacts(options),
+      nodes,
+      leastDurationMs: timeLimitSeconds * 1000,
+      events,
+      trace,
+      samples: readSamples(directory, nodes, trace?.header.startedAtMs ?? null),
+      whyNoRoles: noTraceOfNodes,
+      omitted: [],
+    });
+    writeRunPages(directory, record);
+  };
+  try {
+    write(openRunTrace(directory));
+  } catch (error) {
+    // A missing trace changes neither the verdict nor the report.
+    options.print(`no diagram: ${(error as Error).message}`);
+    write(null);
+  }
+}

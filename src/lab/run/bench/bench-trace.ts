@@ -1,0 +1,215 @@
+/**
+ * Writes `trace.jsonl` of a run: every message in the network and what became of it, the
+ * operations of clients, and the faults. Times count from the first request of a client. Earlier
+ * events are buffered until then, and have negative times.
+ */
+
+import { type Json, stringifyJson } from '../../../machine/json.ts';
+import type { Body } from '../../../maelstrom/message.ts';
+import { exchangeQuotes } from '../../../maelstrom/peer-packets.ts';
+import { quoteName } from '../../../maelstrom/quoted-names.ts';
+import { encodeHeader, jsonOf, roundMs } from '../../../observe/trace/encode.ts';
+import {
+  type Happening,
+  type TraceHeader,
+  traceFormat,
+  traceVersion,
+} from '../../../observe/trace/format.ts';
+import { describeGrudge, type FaultEvent } from '../../ground/faults/nemesis.ts';
+import type { MessageCounts } from '../../ground/history/statistics.ts';
+import type { Envelope, NetworkEvent } from '../../ground/network/maelstrom-network.ts';
+import { isolatedBy } from '../../ground/network/reach.ts';
+import { ClientTrace } from '../../ground/workload/client-trace.ts';
+import type { Ending } from '../../ground/workload/workload.ts';
+import { textOf } from './envelope-text.ts';
+import type { JsonLinesFile } from './run-directory.ts';
+
+export interface BenchTraceOptions {
+  readonly file: JsonLinesFile;
+  readonly nodes: readonly string[];
+  /** More facts about the run, for the header. */
+  readonly about: TraceHeader['about'];
+  /** Milliseconds since this process began. */
+  readonly nowMs: () => number;
+  readonly isClient: (name: string) => boolean;
+}
+
+/** Events from before the first request. */
+interface Early {
+  readonly nowMs: number;
+  readonly members: string;
+}
+
+export class BenchTrace {
+  readonly #options: BenchTraceOptions;
+  readonly #counts = { servers: 0, clients: 0, lost: 0, overflowed: 0 };
+  #early: Early[] = [];
+  #originMs: number | null = null;
+
+  constructor(options: BenchTraceOptions) {
+    this.#options = options;
+  }
+
+  get counts(): MessageCounts {
+    return this.#counts;
+  }
+
+  /** Called when clients begin to send requests; times count from here. */
+  begin(nowMs: number): void {
+    const { file, nodes, about } = this.#options;
+    this.#originMs = nowMs;
+    const startedAtMs = performance.timeOrigin + nowMs;
+    const format = { format: traceFormat, version: traceVersion } as const;
+    const what = { source: 'bench', level: 'roles', nodes, startedAtMs, about } as const;
+    file.push(encodeHeader({ ...format, ...what }));
+    for (const early of this.#early) file.push(lineOf(early.nowMs - nowMs, early.members));
+    this.#early = [];
+  }
+
+  /** Resolves when all events so far have been handed to the file. */
+  async close(): Promise<void> {
+    if (this.#originMs === null) this.begin(this.#options.nowMs());
+    await this.#options.file.close();
+  }
+
+  message(event: NetworkEvent, envelope: Envelope<Body>): void {
+    this.#count(event, envelope);
+    this.#put(membersOfMessage(event, envelope));
+  }
+
+  #count(event: NetworkEvent, { message: { src, dest } }: Envelope<Body>): void {
+    const { isClient } = this.#options;
+    if (event === 'send') this.#counts[isClient(src) || isClient(dest) ? 'clients' : 'servers']++;
+    if (event === 'lose') this.#counts.lost++;
+  }
+
+  /** The next message is lost because the queue of a paused node is full. */
+  noteOverflow(): void {
+    this.#counts.overflowed++;
+  }
+
+  clients<Operation, Completion extends Ending>(
+    concurrency: number,
+  ): ClientTrace<Operation, Completion> {
+    const { nodes } = this.#options;
+    return new ClientTrace({ nodes, concurrency, emit: (event) => this.#emit(event) });
+  }
+
+  fault(event: FaultEvent): void {
+    const traced = tracedFault(event, this.#options.nodes);
+    if (traced !== null) this.#emit(traced);
+  }
+
+  #emit(event: Happening): void {
+    this.#put(membersOf(event));
+  }
+
+  /** @param members the fields of the event after its time, and the end of the object */
+  #put(members: string): void {
+    const nowMs = this.#options.nowMs();
+    if (this.#originMs === null) this.#early.push({ nowMs, members });
+    else this.#options.file.push(lineOf(nowMs - this.#originMs, members));
+  }
+}
+
+function lineOf(timeMs: number, members: string): string {
+  return `{"timeMs":${roundMs(timeMs)},${members}`;
+}
+
+/** Each operation has two client events, so these are built by hand for speed. */
+function membersOf(event: Happening): string {
+  switch (event.kind) {
+    case 'invoke': {
+      const { operation, f, key, value } = event;
+      const names = `"client":${quoteName(event.client)},"node":${quoteName(event.node)}`;
+      const what = `"f":${quoteName(f)},"key":${shortJson(key)},"value":${shortJson(value)}`;
+      const phase = event.final === true ? ',"final":true' : '';
+      return `"kind":"invoke","operation":${operation},${names},${what}${phase}}`;
+    }
+    case 'complete': {
+      const { operation, type, value, error } = event;
+      const what = `"type":"${type}","value":${shortJson(value)},"error":${shortJson(error)}`;
+      return `"kind":"complete","operation":${operation},${what}}`;
+    }
+    default:
+      return jsonOf(event).slice(1);
+  }
+}
+
+/** Mostly a small number or two. */
+function shortJson(value: unknown): string {
+  if (typeof value === 'number' || value === null) return String(value);
+  if (Array.isArray(value)) return `[${value.map(shortJson).join(',')}]`;
+  return stringifyJson(value as Json);
+}
+
+/** Reuses the text of the message's body. */
+function membersOfMessage(kind: NetworkEvent, envelope: Envelope<Body>): string {
+  const { id, message } = envelope;
+  if (kind !== 'send') return `"kind":"${kind}","id":${id}}`;
+  const text = textOf(envelope);
+  // The quotes of a name are escaped, so this finds the field itself.
+  const body = withPlainParts(text.slice(text.indexOf('"body":')));
+  const names = `"from":${quoteName(message.src)},"to":${quoteName(message.dest)}`;
+  return `"kind":"send","id":${id},${names},${body}`;
+}
+
+/** In a trace the parts of a bundle are plain JSON. */
+function withPlainParts(body: string): string {
+  const start = '"body":{"type":"bundle","parts":';
+  const end = '}}';
+  if (!body.startsWith(`${start}"`)) return body;
+  try {
+    const parts = exchangeQuotes(JSON.parse(body.slice(start.length, -end.length)));
+    JSON.parse(parts);
+    return start + parts + end;
+  } catch {
+    return body; // other programs may have bundles of their own
+  }
+}
+
+/** Null when the fault hit no node. */
+function tracedFault(
+  event: FaultEvent,
+  all: readonly string[],
+): Extract<Happening, { kind: 'fault' }> | null {
+  switch (event.f) {
+    case 'start-partition': {
+      const nodes = all.filter((node) => (event.grudge.get(node)?.size ?? 0) > 0);
+      const text = `${describeGrudge(event.grudge, all)} (${event.shape})`;
+      const isolated = isolatedBy(event.grudge, all);
+      return { kind: 'fault', fault: 'partition', phase: 'begin', nodes, isolated, text };
+    }
+    case 'stop-partition':
+      return {
+        kind: 'fault',
+        fault: 'partition',
+        phase: 'end',
+        nodes: all,
+        text: 'all links work',
+      };
+    case 'kill':
+    case 'pause': {
+      const { f: fault, nodes, target } = event;
+      const text = `${nodes.join(' ')} (${target})`;
+      return nodes.length === 0 ? null : { kind: 'fault', fault, phase: 'begin', nodes, text };
+    }
+    case 'start':
+    case 'resume': {
+      const { nodes } = event;
+      const fault = event.f === 'start' ? 'kill' : 'pause';
+      // No node was resumed, because all paused nodes have been killed; that ends the pause.
+      const text = nodes.join(' ');
+      return { kind: 'fault', fault, phase: 'end', nodes, text };
+    }
+    case 'restarted': {
+      const { node, tookMs } = event;
+      const text = `${node} answers again after ${Math.round(tookMs)} ms`;
+      return { kind: 'fault', fault: 'restarted', phase: 'moment', nodes: [node], text };
+    }
+    case 'silenced': {
+      const { f: fault, node, why: text } = event;
+      return { kind: 'fault', fault, phase: 'moment', nodes: [node], text };
+    }
+  }
+}

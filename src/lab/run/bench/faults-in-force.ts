@@ -1,0 +1,49 @@
+/** Describes the faults in force in a few words, for the end of a progress line. */
+
+import {
+  describeGrudge,
+  type FaultEvent,
+  type FaultKind,
+  transitionOf,
+} from '../../ground/faults/nemesis.ts';
+
+interface Told {
+  readonly kind: FaultKind;
+  readonly text: string;
+  /** The links that are cut; printed once. */
+  detail: string;
+  isOver: boolean;
+}
+
+export class FaultsInForce {
+  readonly #nodes: readonly string[];
+  #faults: Told[] = [];
+
+  constructor(nodes: readonly string[]) {
+    this.#nodes = nodes;
+  }
+
+  note(event: FaultEvent): void {
+    const transition = transitionOf(event.f);
+    if (transition === null) return;
+    for (const fault of this.#faults) fault.isOver ||= fault.kind === transition.kind;
+    if (event.f === 'start-partition') {
+      const detail = `: ${describeGrudge(event.grudge, this.#nodes)}`;
+      this.#begin(transition.kind, `partition (${event.shape})`, detail);
+    } else if (event.f === 'kill' || event.f === 'pause') {
+      this.#begin(transition.kind, [event.f, ...event.nodes].join(' '), '');
+    }
+  }
+
+  /** Returns the faults in force, and those that began or ended since the last call. */
+  tell(): string {
+    const line = this.#faults.map(({ text, detail }) => text + detail).join('; ');
+    this.#faults = this.#faults.filter(({ isOver }) => !isOver);
+    for (const fault of this.#faults) fault.detail = '';
+    return line;
+  }
+
+  #begin(kind: FaultKind, text: string, detail: string): void {
+    this.#faults.push({ kind, text, detail, isOver: false });
+  }
+}

@@ -1,0 +1,167 @@
+/** Computes the verdict of a run, with its reasons and all figures. */
+
+import type {
+  BenchWorkload,
+  JudgeContext,
+  Judgement,
+} from '../../check/workloads/bench-workload.ts';
+import {
+  type AvailabilityBound,
+  availabilityBound,
+  type JudgedOperation,
+  judgeOperations,
+} from '../../ground/history/availability-bound.ts';
+import { type ClientEvent, type HistoryEvent, silencedIn } from '../../ground/history/history.ts';
+import {
+  computeStatistics,
+  type MessageCounts,
+  type Statistics,
+} from '../../ground/history/statistics.ts';
+import {
+  type Availability,
+  type BenchOptions,
+  isStrict,
+  timeoutOf,
+  type Verdict,
+} from './bench-options.ts';
+
+export interface FinishedRun {
+  readonly events: readonly HistoryEvent[];
+  readonly messages: MessageCounts;
+  /** Violations of the protocol by nodes. */
+  readonly protocolFaults: readonly string[];
+}
+
+export interface JudgedRun {
+  readonly verdict: Verdict;
+  readonly reasons: readonly string[];
+  readonly claim: string;
+  readonly statistics: Statistics;
+  readonly operations: readonly JudgedOperation[];
+  readonly bound: AvailabilityBound;
+  readonly judgement: Judgement;
+}
+
+/** The verdict lists at most this many violations. */
+const maxProtocolFaults = 5;
+
+export function judgeRun(options: BenchOptions, run: FinishedRun): JudgedRun {
+  const { workload, nodes, concurrency, latency, consistencyModels } = options;
+  const { events, messages, protocolFaults } = run;
+  const statistics = computeStatistics(events, messages, workload.functions);
+  const operations = judgeOperations(events, {
+    nodes,
+    concurrency,
+    clientTimeoutMs: timeoutOf(options),
+    latencyMs: latency.meanMs,
+    answersAlone: workload.answersAlone?.(consistencyModels) ?? false,
+  });
+  const context = { nodes, concurrency, strict: isStrict(options), consistencyModels };
+  const judgement = judgeHistory(workload, events, context);
+  const findings: Finding[] = [
+    ...protocolFaults.slice(0, maxProtocolFaults).map(invalid),
+    ...judgement.reasons.map((reason) => ({ verdict: judgement.verdict, reason })),
+    ...tooLittle(statistics),
+    ...unavailable(statistics, options.availability),
+  ];
+  const verdicts = [judgement.verdict, ...findings.map(({ verdict }) => verdict)];
+  return {
+    verdict: worstOf(verdicts),
+    reasons: findings.map(({ reason }) => reason),
+    claim: workload.claim(context),
+    statistics,
+    operations,
+    bound: availabilityBound(operations),
+    judgement,
+  };
+}
+
+/**
+ * Applies the checker of a workload to a history that may also contain faults.
+ *
+ * @param places the line of each event; default: one event per line
+ */
+export function judgeHistory(
+  workload: BenchWorkload,
+  events: readonly HistoryEvent[],
+  context: Omit<JudgeContext, 'lineOf' | 'silenced'>,
+  places: readonly number[] = [],
+): Judgement {
+  const lines = new Map<HistoryEvent, number>();
+  const clientEvents: ClientEvent[] = [];
+  events.forEach((event, position) => {
+    lines.set(event, places[position] ?? position + 1);
+    if (event.process !== 'nemesis') clientEvents.push(event);
+  });
+  const whole = {
+    ...context,
+    lineOf: (event: ClientEvent) => lines.get(event) ?? 0,
+    silenced: new Set(silencedIn(events).map(({ node }) => node)),
+  };
+  const judgement = workload.judge(clientEvents, whole);
+  const { modelsToTell = [] } = workload;
+  const isToTell = judgement.verdict === 'valid' && context.consistencyModels.length === 0;
+  if (!isToTell || modelsToTell.length === 0 || clientEvents.length === 0) return judgement;
+  const held = workload.judge(clientEvents, { ...whole, consistencyModels: modelsToTell });
+  const [reason = ''] = held.reasons[0]?.split('\n') ?? [];
+  const told = held.verdict === 'valid' ? 'valid' : `${held.verdict}: ${reason}`;
+  return {
+    ...judgement,
+    figures: { ...judgement.figures, [`if held to ${modelsToTell.join(', ')}`]: told },
+  };
+}
+
+/** Like `judgeHistory`, for a history without the files of its run. */
+export function judgeRecorded(...asked: Parameters<typeof judgeHistory>): Judgement {
+  const judgement = judgeHistory(...asked);
+  const [, events] = asked;
+  const count = (type: HistoryEvent['type']): number =>
+    events.filter((event) => event.process !== 'nemesis' && event.type === type).length;
+  const reason = nothingEndedOk(count('invoke'), count('ok'));
+  if (reason === null || judgement.verdict === 'invalid') return judgement;
+  return { ...judgement, verdict: 'unknown', reasons: [reason] };
+}
+
+/** Why a history without any ok operation proves nothing; null when one ended ok. */
+export function nothingEndedOk(invoked: number, ok: number): string | null {
+  if (ok > 0) return null;
+  return invoked === 0
+    ? 'There are no operations, so there is nothing to judge by.'
+    : `No operation ended ok, of ${invoked}, so there is too little to judge by.`;
+}
+
+interface Finding {
+  readonly verdict: Verdict;
+  readonly reason: string;
+}
+
+function invalid(reason: string): Finding {
+  return { verdict: 'invalid', reason };
+}
+
+function worstOf(verdicts: readonly Verdict[]): Verdict {
+  if (verdicts.includes('invalid')) return 'invalid';
+  return verdicts.includes('unknown') ? 'unknown' : 'valid';
+}
+
+/** Demands some successful operations, because a system that refuses everything breaks no rule. */
+function tooLittle({ byFunction }: Statistics): Finding[] {
+  return Object.entries(byFunction)
+    .filter(([, { ok }]) => ok === 0)
+    .map(([f]) => ({
+      verdict: 'unknown',
+      reason: `no ${f} ended ok, so there is too little to judge by`,
+    }));
+}
+
+function unavailable({ all }: Statistics, wanted: Availability | null): Finding[] {
+  if (wanted === null || all.invoked === 0) return [];
+  const least = wanted === 'total' ? 1 : wanted;
+  if (all.ok >= least * all.invoked) return [];
+  // Rounded down, so that a share below the limit never looks sufficient.
+  const percent = Math.floor((1000 * all.ok) / all.invoked) / 10;
+  const asked = wanted === 'total' ? 'all of them (--availability total)' : `${100 * wanted} %`;
+  return [
+    invalid(`${all.ok} of ${all.invoked} operations ended ok, ${percent} %; asked for: ${asked}`),
+  ];
+}

@@ -1,0 +1,99 @@
+/**
+ * Spends the processor time that Maelstrom's JVM takes for messages and operations, so that nodes
+ * compete for the processors as they do there. The bench itself needs far less.
+ *
+ * The bench forwards each message at once and adds its cost to a sum. Other threads work this sum
+ * off. While the sum is too large for them, the bench reads nothing from a node that has just
+ * printed something, and starts no operation.
+ */
+
+import { pbkdf2Sync } from 'node:crypto';
+import { Worker } from 'node:worker_threads';
+import type { Clock } from '../../../replica/index.ts';
+
+/** The extra cost of an operation beyond its two messages, in units of a short message. */
+const operationCost = 4;
+
+/** This many object members, or this many characters, cost as much as a short message. */
+const membersPerMessage = 80;
+const charactersPerMessage = 3000;
+
+/**
+ * As in Maelstrom, which has a reader and a writer thread for each node. The number matters,
+ * because a process with more threads gets a larger share of busy processors.
+ */
+const threadsPerNode = 2;
+const maxThreads = 32;
+
+export class MessageCost {
+  readonly #clock: Clock;
+  readonly #iterationsPerMessage: number;
+  readonly #threads: readonly Worker[];
+  /** Iterations of hashing that are still owed; the threads subtract from it. */
+  readonly #owed = new Int32Array(new SharedArrayBuffer(4));
+  readonly #mayOwe: number;
+  readonly #waiting: (() => void)[] = [];
+
+  /** @param costMs of a short message between nodes */
+  constructor(costMs: number, nodeCount: number, clock: Clock) {
+    this.#clock = clock;
+    const perMs = iterationsPerMs();
+    this.#iterationsPerMessage = costMs * perMs;
+    const script = new URL('./message-cost-thread.js', import.meta.url);
+    const workerData = { owed: this.#owed, share: Math.ceil(perMs / 5) };
+    const count = Math.min(threadsPerNode * nodeCount, maxThreads);
+    this.#threads = Array.from({ length: count }, () => new Worker(script, { workerData }));
+    this.#mayOwe = workerData.share * count;
+  }
+
+  /** Called when a node has printed lines; `done` allows reading more from it. */
+  readonly onRead = (chunk: Buffer, done: () => void): void => {
+    this.#owe(costOf(chunk.toString('latin1')));
+    this.#whenPaid(done);
+  };
+
+  /** Calls `start` when an operation may start. */
+  readonly beforeStart = (start: () => void): void => {
+    this.#owe(operationCost);
+    this.#whenPaid(start);
+  };
+
+  async end(): Promise<void> {
+    await Promise.all(this.#threads.map((thread) => thread.terminate()));
+  }
+
+  #owe(messages: number): void {
+    Atomics.add(this.#owed, 0, Math.ceil(messages * this.#iterationsPerMessage));
+    Atomics.notify(this.#owed, 0, 1);
+  }
+
+  #whenPaid(action: () => void): void {
+    this.#waiting.push(action);
+    if (this.#waiting.length === 1) this.#completeRead();
+  }
+
+  #completeRead(): void {
+    while (Atomics.load(this.#owed, 0) <= this.#mayOwe) {
+      const action = this.#waiting[0];
+      if (action === undefined) return;
+      action();
+      this.#waiting.shift();
+    }
+    if (this.#waiting.length > 0) this.#clock.after(1, () => this.#completeRead());
+  }
+}
+
+/** The cost in units of a short message. */
+function costOf(lines: string): number {
+  const count = (pattern: RegExp): number => lines.match(pattern)?.length ?? 0;
+  return count(/\n/g) + count(/[^\\]":/g) / membersPerMessage + lines.length / charactersPerMessage;
+}
+
+/** Iterations of hashing per millisecond of processor time, independent of other load. */
+function iterationsPerMs(): number {
+  const iterations = 20_000;
+  const before = process.cpuUsage();
+  pbkdf2Sync('', '', iterations, 1, 'sha1');
+  const { user, system } = process.cpuUsage(before);
+  return (1000 * iterations) / (user + system);
+}

@@ -1,0 +1,251 @@
+/**
+ * One life of a node in the bench: a child process that is driven through stdin and stdout, as
+ * under Maelstrom.
+ */
+
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { createWriteStream, type WriteStream } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { isJsonObject, type Json, type JsonTexts, parseJson } from '../../../machine/json.ts';
+import { type Line, LineReader } from '../../../maelstrom/lines.ts';
+import type { MaelstromMessage } from '../../../maelstrom/message.ts';
+import { type Envelope, ReceiverGone } from '../../ground/network/maelstrom-network.ts';
+import { textOf } from './envelope-text.ts';
+import type { LastWords } from './unanswered.ts';
+
+export interface NodeProcessOptions {
+  readonly name: string;
+  /** The path of the program; PATH is not searched. */
+  readonly bin: string;
+  readonly args: readonly string[];
+  /** Added to the environment of this process. */
+  readonly env: { readonly [name: string]: string };
+  /** The file to which the stderr of the process is appended. */
+  readonly logFile: string;
+  /** `text` has the members of the message as they were printed, or is empty. */
+  readonly onMessage: (message: MaelstromMessage, text: string) => void;
+  /**
+   * The node has printed a line that is not a message, or a message to a client that has left
+   * (`isLate`). Its later output is ignored.
+   */
+  readonly onBadLine: (fault: string, line: string, isLate: boolean) => void;
+  /** A line had this text after its message; the text is ignored. */
+  readonly onSurplus: (text: string) => void;
+  /** The process has exited without being told to. */
+  readonly onCrash: (how: string) => void;
+  readonly onStderrLine: (line: string) => void;
+  /** Called with each chunk of stdout. Reading pauses until `done` is called. */
+  readonly onRead?: ((chunk: Buffer, done: () => void) => void) | undefined;
+}
+
+/** The longest line of output; no node needs more. */
+const maxLineBytes = 64 * 1024 * 1024;
+
+const keptStderrLines = 32;
+
+/** This many lines of stdout are kept for error messages, each cut to this length. */
+const keptStdoutLines = 5;
+const keptLineLength = 500;
+
+/** This many bytes may be queued for a paused process, beyond what its pipe holds. */
+const pausedBufferBytes = 1024 * 1024;
+
+export class NodeProcess {
+  readonly #options: NodeProcessOptions;
+  readonly #child: ChildProcessWithoutNullStreams;
+  readonly #log: WriteStream;
+  readonly #output: LineReader;
+  readonly #lastStdout: string[] = [];
+  readonly #lastStderr: string[] = [];
+  /** Text not yet written to its stdin. */
+  #lines = '';
+  /** Resolves when the process has exited and all its output has been read. */
+  readonly ended: Promise<void>;
+  #isSilenced = false;
+  #isPaused = false;
+  #isKilled = false;
+
+  constructor(options: NodeProcessOptions) {
+    this.#options = options;
+    this.#log = createWriteStream(options.logFile, { flags: 'a' });
+    const env = { ...process.env, ...options.env };
+    this.#child = spawn(options.bin, options.args, { cwd: tmpdir(), stdio: 'pipe', env });
+    const { stdin, stdout, stderr } = this.#child;
+    stdin.on('error', () => {}); // the exit of the process is reported separately
+    // An unfinished last line is not a message, because SIGKILL may have cut it short.
+    this.#output = new LineReader(maxLineBytes, (line) => this.#takeLine(line));
+    stdout.on('data', (chunk: Buffer) => this.#read(chunk));
+    const errors = new LineReader(maxLineBytes, (line) => this.#takeStderr(line));
+    stderr.on('data', (chunk: Buffer) => {
+      this.#log.write(chunk);
+      errors.push(chunk);
+    });
+    stderr.on('end', () => errors.end());
+    this.ended = new Promise((resolve) => {
+      this.#child.on('error', (error) => this.#crashed(error.message));
+      this.#child.on('close', (code, signal) => {
+        this.#crashed(signal === null ? `exit status ${code}` : `signal ${signal}`);
+        this.#log.end(resolve);
+      });
+    });
+  }
+
+  /** Writes one message as a line to the stdin of the process. */
+  deliver(envelope: Envelope): void {
+    // Messages of one turn of the event loop are written together.
+    if (this.#lines === '') setImmediate(() => this.#writeLines());
+    this.#lines += `{"id":${envelope.id},${textOf(envelope)}\n`;
+  }
+
+  #writeLines(): void {
+    const { stdin } = this.#child;
+    if (stdin.writable) stdin.write(Buffer.from(this.#lines));
+    this.#lines = '';
+  }
+
+  get lastWords(): LastWords {
+    const unfinished = this.#output.unfinished.slice(0, keptLineLength);
+    return { stdout: this.#lastStdout, unfinished, stderr: this.#lastStderr };
+  }
+
+  get pid(): number | undefined {
+    return this.#child.pid;
+  }
+
+  /** False while the process is paused and its queue is full. */
+  get canTake(): boolean {
+    const waiting = this.#lines.length + this.#child.stdin.writableLength;
+    return !this.#isPaused || waiting < pausedBufferBytes;
+  }
+
+  /** Sends SIGSTOP, which the process does not notice. */
+  pause(): void {
+    this.#isPaused = true;
+    this.#child.kill('SIGSTOP');
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#child.kill('SIGCONT');
+  }
+
+  /**
+   * Sends SIGKILL, which also ends a paused process. Output that it has written before still
+   * counts.
+   */
+  kill(): void {
+    this.#isKilled = true;
+    this.#child.kill('SIGKILL');
+  }
+
+  /** Sends SIGKILL at the end of the run; later output is ignored. */
+  stop(): Promise<void> {
+    this.#isSilenced = true;
+    this.kill();
+    this.#child.stdout.resume();
+    return this.ended;
+  }
+
+  #crashed(how: string): void {
+    if (this.#isKilled) return;
+    this.#isKilled = true;
+    this.#options.onCrash(how);
+  }
+
+  #read(chunk: Buffer): void {
+    const { onRead } = this.#options;
+    this.#output.push(chunk);
+    if (onRead === undefined || this.#isSilenced) return;
+    const { stdout } = this.#child;
+    stdout.pause();
+    onRead(chunk, () => stdout.resume());
+  }
+
+  #takeLine(line: Line): void {
+    if (this.#isSilenced) return;
+    this.#lastStdout.push(line.text.slice(0, keptLineLength));
+    if (this.#lastStdout.length > keptStdoutLines) this.#lastStdout.shift();
+    const fault = line.kind === 'faulty' ? line.fault : this.#tryDeliver(line.text, line.among);
+    if (fault === null) return;
+    this.#isSilenced = true;
+    if (typeof fault === 'string') this.#options.onBadLine(fault, line.text, false);
+    else this.#options.onBadLine(fault.message, line.text, true);
+  }
+
+  /** Returns why a line is not a message, or null when it has been sent on. */
+  #tryDeliver(text: string, among: JsonTexts | null): string | ReceiverGone | null {
+    let value: Json;
+    try {
+      value = parseJson(text, among);
+    } catch (error) {
+      if (text.trim() === '') return 'a blank line';
+      const first = firstObjectOf(text);
+      if (first.length === text.length) return `not JSON: ${(error as Error).message}`;
+      const fault = this.#tryDeliver(first, among);
+      if (fault === null) this.#options.onSurplus(text.slice(first.length));
+      return fault;
+    }
+    const fault = messageFault(value);
+    if (fault !== null) return fault;
+    try {
+      const message = value as unknown as MaelstromMessage;
+      this.#options.onMessage(message, printedMembers(message, text));
+      return null;
+    } catch (error) {
+      return error instanceof ReceiverGone ? error : (error as Error).message;
+    }
+  }
+
+  #takeStderr({ text }: Line): void {
+    this.#lastStderr.push(text);
+    if (this.#lastStderr.length > keptStderrLines) this.#lastStderr.shift();
+    this.#options.onStderrLine(text);
+  }
+}
+
+/** Like Maelstrom, reads the first JSON value of a line and ignores the rest. */
+function firstObjectOf(line: string): string {
+  let depth = 0;
+  let isInString = false;
+  for (let at = 0; at < line.length; at++) {
+    const character = line[at];
+    if (isInString) {
+      if (character === '\\') at++;
+      else if (character === '"') isInString = false;
+    } else if (character === '"') isInString = true;
+    else if (character === '{') depth++;
+    else if (character === '}' && --depth <= 0) return line.slice(0, at + 1);
+  }
+  return line;
+}
+
+/**
+ * Cuts the text that `textOf` would produce out of the line, if the line has the same members in
+ * the same order; otherwise returns an empty text. A line that has a member twice is passed on
+ * unchanged.
+ */
+function printedMembers(message: MaelstromMessage, line: string): string {
+  const { src, dest } = message;
+  const isSame =
+    line.startsWith(`{"src":"${src}","dest":"${dest}","body":{`) &&
+    line.endsWith('}}') &&
+    Object.keys(message).length === 3;
+  return isSame ? line.slice(1) : '';
+}
+
+const envelopeFields = new Set(['id', 'src', 'dest', 'body']);
+
+/**
+ * Checks the fields and types that Maelstrom demands of a message, and that there are no others.
+ */
+function messageFault(value: Json): string | null {
+  if (!isJsonObject(value)) return 'not a JSON object';
+  for (const name of Object.keys(value)) {
+    if (!envelopeFields.has(name)) return `unknown top-level field "${name}"`;
+  }
+  if (value['id'] !== undefined && !Number.isInteger(value['id'])) return 'id is not an integer';
+  if (typeof value['src'] !== 'string') return 'src is not a string';
+  if (typeof value['dest'] !== 'string') return 'dest is not a string';
+  if (!isJsonObject(value['body'])) return 'body is not an object';
+  return null;
+}

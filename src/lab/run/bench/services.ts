@@ -1,0 +1,168 @@
+/**
+ * The services that Maelstrom runs beside the nodes, with the same behaviour as seen by a node
+ * program. (Maelstrom's `service.clj`)
+ *
+ * - `lin-kv` is one map.
+ * - `seq-kv` answers from any of the last 32 states that is not older than the latest one that
+ *   this client has seen. If a write or a compare-and-set would change such a state, it is applied
+ *   to the newest state instead. If it changes nothing, such as a write of the same value, the
+ *   client's position does not advance.
+ * - `lww-kv` has two copies. Each request first merges a random copy into a random copy, by the time
+ *   of the last write to each key. Each copy counts time by its own writes, so the older of two
+ *   writes may win.
+ * - `lin-tso` counts from 0.
+ *
+ * A request of a type that a service does not know gets no reply.
+ */
+
+import { canonicalJson, type Json, stringifyJson } from '../../../machine/json.ts';
+import { errorCodes } from '../../../maelstrom/errors.ts';
+import type { Body } from '../../../maelstrom/message.ts';
+import { nextInteger, type Random } from '../../../raft/index.ts';
+import type { MaelstromNetwork } from '../../ground/network/maelstrom-network.ts';
+
+/** Returns the reply, or null when the service does not know the type of the request. */
+type Service = (client: string, body: Body) => Body | null;
+
+/** @param onUnknownType called for requests that get no reply */
+export function addServices(
+  network: MaelstromNetwork,
+  random: Random,
+  onUnknownType: (service: string, client: string, type: string) => void = () => {},
+): void {
+  const services: { readonly [name: string]: Service } = {
+    'lin-kv': linearizable(),
+    'seq-kv': sequential(random),
+    'lww-kv': lastWriteWins(random),
+    'lin-tso': timestamps(),
+  };
+  for (const [name, service] of Object.entries(services)) {
+    network.add(name, 'service', ({ message: { src, body } }) => {
+      const answer = service(src, body);
+      if (answer === null) return onUnknownType(name, src, body.type);
+      // Maelstrom also replies to a request without msg_id.
+      const inReplyTo = (body.msg_id ?? null) as number;
+      network.send({ src: name, dest: src, body: { ...answer, in_reply_to: inReplyTo } });
+    });
+  }
+}
+
+/** The value of a key; undefined while the key does not exist. */
+type Held = { readonly value: Json } | undefined;
+
+function linearizable(): Service {
+  const map = new Map<string, Held>();
+  return (_client, body) => {
+    const key = keyOf(body);
+    const done = perform(map.get(key), body);
+    if (done !== null) map.set(key, done.held);
+    return done?.answer ?? null;
+  };
+}
+
+const keptStates = 32;
+
+function sequential(random: Random): Service {
+  const newest = new Map<string, Held>();
+  /** For each state that is kept, the change to the next one: the key, and its value before. */
+  const changes: { readonly key: string; readonly before: Held }[] = [];
+  let lastState = 0;
+  /** The latest state that each client has seen. */
+  const seen = new Map<string, number>();
+  const heldBefore = (key: string, changeCount: number): Held => {
+    const first = changes.slice(changes.length - changeCount).find((change) => change.key === key);
+    return first === undefined ? newest.get(key) : first.before;
+  };
+  return (client, body) => {
+    const key = keyOf(body);
+    const state = nextInteger(random, seen.get(client) ?? 0, lastState + 1);
+    // For a state that is no longer kept, Maelstrom uses the remainder of this division.
+    const held = heldBefore(key, (lastState - state) % keptStates);
+    const there = perform(held, body);
+    if (there === null) return null;
+    if (isSame(there.held, held)) {
+      seen.set(client, state);
+      return there.answer;
+    }
+    const before = newest.get(key);
+    const done = perform(before, body);
+    newest.set(key, done?.held);
+    if (changes.push({ key, before }) >= keptStates) changes.shift();
+    seen.set(client, ++lastState);
+    return done?.answer ?? null;
+  };
+}
+
+interface Copy {
+  clock: number;
+  readonly items: Map<string, { readonly timestamp: number; readonly held: Held }>;
+}
+
+function lastWriteWins(random: Random): Service {
+  const copies: readonly Copy[] = [
+    { clock: 0, items: new Map() },
+    { clock: 0, items: new Map() },
+  ];
+  const draw = (): Copy => copies[nextInteger(random, 0, copies.length)] as Copy;
+  return (_client, body) => {
+    merge(draw(), draw());
+    const copy = draw();
+    const key = keyOf(body);
+    const held = copy.items.get(key)?.held;
+    const done = perform(held, { ...body, create_if_not_exists: false });
+    if (done !== null && done.held !== held) {
+      copy.items.set(key, { timestamp: copy.clock++, held: done.held });
+    }
+    return done?.answer ?? null;
+  };
+}
+
+function merge(from: Copy, into: Copy): void {
+  into.clock = Math.max(from.clock, into.clock);
+  for (const [key, item] of from.items) {
+    if (item.timestamp >= (into.items.get(key)?.timestamp ?? 0)) into.items.set(key, item);
+  }
+}
+
+function timestamps(): Service {
+  let next = 0;
+  return (_client, { type }) => (type === 'ts' ? { type: 'ts_ok', ts: next++ } : null);
+}
+
+/** Returns the new value of the key, and the reply. A write always creates a new object. */
+function perform(held: Held, body: Body): { readonly held: Held; readonly answer: Body } | null {
+  const { value = null, from = null, to = null } = body as { readonly [name: string]: Json };
+  switch (body.type) {
+    case 'read':
+      if (held === undefined) return { held, answer: keyDoesNotExist };
+      return { held, answer: { type: 'read_ok', value: held.value } };
+    case 'write':
+      return { held: { value }, answer: { type: 'write_ok' } };
+    case 'cas':
+      if (held === undefined && (body['create_if_not_exists'] ?? false) === false) {
+        return { held, answer: keyDoesNotExist };
+      }
+      if (held !== undefined && !isSame(held, { value: from })) {
+        const text = `current value ${stringifyJson(held.value)} is not ${stringifyJson(from)}`;
+        return { held, answer: { type: 'error', code: errorCodes.preconditionFailed, text } };
+      }
+      return { held: { value: to }, answer: { type: 'cas_ok' } };
+    default:
+      return null;
+  }
+}
+
+const keyDoesNotExist: Body = {
+  type: 'error',
+  code: errorCodes.keyDoesNotExist,
+  text: 'key does not exist',
+};
+
+function isSame(a: Held, b: Held): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  return a === b || canonicalJson(a.value) === canonicalJson(b.value);
+}
+
+function keyOf(body: Body): string {
+  return canonicalJson(body['key'] ?? null);
+}

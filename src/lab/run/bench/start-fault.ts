@@ -1,0 +1,152 @@
+/**
+ * Explains from its file why a node program cannot be started. The system reports only "no such
+ * file" when the interpreter of a program is missing, and lets the shell run files of an unknown
+ * format.
+ */
+
+import {
+  accessSync,
+  closeSync,
+  constants,
+  existsSync,
+  openSync,
+  readSync,
+  statSync,
+} from 'node:fs';
+import { basename, isAbsolute, join } from 'node:path';
+import { isWindows } from '../../../common/is-windows.ts';
+
+/** One sentence; null when the file has no such problem. */
+export function startFaultOf(path: string): string | null {
+  const fault = fileFault(path);
+  if (fault !== null) return `${path} ${fault}.`;
+  const head = readPart(path, 0, 4096);
+  if (head.length === 0) return `${path} is empty.`;
+  const format = formats.find(({ magic }) => head.subarray(0, magic.length).equals(magic));
+  if (format?.platform === process.platform) return null;
+  if (format !== undefined) return `${path} is ${format.name}, and this is ${process.platform}.`;
+  if (isWindows()) return `${path} is not a program for Windows. Use Linux, such as WSL.`;
+  const why = head.subarray(0, 4).equals(elfMagic) ? elfFault(path, head) : scriptFault(head);
+  return why === null ? null : `${path} ${why}.`;
+}
+
+function fileFault(path: string): string | null {
+  if (!existsSync(path)) return 'does not exist';
+  if (!statSync(path).isFile()) return 'is not a file';
+  return isAllowed(path, constants.X_OK) ? null : 'may not be executed (chmod +x)';
+}
+
+function isAllowed(path: string, mode: number): boolean {
+  try {
+    accessSync(path, mode);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function readPart(path: string, offset: number, length: number): Buffer {
+  if (!isAllowed(path, constants.R_OK)) return Buffer.from('unreadable');
+  const file = openSync(path, 'r');
+  try {
+    const buffer = Buffer.alloc(length);
+    return buffer.subarray(0, readSync(file, buffer, 0, length, offset));
+  } finally {
+    closeSync(file);
+  }
+}
+
+const elfMagic = Buffer.from('\x7fELF', 'latin1');
+
+/** Executable formats besides ELF. */
+const formats = [
+  { magic: 'MZ', name: 'a program for Windows', platform: 'win32' },
+  { magic: '\xcf\xfa\xed\xfe', name: 'a program for macOS', platform: 'darwin' },
+  { magic: '\xca\xfe\xba\xbe', name: 'a program for macOS, or a Java class', platform: 'darwin' },
+].map(({ magic, ...rest }) => ({ magic: Buffer.from(magic, 'latin1'), ...rest }));
+
+/** Values of `e_machine` in ELF, with the names that Node.js uses. */
+const machines: ReadonlyMap<number, string> = new Map([
+  [3, 'ia32'],
+  [8, 'mips'],
+  [21, 'ppc64'],
+  [22, 's390x'],
+  [40, 'arm'],
+  [62, 'x64'],
+  [183, 'arm64'],
+  [243, 'riscv64'],
+  [258, 'loong64'],
+]);
+
+/** Detects a binary for another processor, or with a missing loader. */
+function elfFault(path: string, head: Buffer): string | null {
+  if (head.length < 64 || head[5] !== 1) return null; // not little-endian
+  const machine = machines.get(head.readUInt16LE(18)) ?? 'another processor';
+  const runsHere = machine === process.arch || (machine === 'ia32' && process.arch === 'x64');
+  if (!runsHere) return `is a program for ${machine}, and this machine is ${process.arch}`;
+  const loader = head[4] === 2 ? loaderOf(path, head) : null;
+  if (loader === null || loader === '' || existsSync(loader)) return null;
+  return `needs ${loader}, which does not exist: it was built for another system library`;
+}
+
+/** The path of the dynamic loader of a 64-bit program. */
+function loaderOf(path: string, head: Buffer): string | null {
+  const [start, size, count] = [
+    Number(head.readBigUInt64LE(32)),
+    head.readUInt16LE(54),
+    head.readUInt16LE(56),
+  ];
+  for (let at = start; at < start + count * size && at + 40 <= head.length; at += size) {
+    if (head.readUInt32LE(at) !== 3) continue;
+    const offset = Number(head.readBigUInt64LE(at + 8));
+    const length = Number(head.readBigUInt64LE(at + 32));
+    return readPart(path, offset, Math.min(length, 4096)).toString().replace(/\0.*$/s, '');
+  }
+  return null;
+}
+
+/** Checks the `#!` line of a script. */
+function scriptFault(head: Buffer): string | null {
+  const text = head.toString('utf8');
+  if (/^[\uFEFF\s]+#!/.test(text)) {
+    return 'has something before its "#!", such as a blank or a byte order mark, so that /bin/sh runs it';
+  }
+  const line = /^#!([^\n]*)/.exec(text)?.[1];
+  if (line === undefined) {
+    return 'does not begin with "#!" and the path of its interpreter, so that /bin/sh runs it';
+  }
+  const [, interpreter = '', argument = ''] =
+    /^[ \t]*([^ \t]*)[ \t]*(.*?)[ \t]*$/s.exec(line) ?? [];
+  const wanted = JSON.stringify(`#!${line}`);
+  if (line.endsWith('\r') && (argument === '' || isEnv(interpreter))) {
+    return `begins with ${wanted}: its lines end as on Windows, and the "\\r" is taken for a part of the name`;
+  }
+  if (!isAbsolute(interpreter))
+    return `begins with ${wanted}, which is not the path of an interpreter`;
+  const fault = fileFault(interpreter);
+  if (fault !== null) return `begins with ${wanted}, and ${interpreter} ${fault}`;
+  const missing = isEnv(interpreter) ? missingInPath(argument) : null;
+  return missing === null ? null : `begins with ${wanted}, and ${missing}`;
+}
+
+function isEnv(interpreter: string): boolean {
+  return basename(interpreter) === 'env';
+}
+
+/**
+ * The program that `env` would not find. The system passes the rest of the line as one argument.
+ */
+function missingInPath(argument: string): string | null {
+  const isSplit = /^(-[a-zA-Z]*S|--split-string=?)/.test(argument);
+  if (!isSplit && /^[^-=\s][^=\s]*\s/.test(argument)) {
+    return `env looks for a program of the name ${JSON.stringify(argument)}: with arguments it must be "env -S"`;
+  }
+  const words = argument.replace(/^(-[a-zA-Z]*S|--split-string=?)/, '').split(/\s+/);
+  const program = words.find((word) => word !== '' && !word.startsWith('-') && !word.includes('='));
+  if (program === undefined || program.includes('/')) {
+    return program === undefined || existsSync(program) ? null : `${program} does not exist`;
+  }
+  const directories = (process.env['PATH'] ?? '').split(':');
+  const isFound = directories.some((directory) => fileFault(join(directory, program)) === null);
+  return isFound ? null : `${program} is not in PATH`;
+}

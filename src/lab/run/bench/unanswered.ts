@@ -1,0 +1,77 @@
+/** Explains why a request had no reply, from the output of the node. */
+
+import { isJsonObject, type Json, parseJson, stringifyJson } from '../../../machine/json.ts';
+
+/** The latest output of a process. */
+export interface LastWords {
+  /** Lines on stdout. */
+  readonly stdout: readonly string[];
+  /** The last line on stdout, if it is not complete yet. */
+  readonly unfinished: string;
+  /** Lines on stderr. */
+  readonly stderr: readonly string[];
+}
+
+export interface Asked {
+  readonly client: string;
+  readonly type: string;
+  readonly msgId: number;
+}
+
+/** Describes for the user what came instead of the reply, and the latest lines on stderr. */
+export function describeUnanswered(asked: Asked, words: LastWords): string {
+  return [whatCame(asked, words), describeStderr(words)].join('\n');
+}
+
+export function describeStderr({ stderr }: Pick<LastWords, 'stderr'>): string {
+  if (stderr.length === 0) return 'It said nothing on stderr.';
+  return `Its last lines on stderr:\n${indented(stderr)}`;
+}
+
+/** The latest stdout of a process that has exited; empty when there is none. */
+export function describeStdout({ stdout, unfinished }: LastWords): string {
+  const lines = unfinished === '' ? stdout : [...stdout, unfinished];
+  return lines.length === 0 ? '' : `Its last lines on stdout:\n${indented(lines)}\n`;
+}
+
+function indented(lines: readonly string[]): string {
+  return lines.map((line) => `  ${line}`).join('\n');
+}
+
+function whatCame(asked: Asked, { stdout, unfinished }: LastWords): string {
+  if (unfinished !== '') {
+    return `It printed this to stdout, and no newline after it; a message must be a line:\n  ${unfinished}`;
+  }
+  const last = stdout.at(-1);
+  if (last === undefined) {
+    return 'It printed nothing to stdout. If it did answer, the answer waits in a buffer: flush stdout after each line.';
+  }
+  const answers = stdout.map((line) => ({ line, fault: faultOfAnswer(asked, line) }));
+  const meant = answers.findLast(({ fault }) => fault !== null);
+  if (meant === undefined) return `It printed other messages, the last of them:\n  ${last}`;
+  return `It printed this, but ${meant.fault}:\n  ${meant.line}`;
+}
+
+/** Why a message that resembles the reply is not accepted; null when it does not resemble it. */
+function faultOfAnswer({ client, type, msgId }: Asked, line: string): string | null {
+  const message = tryParse(line);
+  const body = isJsonObject(message) ? message['body'] : null;
+  if (!isJsonObject(message) || !isJsonObject(body)) return null;
+  const isForClient = message['dest'] === client;
+  const isOfType = body['type'] === `${type}_ok`;
+  if (!isForClient && !isOfType) return null;
+  if (!isForClient) {
+    return `its dest is ${stringifyJson(message['dest'] ?? null)}, and ${client} had asked`;
+  }
+  const { in_reply_to: inReplyTo } = body;
+  const wanted = `in_reply_to must be the number ${msgId}, the msg_id of the request`;
+  return inReplyTo === undefined ? wanted : `${wanted}, and is ${stringifyJson(inReplyTo)}`;
+}
+
+function tryParse(line: string): Json {
+  try {
+    return parseJson(line);
+  } catch {
+    return null;
+  }
+}

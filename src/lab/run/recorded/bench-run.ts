@@ -1,0 +1,195 @@
+/** Reads a run of the bench from its directory. */
+
+import { clientTimeoutMs } from '../../../maelstrom/client-timeout.ts';
+import { benchTraceName, nodeTracesName, TraceFault } from '../../../observe/trace/index.ts';
+import { MalformedHistory } from '../../check/checker/index.ts';
+import type { BenchWorkload, Judgement } from '../../check/workloads/bench-workload.ts';
+import { findWorkload, workloads } from '../../check/workloads/index.ts';
+import { linKv } from '../../check/workloads/lin-kv.ts';
+import {
+  type AnswersAlone,
+  availabilityBound,
+  type JudgedOperation,
+  judgeOperations,
+} from '../../ground/history/availability-bound.ts';
+import type { HistoryEvent } from '../../ground/history/history.ts';
+import {
+  type CompletedOperation,
+  completedOperations,
+  computeStatistics,
+} from '../../ground/history/statistics.ts';
+import { plural } from '../../show/pages/report/words.ts';
+import { noTraceOfNodes, recordOfHistory } from '../../show/runs/history-record.ts';
+import { openRunTrace } from '../../show/runs/open-trace.ts';
+import { readSamples } from '../../show/runs/read-samples.ts';
+import type { RunRecord, RunTrace } from '../../show/runs/run-record.ts';
+import { TraceHistory } from '../../show/runs/trace-history.ts';
+import { benchFacts } from '../bench/bench-facts.ts';
+import { judgeHistory } from '../bench/judge-run.ts';
+import { type BenchResults, readBenchResults } from './bench-results.ts';
+import { byNumber, type RunFiles } from './files.ts';
+import { type RecordedHistory, readHistoryEvents } from './history-events.ts';
+import { RunFault } from './run-fault.ts';
+
+export function isBenchRun(files: RunFiles): boolean {
+  return ['history.jsonl', 'results.json', benchTraceName].some((name) => files.has(name));
+}
+
+/** @throws RunFault when a file of it is broken */
+export function readBenchRun(files: RunFiles): RunRecord {
+  try {
+    return readRun(files);
+  } catch (error) {
+    if (!(error instanceof TraceFault)) throw error;
+    throw new RunFault(error.message);
+  }
+}
+
+function readRun(files: RunFiles): RunRecord {
+  const results = readBenchResults(files);
+  const trace = openRunTrace(files.directory);
+  const nodes = results?.options?.nodes ?? nodesIn(files, trace);
+  const concurrency = results?.options?.concurrency ?? 100 * nodes.length;
+  const workload = workloadOf(results, trace, files);
+  const { events, lines, strange } = readEvents(files, trace, { nodes, concurrency, workload });
+  const strict = results?.strict ?? events.some(({ f }) => f === 'kill');
+  const { consistencyModels = [] } = results?.options ?? {};
+  const context = { nodes, concurrency, strict, consistencyModels };
+  const isEmpty = events.every(({ process }) => process === 'nemesis');
+  const judgement = isEmpty
+    ? null
+    : orSayWhere(files, () => judgeHistory(workload, events, context, lines));
+  const answersAlone = workload.answersAlone?.(consistencyModels) ?? false;
+  const operations = judge(events, nodes, results, answersAlone);
+  const messages = results?.statistics?.messages ?? null;
+  const statistics = computeStatistics(events, messages ?? noMessages, workload.functions);
+  const judged = operations.filter((it): it is JudgedOperation => 'attainability' in it);
+  const opinion = opinionOf(results, judgement, files);
+  return recordOfHistory({
+    ...opinion,
+    validWord: workload.validWord ?? 'valid',
+    answersAlone,
+    figures: judgement?.figures ?? {},
+    title: `${workload.name}: ${plural(nodes.length, 'node')}`,
+    facts: results?.options
+      ? benchFacts(results.options)
+      : Object.entries(trace?.header.about ?? {}),
+    nodes,
+    leastDurationMs: 1000 * (results?.options?.timeLimitSeconds ?? 0),
+    events,
+    operations,
+    statistics: { ...statistics, messages: messages === null ? null : statistics.messages },
+    bound: judged.length > 0 ? availabilityBound(judged) : null,
+    checked: judgement?.linearizability ?? null,
+    trace,
+    samples: readSamples(files.directory, nodes, trace?.header.startedAtMs ?? null),
+    whyNoRoles: noTraceOfNodes,
+    omitted: [
+      ...(strange > 0 ? [`${strange} events of the nemesis in history.jsonl make no sense.`] : []),
+      ...(trace === null ? [`There is no ${benchTraceName}, and so no diagram.`] : []),
+    ],
+  });
+}
+
+const noMessages = { servers: 0, clients: 0, lost: 0, overflowed: 0 };
+
+function nodesIn(files: RunFiles, trace: RunTrace | null): readonly string[] {
+  if (trace !== null) return trace.header.nodes;
+  const names = [...files.names(nodeTracesName, '.jsonl'), ...files.names('node-logs', '.log')];
+  return [...new Set(names)].sort(byNumber);
+}
+
+function workloadOf(
+  results: BenchResults | null,
+  trace: RunTrace | null,
+  files: RunFiles,
+): BenchWorkload {
+  const name = results?.options?.workload ?? trace?.header.about['workload'] ?? linKv.name;
+  const workload = findWorkload(name);
+  if (workload !== undefined) return workload;
+  const known = workloads.map((it) => it.name).join(', ');
+  throw new RunFault(`${files.directory} is of the workload ${name}, which is none of ${known}`);
+}
+
+interface Setting {
+  readonly nodes: readonly string[];
+  readonly concurrency: number;
+  readonly workload: BenchWorkload;
+}
+
+/** The history; where a run broke off before it was written, what the trace has of clients. */
+function readEvents(
+  files: RunFiles,
+  trace: RunTrace | null,
+  { nodes, concurrency, workload }: Setting,
+): Pick<RecordedHistory, 'events' | 'lines' | 'strange'> {
+  const text = files.text('history.jsonl');
+  if (text !== null) {
+    return orSayWhere(files, () => readHistoryEvents(text, workload.functions));
+  }
+  const history = new TraceHistory(nodes, concurrency, workload.functions);
+  if (trace !== null) for (const event of trace.events) history.note(event);
+  return { events: history.events, lines: [], strange: 0 };
+}
+
+function orSayWhere<T>(files: RunFiles, act: () => T): T {
+  try {
+    return act();
+  } catch (error) {
+    if (!(error instanceof MalformedHistory)) throw error;
+    throw new RunFault(`${files.path('history.jsonl')}: ${error.message}`);
+  }
+}
+
+function judge(
+  events: readonly HistoryEvent[],
+  nodes: readonly string[],
+  results: BenchResults | null,
+  answersAlone: AnswersAlone,
+): readonly (CompletedOperation | JudgedOperation)[] {
+  const options = results?.options ?? null;
+  if (options === null || nodes.length === 0) return completedOperations(events);
+  const { latency, concurrency } = options;
+  // Clients of earlier versions waited as those of lin-kv do, whatever the workload was.
+  const timeoutMs = results?.clientTimeoutMs ?? clientTimeoutMs(linKv.name, latency.meanMs);
+  return judgeOperations(events, {
+    nodes,
+    concurrency,
+    clientTimeoutMs: timeoutMs,
+    latencyMs: latency.meanMs,
+    answersAlone,
+  });
+}
+
+/** The verdict that the run was given, and what the checker says of it now. */
+function opinionOf(
+  results: BenchResults | null,
+  judgement: Judgement | null,
+  files: RunFiles,
+): Pick<RunRecord, 'verdict' | 'reasons' | 'warnings'> {
+  const reasons: string[] = [...(results?.reasons ?? [])];
+  const warnings: string[] = [];
+  const said = results === null || results.verdict === 'crashed' ? 'unknown' : results.verdict;
+  if (results === null) {
+    reasons.push(
+      `${files.path('results.json')} is missing: the run broke off. This is what it left.`,
+    );
+  } else if (results.verdict === 'crashed') {
+    reasons.unshift('The run broke off. This is what it left.');
+  }
+  const now = judgement?.verdict ?? 'unknown';
+  const wasBlamed = results?.history === 'invalid';
+  const saidOfHistory = wasBlamed ? 'invalid' : said;
+  if (now === 'invalid' && saidOfHistory !== 'invalid') {
+    if (said !== 'unknown') warnings.push(differing(said, now));
+    reasons.push(...(judgement?.reasons ?? []));
+  }
+  if (now === 'valid' && wasBlamed) {
+    warnings.push(differing('invalid', now));
+  }
+  return { verdict: now === 'invalid' ? 'invalid' : said, reasons, warnings };
+}
+
+function differing(said: string, now: string): string {
+  return `When it ran, this history was judged ${said}; now the checker says ${now}. The files have changed since, or one of the two checkers is wrong.`;
+}

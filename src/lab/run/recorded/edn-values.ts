@@ -1,0 +1,36 @@
+/** Helpers for reading EDN forms. */
+
+import type { Edn } from '../../check/checker/edn.ts';
+
+/** A record prints as a map with the name of its class for a tag. */
+export function untagged(form: Edn): Edn {
+  return form.kind === 'tagged' ? untagged(form.form) : form;
+}
+
+/** What a map has under a path of keywords; undefined when it has nothing there. */
+export function at(form: Edn | undefined, ...path: readonly string[]): Edn | undefined {
+  let here = form === undefined ? undefined : untagged(form);
+  for (const name of path) {
+    if (here?.kind !== 'map') return undefined;
+    const entry = here.entries.find(([key]) => key.kind === 'keyword' && key.name === name);
+    here = entry === undefined ? undefined : untagged(entry[1]);
+  }
+  return here;
+}
+
+export function isKeyword(form: Edn | undefined, name: string): boolean {
+  return form?.kind === 'keyword' && form.name === name;
+}
+
+/** A number; undefined for anything else. */
+export function numberIn(form: Edn | undefined): number | undefined {
+  if (form?.kind !== 'integer' && form?.kind !== 'atom') return undefined;
+  const value = Number(form.text);
+  return Number.isFinite(value) ? value : undefined;
+}
+
+/** A string, or the name of a keyword; undefined for anything else. */
+export function textIn(form: Edn | undefined): string | undefined {
+  if (form?.kind === 'string') return form.value;
+  return form?.kind === 'keyword' ? form.name : undefined;
+}

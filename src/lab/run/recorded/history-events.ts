@@ -1,0 +1,269 @@
+/** Reads a history of any workload and format as events of the bench. */
+
+import {
+  ExactNumber,
+  isJsonObject,
+  type Json,
+  parseJson,
+  stringifyJson,
+} from '../../../machine/json.ts';
+import type { Edn } from '../../check/checker/edn.ts';
+import { plainWord } from '../../check/checker/event-fields.ts';
+import { EventOrder } from '../../check/checker/event-order.ts';
+import { eventsIn } from '../../check/checker/event-source.ts';
+import { Clients, MalformedHistory } from '../../check/checker/index.ts';
+import type { ClientEvent, HistoryEvent, NemesisEvent } from '../../ground/history/history.ts';
+import { type EventFields, fieldsOfEdn } from './edn-fields.ts';
+import { fromJepsen } from './jepsen-conventions.ts';
+import { assign, idleFunctions } from './maelstrom-kafka.ts';
+import { NemesisReader } from './maelstrom-nemesis.ts';
+
+export interface RecordedHistory {
+  /** In the order of time. */
+  readonly events: readonly HistoryEvent[];
+  /** The line of the file where each event begins. */
+  readonly lines: readonly number[];
+  /** The clients, and the other processes that have events. */
+  readonly clients: Clients;
+  /** How many events of the nemesis make no sense here: a verdict does not hang on them. */
+  readonly strange: number;
+}
+
+/**
+ * A completion without a key has that of its invocation; an invocation without one has null, as in
+ * workloads that have no keys.
+ *
+ * @param functions what `f` can be
+ * @throws MalformedHistory when something is no event, or the events do not tell one story
+ */
+export function readHistoryEvents(text: string, functions: readonly string[]): RecordedHistory {
+  const clients = new Clients();
+  const reader = new ClientEventReader(functions, clients);
+  const nemesis = new NemesisReader();
+  const events: HistoryEvent[] = [];
+  const lines: number[] = [];
+  let strange = 0;
+  const order = new EventOrder();
+  const add = (event: HistoryEvent, line: number): void => {
+    events.push(event);
+    lines.push(line);
+  };
+  const addOfClient = (event: ClientEvent, line: number, fields: EventFields): void => {
+    const [index, time] = [numberIn(fields['index']), numberIn(fields['time'])];
+    order.add({ ...event, line, index, time });
+    add(event, line);
+  };
+  for (const { fields, line, form } of fieldsIn(text)) {
+    const event = reader.read(fields, line);
+    if (event !== null) addOfClient(event, line, fields);
+    else if (form !== null) for (const each of nemesis.read(form)) add(each, line);
+    else if (isNemesisEvent(fields)) add(fields, line);
+    else strange++;
+  }
+  const told = reader.hasKeys ? events : fromJepsen(events, functions, lines);
+  const whole = reader.unasked === null ? { events: told, lines } : withInvocations(told, lines);
+  return { ...whole, clients, strange };
+}
+
+/**
+ * Of transactions of which only the ends are told, nobody knows when they began, or in which order a
+ * client asked for them. So each has a client of its own, and they all begin at first.
+ */
+function withInvocations(
+  events: readonly HistoryEvent[],
+  lines: readonly number[],
+): Pick<RecordedHistory, 'events' | 'lines'> {
+  const ends = events.map((event, process) =>
+    event.process === 'nemesis' ? event : { ...event, process },
+  );
+  const beginnings = ends.map((event) =>
+    event.process === 'nemesis' ? event : { ...event, type: 'invoke' as const },
+  );
+  return { events: [...beginnings, ...ends], lines: [...lines, ...lines] };
+}
+
+/** The fields of one event after the other; `form` is the event itself if it is in EDN. */
+export function* fieldsIn(text: string): Generator<{
+  readonly fields: EventFields;
+  readonly line: number;
+  readonly form: Edn | null;
+}> {
+  const source = eventsIn(text);
+  if (source.notation === 'edn') {
+    for (const event of source.events) yield { ...event, fields: fieldsOfEdn(event) };
+  } else {
+    for (const { text: object, line } of source.events) {
+      yield { fields: fieldsOfJson(object, line), line, form: null };
+    }
+  }
+}
+
+function fieldsOfJson(text: string, line: number): EventFields {
+  let json: Json;
+  try {
+    json = parseJson(text);
+  } catch (error) {
+    throw new MalformedHistory(line, (error as Error).message);
+  }
+  if (!isJsonObject(json))
+    throw new MalformedHistory(line, `an event is an object, not ${show(json)}`);
+  if ('type' in json) return json;
+  return Object.fromEntries(Object.entries(json).map(([name, it]) => [plainWord(name), it]));
+}
+
+const types = ['invoke', 'ok', 'fail', 'info'] as const;
+
+class ClientEventReader {
+  readonly #functions: readonly string[];
+  readonly #clients: Clients;
+  /** The open operation of each process, and where it was invoked. */
+  readonly #open = new Map<number, { readonly asked: ClientEvent; readonly line: number }>();
+
+  #isFirst = true;
+
+  /** Whether events say their keys, be it null, as those of the bench do. */
+  hasKeys = false;
+
+  /** The fault of a history in which transactions only end, as in the examples of Elle, if another begins. */
+  unasked: MalformedHistory | null = null;
+
+  constructor(functions: readonly string[], clients: Clients) {
+    this.#functions = functions.includes('poll') ? [...functions, assign] : functions;
+    this.#clients = clients;
+  }
+
+  /** Null for an event that is not of a client. */
+  read(fields: EventFields, line: number): ClientEvent | null {
+    if (idleFunctions.includes(fields['f']) && this.#functions.includes(assign)) return null;
+    const type = wordOf(fields, 'type', types, line);
+    const process = this.#clients.numberOf(processIn(fields, line), type === 'info', line);
+    if (process === undefined) return null;
+    const f = this.#functionIn(fields, line);
+    const { time, error, final } = fields;
+    const open = this.#open.get(process);
+    if (this.#isFirst && f === 'txn' && type !== 'invoke') {
+      this.unasked = notInvoked({ process, f }, line);
+    }
+    this.#isFirst = false;
+    if (this.unasked === null) this.#demandAlternation(open, { process, type, f }, line);
+    else if (type === 'invoke') throw this.unasked;
+    if (fields['key'] !== undefined) this.hasKeys = true;
+    const { key = open?.asked.key ?? null } = fields;
+    const event: ClientEvent = {
+      // A history without times is taken; then everything is at once.
+      time: numberIn(time) ?? 0,
+      process,
+      type,
+      f,
+      key,
+      value: fields['value'] ?? null,
+      ...(error === undefined ? {} : { error }),
+      ...(final === true ? { final } : {}),
+    };
+    if (type === 'invoke') this.#open.set(process, { asked: event, line });
+    else this.#open.delete(process);
+    return event;
+  }
+
+  /**
+   * Where all operations are transactions, Jepsen's tests may call those that only read `read`, and
+   * those that only write `write`; histories of Elle leave it out.
+   */
+  #functionIn(fields: EventFields, line: number): string {
+    const [only, ...others] = this.#functions;
+    return only === 'txn' && others.length === 0
+      ? only
+      : wordOf(fields, 'f', this.#functions, line);
+  }
+
+  /** A process has one operation open at a time, and ends what it has begun. */
+  #demandAlternation(
+    open: { readonly asked: ClientEvent; readonly line: number } | undefined,
+    { process, type, f }: Pick<ClientEvent, 'process' | 'type' | 'f'>,
+    line: number,
+  ): void {
+    if (open === undefined) {
+      if (type === 'invoke') return;
+      throw notInvoked({ process, f }, line);
+    }
+    const was = `its ${open.asked.f} of line ${open.line}`;
+    if (type === 'invoke') {
+      throw new MalformedHistory(line, `process ${process} invokes a ${f} while ${was} is open`);
+    }
+    if (f !== open.asked.f) {
+      throw new MalformedHistory(line, `process ${process} completes ${was} as a ${f}`);
+    }
+  }
+}
+
+function notInvoked({ process, f }: Pick<ClientEvent, 'process' | 'f'>, line: number) {
+  return new MalformedHistory(line, `process ${process} completes a ${f} that it has not invoked`);
+}
+
+/** Undefined for anything but a number. Nanoseconds since 1970 are rounded. */
+function numberIn(value: Json | undefined): number | undefined {
+  if (value instanceof ExactNumber) return Number(value.text);
+  return typeof value === 'number' ? value : undefined;
+}
+
+/** A number or a name; null when it is missing. */
+function processIn({ process = null }: EventFields, line: number): string | null {
+  if (process === null || typeof process === 'string') return process;
+  if (typeof process === 'number' || process instanceof ExactNumber) return stringifyJson(process);
+  throw new MalformedHistory(line, `process is ${show(process)}, neither a number nor a name`);
+}
+
+function wordOf<Word extends string>(
+  fields: EventFields,
+  name: string,
+  words: readonly Word[],
+  line: number,
+): Word {
+  const value = fields[name];
+  if (value === undefined) throw new MalformedHistory(line, `no ${name}`);
+  const said = typeof value === 'string' ? plainWord(value) : undefined;
+  const word = words.find((it) => it === said);
+  if (word !== undefined) return word;
+  throw new MalformedHistory(line, `${name} is ${show(value)}, not one of ${words.join(', ')}`);
+}
+
+/** A value in a message, bounded. */
+function show(json: Json): string {
+  const text = stringifyJson(json);
+  return text.length <= 40 ? text : `${text.slice(0, 39)}…`;
+}
+
+function isNemesisEvent(fields: object): fields is NemesisEvent {
+  const { f, time, value } = fields as { f?: unknown; time?: unknown; value?: unknown };
+  if (typeof time !== 'number') return false;
+  const inValue = (name: string): unknown =>
+    typeof value === 'object' && value !== null && name in value
+      ? (value as { readonly [name: string]: unknown })[name]
+      : undefined;
+  switch (f) {
+    case 'start-partition':
+      return isGrudge(inValue('grudge')) && typeof inValue('shape') === 'string';
+    case 'stop-partition':
+      return true;
+    case 'kill':
+    case 'pause':
+      return isNames(inValue('nodes')) && typeof inValue('target') === 'string';
+    case 'start':
+    case 'resume':
+      return isNames(inValue('nodes'));
+    case 'restarted':
+      return typeof inValue('node') === 'string' && typeof inValue('ms') === 'number';
+    case 'silenced':
+      return typeof inValue('node') === 'string' && typeof inValue('why') === 'string';
+    default:
+      return false;
+  }
+}
+
+function isNames(value: unknown): boolean {
+  return Array.isArray(value) && value.every((name) => typeof name === 'string');
+}
+
+function isGrudge(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && Object.values(value).every(isNames);
+}

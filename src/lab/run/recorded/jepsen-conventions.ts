@@ -1,0 +1,92 @@
+/** Differences between the notation of Jepsen and Maelstrom tests and that of the bench. */
+
+import { isJsonObject, type Json } from '../../../machine/json.ts';
+import { MalformedHistory } from '../../check/checker/index.ts';
+import type { ClientEvent, HistoryEvent } from '../../ground/history/history.ts';
+import { fromMaelstromKafka } from './maelstrom-kafka.ts';
+
+/**
+ * The events as the bench would have written them.
+ *
+ * @param functions of the workload
+ * @param lines where each event begins
+ * @throws MalformedHistory when there are keys that the workload does not know
+ */
+export function fromJepsen(
+  events: readonly HistoryEvent[],
+  functions: readonly string[],
+  lines: readonly number[],
+): readonly HistoryEvent[] {
+  if (functions.includes('txn')) return events.map(withPlainVerbs);
+  if (functions.includes('echo')) return events.map(withEcho);
+  if (functions.includes('poll')) return fromMaelstromKafka(events, lines);
+  if (functions.includes('cas')) return withKeys(events);
+  if (events.some((event) => event.type === 'invoke') && haveKeys(events)) {
+    throw new MalformedHistory(
+      lines[0],
+      "values are tuples [key value] of several tests; Jepsen's directory independent has a history for each key",
+    );
+  }
+  return functions.includes('read') ? withFinalReads(events) : events;
+}
+
+/** `[":append", 1, 5]` is `["append", 1, 5]`. */
+function withPlainVerbs(event: HistoryEvent): HistoryEvent {
+  if (event.process === 'nemesis' || !Array.isArray(event.value)) return event;
+  const value = event.value.map((step: Json): Json => {
+    if (!Array.isArray(step)) return step;
+    const [verb, ...rest] = step;
+    return [typeof verb === 'string' ? verb.replace(/^:/, '') : (verb ?? null), ...rest];
+  });
+  return { ...event, value };
+}
+
+/** Maelstrom keeps the whole reply to an echo. */
+function withEcho(event: HistoryEvent): HistoryEvent {
+  if (event.process === 'nemesis' || event.type !== 'ok' || !isJsonObject(event.value))
+    return event;
+  return { ...event, value: event.value['echo'] ?? null };
+}
+
+/**
+ * Not every test marks its final reads. They are the last that a client asks, when all adds have
+ * ended.
+ */
+function withFinalReads(events: readonly HistoryEvent[]): readonly HistoryEvent[] {
+  if (events.some((event) => 'final' in event)) return events;
+  const isOfClient = (event: HistoryEvent): boolean => event.process !== 'nemesis';
+  const lastAdd = events.findLastIndex((event) => isOfClient(event) && event.f !== 'read');
+  const last = new Map<HistoryEvent['process'], HistoryEvent>();
+  for (const event of events) if (event.type === 'invoke') last.set(event.process, event);
+  return events.map((event, position) =>
+    event.process !== 'nemesis' && position > lastAdd && last.get(event.process) === event
+      ? { ...event, final: true }
+      : event,
+  );
+}
+
+/** Independent tests write the value of each event as a tuple `[key value]`. */
+function haveKeys(events: readonly HistoryEvent[]): boolean {
+  return events.every((event) => event.type !== 'invoke' || isOfKey(event));
+}
+
+function withKeys(events: readonly HistoryEvent[]): readonly HistoryEvent[] {
+  if (!haveKeys(events)) return events;
+  const keys = new Map<number, Json>();
+  return events.map((event) => {
+    if (event.process === 'nemesis') return event;
+    // A completion may have lost its tuple.
+    const [key, value] = pairIn(event.value) ?? [keys.get(event.process) ?? null, event.value];
+    keys.set(event.process, key);
+    return { ...event, key, value };
+  });
+}
+
+function isOfKey({ f, value }: ClientEvent): boolean {
+  const pair = pairIn(value);
+  return pair !== null && (f !== 'cas' || pairIn(pair[1]) !== null);
+}
+
+function pairIn(value: Json): readonly [Json, Json] | null {
+  return Array.isArray(value) && value.length === 2 ? (value as unknown as [Json, Json]) : null;
+}

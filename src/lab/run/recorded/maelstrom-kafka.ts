@@ -1,0 +1,81 @@
+/**
+ * Converts histories of Maelstrom's kafka workload to operations of the bench. In them, an
+ * operation is a list of one step, `[[:send "k" 5]]`, and its result is `[[:send "k" [0 5]]]` or
+ * `[[:poll {"k" [[0 5]]}]]`. A poll has no offsets, because its client continues from its
+ * position. `assign` reads the committed offsets of keys, and new keys start at 0.
+ */
+
+import { isJsonObject, type Json } from '../../../machine/json.ts';
+import { MalformedHistory } from '../../check/checker/index.ts';
+import type { ClientEvent, HistoryEvent } from '../../ground/history/history.ts';
+
+/** What clients do there besides sending and polling. */
+export const assign = 'assign';
+/** What changes nothing that a history tells. */
+export const idleFunctions: readonly unknown[] = ['crash', 'debug-topic-partitions'];
+
+/** The next position that a client would poll, and whether it finally polled everything. */
+interface Client {
+  positions: Map<string, number>;
+  readonly isFinal: boolean;
+}
+
+/**
+ * One event for each. Events that are as the bench writes them stay so.
+ *
+ * @throws MalformedHistory when an operation has several steps, as in tests of transactions
+ */
+export function fromMaelstromKafka(
+  events: readonly HistoryEvent[],
+  lines: readonly number[],
+): readonly HistoryEvent[] {
+  const lastSend = events.findLastIndex(({ f, type }) => f === 'send' && type === 'invoke');
+  const clients = new Map<number, Client>();
+  return events.map((event, at) => {
+    if (event.process === 'nemesis') return event;
+    if (isOfSteps(event.value)) {
+      throw new MalformedHistory(lines[at], `a ${event.f} of several steps; here it has one`);
+    }
+    const client = clients.get(event.process) ?? { positions: new Map(), isFinal: at > lastSend };
+    clients.set(event.process, client);
+    const told = event.f === assign ? assigned(event, client) : stepped(event, client);
+    return client.isFinal ? { ...told, final: true } : told;
+  });
+}
+
+function isOfSteps(value: Json): boolean {
+  return Array.isArray(value) && value.length > 1 && value.every(Array.isArray);
+}
+
+function assigned(event: ClientEvent, client: Client): ClientEvent {
+  const keys = Array.isArray(event.value) ? event.value.map(topicOf) : [];
+  if (event.type === 'ok') {
+    const { positions } = client;
+    client.positions = new Map(keys.map((key) => [key, positions.get(key) ?? 0]));
+  }
+  return { ...event, f: 'list_committed_offsets', value: event.type === 'invoke' ? keys : {} };
+}
+
+function stepped(event: ClientEvent, { positions }: Client): ClientEvent {
+  const [step] = Array.isArray(event.value) ? event.value : [];
+  if (!Array.isArray(step)) return event;
+  const isOk = event.type === 'ok';
+  if (event.f === 'send') {
+    const [, key, value = null] = step;
+    const isPlaced = isOk && Array.isArray(value);
+    return { ...event, key: topicOf(key), value: isPlaced ? (value[0] ?? null) : value };
+  }
+  const messages = isOk && isJsonObject(step[1]) ? step[1] : null;
+  if (messages === null) return { ...event, value: Object.fromEntries(positions) };
+  for (const [key, pairs] of Object.entries(messages)) {
+    for (const [offset] of (pairs ?? []) as readonly [number, Json][]) {
+      positions.set(key, Math.max(offset + 1, positions.get(key) ?? 0));
+    }
+  }
+  return { ...event, value: messages };
+}
+
+/** The keys of a map have no colons. */
+function topicOf(key: Json | undefined): string {
+  return String(key).replace(/^:/, '');
+}

@@ -1,0 +1,147 @@
+/** Reads Maelstrom's own verdict from `results.edn`, for comparison with this project's checker. */
+
+import { type Edn, EdnError, readEdn } from '../../check/checker/edn.ts';
+import type { BenchWorkload, Judgement } from '../../check/workloads/bench-workload.ts';
+import type { RunRecord } from '../../show/runs/run-record.ts';
+import { at, numberIn, textIn } from './edn-values.ts';
+import type { RunFiles } from './files.ts';
+import { RunFault } from './run-fault.ts';
+
+/** Null when there is no such file. */
+export function readResults(files: RunFiles): Edn | null {
+  const text = files.text('results.edn');
+  if (text === null) return null;
+  const path = files.path('results.edn');
+  try {
+    const [form] = readEdn(text);
+    if (form?.kind !== 'map') throw new RunFault(`${path} is not a map`);
+    return form;
+  } catch (error) {
+    if (!(error instanceof EdnError)) throw error;
+    throw new RunFault(`${path}: line ${lineOf(text, error.at)}: ${error.message}`);
+  }
+}
+
+function lineOf(text: string, offset: number): number {
+  return text.slice(0, offset).split('\n').length;
+}
+
+type Verdict = RunRecord['verdict'];
+
+function verdictIn(form: Edn | undefined): Verdict | null {
+  if (form === undefined) return null;
+  if (form.kind === 'atom') return form.text === 'true' ? 'valid' : 'invalid';
+  return textIn(form) === 'unknown' ? 'unknown' : null;
+}
+
+/** What Maelstrom says of the history alone; older ones say it of the run only. */
+function theirs(results: Edn | null): Verdict | null {
+  const form = results ?? undefined;
+  return verdictIn(at(form, 'workload', 'valid?')) ?? verdictIn(at(form, 'valid?'));
+}
+
+/** Maelstrom's verdict beside ours; the badge shows the worse. */
+export function opinionOf(
+  results: Edn | null,
+  judgement: Judgement | null,
+  workload: BenchWorkload,
+  files: RunFiles,
+): Pick<RunRecord, 'verdict' | 'reasons' | 'warnings'> {
+  const reasons: string[] = [];
+  const warnings: string[] = [];
+  const ours = judgement?.verdict ?? 'unknown';
+  const ofHistory = theirs(results);
+  const ofRun = verdictIn(at(results ?? undefined, 'valid?'));
+  if (results === null) {
+    const path = files.path('results.edn');
+    reasons.push(`${path} is missing: Maelstrom did not come to its end. This is what it left.`);
+  }
+  if (judgement === null) {
+    reasons.push(`${files.path('history.edn')} is missing or empty: there is nothing to judge.`);
+  }
+  const isDecided = ours !== 'unknown' && ofHistory !== null && ofHistory !== 'unknown';
+  if (isDecided && ours !== ofHistory) {
+    warnings.push(
+      differing(ofHistory, ours, workload, judgement?.linearizability?.strict === true),
+    );
+  }
+  for (const name of invalidParts(results)) reasons.push(`Maelstrom: ${name} is not valid.`);
+  if (judgement !== null && ours !== 'valid') reasons.push(...judgement.reasons);
+  const all = [ours, ofHistory, ofRun];
+  const verdict = all.includes('invalid')
+    ? 'invalid'
+    : all.includes('unknown')
+      ? 'unknown'
+      : 'valid';
+  return {
+    verdict: results === null && verdict === 'valid' ? 'unknown' : verdict,
+    reasons,
+    warnings,
+  };
+}
+
+function differing(
+  theirs: 'valid' | 'invalid',
+  ours: 'valid' | 'invalid',
+  { validWord }: BenchWorkload,
+  isStrict: boolean,
+): string {
+  const wordOf = (verdict: string): string =>
+    validWord === undefined ? verdict : `${verdict === 'valid' ? '' : 'not '}${validWord}`;
+  const why =
+    validWord === undefined
+      ? 'Some rules differ on purpose: see docs/testing/bench.md.'
+      : isStrict && ours === 'invalid'
+        ? 'Nodes were killed, so raftwright also checks errors 20 and 22, which Maelstrom ignores.'
+        : 'One of them is wrong.';
+  return `The two checkers differ: Maelstrom says that the history is ${wordOf(theirs)}, and raftwright says that it is ${wordOf(ours)}. ${why}`;
+}
+
+/** The parts of the results that are not valid, by name. */
+function invalidParts(results: Edn | null): string[] {
+  if (results?.kind !== 'map') return [];
+  return results.entries.flatMap(([key, part]) => {
+    const name = textIn(key);
+    return name !== undefined && verdictIn(at(part, 'valid?')) === 'invalid' ? [name] : [];
+  });
+}
+
+export function messagesIn(results: Edn | null): RunRecord['statistics']['messages'] {
+  const net = at(results ?? undefined, 'net');
+  const servers = at(net, 'servers') ?? at(net, 'stats', 'servers');
+  const count = numberIn(at(servers, 'msg-count'));
+  if (count === undefined) return null;
+  const [sent, received] = [
+    numberIn(at(servers, 'send-count')),
+    numberIn(at(servers, 'recv-count')),
+  ];
+  return {
+    servers: count,
+    lost: sent === undefined || received === undefined ? null : Math.max(0, sent - received),
+    serverMessagesPerOperation: numberIn(at(servers, 'msgs-per-op')) ?? 0,
+  };
+}
+
+export function factsOf(
+  results: Edn | null,
+  judgement: Judgement | null,
+): (readonly [name: string, value: string])[] {
+  const form = results ?? undefined;
+  const facts: [string, string][] = [];
+  const said = verdictIn(at(form, 'valid?'));
+  const ofHistory = verdictIn(at(form, 'workload', 'valid?'));
+  facts.push(['Maelstrom says', said === null ? 'nothing' : `${said}`]);
+  if (ofHistory !== null) facts.push(['Maelstrom says of the history', ofHistory]);
+  facts.push(['raftwright says of the history', judgement?.verdict ?? 'nothing']);
+  const fraction = numberIn(at(form, 'availability', 'ok-fraction'));
+  if (fraction !== undefined) facts.push(['Maelstrom’s availability', `${fraction} ended ok`]);
+  const { ok, fail, info } = {
+    ok: numberIn(at(form, 'stats', 'ok-count')),
+    fail: numberIn(at(form, 'stats', 'fail-count')),
+    info: numberIn(at(form, 'stats', 'info-count')),
+  };
+  if (ok !== undefined) {
+    facts.push(['Maelstrom counts', `${ok} ok, ${fail ?? 0} fail, ${info ?? 0} info`]);
+  }
+  return facts;
+}

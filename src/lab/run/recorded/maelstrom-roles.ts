@@ -1,0 +1,66 @@
+/** Reads the roles of nodes from `node-logs/` of a Maelstrom run, as `bin/raft-node` logs them. */
+
+import { readTextPieces, TextFileFault } from '../../../common/text-file.ts';
+import type { TraceEvent } from '../../../observe/trace/format.ts';
+import { RoleSpans } from '../../show/pages/report/lanes.ts';
+import type { RunRecord } from '../../show/runs/run-record.ts';
+import type { RunFiles } from './files.ts';
+
+/** `2026-12-21T02:31:07.123Z n1: leader in term 2, leader n1 (electionWon)`, or the node's halt. */
+const changePattern =
+  /^(\S+Z) \S+: (?:(follower|preCandidate|candidate|leader) in term (\d+), (?:no leader|leader (\S+)) \((\w+)\)$|stopped for good: )/gm;
+
+/** No line of a change is longer. */
+const maxLineLength = 1000;
+
+/** @param zeroMs the time 0 of the history, in milliseconds since 1970 */
+export function loggedRoles(
+  files: RunFiles,
+  { nodes, events, conditions, durationMs }: RunRecord,
+  zeroMs: number,
+): RunRecord['roles'] {
+  const changes = nodes
+    .flatMap((node) => [
+      ...changesOf(node, files.path(`node-logs/${node}.log`), zeroMs),
+      // A killed process does not log its end.
+      ...(conditions.get(node) ?? [])
+        .filter(({ condition }) => condition === 'down')
+        .map(({ fromMs }): TraceEvent => ({ kind: 'crash', timeMs: fromMs, node })),
+    ])
+    // Nodes still hold elections while Maelstrom stops them, one after the other.
+    .filter(({ timeMs }) => timeMs < durationMs)
+    .sort((a, b) => a.timeMs - b.timeMs);
+  const spans = new RoleSpans();
+  for (const change of changes) spans.note(change);
+  // A run without a history broke off, and its nodes may be gone after the last change.
+  return spans.finish(events.length === 0 ? (changes.at(-1)?.timeMs ?? 0) : durationMs);
+}
+
+function* changesOf(node: string, path: string, zeroMs: number): Generator<TraceEvent> {
+  for (const lines of wholeLinesOf(path)) {
+    for (const [, time = '', role, term, leader = null, reason = ''] of lines.matchAll(
+      changePattern,
+    )) {
+      const timeMs = Date.parse(time) - zeroMs;
+      yield role === undefined
+        ? { kind: 'crash', timeMs, node }
+        : { kind: 'role', timeMs, node, role, term: Number(term), leader, reason };
+    }
+  }
+}
+
+/** Many lines at a time. A log that is missing or is no text has none: a verdict does not need it. */
+function* wholeLinesOf(path: string): Generator<string> {
+  let rest = '';
+  try {
+    for (const piece of readTextPieces(path)) {
+      const text = rest + piece;
+      const end = text.lastIndexOf('\n') + 1;
+      yield text.slice(0, end);
+      rest = text.slice(end, end + maxLineLength);
+    }
+  } catch (error) {
+    if (!(error instanceof TextFileFault)) throw error;
+  }
+  yield rest;
+}

@@ -1,0 +1,175 @@
+/** Reads a run of the real Maelstrom from its directory: `history.edn`, `results.edn`, logs. */
+
+import { realpathSync } from 'node:fs';
+import { basename, dirname } from 'node:path';
+import { clientTimeoutMs } from '../../../maelstrom/client-timeout.ts';
+import { MalformedHistory } from '../../check/checker/index.ts';
+import type { BenchWorkload, Judgement } from '../../check/workloads/bench-workload.ts';
+import { findWorkload } from '../../check/workloads/index.ts';
+import {
+  availabilityBound,
+  type JudgedOperation,
+  judgeOperations,
+} from '../../ground/history/availability-bound.ts';
+import type { HistoryEvent } from '../../ground/history/history.ts';
+import {
+  type CompletedOperation,
+  completedOperations,
+  computeStatistics,
+} from '../../ground/history/statistics.ts';
+import { plural } from '../../show/pages/report/words.ts';
+import { recordOfHistory } from '../../show/runs/history-record.ts';
+import { readSamples } from '../../show/runs/read-samples.ts';
+import type { RunRecord } from '../../show/runs/run-record.ts';
+import { judgeRecorded } from '../bench/judge-run.ts';
+import { byNumber, type RunFiles } from './files.ts';
+import { type RecordedHistory, readHistoryEvents } from './history-events.ts';
+import { factsOf, messagesIn, opinionOf, readResults } from './maelstrom-results.ts';
+import { loggedRoles } from './maelstrom-roles.ts';
+import { type MaelstromTest, readMaelstromTest } from './maelstrom-test.ts';
+import { RunFault } from './run-fault.ts';
+import { workloadIn } from './workload-in.ts';
+
+export function isMaelstromRun(files: RunFiles): boolean {
+  return ['history.edn', 'results.edn', 'jepsen.log'].some((name) => files.has(name));
+}
+
+/** @throws RunFault when a file of it is broken */
+export function readMaelstromRun(files: RunFiles): RunRecord {
+  const results = readResults(files);
+  const test = readMaelstromTest(files);
+  const text = files.text('history.edn') ?? '';
+  const workload = maelstromWorkload(test.workload, files, text);
+  const models = test.consistencyModels.filter((it) => workload.consistencyModels.includes(it));
+  const { events, lines } = readHistory(files, text, workload);
+  const nodes = test.nodes ?? nodesIn(files, events);
+  const judgement = judgeAgain(workload, { events, lines }, { ...test, nodes, models }, files);
+  const operations = judge(events, nodes, test, workload, models);
+  const judged = operations.filter((it): it is JudgedOperation => 'attainability' in it);
+  const noMessages = { servers: 0, clients: 0, lost: 0, overflowed: 0 };
+  const statistics = computeStatistics(events, noMessages, workload.functions);
+  const of = nodes.length === 0 ? '' : `: ${plural(nodes.length, 'node')}`;
+  const record = recordOfHistory({
+    ...opinionOf(results, judgement, workload, files),
+    title: `${workload.name} under Maelstrom${of}`,
+    facts: [...test.facts, ...factsOf(results, judgement)],
+    nodes,
+    leastDurationMs: 1000 * (test.timeLimitSeconds ?? 0),
+    events,
+    operations,
+    statistics: {
+      ...statistics,
+      messages: messagesIn(results),
+      // Maelstrom does not say how long a node took to start.
+      faults: { ...statistics.faults, restartMs: null },
+    },
+    bound: judged.length > 0 ? availabilityBound(judged) : null,
+    checked: judgement?.linearizability ?? null,
+    figures: judgement?.figures ?? {},
+    validWord: workload.validWord ?? 'valid',
+    answersAlone: workload.answersAlone?.(models) ?? false,
+    trace: null,
+    samples: readSamples(files.directory, nodes, test.zeroMs),
+    whyNoRoles: `Roles are not known, because ${
+      test.zeroMs === null
+        ? 'jepsen.log does not tell when the history began'
+        : 'node-logs/ has none'
+    }. The lanes show what was done to nodes.`,
+    omitted: [
+      ...(judged.length > 0 || operations.length === 0
+        ? []
+        : [
+            'What any protocol could have answered is not known: jepsen.log does not tell latency and nodes.',
+          ]),
+      'Maelstrom keeps messages in a journal of its own format, so there is no diagram here; its own is messages.svg.',
+    ],
+  });
+  if (test.zeroMs === null) return record;
+  return { ...record, roles: loggedRoles(files, record, test.zeroMs) };
+}
+
+type Told = Pick<RecordedHistory, 'events' | 'lines'>;
+
+function readHistory(files: RunFiles, text: string, { name, functions }: BenchWorkload): Told {
+  if (text.trim() === '') return { events: [], lines: [] };
+  return orSayWhere(files, name, () => readHistoryEvents(text, functions));
+}
+
+/** Null when clients have done nothing. */
+function judgeAgain(
+  workload: BenchWorkload,
+  { events, lines }: Told,
+  {
+    nodes,
+    concurrency,
+    models,
+  }: Pick<MaelstromTest, 'concurrency'> & {
+    readonly nodes: readonly string[];
+    readonly models: readonly string[];
+  },
+  files: RunFiles,
+): Judgement | null {
+  if (events.every(({ process }) => process === 'nemesis')) return null;
+  const context = {
+    nodes,
+    concurrency: concurrency ?? 100 * Math.max(1, nodes.length),
+    // As in the bench. Otherwise a key that all nodes have forgotten would pass.
+    strict: events.some(({ process, f }) => process === 'nemesis' && f === 'kill'),
+    consistencyModels: models,
+  };
+  return orSayWhere(files, workload.name, () => judgeRecorded(workload, events, context, lines));
+}
+
+function orSayWhere<T>(files: RunFiles, workload: string, act: () => T): T {
+  try {
+    return act();
+  } catch (error) {
+    if (!(error instanceof MalformedHistory)) throw error;
+    const path = files.path('history.edn');
+    throw new RunFault(`${path} is no history of ${workload}: ${error.message}`);
+  }
+}
+
+/** From the logs that nodes wrote, or from what was done to them. */
+function nodesIn(files: RunFiles, events: readonly HistoryEvent[]): readonly string[] {
+  const names = new Set([...files.names('node-logs', '.log'), ...files.names('log', '.log')]);
+  if (names.size > 0) return [...names].sort(byNumber);
+  for (const event of events) {
+    if (event.process !== 'nemesis') continue;
+    if (event.f === 'start-partition') {
+      for (const [node, ignored] of Object.entries(event.value.grudge)) {
+        for (const name of [node, ...ignored]) names.add(name);
+      }
+    }
+  }
+  return [...names].sort(byNumber);
+}
+
+function judge(
+  events: readonly HistoryEvent[],
+  nodes: readonly string[],
+  { latencyMs, concurrency }: MaelstromTest,
+  { name, answersAlone }: BenchWorkload,
+  models: readonly string[],
+): readonly (CompletedOperation | JudgedOperation)[] {
+  const isBoundRoundRobin = concurrency !== null && concurrency % Math.max(1, nodes.length) === 0;
+  if (nodes.length === 0 || latencyMs === null || !isBoundRoundRobin)
+    return completedOperations(events);
+  const timeoutMs = clientTimeoutMs(name, latencyMs);
+  return judgeOperations(events, {
+    nodes,
+    concurrency,
+    clientTimeoutMs: timeoutMs,
+    latencyMs,
+    answersAlone: answersAlone?.(models) ?? false,
+  });
+}
+
+/**
+ * By the log, or else by the directory, which Maelstrom names `store/WORKLOAD/TIME`, or else by what
+ * clients did.
+ */
+function maelstromWorkload(logged: string | null, files: RunFiles, history: string): BenchWorkload {
+  const directory = basename(dirname(realpathSync(files.directory)));
+  return findWorkload(logged ?? '') ?? findWorkload(directory) ?? workloadIn(history);
+}

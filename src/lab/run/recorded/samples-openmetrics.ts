@@ -1,0 +1,109 @@
+/**
+ * Writes the samples of a run as OpenMetrics 1.0 with timestamps, for `promtool tsdb
+ * create-blocks-from openmetrics`. The format wants all points of a series together, in order.
+ */
+
+import { baseName } from '../../../observe/metrics/definition.ts';
+import { labelPairs, sampleLine } from '../../../observe/metrics/exposition.ts';
+import { canonicalNumber } from '../../../observe/metrics/openmetrics-format.ts';
+import {
+  bucketEndMs,
+  type Durations,
+  type NodeSample,
+  type SamplesByNode,
+} from '../../../observe/samples/sample.ts';
+import { type Reading, type SampleFamily, sampleFamilies } from './sample-families.ts';
+
+/** The reason of the sample that is added where a process has ended. */
+const ended = 'ended';
+
+/** Prometheus adds this family to what it scrapes. */
+const up: SampleFamily = {
+  name: 'up',
+  type: 'gauge',
+  labels: [],
+  read: ({ reason }) => [[[], Number(reason !== ended)]],
+};
+
+/**
+ * Yields the text in pieces. Each run is a job of its own, because the dashboard takes a job for
+ * one cluster.
+ */
+export function* samplesAsOpenMetrics(samples: SamplesByNode, run: string): Generator<string> {
+  const nodes = [...samples].map(([node, own]) => ({
+    target: labelPairs(
+      ['job', 'test_run', 'instance', 'node'],
+      [`raftwright-${run}`, run, node, node],
+    ),
+    samples: withEnds(own),
+  }));
+  for (const family of [up, ...sampleFamilies]) {
+    const { name, type } = family;
+    yield `# TYPE ${type === 'counter' ? baseName(name) : name} ${type}\n`;
+    for (const node of nodes) yield* seriesOf(family, node.samples, node.target);
+  }
+  yield '# EOF\n';
+}
+
+/** Prometheus repeats a last value for five minutes. Without an end, a killed leader would still lead. */
+function withEnds(samples: readonly NodeSample[]): NodeSample[] {
+  return samples.flatMap((sample, position): NodeSample[] => {
+    if (sample.startedMs === samples[position + 1]?.startedMs) return [sample];
+    const end = { atMs: sample.atMs + 1, role: 'stopped', leader: null, reason: ended } as const;
+    return [sample, { ...sample, ...end, matchIndex: {} }];
+  });
+}
+
+function* seriesOf(
+  family: SampleFamily,
+  samples: readonly NodeSample[],
+  target: readonly string[],
+): Generator<string> {
+  /** Every series has a point at every sample, so that a counter's first increase is seen. */
+  function* texts<Value>(
+    read: (sample: NodeSample) => readonly Reading<Value>[],
+    absent: Value,
+    linesOf: (pairs: readonly string[], value: Value) => string[],
+  ): Generator<string> {
+    const keyOf = (labels: readonly string[]): string =>
+      [...target, ...labelPairs(family.labels, labels)].join();
+    const points = samples.map((sample) => ({
+      seconds: (sample.atMs / 1000).toFixed(3),
+      values: new Map(read(sample).map(([labels, value]) => [keyOf(labels), value])),
+    }));
+    for (const key of new Set(points.flatMap(({ values }) => [...values.keys()]))) {
+      const lines = points.flatMap(({ seconds, values }) =>
+        linesOf([key], values.get(key) ?? absent).map((line) => `${line} ${seconds}\n`),
+      );
+      yield lines.join('');
+    }
+  }
+  if (family.type === 'histogram') {
+    yield* texts(family.read, { buckets: [], sumMs: 0 }, (pairs, durations) =>
+      histogramLines(family.name, family.bounds, pairs, durations),
+    );
+  } else {
+    // The format cannot mark a gauge as stale. NaN makes a gap in a graph too.
+    const absent = family.type === 'counter' ? 0 : Number.NaN;
+    yield* texts(family.read, absent, (pairs, value) => [sampleLine(family.name, pairs, value)]);
+  }
+}
+
+function histogramLines(
+  name: string,
+  bounds: number,
+  pairs: readonly string[],
+  { buckets, sumMs }: Durations,
+): string[] {
+  const upTo = (last: number): number => buckets.slice(0, last + 1).reduce((a, b) => a + b, 0);
+  const bucketLine = (bucket: number): string => {
+    const bound = `le="${canonicalNumber(bucketEndMs(bucket) / 1000)}"`;
+    return sampleLine(`${name}_bucket`, [...pairs, bound], upTo(bucket));
+  };
+  return [
+    ...Array.from({ length: bounds }, (_, bucket) => bucketLine(bucket)),
+    bucketLine(Infinity),
+    sampleLine(`${name}_count`, pairs, upTo(Infinity)),
+    sampleLine(`${name}_sum`, pairs, sumMs / 1000),
+  ];
+}

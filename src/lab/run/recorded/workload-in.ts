@@ -1,0 +1,62 @@
+/** Detects the workload of a history from the operations in it. */
+
+import type { Json } from '../../../machine/json.ts';
+import { plainWord } from '../../check/checker/event-fields.ts';
+import { MalformedHistory } from '../../check/checker/index.ts';
+import type { BenchWorkload } from '../../check/workloads/bench-workload.ts';
+import { findWorkload } from '../../check/workloads/index.ts';
+import { linKv } from '../../check/workloads/lin-kv.ts';
+import { fieldsIn } from './history-events.ts';
+
+/** What only one workload has, be it a function or a step of a transaction. */
+const workloadOf: ReadonlyMap<string, string> = new Map([
+  ['echo', 'echo'],
+  ['generate', 'unique-ids'],
+  ['broadcast', 'broadcast'],
+  ['poll', 'kafka'],
+  ['send', 'kafka'],
+  ['write', linKv.name],
+  ['cas', linKv.name],
+]);
+
+/** lin-kv when nothing speaks for another. Reads no further than it must. */
+export function workloadIn(history: string): BenchWorkload {
+  return findWorkload(nameIn(history)) ?? linKv;
+}
+
+function nameIn(history: string): string {
+  const seen = new Set<string>();
+  try {
+    for (const { fields } of fieldsIn(history)) {
+      const { value = null } = fields;
+      const f = plainWord(String(fields['f']));
+      const name = transactionIn(value) ?? workloadOf.get(f);
+      if (name !== undefined && name !== 'txn') return name;
+      if (name === 'txn') seen.add(name);
+      else if (f === 'add') seen.add(Number(value) < 0 ? 'subtract' : 'add');
+      else if (f === 'read' && Array.isArray(value)) seen.add('list');
+      if (seen.has('list') && seen.has('add')) return 'g-set';
+    }
+  } catch (error) {
+    // Its reader will say what is wrong with it.
+    if (!(error instanceof MalformedHistory)) throw error;
+  }
+  if (seen.has('txn')) return 'txn-rw-register';
+  if (seen.has('subtract')) return 'pn-counter';
+  return seen.has('add') ? 'g-counter' : linKv.name;
+}
+
+/** Transactions may have any function, or none. `txn` when the steps do not tell which they are. */
+function transactionIn(value: Json): string | undefined {
+  if (!Array.isArray(value)) return undefined;
+  for (const step of value) {
+    const [said, , operand]: readonly (Json | undefined)[] = Array.isArray(step) ? step : [];
+    const verb = typeof said === 'string' ? said.replace(/^:/, '') : '';
+    if (verb === 'append') return 'txn-list-append';
+    if (verb === 'w' || verb === 'write') return 'txn-rw-register';
+    if (verb === 'send' || verb === 'poll') return 'kafka';
+    if (verb !== 'r' && verb !== 'read') return undefined;
+    if (Array.isArray(operand)) return 'txn-list-append';
+  }
+  return value.length > 0 ? 'txn' : undefined;
+}

@@ -1,0 +1,68 @@
+/**
+ * Compares the keys of all members while the test runs. Members that differ at one revision never agree
+ * again, so the test can end at once, and say why.
+ */
+
+import type { Clock } from '../../../replica/index.ts';
+import { hashAt, revisionOf } from './gateway.ts';
+
+/** How often to compare, in milliseconds. */
+const everyMs = 1000;
+
+export interface AgreementOptions {
+  readonly names: readonly string[];
+  /** In the order of `names`. */
+  readonly endpoints: readonly string[];
+  readonly clock: Clock;
+}
+
+export class Agreement {
+  readonly #options: AgreementOptions;
+  readonly faults: string[] = [];
+  readonly #stop: () => void;
+  #isComparing = false;
+  #noteFault: () => void = () => {};
+  /** Resolves when two members differ. */
+  readonly isBroken: Promise<void> = new Promise((resolve) => {
+    this.#noteFault = resolve;
+  });
+
+  constructor(options: AgreementOptions) {
+    this.#options = options;
+    this.#stop = options.clock.every(everyMs, () => {
+      if (!this.#isComparing) void this.compare();
+    });
+  }
+
+  /** Resolves to whether all members have answered, with one hash for one history. */
+  async compare(): Promise<boolean> {
+    const { names } = this.#options;
+    this.#isComparing = true;
+    // A member that is away does not answer, and one that is behind may ask for what others have compacted.
+    const revisions = await this.#ask(revisionOf);
+    const revision = Math.min(...revisions.map((told) => told ?? Number.POSITIVE_INFINITY));
+    const hashes = await this.#ask((endpoint) => hashAt(endpoint, revision));
+    this.#isComparing = false;
+    const known = hashes.flatMap((answer, at) => (answer ? [{ ...answer, name: names[at] }] : []));
+    const answers = new Set(known.map(({ compacted, hash }) => `${compacted} ${hash}`));
+    const differs = known.some((one) =>
+      known.some((other) => one.compacted === other.compacted && one.hash !== other.hash),
+    );
+    if (!differs) return answers.size === 1 && known.length === names.length;
+    if (this.faults.length > 0) return false;
+    const told = known.map(({ name, hash }) => `${name} has the hash ${hash}`).join(', ');
+    this.faults.push(`members have different keys at revision ${revision}: ${told}`);
+    this.#noteFault();
+    return false;
+  }
+
+  #ask<T>(question: (endpoint: string) => Promise<T>): Promise<readonly (T | null)[]> {
+    return Promise.all(
+      this.#options.endpoints.map((endpoint) => question(endpoint).catch(() => null)),
+    );
+  }
+
+  close(): void {
+    this.#stop();
+  }
+}

@@ -1,0 +1,30 @@
+/** The reasons for which a member under test may exit. */
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { stateFile } from '../../../identity/index.ts';
+
+/**
+ * Whether a member's fatal log line names a failure of its disk. The disk may be mended between that
+ * failure and the exit. Lack of space excuses no exit.
+ */
+export const blamesDisk = (line: string): boolean => /^\{"level":"fatal",.*\bEIO: /.test(line);
+
+/** Why a member exits that has forgotten something, or whose empty directory has met another cluster. */
+const refusals = [
+  /directory is empty/,
+  /runs on an older copy/,
+  /another directory has taken the place/,
+  /the cluster has no member at/,
+  /start this one when/,
+];
+
+/** Whether a member's fatal log line says that it has no place in its cluster, and why. */
+export const isRefusal = (line: string): boolean =>
+  line.startsWith('{"level":"fatal",') && refusals.some((reason) => reason.test(line));
+
+/** Whether a data directory belongs to a cluster. Until then, any other cluster can refuse its member. */
+export function hasCluster(directory: string): boolean {
+  const file = join(directory, stateFile);
+  return existsSync(file) && !readFileSync(file, 'utf8').includes('"cluster":null');
+}

@@ -1,0 +1,74 @@
+/** Makes a fault wait while another one uses the same member, or the same part of the data. */
+
+import type { Clock } from '../../../replica/index.ts';
+import { until } from './sleep.ts';
+
+export type Release = () => void;
+
+/** Whether to give up waiting. */
+export type IsOver = () => boolean;
+
+/** A member has one fault of its process at a time. */
+export class MemberLocks {
+  readonly #names: readonly string[];
+  readonly #clock: Clock;
+  readonly #taken = new Set<string>();
+  readonly #awaited = new Set<readonly string[]>();
+
+  constructor(names: readonly string[], clock: Clock) {
+    this.#names = names;
+    this.#clock = clock;
+  }
+
+  /** The members that no fault has, or waits for. */
+  get free(): readonly string[] {
+    const awaited = [...this.#awaited].flat();
+    return this.#names.filter((name) => !this.#taken.has(name) && !awaited.includes(name));
+  }
+
+  /** @param names free members */
+  take(names: readonly string[]): Release {
+    for (const name of names) this.#taken.add(name);
+    return () => {
+      for (const name of names) this.#taken.delete(name);
+    };
+  }
+
+  /** Takes all these members at once, when no other fault has them. Null: it has given up. */
+  async wait(names: readonly string[], isOver: IsOver): Promise<Release | null> {
+    const awaited = [...names];
+    this.#awaited.add(awaited);
+    let release: Release | null = null;
+    const attempt = (): boolean => {
+      if (!names.some((name) => this.#taken.has(name))) release = this.take(names);
+      return release !== null;
+    };
+    await until(this.#clock, attempt, isOver);
+    this.#awaited.delete(awaited);
+    return release;
+  }
+}
+
+/** Lets a number of faults run at a time, in the order in which they have asked. */
+export class Permits {
+  readonly #count: number;
+  readonly #clock: Clock;
+  /** Those that have a permit, and then those that wait. */
+  readonly #queue: symbol[] = [];
+
+  constructor(count: number, clock: Clock) {
+    this.#count = count;
+    this.#clock = clock;
+  }
+
+  /** Null: it has given up. */
+  async wait(isOver: IsOver): Promise<Release | null> {
+    const ticket = Symbol();
+    this.#queue.push(ticket);
+    const release = (): void => void this.#queue.splice(this.#queue.indexOf(ticket), 1);
+    const isDue = (): boolean => this.#queue.indexOf(ticket) < this.#count;
+    if (await until(this.#clock, isDue, isOver)) return release;
+    release();
+    return null;
+  }
+}

@@ -1,0 +1,96 @@
+/** What the fault `corrupt` does to one file. */
+
+import {
+  closeSync,
+  existsSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { nextInteger, type Random } from '../../../raft/index.ts';
+
+export const harms = ['bit', 'cut', 'missing'] as const;
+export type Harm = (typeof harms)[number];
+
+/** The paths of all files below a directory, relative to it. Those that go meanwhile may be among them. */
+export function filesIn(directory: string): string[] {
+  try {
+    return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
+      if (entry.isFile()) return [entry.name];
+      if (!entry.isDirectory()) return [];
+      return filesIn(join(directory, entry.name)).map((file) => join(entry.name, file));
+    });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw error;
+  }
+}
+
+/** Files of one kind differ only in their numbers. All files that were set aside are one kind. */
+export const kindOf = (file: string): string =>
+  file.replace(/^damaged\/.*/, 'damaged/').replace(/\d+/g, 'N');
+
+/** Each kind is equally likely, so that many tables do not hide the small files. */
+export function drawFile(files: readonly string[], random: Random): string | undefined {
+  const kinds = [...new Set(files.map(kindOf))];
+  if (kinds.length === 0) return undefined;
+  const kind = kinds[nextInteger(random, 0, kinds.length)];
+  const some = files.filter((file) => kindOf(file) === kind);
+  return some[nextInteger(random, 0, some.length)];
+}
+
+export interface Harmed {
+  /** What has happened to which file. */
+  readonly text: string;
+  /** Whether no member may overlook it: it is a changed bit in a file that holds data. */
+  readonly mustBeFound: boolean;
+  /** Whether the file has been replaced or removed since. */
+  readonly isGone: () => boolean;
+}
+
+/** Nothing relies on the contents of these. */
+const holdsNoData = /\block$|^(damaged|reserve)\/|\.tmp$/;
+
+/** Null if the file is not there, because its member has just removed it. */
+export function doHarm(directory: string, file: string, harm: Harm, random: Random): Harmed | null {
+  const path = join(directory, file);
+  try {
+    const { ino } = statSync(path);
+    const bytes = readFileSync(path);
+    const isGone = (): boolean => statSync(path, { throwIfNoEntry: false })?.ino !== ino;
+    if (harm === 'missing' || bytes.length === 0) {
+      rmSync(path);
+      return { text: `${file} is deleted`, mustBeFound: false, isGone: () => existsSync(path) };
+    }
+    // Most of a segment is zeros, which no entry uses yet.
+    const usedBytes = bytes.findLastIndex((byte) => byte !== 0) + 1;
+    const offset = nextInteger(random, 0, usedBytes || bytes.length);
+    const subject = usedBytes > 0 ? file : `${file}, which has only zeros,`;
+    if (harm === 'cut') {
+      truncateSync(path, offset);
+      const text = `${subject} is cut from ${bytes.length} to ${offset} bytes`;
+      return { text, mustBeFound: false, isGone };
+    }
+    writeByte(path, offset, bytes.readUInt8(offset) ^ (1 << nextInteger(random, 0, 8)));
+    const mustBeFound = usedBytes > 0 && !holdsNoData.test(file);
+    return { text: `${subject} gets a changed bit at byte ${offset}`, mustBeFound, isGone };
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw error;
+  }
+}
+
+/** Writes only this byte, because the member may be writing others. */
+function writeByte(path: string, offset: number, byte: number): void {
+  const file = openSync(path, 'r+');
+  try {
+    writeSync(file, Uint8Array.of(byte), 0, 1, offset);
+  } finally {
+    closeSync(file);
+  }
+}

@@ -1,0 +1,103 @@
+/** A fault that strikes while the members found their cluster, before the first write. */
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { nextInteger } from '../../../raft/index.ts';
+import { membersFile } from '../../../store/server/directory/files.ts';
+import { runClone } from './clones.ts';
+import { isKnownOld, type MemberCopy, takeCopy } from './copying.ts';
+import type { FaultContext, Span } from './fault-context.ts';
+import type { IdentityFault } from './fault-kinds.ts';
+import { forget, Loss } from './forgetting.ts';
+import { isHealthyVoter } from './gateway.ts';
+import { sleep, until } from './sleep.ts';
+import type { Stranger } from './stranger.ts';
+
+/** How long a step of such a fault lasts, in milliseconds. An election fits into it. */
+const stepMs = 2500;
+
+/** How often to look whether a member has its directory, in milliseconds. */
+const lookMs = 2;
+
+/** A fault strikes up to 2 to this power of milliseconds later. */
+const maxDelayPower = 9;
+
+/** Starts the members. Resolves when the fault is over. */
+export async function foundWith(
+  fault: IdentityFault,
+  context: FaultContext,
+  stranger: Stranger,
+): Promise<void> {
+  const { members, clock } = context;
+  const span: Span = { pause: () => sleep(clock, stepMs), isOver: context.isStopped };
+  if (fault === 'stranger') {
+    await stranger.found();
+    const pause = (): Promise<void> => {
+      members.startAll();
+      return span.pause();
+    };
+    return await stranger.cross({ ...span, pause });
+  }
+  const name = context.one(members.names);
+  if (fault === 'wipe') return await wipeFounder(context, name);
+  members.startAll();
+  // Without writes, a copy stays current. Only the connections of the real member keep such a clone out.
+  if (fault === 'clone' && context.one([true, false])) await context.untilHealthy(members.names);
+  else await untilFounding(context, name);
+  let copy: MemberCopy | null = null;
+  while (copy === null && !context.isStopped()) {
+    copy = await takeCopy(context, name, fault === 'clone' ? 'clone' : 'older');
+    await context.untilHealthy(members.names);
+  }
+  if (copy !== null) await useCopy(fault, context, copy, span);
+}
+
+async function useCopy(
+  fault: 'clone' | 'rollback',
+  context: FaultContext,
+  copy: MemberCopy,
+  span: Span,
+): Promise<void> {
+  const { name } = copy;
+  if (fault === 'clone') return await runClone(context, copy, span);
+  const isOld = async (): Promise<boolean> => {
+    if (await isKnownOld(context, copy)) return true;
+    await context.ledger.write(name);
+    return false;
+  };
+  if (await until(context.clock, isOld, context.isStopped)) await forget(context, name, copy, span);
+}
+
+/** Resolves at some moment after a member has begun to look for the others. */
+async function untilFounding(context: FaultContext, name: string): Promise<void> {
+  const file = join(context.members.dataOf(name), membersFile);
+  await until(context.clock, () => existsSync(file), context.isStopped, lookMs);
+  await sleep(context.clock, 2 ** nextInteger(context.random, 0, maxDelayPower + 1) - 1);
+}
+
+/**
+ * The cluster may have counted on the member, or not yet. The members that it has met stay up: with
+ * the others alone, it would found a second cluster, and nobody could know.
+ */
+async function wipeFounder(context: FaultContext, name: string): Promise<void> {
+  const { members, clock } = context;
+  const late = context.one([[], [context.one(context.othersThan(name))]]);
+  for (const other of members.names) if (!late.includes(other)) members.restart(other);
+  await untilFounding(context, name);
+  if (context.isStopped()) return;
+  const order = late.length === 0 ? '' : `, before ${late.join()} has started`;
+  const noteEnd = context.note('wipe', `${name} loses its directory${order}`, [name]);
+  await members.kill(name);
+  const loss = new Loss(context, name, null);
+  for (const other of [name, ...late]) members.restart(other);
+  const isHealthy = (other: string): Promise<boolean> => isHealthyVoter(members.endpointOf(other));
+  const isDecided = async (): Promise<boolean> => members.wasRefused(name) || isHealthy(name);
+  await until(clock, isDecided, context.isStopped);
+  if (members.wasRefused(name)) {
+    // The others cannot replace it, if they need it for a majority.
+    const health = context.one([true, false]) ? context.othersThan(name).map(isHealthy) : [false];
+    await ((await Promise.all(health)).every(Boolean) ? loss.rejoin() : loss.putBack());
+  }
+  await loss.end();
+  noteEnd();
+}

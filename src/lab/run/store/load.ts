@@ -1,0 +1,248 @@
+/** Clients that send random transactions to a store. */
+
+import { createRandom, nextInteger, type Random } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import { afterPrefix } from '../../../store/api/prefix.ts';
+import {
+  filterTypes,
+  type WatchCreateRequest,
+  watchCreateRequest,
+} from '../../../store/api/watch.ts';
+import { Channel } from '../../../store/client/channel.ts';
+import { parseEndpoints } from '../../../store/client/endpoints.ts';
+import { anyDrawnKey, drawTransaction } from '../../check/store/drawn-transactions.ts';
+import type { Call, Condition, Watched } from '../../check/store/judge.ts';
+import {
+  drawRange,
+  judgeRefusal,
+  type Known,
+  type RangeRead,
+  readRange,
+} from '../../check/store/ranges.ts';
+import type { Write } from '../../check/store/timeline.ts';
+import { watchShortly } from './short-watch.ts';
+import { sleep } from './sleep.ts';
+import type { TimeLimit } from './time-limit.ts';
+import { send, sendDrawn } from './transactions.ts';
+
+export interface LoadOptions {
+  readonly endpoints: readonly string[];
+  readonly clock: Clock;
+  readonly seed: number;
+  readonly clients: number;
+  /** Calls a second, of all clients together. */
+  readonly rate: number;
+  /** The last revision that was to be compacted. */
+  readonly compactRevision: () => number;
+}
+
+/** All keys of the test begin with this, but for those of leases. */
+export const prefix = 'k/';
+
+const keyCount = 8;
+const keyAt = (at: number): string => `${prefix}${at}`;
+const hotKeys: readonly string[] = Array.from({ length: keyCount }, (_, at) => keyAt(at));
+
+/** How far back a short watch may begin, in revisions. */
+const watchedRevisions = 30;
+
+/** The longest time of a short watch, in milliseconds. */
+const maxWatchMs = 200;
+/** The longest time of one that stays at a member. Meanwhile, others change much. */
+const maxLongWatchMs = 12_000;
+/** How long a member may take to say how far a watch is. */
+const timeoutMs = 2000;
+
+/** The endpoints, with another one first for each client. */
+export const rotated = (endpoints: readonly string[], by: number): readonly string[] =>
+  endpoints.map((_, at) => endpoints[(at + by) % endpoints.length] as string);
+
+export class Load {
+  readonly #options: LoadOptions;
+  readonly #random: Random;
+  readonly #channels: readonly Channel[];
+  readonly calls: Call[] = [];
+  readonly ranges: RangeRead[] = [];
+  readonly watched: Watched[] = [];
+  /** Reads that were refused without a reason. */
+  readonly refusals: string[] = [];
+  /** The last revision that an answer has told. */
+  #newest = 1;
+  #nextId = 1;
+  #isOver = false;
+
+  constructor(options: LoadOptions) {
+    this.#options = options;
+    this.#random = createRandom(options.seed);
+    this.#channels = Array.from(
+      { length: options.clients },
+      (_, at) => new Channel(parseEndpoints(rotated(options.endpoints, at), undefined)),
+    );
+  }
+
+  /** Resolves when `stop` was called, and all calls have ended. */
+  async run(): Promise<void> {
+    await Promise.all(this.#channels.map((channel) => this.#work(channel)));
+  }
+
+  stop(): void {
+    this.#isOver = true;
+  }
+
+  async #work(channel: Channel): Promise<void> {
+    const { clock, rate, clients } = this.#options;
+    const everyMs = (1000 * clients) / rate;
+    while (!this.#isOver) {
+      const waitMs = (everyMs * this.#draw(2000)) / 1000;
+      await new Promise<void>((resolve) => void clock.after(waitMs, resolve));
+      const kind = this.#draw(100);
+      if (kind < 4)
+        await this.#watch(channel, maxWatchMs, () => sleep(clock, this.#draw(maxWatchMs)));
+      else if (kind < 30) await this.#readRange(channel);
+      else if (kind < 45) await this.#transactAnyhow(channel);
+      else await this.#transact(channel);
+    }
+    channel.close();
+  }
+
+  /** A number from 0 on, and below `count`. */
+  #draw(count: number): number {
+    return nextInteger(this.#random, 0, count);
+  }
+
+  #key(): string {
+    return keyAt(this.#draw(keyCount));
+  }
+
+  /** Sometimes one of those that only drawn transactions write. */
+  #anyKey(): string {
+    return this.#draw(8) > 0 ? this.#key() : anyDrawnKey(this.#random, prefix);
+  }
+
+  get #known(): Known {
+    return { compacted: this.#options.compactRevision(), newest: this.#newest };
+  }
+
+  /** One to three keys. */
+  #keys(): string[] {
+    return [...new Set(Array.from({ length: 1 + this.#draw(3) }, () => this.#key()))];
+  }
+
+  /** Puts, by which the call is recognised, and perhaps a range of other keys to be deleted. */
+  #writes(id: number): readonly Write[] {
+    const puts = this.#keys();
+    const writes: Write[] = puts.map((key, at) => ({ key, value: `${id}.${at}` }));
+    const first = this.#draw(2 * keyCount);
+    const end = Math.min(keyCount, first + 1 + this.#draw(3));
+    for (let at = first; at < end && !puts.includes(keyAt(at)); at++) {
+      writes.push({ key: keyAt(at), value: null });
+    }
+    return writes;
+  }
+
+  /** What may hold now. */
+  #condition(): Condition {
+    const recent = this.calls.slice(-5).flatMap(({ writes, answer }): readonly Condition[] => {
+      const isByRevision = answer.kind === 'ok' && answer.succeeded && this.#draw(2) === 0;
+      return isByRevision ? writes.map((it) => ({ ...it, revision: answer.revision })) : writes;
+    });
+    return recent[this.#draw(recent.length + 1)] ?? { key: this.#key(), value: null };
+  }
+
+  async #transact(channel: Channel): Promise<void> {
+    const id = this.#nextId++;
+    const kind = this.#draw(10);
+    const drawn = {
+      condition: kind < 7 ? null : this.#condition(),
+      reads: kind < 4 || kind % 2 === 0 ? this.#keys() : [],
+      writes: kind < 4 ? [] : this.#writes(id),
+    };
+    const startMs = this.#options.clock.now();
+    this.#note({ id, ...drawn, startMs, answer: await send(channel, drawn) });
+  }
+
+  /** A transaction with everything that the API has. */
+  async #transactAnyhow(channel: Channel): Promise<void> {
+    const id = this.#nextId++;
+    const drawn = drawTransaction(this.#random, id, prefix, this.#known);
+    const startMs = this.#options.clock.now();
+    const answer = await sendDrawn(channel, drawn);
+    this.#note({ id, condition: null, reads: [], writes: [], startMs, answer, drawn });
+  }
+
+  #note(call: Omit<Call, 'endMs'>): void {
+    const { answer } = call;
+    this.calls.push({ ...call, endMs: this.#options.clock.now() });
+    if (answer.kind === 'ok') this.#newest = Math.max(this.#newest, answer.revision);
+  }
+
+  async #readRange(channel: Channel): Promise<void> {
+    const { clock, compactRevision } = this.#options;
+    const ends = [this.#anyKey(), this.#anyKey()] as const;
+    const isLong = ends.some((key) => !hotKeys.includes(key));
+    const request = drawRange(this.#random, ends, this.#known, isLong);
+    const startMs = clock.now();
+    const response = await readRange(channel, request);
+    if (typeof response === 'string') {
+      this.refusals.push(...judgeRefusal(request, response, compactRevision()));
+      return;
+    }
+    if (response === null) return;
+    this.ranges.push({ request, response });
+    if (request.serializable || request.revision > 0) return;
+    // What it has read is the present, as with all other calls.
+    const kvs = request.keysOnly ? [] : response.kvs.filter(({ key }) => hotKeys.includes(key));
+    const [reads, values] = [kvs.map(({ key }) => key), kvs.map(({ value }) => value)];
+    const revision = response.header?.revision ?? 0;
+    const answer = { kind: 'ok', revision, succeeded: true, values } as const;
+    this.#note({ id: this.#nextId++, condition: null, reads, writes: [], startMs, answer });
+  }
+
+  /**
+   * Watches at one member, whatever happens to it: also while it is cut off, and when it gets a snapshot.
+   */
+  async stayAt(endpoint: string, limit: TimeLimit): Promise<void> {
+    const channel = new Channel(parseEndpoints([endpoint], undefined));
+    while (limit.leftMs > 0) {
+      const wait = (): Promise<void> => limit.sleep(this.#draw(maxLongWatchMs));
+      if (!(await this.#watch(channel, maxLongWatchMs, wait))) await limit.sleep(maxWatchMs);
+    }
+    channel.close();
+  }
+
+  /** Resolves to false if the stream has failed. */
+  async #watch(channel: Channel, longestMs: number, wait: () => Promise<void>): Promise<boolean> {
+    const { clock, compactRevision } = this.#options;
+    const compacted = Math.max(1, compactRevision());
+    const startRevision =
+      this.#draw(4) === 0
+        ? compacted
+        : Math.max(compacted, this.#newest - this.#draw(watchedRevisions));
+    const requests = Array.from({ length: 1 + this.#draw(4) }, (_, at) =>
+      watchCreateRequest.create({
+        ...this.#watchedKeys(),
+        // The store numbers the later ones, and must leave out the numbers that are taken.
+        watchId: at < 2 ? at + 1 : 0,
+        startRevision,
+        prevKv: this.#draw(2) === 0,
+        filters: [[filterTypes.noPut], [filterTypes.noDelete]][this.#draw(8)] ?? [],
+      }),
+    );
+    const options = { requests, wait, timeoutMs: longestMs + timeoutMs, compactRevision };
+    const watched = await watchShortly(channel, clock, options);
+    if (watched !== null) this.watched.push(...watched);
+    return watched !== null;
+  }
+
+  /** All keys, one, those that begin with it, or a range. */
+  #watchedKeys(): Pick<WatchCreateRequest, 'key' | 'rangeEnd'> {
+    const [key = '', last = ''] = [this.#anyKey(), this.#anyKey()].sort();
+    const all = { key: prefix, rangeEnd: afterPrefix(prefix) ?? '' };
+    const some = [
+      { key, rangeEnd: '' },
+      { key, rangeEnd: afterPrefix(key) ?? '' },
+      { key, rangeEnd: `${last}\0` },
+    ];
+    return some[this.#draw(6)] ?? all;
+  }
+}

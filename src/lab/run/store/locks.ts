@@ -1,0 +1,93 @@
+/** Clients that all want one lock. Some leave without giving it back, or wait until their lease is over. */
+
+import { createRandom, nextInteger, type Random } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { StoreEvent } from '../../check/store/timeline.ts';
+import { grant, lock, unlock } from './gateway.ts';
+import { rotated } from './load.ts';
+import { sleep } from './sleep.ts';
+import type { TimeLimit } from './time-limit.ts';
+
+/** Time in which a client had the lock. */
+export interface Hold {
+  readonly key: string;
+  /** When it was told so, and of which revision. */
+  readonly fromMs: number;
+  readonly revision: number;
+  /** Until then, nobody else may have it: the client gives it back, or its lease may end. */
+  readonly untilMs: number;
+}
+
+const clients = 4;
+const name = 'lock';
+/** A waiting client may have a shorter lease than the client before it. */
+const leaseTtlSeconds = { least: 2, most: 5 };
+/** The longest time between two steps of a client, in milliseconds. */
+const maxPauseMs = 500;
+
+export class LockTest {
+  readonly #endpoints: readonly string[];
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly holds: Hold[] = [];
+
+  constructor(endpoints: readonly string[], clock: Clock, seed: number) {
+    this.#endpoints = endpoints;
+    this.#clock = clock;
+    this.#random = createRandom(seed + 4);
+  }
+
+  /** Resolves when the time is over, and nobody waits any more. */
+  async run(limit: TimeLimit): Promise<void> {
+    const contend = async (client: number): Promise<void> => {
+      for (let at = client; limit.leftMs > 0; at++) {
+        await this.#contend(rotated(this.#endpoints, at)[0] as string).catch(() => {});
+        await limit.sleep(nextInteger(this.#random, 0, maxPauseMs));
+      }
+    };
+    await Promise.all(Array.from({ length: clients }, (_, client) => contend(client)));
+  }
+
+  /** @throws Error when there is no answer, or the lease has ended before */
+  async #contend(endpoint: string): Promise<void> {
+    const askedMs = this.#clock.now();
+    const { least, most } = leaseTtlSeconds;
+    const ttlSeconds = nextInteger(this.#random, least, most + 1);
+    const lease = await grant(endpoint, ttlSeconds);
+    const { key, revision } = await lock(endpoint, name, lease);
+    const fromMs = this.#clock.now();
+    await sleep(this.#clock, nextInteger(this.#random, 0, maxPauseMs));
+    const untilMs = Math.min(this.#clock.now(), askedMs + 1000 * ttlSeconds);
+    this.holds.push({ key, revision, fromMs, untilMs });
+    if (nextInteger(this.#random, 0, 4) > 0) await unlock(endpoint, key);
+  }
+}
+
+/** Only one client may have the lock at a time: the one whose key was created first. */
+export function judgeLocks(holds: readonly Hold[], events: readonly StoreEvent[]): string[] {
+  const faults: string[] = [];
+  /** The keys that are there, in the order of their creation. */
+  const waiting = new Set<string>();
+  /** Since which revision each key was the first. */
+  const firstSince = new Map<string, number>();
+  for (const { key, value, revision } of events) {
+    if (!key.startsWith(`${name}/`)) continue;
+    if (value === null) waiting.delete(key);
+    else waiting.add(key);
+    const [first] = waiting;
+    if (first !== undefined && !firstSince.has(first)) firstSince.set(first, revision);
+  }
+  let last: Hold | null = null;
+  for (const hold of [...holds].sort((a, b) => a.fromMs - b.fromMs)) {
+    const { key, revision, fromMs, untilMs } = hold;
+    if ((firstSince.get(key) ?? Number.POSITIVE_INFINITY) > revision) {
+      faults.push(`${key} got the lock until revision ${revision}, and was not the first`);
+    }
+    const overlapMs = Math.min(last?.untilMs ?? 0, untilMs) - fromMs;
+    if (last !== null && overlapMs > 0) {
+      faults.push(`${last.key} and ${key} both had the lock for ${overlapMs.toFixed(0)} ms`);
+    }
+    if (last === null || untilMs > last.untilMs) last = hold;
+  }
+  return faults;
+}

@@ -1,0 +1,96 @@
+/**
+ * A client with thousands of keys. So a store on disk has several tables on several levels, and must count
+ * long ranges. What it reads is judged like other ranges.
+ */
+
+import { createRandom, nextInteger, type Random } from '../../../raft/index.ts';
+import {
+  deleteRangeRequest,
+  putRequest,
+  type RequestOp,
+  rangeRequest,
+  requestOp,
+  txnRequest,
+} from '../../../store/api/kv.ts';
+import { Channel } from '../../../store/client/channel.ts';
+import { parseEndpoints } from '../../../store/client/endpoints.ts';
+import { type RangeRead, readRange } from '../../check/store/ranges.ts';
+import type { TimeLimit } from './time-limit.ts';
+import { sendDrawn } from './transactions.ts';
+
+const keyCount = 3000;
+/** How many keys a transaction puts. The API allows 128 operations. */
+const putCount = 100;
+/** The longest time between two operations, in milliseconds. */
+const maxPauseMs = 500;
+
+const keyAt = (at: number): string => `bulk/${String(at).padStart(4, '0')}`;
+/** The end of all keys in the API. */
+const noEnd = '\0';
+
+export class ManyKeys {
+  /** One for each member. */
+  readonly #channels: readonly Channel[];
+  readonly #random: Random;
+  readonly ranges: RangeRead[] = [];
+
+  constructor(endpoints: readonly string[], seed: number) {
+    this.#channels = endpoints.map((one) => new Channel(parseEndpoints([one], undefined)));
+    this.#random = createRandom(seed + 7);
+  }
+
+  /** Puts all keys. A store begins to count them when it is first asked for a long range. */
+  async fill(): Promise<void> {
+    for (let at = 0; at < keyCount; at += putCount) await this.#put(at);
+  }
+
+  async run(limit: TimeLimit): Promise<void> {
+    while (limit.leftMs > 0) {
+      await limit.sleep(this.#draw(maxPauseMs));
+      const kind = this.#draw(10);
+      if (kind === 0) await this.#put(this.#draw(keyCount - putCount));
+      else if (kind === 1) await this.#delete(this.#draw(keyCount));
+      else await this.#read();
+    }
+    for (const channel of this.#channels) channel.close();
+  }
+
+  get #channel(): Channel {
+    return this.#channels[this.#draw(this.#channels.length)] as Channel;
+  }
+
+  #draw(count: number): number {
+    return nextInteger(this.#random, 0, count);
+  }
+
+  #put(from: number): Promise<unknown> {
+    const puts = Array.from({ length: putCount }, (_, at) =>
+      requestOp.create({
+        requestPut: putRequest.create({ key: keyAt(from + at), value: `${this.#draw(1e9)}` }),
+      }),
+    );
+    return this.#change(puts);
+  }
+
+  #delete(from: number): Promise<unknown> {
+    const range = { key: keyAt(from), rangeEnd: keyAt(from + this.#draw(putCount) + 1) };
+    const request = deleteRangeRequest.create(range);
+    return this.#change([requestOp.create({ requestDeleteRange: request })]);
+  }
+
+  #change(success: readonly RequestOp[]): Promise<unknown> {
+    return sendDrawn(this.#channel, txnRequest.create({ success }));
+  }
+
+  async #read(): Promise<void> {
+    const from = this.#draw(keyCount);
+    const request = rangeRequest.create({
+      key: keyAt(from),
+      rangeEnd: this.#draw(2) === 0 ? noEnd : keyAt(from + 1 + this.#draw(keyCount - from)),
+      limit: 1 + this.#draw(5),
+      serializable: this.#draw(2) === 0,
+    });
+    const response = await readRange(this.#channel, request);
+    if (response !== null && typeof response !== 'string') this.ranges.push({ request, response });
+  }
+}

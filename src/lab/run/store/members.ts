@@ -1,0 +1,425 @@
+/** The members of a store under test, as processes. */
+
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { Clock } from '../../../replica/index.ts';
+import { freePort } from '../bench/free-ports.ts';
+import { type DiskLimit, limitVariable } from './disk-limit.ts';
+import { blamesDisk, hasCluster, isRefusal } from './exits.ts';
+import type { DiskReport, DiskState } from './failing-disk.ts';
+import { judgeLog, MemberLogs, marks } from './member-logs.ts';
+import { PeerLinks } from './peer-links.ts';
+import { happens } from './sleep.ts';
+
+export interface MembersOptions {
+  readonly names: readonly string[];
+  /** A program that takes etcd's flags; null for this package's own store. */
+  readonly bin: string | null;
+  /** For the data and logs of the members. */
+  readonly directory: string;
+  readonly clock: Clock;
+}
+
+const ownProgram = fileURLToPath(new URL('../../../../../bin/raftwright', import.meta.url));
+const jumpingClock = new URL('../../../../programs/jumping-clock.js', import.meta.url).href;
+const failingDisk = new URL('../../../../programs/failing-disk.js', import.meta.url).href;
+
+/** So few that members often restart from a snapshot, or are sent one. */
+const snapshotEntries = 50;
+
+/** So few that keys on disk soon fill several levels of tables. */
+const memtableBytes = 32 * 1024;
+
+/** When to restart a member that has ended by itself, in milliseconds. */
+const restartMs = 1000;
+
+const urlAt = (port: number): string => `http://127.0.0.1:${port}`;
+
+export class StoreMembers {
+  readonly links: PeerLinks;
+  readonly logs: MemberLogs;
+  readonly names: readonly string[];
+  readonly #options: MembersOptions;
+  readonly #flags = new Map<string, readonly string[]>();
+  readonly #processes = new Map<string, ChildProcess>();
+  readonly #clientPorts = new Map<string, number>();
+  readonly #peerUrls = new Map<string, string>();
+  /** Those that are killed, removed, or have a failing disk. */
+  readonly #mayEnd = new Set<string>();
+  /** Processes whose disk was full or failing at some time. */
+  readonly #hadBadDisk = new WeakSet<ChildProcess>();
+  /** Members that may exit because they are refused, and the processes that were such members. */
+  readonly #excuses = new Set<{ readonly name: string; readonly when: 'always' | 'ifEmpty' }>();
+  readonly #mayBeRefused = new WeakSet<ChildProcess>();
+  /** Processes that have started without a cluster. */
+  readonly #startedEmpty = new WeakSet<ChildProcess>();
+  readonly #refused = new Set<string>();
+  readonly #rejoining = new Set<string>();
+  /** Whether members have --rejoin, unless a fault wants to see them refused. */
+  #mayHeal = false;
+  readonly #damaged = new Set<string>();
+  readonly #limits = new Map<string, DiskLimit>();
+  readonly #lives = new Map<string, number>();
+  #second: StoreMembers | null = null;
+  #isClosed = false;
+  readonly #faults: string[] = [];
+  #noteEnd: () => void = () => {};
+  /** Resolves when one has ended by itself for the first time. */
+  readonly oneHasEnded: Promise<void> = new Promise((resolve) => {
+    this.#noteEnd = resolve;
+  });
+
+  private constructor(options: MembersOptions) {
+    this.#options = options;
+    this.names = options.names;
+    this.links = new PeerLinks(options.clock);
+    this.logs = new MemberLogs(options.directory);
+  }
+
+  /** What members have done as processes that they must not do. */
+  get faults(): readonly string[] {
+    const logged = this.names.flatMap((name) => judgeLog(name, this.logs.linesOf(name)));
+    return [...this.#faults, ...logged];
+  }
+
+  static async start(options: MembersOptions): Promise<StoreMembers> {
+    const members = await StoreMembers.prepare(options);
+    members.startAll();
+    return members;
+  }
+
+  /** Chooses addresses and flags, and starts no process. */
+  static async prepare(options: MembersOptions): Promise<StoreMembers> {
+    const members = new StoreMembers(options);
+    const listening = new Map<string, string>();
+    for (const name of options.names) {
+      const port = await freePort();
+      listening.set(name, urlAt(port));
+      members.#peerUrls.set(
+        name,
+        urlAt(options.bin === null ? await members.links.open(name, port) : port),
+      );
+      members.#clientPorts.set(name, await freePort());
+    }
+    for (const name of options.names) {
+      const client = urlAt(members.#clientPorts.get(name) ?? 0);
+      const flags = [
+        ['--name', name],
+        ['--data-dir', members.dataOf(name)],
+        ['--listen-client-urls', client],
+        ['--advertise-client-urls', client],
+        ['--listen-peer-urls', listening.get(name) ?? ''],
+        ['--initial-advertise-peer-urls', members.peerUrlOf(name)],
+        ['--initial-cluster', members.#cluster],
+        ['--snapshot-count', String(snapshotEntries)],
+      ];
+      // One member has no cache, and tiny tables. It must answer like the others.
+      if (options.bin === null && name === options.names[0]) {
+        flags.push(['--keys-in-memory-bytes', '0'], ['--memtable-bytes', String(memtableBytes)]);
+      }
+      // Otherwise members could hardly be changed while other faults go on.
+      if (options.bin === null && name === options.names.at(-1)) {
+        flags.push(['--strict-reconfig-check=false']);
+      }
+      members.#flags.set(name, flags.flat());
+    }
+    return members;
+  }
+
+  startAll(): void {
+    for (const name of this.names) this.restart(name);
+  }
+
+  /** Starts a cluster with the same names and token, which ends with this one. */
+  async startSecondCluster(): Promise<StoreMembers> {
+    const directory = join(this.#options.directory, 'stranger');
+    mkdirSync(join(directory, 'data'), { recursive: true });
+    this.#second = await StoreMembers.prepare({ ...this.#options, directory });
+    if (this.#isClosed) await this.#second.close();
+    this.#second.startAll();
+    return this.#second;
+  }
+
+  /** Starts a process with a member's name, on a copy of its directory and at other addresses. */
+  async addClone(
+    name: string,
+    path: string,
+  ): Promise<{ readonly label: string; readonly endpoint: string }> {
+    const label = `${name}-clone`;
+    const [client, peer] = [urlAt(await freePort()), urlAt(await freePort())];
+    const cluster = this.names.map((it) => `${it}=${it === name ? peer : this.peerUrlOf(it)}`);
+    const overrides = [
+      ['--data-dir', path],
+      ['--initial-cluster', cluster.join()],
+      ['--listen-client-urls', client],
+      ['--advertise-client-urls', client],
+      ['--listen-peer-urls', peer],
+      ['--initial-advertise-peer-urls', peer],
+    ];
+    // Of two equal flags, the last one is used.
+    this.#flags.set(label, [...(this.#flags.get(name) ?? []), ...overrides.flat()]);
+    this.restart(label);
+    return { label, endpoint: new URL(client).host };
+  }
+
+  get #cluster(): string {
+    return [...this.#peerUrls].map(([name, url]) => `${name}=${url}`).join();
+  }
+
+  get endpoints(): readonly string[] {
+    return [...this.#clientPorts.values()].map((port) => `127.0.0.1:${port}`);
+  }
+
+  endpointOf(name: string): string {
+    return `127.0.0.1:${this.#clientPorts.get(name)}`;
+  }
+
+  peerUrlOf(name: string): string {
+    return this.#peerUrls.get(name) ?? '';
+  }
+
+  dataOf(name: string): string {
+    return join(this.#options.directory, 'data', name);
+  }
+
+  restart(name: string): void {
+    if (this.#isClosed) return;
+    const { bin } = this.#options;
+    const log = openSync(this.logs.pathOf(name), 'a');
+    const logStart = this.logs.endOf(name);
+    const isEmpty = !hasCluster(this.dataOf(name));
+    const flags = [
+      ...(this.#flags.get(name) ?? []),
+      ...(this.#getsRejoin(name, isEmpty) ? ['--rejoin'] : []),
+    ];
+    const own = ['--import', jumpingClock, '--import', failingDisk, ownProgram, 'serve', ...flags];
+    // A terminal sends Ctrl-C to the whole group of this process. Members must go on until all is judged.
+    const detached = true;
+    const limit = this.#limits.get(name) ?? null;
+    const env = { ...process.env, [limitVariable]: JSON.stringify(limit) };
+    const child =
+      bin === null
+        ? spawn(process.execPath, own, { detached, env, stdio: ['ignore', log, log, 'ipc'] })
+        : spawn(bin, flags, { detached, stdio: ['ignore', log, log] });
+    closeSync(log);
+    this.#processes.set(name, child);
+    this.#mayEnd.delete(name);
+    if (isEmpty) this.#startedEmpty.add(child);
+    this.#excuse();
+    child.once('exit', (status, signal) => {
+      if (this.#mayEnd.has(name)) return;
+      // Connections may still log something after the reason.
+      const line =
+        this.logs.linesOf(name, logStart).findLast((it) => it.includes('"level":"fatal"')) ?? '';
+      // A clone may also find that its member was removed.
+      const isClone = !this.names.includes(name);
+      const isExpected = isClone
+        ? isRefusal(line) || status === 0 || /was removed/.test(line)
+        : this.#hadBadDisk.has(child) && blamesDisk(line);
+      if (this.#mayBeRefused.has(child) && status === 1 && isRefusal(line)) this.#refused.add(name);
+      else if (!isExpected) {
+        this.#faults.push(`${name} has ended by itself (${signal ?? status}): see ${name}.log`);
+        this.#noteEnd();
+      }
+      this.#options.clock.after(restartMs, () => {
+        if (!this.#mayEnd.has(name) && this.#processes.get(name) === child) this.restart(name);
+      });
+    });
+  }
+
+  #getsRejoin(name: string, isEmpty: boolean): boolean {
+    if (this.#rejoining.has(name) || this.#damaged.has(name)) return true;
+    const isExcused = [...this.#excuses].some(
+      (it) => it.name === name && (it.when === 'always' || isEmpty),
+    );
+    // A second cluster may soon call an empty member, which could not tell which one to rejoin.
+    const isReplaced = isEmpty && this.lifeOf(name) > 0;
+    return this.#mayHeal && this.names.includes(name) && !isExcused && !isReplaced;
+  }
+
+  /** From their next starts on, members have --rejoin. */
+  letHeal(): void {
+    this.#mayHeal = true;
+  }
+
+  /** Whether a member runs with --rejoin. */
+  mayHeal(name: string): boolean {
+    return (
+      this.isRunning(name) && this.#processes.get(name)?.spawnargs.includes('--rejoin') === true
+    );
+  }
+
+  /** A file of the member is about to be damaged. Returns what says that the damage is gone. */
+  expectDamage(name: string, file: string): () => void {
+    this.#damaged.add(name);
+    this.endLife(name);
+    this.logs.add(name, `${marks.damaged} ${file}`);
+    return () => {
+      this.#damaged.delete(name);
+      this.logs.add(name, marks.whole);
+    };
+  }
+
+  /**
+   * Allows a member to exit with a refusal. Returns a function that forbids it again for its later processes.
+   *
+   * @param when `ifEmpty`: only for a process that has started without a cluster
+   */
+  excuseRefusals(name: string, when: 'always' | 'ifEmpty' = 'always'): () => void {
+    const excuse = { name, when };
+    this.#excuses.add(excuse);
+    this.#refused.delete(name);
+    this.#excuse();
+    return () => void this.#excuses.delete(excuse);
+  }
+
+  #excuse(): void {
+    for (const { name, when } of this.#excuses) {
+      const child = this.#processes.get(name);
+      if (child && (when === 'always' || this.#startedEmpty.has(child)))
+        this.#mayBeRefused.add(child);
+    }
+  }
+
+  /** Whether a member has exited with a refusal, since that was last excused. */
+  wasRefused(name: string): boolean {
+    return this.#refused.has(name);
+  }
+
+  isRunning(name: string): boolean {
+    const child = this.#processes.get(name);
+    return child?.exitCode === null && child.signalCode === null;
+  }
+
+  /** Whether a member gets --rejoin at its next starts. */
+  setRejoining(name: string, isRejoining: boolean): void {
+    if (!isRejoining) return void this.#rejoining.delete(name);
+    this.#rejoining.add(name);
+    this.endLife(name);
+  }
+
+  /** How often a member was replaced. */
+  lifeOf(name: string): number {
+    return this.#lives.get(name) ?? 0;
+  }
+
+  /** The member is about to be replaced. Copies of its directory are those of a former member. */
+  endLife(name: string): void {
+    this.#lives.set(name, this.lifeOf(name) + 1);
+  }
+
+  /** The last lines that the members have written, of each one. */
+  lastWords(): string {
+    const words = this.names.flatMap((name) =>
+      this.logs
+        .linesOf(name)
+        .slice(-3)
+        .map((line) => `  ${name}: ${line}`),
+    );
+    return words.join('\n') || '  they have written nothing';
+  }
+
+  /** From now on, it is no fault if the process ends. */
+  letEnd(name: string): void {
+    this.#mayEnd.add(name);
+  }
+
+  /** Resolves when the process has ended. */
+  async kill(name: string): Promise<void> {
+    this.letEnd(name);
+    const child = this.#processes.get(name);
+    child?.kill('SIGKILL');
+    await endOf(child);
+  }
+
+  /** Ends all at once, because this process ends. Also kills those that are paused. */
+  abandon(): void {
+    for (const child of this.#processes.values()) child.kill('SIGKILL');
+    this.#second?.abandon();
+    this.#removeData();
+  }
+
+  #removeData(): void {
+    const retries = { maxRetries: 5, retryDelay: 20 };
+    rmSync(join(this.#options.directory, 'data'), { recursive: true, force: true, ...retries });
+  }
+
+  /** Sets a member's time of day ahead or back, until it restarts. Only for this package's own store. */
+  setClock(name: string, aheadMs: number): void {
+    this.#processes.get(name)?.send(aheadMs, () => {});
+  }
+
+  /** Makes the disk of a member fail. Only for this package's own store. */
+  breakDisk(name: string, state: Exclude<DiskState, 'works'>): void {
+    if (state !== 'full') this.letEnd(name);
+    const child = this.#processes.get(name);
+    if (child && state === 'failing') this.#hadBadDisk.add(child);
+    child?.send(state, () => {});
+  }
+
+  /** Gives the disk of a member a size, also for its later processes. Only for this package's own store. */
+  limitDisk(name: string, limit: DiskLimit): void {
+    this.#limits.set(name, limit);
+    this.#processes.get(name)?.send(limit, () => {});
+  }
+
+  /** The disk works again. A member for which something has failed must have ended, and is restarted. */
+  async mendDisk(name: string): Promise<void> {
+    const child = this.#processes.get(name);
+    const report = await new Promise<DiskReport | null>((resolve) => {
+      void endOf(child).then(() => resolve(null));
+      child?.once('message', (message) => resolve(message as DiskReport));
+      child?.send('works' satisfies DiskState, () => {});
+    });
+    if (report?.hasFailed === false) {
+      this.#mayEnd.delete(name);
+      return;
+    }
+    // A damaged member does not exit when its replica halts, but asks for the consent to heal.
+    if (this.#damaged.has(name)) await this.kill(name);
+    else if (!(await happens(this.#options.clock, endOf(child)))) {
+      this.#faults.push(`${name} goes on, although its disk has failed`);
+      await this.kill(name);
+    }
+    this.restart(name);
+  }
+
+  signal(name: string, signal: NodeJS.Signals): void {
+    this.#processes.get(name)?.kill(signal);
+  }
+
+  /** Starts a member without its data, which was added to the cluster again. */
+  replace(name: string): void {
+    rmSync(this.dataOf(name), { recursive: true, force: true });
+    const flags = this.#flags.get(name) ?? [];
+    this.#flags.set(name, [...flags, '--initial-cluster-state', 'existing']);
+    this.restart(name);
+  }
+
+  /** Kills all members, and lets `wal verify` read their files. Only for this package's own store. */
+  async verify(): Promise<void> {
+    await Promise.all(this.names.map((name) => this.kill(name)));
+    for (const name of this.names) {
+      const args = [ownProgram, 'wal', 'verify', this.dataOf(name)];
+      const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+      // Ctrl-C ends it without a status.
+      if (status !== 0 && status !== null)
+        this.#faults.push(`the files of ${name} are not intact:\n${stdout}${stderr}`);
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#processes.keys()].map((name) => this.kill(name)));
+    await this.#second?.close();
+    this.links.close();
+    this.#removeData();
+  }
+}
+
+async function endOf(child: ChildProcess | undefined): Promise<void> {
+  if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
+  await new Promise((resolve) => child.once('exit', resolve));
+}

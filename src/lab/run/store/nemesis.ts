@@ -1,0 +1,285 @@
+/** The faults in a test of a store. Each kind comes and goes by itself, so they meet in every way. */
+
+import { nextInteger } from '../../../raft/index.ts';
+import { allPartitionShapes, drawPartition } from '../../ground/faults/partitions.ts';
+import { drawTarget } from '../../ground/faults/targets.ts';
+import { clone } from './clones.ts';
+import { corrupt } from './corruption.ts';
+import {
+  FaultContext,
+  type FaultContextOptions,
+  type Injected,
+  type Span,
+} from './fault-context.ts';
+import {
+  identityFaults,
+  minorityFaults,
+  type ProcessFault,
+  type StoreFault,
+} from './fault-kinds.ts';
+import { rollBack, wipe } from './forgetting.ts';
+import { foundWith } from './founding-faults.ts';
+import { changeMember, isLeader } from './gateway.ts';
+import type { Ledger } from './ledger.ts';
+import type { StoreMembers } from './members.ts';
+import { sleep } from './sleep.ts';
+import { type Compact, SmallDisks } from './small-disks.ts';
+import { Stranger } from './stranger.ts';
+import { thinLinks } from './thin-link.ts';
+import type { TimeLimit } from './time-limit.ts';
+
+const diskStates = ['full', 'failing', 'stalled', 'lost'] as const;
+
+/** The longest delay of a slow link, in milliseconds. */
+const maxDelayMs = 1000;
+
+/** How long to look for the leader, in milliseconds. */
+const lookMs = 300;
+
+export interface NemesisOptions extends FaultContextOptions {
+  readonly names: readonly string[];
+  readonly nemesisIntervalSeconds: number;
+}
+
+type End = () => Promise<void>;
+
+export class Nemesis {
+  readonly #options: NemesisOptions;
+  readonly #members: StoreMembers;
+  readonly #context: FaultContext;
+  readonly #stranger: Stranger;
+  readonly #smallDisks: SmallDisks | null;
+  readonly #faults: readonly StoreFault[];
+
+  constructor(options: NemesisOptions, members: StoreMembers, ledger: Ledger) {
+    this.#options = options;
+    this.#members = members;
+    this.#context = new FaultContext(options, members, ledger);
+    this.#stranger = new Stranger(this.#context);
+    const { minority } = this.#context;
+    this.#faults = options.faults.filter((it) => minority > 0 || !minorityFaults.includes(it));
+    if (this.#faults.includes('corrupt')) members.letHeal();
+    this.#smallDisks = this.#faults.includes('space') ? new SmallDisks(this.#context) : null;
+  }
+
+  get injected(): readonly Injected[] {
+    return this.#context.injected;
+  }
+
+  /** Resolves when a member has taken part that must not. */
+  get isBroken(): Promise<void> {
+    return this.#context.isBroken;
+  }
+
+  /** Starts the members, with a fault if one of those chosen can strike then. Resolves when that is over. */
+  async found(): Promise<void> {
+    const possible = identityFaults.filter((fault) => this.#faults.includes(fault));
+    if (possible.length === 0) return this.#members.startAll();
+    await foundWith(this.#context.one(possible), this.#context, this.#stranger);
+    // Later faults rest on this: a member that has never met the others cannot tell who has forgotten.
+    await this.#context.untilHealthy(this.#members.names);
+  }
+
+  /** Resolves when the time is over, and all faults have ended. */
+  async run(limit: TimeLimit, compact: Compact): Promise<void> {
+    await Promise.all(this.#faults.map((fault) => this.#repeat(fault, limit, compact)));
+  }
+
+  /** Resolves when all members, also those of a second cluster, have caught up and vote. */
+  async untilHealthy(): Promise<void> {
+    await this.#context.untilHealthy(this.#members.names);
+    await this.#stranger.untilHealthy();
+  }
+
+  /** Gives up all that is still not done. */
+  stop(): void {
+    this.#context.stop();
+  }
+
+  /** What the faults themselves have seen. Call it when they are over. */
+  async judge(): Promise<string[]> {
+    return [...(await this.#stranger.judge()), ...this.#context.faults];
+  }
+
+  async #repeat(fault: StoreFault, limit: TimeLimit, compact: Compact): Promise<void> {
+    const { nemesisIntervalSeconds } = this.#options;
+    const pause = (): Promise<void> =>
+      limit.sleep(nemesisIntervalSeconds * nextInteger(this.#context.random, 500, 1500));
+    const span = { pause, isOver: () => limit.leftMs === 0 };
+    // Its copy must get old first.
+    if (fault !== 'rollback') await pause();
+    for (; limit.leftMs > 0; await pause()) await this.#inject(fault, span, compact);
+  }
+
+  /** Resolves when one fault has come and gone. */
+  async #inject(fault: StoreFault, span: Span, compact: Compact): Promise<void> {
+    switch (fault) {
+      case 'wipe':
+        return wipe(this.#context, span);
+      case 'rollback':
+        return rollBack(this.#context, span);
+      case 'clone':
+        return clone(this.#context, span);
+      case 'stranger':
+        await this.#stranger.cross(span);
+        // A stranger cuts links as a partition does. If both came at the full rate, members could hardly rejoin.
+        return span.pause();
+      case 'thin': {
+        const member = (await this.#perhapsLeader()) || this.#context.one(this.#options.names);
+        return thinLinks(this.#context, member, span);
+      }
+      case 'corrupt':
+        return corrupt(this.#context, () => this.#perhapsLeader(), span);
+      case 'space':
+        await this.#smallDisks?.fill(compact, span);
+        // A full disk stops most writes. At the full rate, other faults would meet too few.
+        return span.pause();
+      case 'member':
+        return this.#replace(span);
+      default: {
+        const end = await this.#begin(fault);
+        await span.pause();
+        await end();
+      }
+    }
+  }
+
+  /** Tells of a fault. Returns what ends it, and notes when. */
+  #note(kind: StoreFault, text: string, members: readonly string[], end: End): End {
+    const noteEnd = this.#context.note(kind, text, members);
+    return async () => {
+      await end();
+      noteEnd();
+    };
+  }
+
+  /** Begins a fault. Returns what ends it. */
+  async #begin(fault: 'partition' | 'slow' | 'clock' | ProcessFault): Promise<End> {
+    if (fault === 'partition') return this.#partition();
+    const context = this.#context;
+    const { names } = this.#options;
+    if (fault === 'slow') return this.#slow(context.one(names));
+    const leader = await this.#perhapsLeader();
+    if (fault === 'clock') return this.#setClock(leader || context.one(names));
+    const { free } = context.memberLocks;
+    if (free.length === 0) return async () => {};
+    const nodes = free.includes(leader) ? [leader] : drawTarget(free, context.random).nodes;
+    const release = context.memberLocks.take(nodes);
+    const end = await this.#strike(fault, nodes);
+    return async () => {
+      await end();
+      release();
+    };
+  }
+
+  /** Half of the faults aim at it. A new leader takes over leases, clients and half-finished commands. */
+  async #perhapsLeader(): Promise<string> {
+    return this.#context.one([true, false]) ? await this.#findLeader() : '';
+  }
+
+  /** Its name, or '' if no member says that it leads. */
+  async #findLeader(): Promise<string> {
+    const { clock, names } = this.#options;
+    const answers = this.#members.endpoints.map(async (endpoint, at): Promise<string> => {
+      if (await isLeader(endpoint)) return names[at] as string;
+      throw new Error('it follows');
+    });
+    const none = sleep(clock, lookMs).then(() => '');
+    return await Promise.race([Promise.any(answers).catch(() => none), none]);
+  }
+
+  #partition(): End {
+    const { links } = this.#members;
+    const shape =
+      allPartitionShapes[nextInteger(this.#context.random, 0, allPartitionShapes.length)];
+    links.cut(drawPartition(shape ?? 'one', this.#options.names, this.#context.random));
+    return this.#note('partition', `${shape}`, [], async () => links.cut(new Map()));
+  }
+
+  #slow(member: string): End {
+    const { links } = this.#members;
+    const ms = nextInteger(this.#context.random, 10, maxDelayMs);
+    links.slow({ member, ms });
+    return this.#note('slow', `${ms} ms from and to ${member}`, [], async () => links.slow(null));
+  }
+
+  /** Jumps by a second up to twelve days, and at the end back again. */
+  #setClock(member: string): End {
+    const seconds = 2 ** nextInteger(this.#context.random, 0, 21);
+    const isAhead = nextInteger(this.#context.random, 0, 2) === 0;
+    this.#members.setClock(member, (isAhead ? 1000 : -1000) * seconds);
+    const text = `${member} is ${seconds} s ${isAhead ? 'ahead' : 'behind'}`;
+    return this.#note('clock', text, [], async () => this.#members.setClock(member, 0));
+  }
+
+  async #strike(fault: ProcessFault, nodes: readonly string[]): Promise<End> {
+    const members = this.#members;
+    if (fault === 'disk') return this.#breakDisks(nodes);
+    const forEach = (action: (name: string) => void) => async () => nodes.forEach(action);
+    if (fault === 'pause') {
+      for (const name of nodes) members.signal(name, 'SIGSTOP');
+      const goOn = forEach((name) => members.signal(name, 'SIGCONT'));
+      return this.#note(fault, nodes.join(', '), nodes, goOn);
+    }
+    const restart = forEach((name) => members.restart(name));
+    const end = this.#note(fault, nodes.join(', '), nodes, restart);
+    await Promise.all(nodes.map((name) => members.kill(name)));
+    return end;
+  }
+
+  #breakDisks(nodes: readonly string[]): End {
+    const members = this.#members;
+    const state = diskStates[nextInteger(this.#context.random, 0, diskStates.length)] ?? 'full';
+    for (const name of nodes) members.breakDisk(name, state);
+    const mend = async (name: string): Promise<void> => {
+      if (state !== 'lost') return members.mendDisk(name);
+      await members.kill(name);
+      members.restart(name);
+    };
+    return this.#note('disk', `${state}: ${nodes.join(', ')}`, nodes, async () => {
+      await Promise.all(nodes.map(mend));
+    });
+  }
+
+  /** Removes a member, and adds it again without its data. */
+  async #replace({ pause, isOver }: Span): Promise<void> {
+    const [context, members] = [this.#context, this.#members];
+    const releaseLoss = await context.losses.wait(isOver);
+    if (releaseLoss === null) return;
+    const leader = await this.#perhapsLeader();
+    const name = context.intact.includes(leader) ? leader : context.one(context.intact);
+    context.forgetful.add(name);
+    const release = await context.memberLocks.wait([name], isOver);
+    if (release !== null) {
+      const noteEnd = context.note('member', `${name} is replaced`, [name]);
+      members.letEnd(name);
+      members.endLife(name);
+      await this.#change('remove', name);
+      await members.kill(name);
+      await pause();
+      await this.#change('add', name);
+      members.replace(name);
+      release();
+      await context.untilHealthy([name]);
+      noteEnd();
+    }
+    context.forgetful.delete(name);
+    releaseLoss();
+  }
+
+  /** Asks all members in turn, until one has carried it out. */
+  async #change(what: 'add' | 'remove', name: string): Promise<void> {
+    const { endpoints } = this.#members;
+    const peerURLs = [this.#members.peerUrlOf(name)];
+    for (let at = 0; !this.#context.isStopped(); at++) {
+      const endpoint = endpoints[at % endpoints.length] as string;
+      const change = changeMember(endpoint, what, peerURLs);
+      const isDone = await change.then(
+        () => true,
+        () => false,
+      );
+      if (isDone) return;
+      await sleep(this.#options.clock, 100);
+    }
+  }
+}

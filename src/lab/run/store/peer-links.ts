@@ -1,0 +1,157 @@
+/**
+ * The links between members of a store, as proxies before their peer ports. A link that is cut loses
+ * nothing and says nothing, like a network that is gone: what was sent waits, and connections become
+ * silent. A slow link delivers everything later. A thin link has little bandwidth for all its connections together.
+ */
+
+import { connect, createServer, type Server, type Socket } from 'node:net';
+import type { Readable } from 'node:stream';
+import type { Clock } from '../../../replica/index.ts';
+import type { Grudge } from '../../ground/network/maelstrom-network.ts';
+import { Bandwidth } from './bandwidth.ts';
+
+/** The length and the kind of a frame; see src/transport/tcp/frames.ts. */
+const headerBytes = 5;
+
+interface Link {
+  readonly from: string;
+  readonly to: string;
+  readonly caller: Socket;
+  readonly called: Socket;
+  /** What the caller sends, as fast as the bandwidth allows. */
+  readonly sent: Readable;
+}
+
+export class PeerLinks {
+  readonly #links = new Set<Link>();
+  readonly #servers: Server[] = [];
+  readonly #clock: Clock;
+  /** Where each member listens. */
+  readonly #ports = new Map<string, number>();
+  /** Addresses of members that lead to another port. */
+  readonly #diversions = new Map<string, number>();
+  #grudge: Grudge = new Map();
+  #slow: { readonly member: string; readonly ms: number } | null = null;
+  #thin: { readonly member: string; readonly bytesPerSecond: number } | null = null;
+  /** Of each direction between two members. */
+  readonly #bandwidths = new Map<string, Bandwidth>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Opens the way to a member. Returns the port at which the others reach it. */
+  async open(to: string, port: number): Promise<number> {
+    this.#ports.set(to, port);
+    const server = createServer((caller) => this.#called(caller, to));
+    this.#servers.push(server);
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    return (server.address() as { readonly port: number }).port;
+  }
+
+  /** The port at which a member itself listens. */
+  portOf(member: string): number {
+    return this.#ports.get(member) ?? 0;
+  }
+
+  /** The address of a member leads to this port, or with null to the member again. Its connections end. */
+  divert(member: string, port: number | null): void {
+    if (port === null) this.#diversions.delete(member);
+    else this.#diversions.set(member, port);
+    for (const { to, called } of this.#links) if (to === member) called.destroy();
+  }
+
+  /** Cuts these links, and repairs all others. */
+  cut(grudge: Grudge): void {
+    this.#grudge = grudge;
+    for (const link of this.#links) this.#follow(link);
+  }
+
+  /** Delays everything from and to a member by `ms`. Null makes all links quick again. */
+  slow(slow: { readonly member: string; readonly ms: number } | null): void {
+    this.#slow = slow;
+  }
+
+  /** Limits each direction of each link of a member. Null lifts the limit. */
+  thin(thin: { readonly member: string; readonly bytesPerSecond: number } | null): void {
+    this.#thin = thin;
+  }
+
+  #bandwidth(from: string, to: string): Bandwidth {
+    const limit = (): number | null =>
+      this.#thin?.member === from || this.#thin?.member === to ? this.#thin.bytesPerSecond : null;
+    const key = `${from} ${to}`;
+    const bandwidth = this.#bandwidths.get(key) ?? new Bandwidth(this.#clock, limit);
+    this.#bandwidths.set(key, bandwidth);
+    return bandwidth;
+  }
+
+  /** Passes data on after the delay of the link, in order. */
+  #delaying({ from, to }: Pick<Link, 'from' | 'to'>, pass: (chunk: Buffer) => void) {
+    let lastMs = 0;
+    return (chunk: Buffer): void => {
+      const isSlow = this.#slow?.member === from || this.#slow?.member === to;
+      const nowMs = this.#clock.now();
+      lastMs = Math.max(lastMs, nowMs + (isSlow ? (this.#slow?.ms ?? 0) : 0));
+      if (lastMs <= nowMs) pass(chunk);
+      else this.#clock.after(lastMs - nowMs, () => pass(chunk));
+    };
+  }
+
+  #isCut({ from, to }: Pick<Link, 'from' | 'to'>): boolean {
+    return this.#grudge.get(to)?.has(from) === true;
+  }
+
+  #follow(link: Link): void {
+    if (this.#isCut(link)) link.sent.pause();
+    else link.sent.resume();
+  }
+
+  /** Waits for the first frame, which tells who calls. */
+  #called(caller: Socket, to: string): void {
+    caller.on('error', () => {});
+    let first = Buffer.alloc(0);
+    const take = (chunk: Buffer): void => {
+      first = Buffer.concat([first, chunk]);
+      if (first.length < headerBytes) return;
+      const end = headerBytes - 1 + first.readUInt32BE();
+      if (first.length < end) return;
+      caller.off('data', take);
+      const { from = '' } = JSON.parse(first.toString('utf8', headerBytes, end)) as {
+        from?: string;
+      };
+      this.#connect({ from, to }, caller, this.#diversions.get(to) ?? this.portOf(to), first);
+    };
+    caller.on('data', take);
+  }
+
+  #connect(ends: Pick<Link, 'from' | 'to'>, caller: Socket, port: number, first: Buffer): void {
+    const called = connect({ host: '127.0.0.1', port, noDelay: true });
+    const sent = caller.pipe(this.#bandwidth(ends.from, ends.to).share());
+    const answered = called.pipe(this.#bandwidth(ends.to, ends.from).share());
+    const link = { ...ends, caller, called, sent };
+    this.#links.add(link);
+    called.on('error', () => {});
+    called.write(first);
+    const forward = this.#delaying(ends, (chunk) => {
+      if (!called.write(chunk)) sent.pause();
+    });
+    sent.on('data', forward);
+    called.on('drain', () => this.#follow(link));
+    answered.on(
+      'data',
+      this.#delaying(ends, (chunk) => void caller.write(chunk)),
+    );
+    caller.on('close', () => called.destroy());
+    called.on('close', () => {
+      this.#links.delete(link);
+      for (const stream of [caller, sent, answered]) stream.destroy();
+    });
+    this.#follow(link);
+  }
+
+  close(): void {
+    for (const server of this.#servers) server.close();
+    for (const { caller } of this.#links) caller.destroy();
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * Shows the calls of a store test as other tests show theirs: as reads, writes and compare-and-sets of
+ * registers, one for each key. A transaction becomes one operation on each of its keys. Whatever the
+ * store says of revisions, these must be linearizable, so this is also a second judge.
+ */
+
+import {
+  type CheckResult,
+  checkHistory,
+  type MinimalPart,
+  minimize,
+} from '../../check/checker/index.ts';
+import type { Call } from '../../check/store/judge.ts';
+import { asCheckerHistory } from '../../check/workloads/checker-history.ts';
+import type { ClientEvent } from '../../ground/history/history.ts';
+
+type Operation = Pick<ClientEvent, 'f' | 'key' | 'value'>;
+
+/** A key that is not there has the value null, also at the beginning. */
+function beginningOf(calls: readonly Call[]): ClientEvent[] {
+  const keys = new Set(calls.flatMap((call) => operationsOf(call).map(({ key }) => key)));
+  const firstMs = calls.reduce((ms, { startMs }) => Math.min(ms, startMs), Number.MAX_VALUE);
+  const time = Math.round(firstMs * 1e6) - 1;
+  return [...keys].flatMap((key) =>
+    (['invoke', 'ok'] as const).map((type) => ({
+      time,
+      process: 0,
+      type,
+      f: 'write',
+      key,
+      value: null,
+    })),
+  );
+}
+
+/**
+ * The operations in order, as if each process did one thing at a time.
+ *
+ * @param isPlain forgets what successful transactions have read from keys that they have written. What is
+ * wrong without that can be shown with much fewer operations
+ */
+export function registerEvents(calls: readonly Call[], isPlain = false): ClientEvent[] {
+  const moments = calls.flatMap((call) => {
+    const operations = operationsOf(call, isPlain);
+    const { startMs, endMs } = call;
+    return [
+      { atMs: startMs, isEnd: false, call, operations },
+      { atMs: endMs, isEnd: true, call, operations },
+    ];
+  });
+  // What is told to have happened at one time was concurrent.
+  moments.sort((a, b) => a.atMs - b.atMs || Number(a.isEnd) - Number(b.isEnd));
+  const events = beginningOf(calls);
+  const processes = new Map<Operation, number>();
+  const free: number[] = [];
+  let count = 0;
+  for (const { atMs, isEnd, call, operations } of moments) {
+    for (const operation of operations) {
+      const process = processes.get(operation) ?? free.pop() ?? count++;
+      processes.set(operation, process);
+      if (isEnd) free.push(process);
+      const { f, key, value } = operation;
+      const type = isEnd ? typeOf(call) : 'invoke';
+      const asked = f === 'read' && !isEnd ? null : value;
+      events.push({ time: Math.round(atMs * 1e6), process, type, f, key, value: asked });
+    }
+  }
+  return events;
+}
+
+function typeOf({ answer }: Call): 'ok' | 'fail' | 'info' {
+  if (answer.kind === 'ok') return 'ok';
+  return answer.kind === 'refused' ? 'fail' : 'info';
+}
+
+/** What a call has done with each of its keys, as far as one can tell. */
+function operationsOf({ condition, reads, writes, answer }: Call, isPlain = false): Operation[] {
+  const isOk = answer.kind === 'ok';
+  const found = new Map<string, string | null>();
+  if (isOk) for (const [at, key] of reads.entries()) found.set(key, answer.values[at] ?? null);
+  // Without an answer, the writes have happened only if the condition held.
+  if (condition !== null && (!isOk || answer.succeeded)) found.set(condition.key, condition.value);
+  const written = isOk && !answer.succeeded ? [] : writes;
+  const changes = written.map(({ key, value }): Operation => {
+    const before = found.get(key);
+    found.delete(key);
+    return before === undefined || (isOk && isPlain)
+      ? { f: 'write', key, value }
+      : { f: 'cas', key, value: [before, value] };
+  });
+  if (!isOk) return changes;
+  return [...changes, ...[...found].map(([key, value]): Operation => ({ f: 'read', key, value }))];
+}
+
+export interface Registers {
+  readonly events: readonly ClientEvent[];
+  readonly checked: CheckResult;
+}
+
+/** Checks the calls, without what is not needed to find a fault. */
+export function checkRegisters(calls: readonly Call[]): Registers {
+  const check = (isPlain: boolean): Registers => {
+    const events = registerEvents(calls, isPlain);
+    return { events, checked: checkHistory(asCheckerHistory(events)) };
+  };
+  const plain = check(true);
+  return plain.checked.verdict === 'invalid' ? plain : check(false);
+}
+
+/** The smallest part of the history that is wrong by itself, for the first key of which there is one. */
+export function smallestFault({ keys }: CheckResult): CheckResult | null {
+  for (const key of keys) {
+    if (key.verdict !== 'invalid') continue;
+    const part: MinimalPart = minimize(key.history, key.counterexample, { strict: false });
+    return checkHistory({ keys: [part.history] });
+  }
+  return null;
+}

@@ -1,0 +1,119 @@
+/** The pages of a store test: the report that every run has, and the smallest history that is wrong. */
+
+import type { ConditionSpan, Fault } from '../../../observe/pages/timeline.ts';
+import { describeResult } from '../../check/checker/index.ts';
+import { type Call, showWrites } from '../../check/store/judge.ts';
+import type { Write } from '../../check/store/timeline.ts';
+import type { ClientEvent } from '../../ground/history/history.ts';
+import { completedOperations, computeStatistics } from '../../ground/history/statistics.ts';
+import { plural } from '../../show/pages/report/words.ts';
+import type { RunRecord } from '../../show/runs/run-record.ts';
+import { writeRunPages } from '../../show/runs/write-run-pages.ts';
+import type { RunDirectory } from '../bench/run-directory.ts';
+import type { Injected } from './fault-context.ts';
+import { checkRegisters, registerEvents, smallestFault } from './registers.ts';
+
+export interface StoreReport {
+  readonly directory: RunDirectory;
+  readonly names: readonly string[];
+  readonly facts: readonly (readonly [name: string, value: string])[];
+  readonly calls: readonly Call[];
+  /** What the judge has found. */
+  readonly faults: readonly string[];
+  readonly injected: readonly Injected[];
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+/** The file with the calls, which only a store test has. */
+export const storeCallsName = 'calls.jsonl';
+
+/** The most faults that are on the page. */
+const maxReasons = 10;
+
+/**
+ * Writes the pages, and the history as other tests have it.
+ *
+ * @returns the smallest history that is wrong by itself, in lines; or nothing
+ */
+export function writeReport(report: StoreReport): readonly string[] {
+  const { directory, names, faults, facts, endMs, startMs } = report;
+  const calls = report.calls.map((call) => ({
+    ...call,
+    startMs: call.startMs - startMs,
+    endMs: call.endMs - startMs,
+  }));
+  const events = registerEvents(calls);
+  directory.writeLines(
+    'history.jsonl',
+    events.map((event) => JSON.stringify(event)),
+  );
+  const found = faults.length === 0 || calls.length === 0 ? null : checkRegisters(calls);
+  const asked = callEvents(calls);
+  const { messages: _, ...statistics } = computeStatistics(asked, noMessages, ['read', 'txn']);
+  const smallest = found && smallestFault(found.checked);
+  const more = faults.length - maxReasons;
+  const record: RunRecord = {
+    title: `store: ${plural(names.length, 'member')}`,
+    verdict: faults.length === 0 ? 'valid' : 'invalid',
+    validWord: 'valid',
+    reasons: [...faults.slice(0, maxReasons), ...(more > 0 ? [`and ${more} more`] : [])],
+    warnings: [],
+    facts,
+    nodes: names,
+    hasRoamingClients: true,
+    durationMs: endMs - startMs,
+    events: found?.events ?? events,
+    operations: completedOperations(asked).map((it) => ({ ...it, node: '' })),
+    statistics: { ...statistics, messages: null },
+    bound: null,
+    figures: {},
+    answersAlone: false,
+    checked: found?.checked ?? null,
+    faults: report.injected.map((it): Fault => toFault(it, startMs)),
+    roles: new Map(),
+    whyNoRoles: 'The roles of members are in their logs.',
+    conditions: new Map(names.map((name) => [name, conditionsOf(name, report)])),
+    sends: null,
+    trace: null,
+    omitted: [],
+  };
+  writeRunPages(directory.path, record);
+  return smallest === null ? [] : describeResult(smallest).split('\n');
+}
+
+const noMessages = { servers: 0, clients: 0, lost: 0, overflowed: 0 };
+
+function toFault({ kind, text, fromMs, toMs }: Injected, startMs: number): Fault {
+  return { kind, text, fromMs: fromMs - startMs, toMs: toMs - startMs };
+}
+
+function conditionsOf(name: string, { injected, startMs }: StoreReport): ConditionSpan[] {
+  return injected
+    .filter(({ members }) => members.includes(name))
+    .map(({ kind, text, fromMs, toMs }) => ({
+      fromMs: fromMs - startMs,
+      toMs: toMs - startMs,
+      text: `${kind}: ${text}`,
+      condition: kind === 'pause' ? 'paused' : 'down',
+    }));
+}
+
+/** One operation for each call, as its client has seen it. */
+function callEvents(calls: readonly Call[]): ClientEvent[] {
+  const events = calls.flatMap((call): ClientEvent[] => {
+    const { id, writes, reads, startMs, endMs, answer, drawn } = call;
+    const type = answer.kind === 'ok' ? 'ok' : answer.kind === 'refused' ? 'fail' : 'info';
+    const common = {
+      process: id,
+      f: writes.length === 0 && drawn === undefined ? 'read' : 'txn',
+      key: [...new Set([...reads, ...writes.map(({ key }: Write) => key)])].sort().join(' '),
+      value: writes.length === 0 ? null : showWrites(writes),
+    };
+    return [
+      { ...common, type: 'invoke', time: startMs * 1e6 },
+      { ...common, type, time: endMs * 1e6 },
+    ];
+  });
+  return events.sort((a, b) => a.time - b.time);
+}

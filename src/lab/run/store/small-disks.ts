@@ -1,0 +1,138 @@
+/**
+ * The fault `space`: some members have a small disk for the whole test. Again and again, clients fill it, and then
+ * follow the advice of the warning: they delete keys, and compact. Sometimes another program takes the last byte first.
+ * The majority does not wait for a full member. If that says that it stays behind, the disks are enlarged.
+ */
+
+import { randomBytes } from 'node:crypto';
+import { nextInteger } from '../../../raft/index.ts';
+import { drawTarget } from '../../ground/faults/targets.ts';
+import { ballastPrefix } from './ballast.ts';
+import { usedBytes } from './disk-limit.ts';
+import type { FaultContext, Span } from './fault-context.ts';
+import { deletePrefix, isNoSpace, putLarge } from './gateway.ts';
+import { until } from './sleep.ts';
+
+const mebibyte = 2 ** 20;
+
+/** The size of a small disk, in MiB. */
+const size = { least: 16, most: 32 } as const;
+
+const valueBytes = 256 * 1024;
+
+/** Several clients write at once, so that writes are under way when the space ends. */
+const clientCount = 3;
+
+/** Compacts up to a revision. Resolves to whether that is done. */
+export type Compact = (revision: number) => Promise<boolean>;
+
+export class SmallDisks {
+  readonly #context: FaultContext;
+  readonly #names: readonly string[];
+  #sizeBytes: number;
+  #keyCount = 0;
+
+  /** Call it before the members start. */
+  constructor(context: FaultContext) {
+    const { members, random } = context;
+    this.#context = context;
+    this.#names = drawTarget(members.names, random).nodes;
+    this.#sizeBytes = mebibyte * nextInteger(random, size.least, size.most + 1);
+    this.#limit(false);
+  }
+
+  /** Resolves when these members take writes again. */
+  async fill(compact: Compact, { pause, isOver }: Span): Promise<void> {
+    const context = this.#context;
+    const isTaken = context.one([true, false]);
+    const disks = `the ${this.#sizeBytes / mebibyte} MiB of ${this.#names.join(', ')}`;
+    const other = isTaken ? ', and another program takes the last byte' : '';
+    const noteEnd = context.note('space', `clients fill ${disks}${other}`, []);
+    let isLate = false;
+    // Other faults may slow the clients down so much that their writes would take the rest of the test.
+    if (!context.isOnly('space')) {
+      void pause()
+        .then(pause)
+        .then(pause)
+        .then(() => {
+          isLate = true;
+        });
+    }
+    const filled = await this.#write(() => isLate || isOver());
+    this.#limit(isTaken);
+    await pause();
+    const freeing = this.#free(compact);
+    // After other faults, a member may first need space to catch up.
+    await (context.isOnly('space') ? freeing : Promise.race([freeing, pause()]));
+    this.#limit(false);
+    await freeing;
+    // The majority must recover without more space.
+    const anyTakesWrites = () => context.takesWrites(context.one(context.members.names));
+    await until(context.clock, anyTakesWrites, context.isStopped);
+    let enlarged = '';
+    for (const name of this.#names) {
+      const hasRecovered = async (): Promise<boolean> => {
+        if (await context.takesWrites(name)) return true;
+        if (enlarged === '' && this.#staysBehind(name)) {
+          enlarged = `; ${name} has stayed behind until it got more space`;
+          this.#sizeBytes *= 2;
+          this.#limit(false);
+        }
+        return false;
+      };
+      if (!(await until(context.clock, hasRecovered, context.isStopped))) return;
+    }
+    noteEnd(`${filled}, and writes go on after a deletion and a compaction${enlarged}`);
+  }
+
+  /** Whether a member has this warning, and has not logged its end. */
+  #staysBehind(name: string): boolean {
+    const lines = this.#context.members.logs.linesOf(name);
+    const last = lines.findLast((line) => line.includes('and stays behind'));
+    return last?.includes('"level":"warn"') ?? false;
+  }
+
+  /** @param isTaken whether another program takes all that is free now */
+  #limit(isTaken: boolean): void {
+    const { members } = this.#context;
+    const sizeBytes = this.#sizeBytes;
+    for (const name of this.#names) {
+      const directory = members.dataOf(name);
+      const takenBytes = isTaken ? sizeBytes - usedBytes(directory) : 0;
+      members.limitDisk(name, { directory, sizeBytes, takenBytes });
+    }
+  }
+
+  /** Writes until the store refuses. While the small disks are a minority, it may take more than fits. Says what came first. */
+  async #write(isOver: Span['isOver']): Promise<string> {
+    const context = this.#context;
+    let bytes = 0;
+    let isRefused = false;
+    const writeOne = async (): Promise<boolean> => {
+      const key = `${ballastPrefix}${this.#keyCount++}`;
+      // Random bytes cannot be compressed.
+      const value = randomBytes((valueBytes * 3) / 4).toString('base64');
+      const error = await putLarge(context.one(context.members.endpoints), key, value).catch(
+        String,
+      );
+      if (isNoSpace(error)) isRefused = true;
+      // A put that has timed out may take space, too.
+      else if (error === undefined || /timed out|timeout/.test(error)) bytes += valueBytes;
+      return isRefused || bytes > this.#sizeBytes;
+    };
+    const write = (): Promise<boolean> => until(context.clock, writeOne, isOver);
+    await Promise.all(Array.from({ length: clientCount }, write));
+    return `${isRefused ? 'NOSPACE has come' : 'the clients have ended'} after about ${Math.round(bytes / mebibyte)} MiB`;
+  }
+
+  async #free(compact: Compact): Promise<void> {
+    const context = this.#context;
+    let revision: number | null = null;
+    const attempt = async (): Promise<boolean> => {
+      const endpoint = context.one(context.members.endpoints);
+      revision ??= await deletePrefix(endpoint, ballastPrefix).catch(() => null);
+      return revision !== null && (await compact(revision));
+    };
+    await until(context.clock, attempt, context.isStopped);
+  }
+}

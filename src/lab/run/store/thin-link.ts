@@ -1,0 +1,55 @@
+/** The fault `thin`: a member's links have little bandwidth, and a client writes about as much as they carry. */
+
+import { nextInteger } from '../../../raft/index.ts';
+import { putRequest, type RequestOp, requestOp, txnRequest } from '../../../store/api/kv.ts';
+import { Channel } from '../../../store/client/channel.ts';
+import { parseEndpoints } from '../../../store/client/endpoints.ts';
+import type { FaultContext, Span } from './fault-context.ts';
+import { sleep } from './sleep.ts';
+import { sendDrawn } from './transactions.ts';
+
+const megabits = [0.5, 1, 2, 4, 8];
+
+/** The load, as a share of the bandwidth. Above 1, the member falls behind and needs a snapshot. */
+const loads = [0.5, 1, 2];
+
+/** The largest request, in bytes. */
+const maxBytes = 1_000_000;
+
+/** The share of a request that is stored. The test keeps all values in its memory, several times. */
+const storedShare = 1 / 32;
+
+const keyCount = 8;
+
+export async function thinLinks(context: FaultContext, member: string, span: Span): Promise<void> {
+  const { links, endpoints } = context.members;
+  const rate = context.one(megabits);
+  const bytesPerSecond = rate * 125_000;
+  const noteEnd = context.note('thin', `${rate} Mbit/s from and to ${member}`, []);
+  const channels = endpoints.map((one) => new Channel(parseEndpoints([one], undefined)));
+  const load = context.one(loads) * bytesPerSecond;
+  let isOver = false;
+  const end = span.pause().then(() => {
+    isOver = true;
+  });
+  links.thin({ member, bytesPerSecond });
+  while (!isOver) {
+    const bytes = nextInteger(context.random, 1, Math.min(maxBytes, 2 * load));
+    void writeLarge(context, context.one(channels), bytes);
+    await Promise.race([end, sleep(context.clock, (1000 * bytes) / load)]);
+  }
+  links.thin(null);
+  for (const channel of channels) channel.close();
+  noteEnd();
+}
+
+/** The branch `failure` never runs. It only makes the entry of the log large. */
+function writeLarge({ random }: FaultContext, channel: Channel, bytes: number): Promise<unknown> {
+  const key = `large/${nextInteger(random, 0, keyCount)}`;
+  const put = (share: number): RequestOp[] => {
+    const value = Buffer.alloc(Math.ceil(share * bytes), `${bytes} `).toString();
+    return [requestOp.create({ requestPut: putRequest.create({ key, value }) })];
+  };
+  const request = txnRequest.create({ success: put(storedShare), failure: put(1 - storedShare) });
+  return sendDrawn(channel, request);
+}

@@ -1,0 +1,49 @@
+/** Users that are added and deleted. At the end, each member must have the right users. */
+
+import { createRandom, nextInteger, type Random } from '../../../raft/index.ts';
+import { changeUser } from './gateway.ts';
+import type { TimeLimit } from './time-limit.ts';
+
+/** The longest time between two changes, in milliseconds. */
+const maxPauseMs = 2000;
+
+export class UserTest {
+  readonly #endpoints: readonly string[];
+  readonly #random: Random;
+  /** Whether each user must be there. After a change without an answer, that is unknown, and left out. */
+  readonly #users = new Map<string, boolean>();
+
+  constructor(endpoints: readonly string[], seed: number) {
+    this.#endpoints = endpoints;
+    this.#random = createRandom(seed + 5);
+  }
+
+  async run(limit: TimeLimit): Promise<void> {
+    for (let at = 0; limit.leftMs > 0; at++) {
+      const endpoint = this.#endpoints[at % this.#endpoints.length] as string;
+      const known = [...this.#users].filter(([, isThere]) => isThere).map(([name]) => name);
+      const old = known[nextInteger(this.#random, 0, 3 * known.length + 1)];
+      await this.#change(endpoint, old === undefined ? 'add' : 'delete', old ?? `user${at}`);
+      await limit.sleep(nextInteger(this.#random, 0, maxPauseMs));
+    }
+  }
+
+  async #change(endpoint: string, what: 'add' | 'delete', name: string): Promise<void> {
+    this.#users.delete(name);
+    const isThere = await changeUser(endpoint, what, name).then(
+      () => what === 'add',
+      // The store has lost a user that was to be deleted. At the end, that will be missing.
+      (error: Error) => (/not found/.test(error.message) ? true : null),
+    );
+    if (isThere !== null) this.#users.set(name, isThere);
+  }
+
+  /** @param found the users that a member knows */
+  judge(member: string, found: readonly string[]): string[] {
+    return [...this.#users].flatMap(([name, isThere]) => {
+      if (found.includes(name) === isThere) return [];
+      const right = isThere ? 'lacks a user that was added' : 'has a user that was deleted';
+      return [`the member at ${member} ${right}: ${name}`];
+    });
+  }
+}

@@ -1,0 +1,117 @@
+/** A watch that goes on until it is closed, whatever happens to members. */
+
+import { connect, type StoreClient } from '../../../store/client/index.ts';
+import type { Watched } from '../../check/store/judge.ts';
+import type { StoreEvent } from '../../check/store/timeline.ts';
+import { kept } from './ballast.ts';
+
+export interface WatcherOptions {
+  readonly name: string;
+  readonly endpoints: readonly string[];
+  readonly prefix: string;
+  readonly from: number;
+  /** The last revision that was to be compacted. */
+  readonly compactRevision: () => number;
+  readonly onEvent?: (event: StoreEvent) => void;
+}
+
+const timeoutMs = 5000;
+
+export class Watcher {
+  readonly #options: WatcherOptions;
+  readonly #client: StoreClient<string>;
+  readonly #parts: { readonly name: string; readonly from: number; seen: StoreEvent[] }[] = [];
+  readonly faults: string[] = [];
+  /** The revision of the last event. */
+  revision = 0;
+  #isClosed = false;
+  #wake: () => void = () => {};
+
+  constructor(options: WatcherOptions) {
+    this.#options = options;
+    this.#client = connect({ endpoints: options.endpoints, timeoutMs });
+    void this.#run();
+  }
+
+  /** Where the store had compacted what comes next, a new part begins. */
+  get parts(): readonly Watched[] {
+    return this.#parts;
+  }
+
+  async #run(): Promise<void> {
+    const { name, compactRevision } = this.#options;
+    for (let { from } = this.#options; ; from = compactRevision()) {
+      const error = await this.#watch(from).catch((error: unknown) => error);
+      if (this.#isClosed) return;
+      if (compactRevision() > Math.max(from, this.revision)) continue;
+      this.faults.push(`the watch ${name} has failed after revision ${this.revision}: ${error}`);
+      return this.#wake();
+    }
+  }
+
+  async #watch(from: number): Promise<void> {
+    const { name, prefix, compactRevision, onEvent } = this.#options;
+    const seen: StoreEvent[] = [];
+    this.#parts.push({ name, from, seen });
+    for await (const event of this.#client.watch({ prefix }, { from })) {
+      const { key, revision } = event;
+      const [value, before] = [kept(key, event.value ?? null), kept(key, event.before ?? null)];
+      // What was before the compacted revision is not known any more.
+      const isKnown = event.before !== undefined || revision > compactRevision();
+      const isOld = isRepeated(seen, key, revision);
+      seen.push({ key, value, revision, ...(isKnown && { before }) });
+      if (isOld) return this.#end(`got ${key} of revision ${revision} too late, or twice`);
+      this.revision = revision;
+      onEvent?.({ key, value, revision });
+      this.#wake();
+    }
+  }
+
+  /** Records a fault and closes the watch, which could repeat the fault for ever. */
+  #end(what: string): void {
+    this.faults.push(`the watch ${this.#options.name} ${what}`);
+    this.close();
+    this.#wake();
+  }
+
+  /** Resolves when it has seen a revision, or has failed. */
+  async until(revision: number): Promise<void> {
+    while (this.revision < revision && this.faults.length === 0) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#client.close();
+  }
+}
+
+/** Whether an event is not behind all others. None of the test's transactions changes a key twice. */
+function isRepeated(seen: readonly StoreEvent[], key: string, revision: number): boolean {
+  for (let at = seen.length - 1; at >= 0; at--) {
+    const earlier = seen[at] as StoreEvent;
+    if (earlier.revision < revision) return false;
+    if (earlier.revision > revision || earlier.key === key) return true;
+  }
+  return false;
+}
+
+/**
+ * The whole history, from all watches together. Nothing is compacted before one of them has seen it. If
+ * they do not agree, the judge finds out.
+ */
+export function historyOf(watched: readonly Watched[]): StoreEvent[] {
+  const revisions = new Map<number, StoreEvent[]>();
+  for (const { seen } of watched) {
+    const own = new Map<number, StoreEvent[]>();
+    for (const event of seen) own.set(event.revision, [...(own.get(event.revision) ?? []), event]);
+    for (const [revision, events] of own) {
+      const known = revisions.get(revision)?.length ?? 0;
+      if (events.length > known) revisions.set(revision, events);
+    }
+  }
+  return [...revisions].sort(([a], [b]) => a - b).flatMap(([, events]) => events);
+}

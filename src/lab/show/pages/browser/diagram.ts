@@ -1,0 +1,10 @@
+/** The script of the space-time diagram: decodes the run, and connects the parts of the page. */
+
+import { readData } from '../../../../observe/pages/browser/parts/data.ts';
+import type { DiagramData } from '../diagram/format.ts';
+import { Application } from './diagram/application.ts';
+import { Model } from './diagram/model.ts';
+
+const application = new Application(new Model(readData<DiagramData>()));
+// What has been drawn can be asked for, by people and by tests.
+Object.assign(globalThis, { diagram: application });

@@ -1,0 +1,108 @@
+/**
+ * The script of the report. It draws the plots, which share one time axis, and shows the
+ * `data-tip` of the element under the pointer.
+ */
+
+import { graphPlots } from '../../../../observe/pages/browser/cluster/graph-plots.ts';
+import { element, readData } from '../../../../observe/pages/browser/parts/data.ts';
+import { showTips, Tip } from '../../../../observe/pages/browser/parts/tip.ts';
+import { Brush, left, right } from '../../../../observe/pages/browser/plots/brush.ts';
+import { LanesPlot } from '../../../../observe/pages/browser/plots/lanes-plot.ts';
+import type { Plot } from '../../../../observe/pages/browser/plots/plot.ts';
+import type { ReportData } from '../report/data.ts';
+import { clusterViewer } from './report/cluster.ts';
+import { availabilityPlot, messagesPlot, ratePlot } from './report/curves.ts';
+import { LatencyPlot } from './report/latency-plot.ts';
+import { Operations } from './report/operations.ts';
+import { Pointer, type Shown } from './report/pointer.ts';
+import { View } from './report/view.ts';
+
+const tip = new Tip();
+showTips(tip, document.getElementById('plots'));
+
+const data = readData<ReportData>();
+if (document.getElementById('plots') !== null) showPlots();
+
+function showPlots(): void {
+  const { durationMs, faults, lanes, cluster } = data;
+  const operations = new Operations(data);
+  const latency = new LatencyPlot(operations, faults, innerWidth < 600 ? 240 : 300);
+  const plots: { readonly [name: string]: Plot } = {
+    lanes: new LanesPlot(lanes, faults),
+    latency,
+    rate: ratePlot(data),
+    availability: availabilityPlot(data),
+    messages: messagesPlot(data),
+    ...(cluster && graphPlots(cluster.graphs.ofNodes, cluster.graphs.stretches, faults)),
+  };
+  const canvases = document.querySelectorAll<HTMLCanvasElement>('canvas[data-plot]');
+  const shown = Array.from(canvases, (canvas): Shown => {
+    const plot = plots[canvas.dataset['plot'] ?? ''];
+    if (plot === undefined) throw new Error(`no plot is called ${canvas.dataset['plot']}`);
+    return { canvas, plot };
+  });
+  const box = element('#plots');
+  const moment = document.createElement('div');
+  moment.className = 'moment';
+  moment.hidden = true;
+  box.append(moment);
+
+  let isDue = false;
+  const draw = (): void => {
+    isDue = false;
+    for (const { canvas, plot } of shown) plot.draw(new Brush(canvas, plot.heightPx, view));
+    sayRange(view);
+    showMoment();
+  };
+  const drawSoon = (): void => {
+    if (isDue) return;
+    isDue = true;
+    requestAnimationFrame(draw);
+  };
+  const view = new View(durationMs, drawSoon);
+
+  /** `#ms=1234.5` marks a moment, and shows what is around it. */
+  let momentMs: number | null = null;
+  const choose = (atMs: number): void => {
+    momentMs = atMs;
+    showMoment();
+  };
+  const showCluster = cluster && clusterViewer(cluster, data, choose);
+  const showMoment = (): void => {
+    showCluster?.(momentMs);
+    const [first] = shown;
+    moment.hidden = momentMs === null || first === undefined;
+    if (momentMs === null || first === undefined) return;
+    const { fromMs, toMs } = view;
+    const width = box.clientWidth - left - right;
+    const x = left + (width * (momentMs - fromMs)) / (toMs - fromMs);
+    moment.hidden = momentMs < fromMs || momentMs > toMs;
+    moment.style.transform = `translateX(${x}px)`;
+  };
+  const goTo = (): void => {
+    const text = new URLSearchParams(location.hash.slice(1)).get('ms');
+    const ms = text === null ? Number.NaN : Number(text);
+    momentMs = Number.isFinite(ms) ? ms : null;
+    if (momentMs === null) return drawSoon();
+    const around = Math.min(durationMs / 2, Math.max(250, durationMs / 20));
+    view.show(momentMs - around, momentMs + around);
+  };
+
+  new Pointer(box, view, tip, shown, latency, operations);
+  element('#bar').hidden = false;
+  element('#whole').addEventListener('click', () => view.showWhole());
+  addEventListener('resize', drawSoon);
+  addEventListener('hashchange', goTo);
+  matchMedia('(prefers-color-scheme: dark)').addEventListener('change', drawSoon);
+  draw();
+  goTo();
+}
+
+function sayRange(view: View): void {
+  const seconds = (ms: number): string => {
+    if (!view.isWhole) return (ms / 1000).toFixed(3);
+    return String(Number((ms / 1000).toFixed(view.wholeMs < 10_000 ? 3 : 0)));
+  };
+  element('#range').textContent = `${seconds(view.fromMs)} – ${seconds(view.toMs)} s`;
+  element<HTMLButtonElement>('#whole').disabled = view.isWhole;
+}

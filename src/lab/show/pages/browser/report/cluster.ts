@@ -1,0 +1,31 @@
+/** Shows the cluster at a chosen moment of a finished run. */
+
+import { MomentView } from '../../../../../observe/pages/browser/cluster/moment-view.ts';
+import type { ClusterHistory } from '../../../../../observe/pages/cluster/history.ts';
+import { clusterAt } from '../../../../../observe/pages/cluster/moment.ts';
+import { withFaults } from '../../../../../observe/pages/cluster/story.ts';
+import type { ReportData } from '../../report/data.ts';
+
+/** Returns a function that shows a moment, or for null the most instructive one. */
+export function clusterViewer(
+  history: ClusterHistory,
+  { lanes, faults, durationMs }: ReportData,
+  onChosen: (atMs: number) => void,
+): (atMs: number | null) => void {
+  const view = new MomentView(onChosen, () => null);
+  const story = withFaults(history.story, faults, durationMs);
+  const range = { fromMs: 0, toMs: durationMs };
+  // Logs differ during the last fault before entries are replaced.
+  const repairMs = story.find(({ lesson }) => lesson === 'log repair')?.atMs ?? durationMs;
+  const { fromMs, toMs } = faults.findLast((fault) => fault.fromMs < repairMs) ?? range;
+  return (chosenMs) => {
+    const atMs = chosenMs ?? (fromMs + toMs) / 2;
+    view.show({
+      atMs,
+      range,
+      story,
+      guideUrl: 'guide.html',
+      nodes: clusterAt(history, lanes, atMs),
+    });
+  };
+}

@@ -1,0 +1,38 @@
+/** Finds when the faults of a trace were in force, for the report and the diagram. */
+
+import type { FaultTraceEvent } from '../../../observe/trace/format.ts';
+
+/** Times are in the unit in which they were given. */
+export interface FaultSpan {
+  /** Its beginning, or all of it. */
+  readonly event: FaultTraceEvent;
+  readonly from: number;
+  /** The same as `from` for what is over at once; null while it lasts. */
+  to: number | null;
+}
+
+export class FaultSpans {
+  /** In the order of their beginnings. */
+  readonly all: FaultSpan[] = [];
+  readonly #open = new Set<FaultSpan>();
+
+  note(at: number, event: FaultTraceEvent): void {
+    const isMoment = event.phase === 'moment';
+    if (!isMoment) this.#endFor(at, event);
+    if (event.phase === 'end') return;
+    const span = { event, from: at, to: isMoment ? at : null };
+    this.all.push(span);
+    if (!isMoment) this.#open.add(span);
+  }
+
+  /** A network has one partition at a time; other faults are of nodes, each of its own. */
+  #endFor(at: number, { fault, nodes }: FaultTraceEvent): void {
+    for (const span of this.#open) {
+      const { fault: kind, nodes: hit } = span.event;
+      const isOfAll = fault === 'partition' || nodes.length === 0 || hit.length === 0;
+      if (kind !== fault || !(isOfAll || hit.some((node) => nodes.includes(node)))) continue;
+      span.to = at;
+      this.#open.delete(span);
+    }
+  }
+}

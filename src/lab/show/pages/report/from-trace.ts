@@ -1,0 +1,106 @@
+/** Collects everything that the report needs from a trace, in one pass. */
+
+import type { ConditionSpan, Fault, RoleSpan } from '../../../../observe/pages/timeline.ts';
+import type { TraceEvent } from '../../../../observe/trace/format.ts';
+import { FaultSpans } from '../fault-spans.ts';
+import type { SendTimes } from './input.ts';
+import { RoleSpans } from './lanes.ts';
+import { ConditionSpans } from './trace-faults.ts';
+
+export interface TraceFindings {
+  /** By node; nodes of which the trace tells nothing are missing. */
+  readonly roles: ReadonlyMap<string, readonly RoleSpan[]>;
+  readonly conditions: ReadonlyMap<string, readonly ConditionSpan[]>;
+  readonly faults: readonly Fault[];
+  /** Null when it has no message between servers. */
+  readonly sends: SendTimes | null;
+  /** Messages between servers that were lost. */
+  readonly lost: number;
+}
+
+/** Is told the events of a trace, in the order of time. */
+export class TraceReading {
+  readonly #roles = new RoleSpans();
+  readonly #conditions = new ConditionSpans();
+  readonly #faults = new FaultSpans();
+  readonly #broken: Fault[] = [];
+  readonly #messages: Messages;
+  #endMs = 0;
+
+  constructor(nodes: readonly string[]) {
+    this.#messages = new Messages(nodes);
+  }
+
+  /** The time of the last event. */
+  get endMs(): number {
+    return this.#endMs;
+  }
+
+  note(event: TraceEvent): void {
+    this.#endMs = Math.max(this.#endMs, event.timeMs);
+    this.#roles.note(event);
+    this.#conditions.note(event);
+    this.#messages.note(event);
+    // A finished restart is no fault.
+    if (event.kind === 'fault' && event.fault !== 'restarted') {
+      this.#faults.note(event.timeMs, event);
+    }
+    if (event.kind === 'broken') {
+      const { timeMs, node, rule } = event;
+      const text = `${rule}${node === null ? '' : ` (${node})`}`;
+      this.#broken.push({ kind: 'broken rule', fromMs: timeMs, toMs: timeMs, text });
+    }
+  }
+
+  finish(durationMs: number): TraceFindings {
+    return {
+      roles: this.#roles.finish(durationMs),
+      conditions: this.#conditions.finish(durationMs),
+      faults: this.#faultsUntil(durationMs),
+      sends: this.#messages.finish(),
+      lost: this.#messages.lost,
+    };
+  }
+
+  /** A fault without an end lasted until the end of the run. */
+  #faultsUntil(durationMs: number): readonly Fault[] {
+    const faults = this.#faults.all.map(({ event, from, to }): Fault => {
+      const { fault: kind, text } = event;
+      return { kind, fromMs: from, toMs: Math.max(from, to ?? durationMs), text };
+    });
+    return [...faults, ...this.#broken].sort((a, b) => a.fromMs - b.fromMs || a.toMs - b.toMs);
+  }
+}
+
+/** Counts messages between servers. */
+class Messages {
+  readonly #servers: ReadonlySet<string>;
+  readonly #timesMs: number[] = [];
+  readonly #byType = new Map<string, number>();
+  readonly #underway = new Set<number>();
+  #lost = 0;
+
+  constructor(nodes: readonly string[]) {
+    this.#servers = new Set(nodes);
+  }
+
+  get lost(): number {
+    return this.#lost;
+  }
+
+  note(event: TraceEvent): void {
+    if (event.kind === 'lose' && this.#underway.delete(event.id)) this.#lost++;
+    if (event.kind === 'receive') this.#underway.delete(event.id);
+    if (event.kind !== 'send') return;
+    const { id, from, to, body, timeMs } = event;
+    if (!this.#servers.has(from) || !this.#servers.has(to)) return;
+    this.#underway.add(id);
+    this.#timesMs.push(timeMs);
+    this.#byType.set(body.type, (this.#byType.get(body.type) ?? 0) + 1);
+  }
+
+  finish(): SendTimes | null {
+    if (this.#timesMs.length === 0) return null;
+    return { timesMs: this.#timesMs, byType: [...this.#byType] };
+  }
+}

@@ -1,0 +1,200 @@
+/** The report of a run, with figures, plots and tables. Only the plots need the page's script. */
+
+import { momentSection } from '../../../../observe/pages/cluster/section.ts';
+import { escapeHtml } from '../../../../observe/pages/html.ts';
+import { renderPage } from '../../../../observe/pages/page.ts';
+import { faultClass, faultWord } from '../../../../observe/pages/timeline.ts';
+import { drawn, isMissed, outcomes, reportData } from './data.ts';
+import { distribution } from './distribution.ts';
+import { errorTable, figuresTable, remarks, tiles } from './figures.ts';
+import { type Link, type Outcome, outcomeOf, type ReportInput } from './input.ts';
+import { reportStyle } from './style.ts';
+import { faultTable, leaderTable, messageTable, missedTable, operationTables } from './tables.ts';
+import { grouped, outcomeWords } from './words.ts';
+
+/** One self-contained HTML page. */
+export function renderReport(input: ReportInput): string {
+  const { title, verdict } = input;
+  const word = verdict === 'valid' ? input.validWord : verdict;
+  const shown = drawn(input.operations);
+  return renderPage({
+    title: `${title}: ${verdict}`,
+    style: reportStyle,
+    script: new URL('../browser/report.js', import.meta.url),
+    data: reportData(input, shown),
+    body: [
+      navigation(input.links),
+      `<h1>${escapeHtml(title)} <span class="verdict ${verdict}">${escapeHtml(word)}</span></h1>`,
+      ...input.warnings.map((it) => `<p class="warning">${escapeHtml(it)}</p>`),
+      whyNot(input.links),
+      ...input.reasons.map((it) => `<pre class="reason">${escapeHtml(it)}</pre>`),
+      tiles(input),
+      figuresTable(input),
+      remarks(input),
+      findings(input),
+      notes(input, shown.length),
+      input.durationMs > 0 ? pictures(input) : '',
+      distribution(input.operations),
+      operationTables(input),
+      errorTable(input.operations),
+      missedTable(input.bound),
+      faultTable(input.faults),
+      leaderTable(input.lanes),
+      messageTable(input),
+      facts(input),
+    ].join('\n'),
+  });
+}
+
+/** Links to the pages of a run, this one first. */
+function navigation(links: readonly Link[]): string {
+  const others = links.map(
+    ({ label, href }) => `<a href="${escapeHtml(href)}">${escapeHtml(label)}</a>`,
+  );
+  return `<nav class="pages"><a href="report.html" aria-current="page">report</a>${others.join('')}</nav>`;
+}
+
+/** The page that shows why the history is wrong must not be overlooked. */
+function whyNot(links: readonly Link[]): string {
+  const link = links.find(({ href }) => href === 'counterexample.html');
+  if (link === undefined) return '';
+  return `<p class="lead"><a href="${link.href}">Why it is not linearizable: the smallest part of the history that shows it</a></p>`;
+}
+
+/** What the checker has counted. */
+function findings({ findings: all }: ReportInput): string {
+  if (all.length === 0) return '';
+  return `<h2>What the checker counted</h2>\n${namedValues(all)}`;
+}
+
+/** What the page does not show. */
+function notes({ operations, omitted }: ReportInput, shown: number): string {
+  const lines = [...omitted];
+  if (shown < operations.length) {
+    lines.push(
+      `Of ${grouped(operations.length)} operations ${grouped(shown)} have a dot: the slow ones, those that were not answered, and an even choice of the others. All figures, rates, shares and quantiles are of all of them.`,
+    );
+  }
+  return lines.map((line) => `<p class="soft note">${escapeHtml(line)}</p>`).join('\n');
+}
+
+function pictures(input: ReportInput): string {
+  const { operations, bound, sends, lanes } = input;
+  const parts = [
+    input.cluster === undefined ? '' : `<h2>The cluster, moment by moment</h2>\n${momentSection()}`,
+    `<div class="bar" id="bar" hidden><p id="range"></p><button type="button" id="whole" disabled>Whole run</button>
+<p class="soft">Drag over a time to zoom in, double-click to see the whole run. With the keyboard: Tab to the plots, then ← → + − 0.</p></div>`,
+    '<noscript><p class="soft">The pictures over time need the script in this page; figures and tables do not.</p></noscript>',
+    '<div id="plots" role="group" aria-label="What happened over time" tabindex="0">',
+  ];
+  if (lanes.length > 0) {
+    parts.push(
+      '<h2>Nodes</h2>',
+      laneLegend(input),
+      canvas('lanes', 'A lane for each node: its role and term, and when it was down or cut off'),
+    );
+  }
+  if (operations.length > 0) {
+    parts.push(
+      '<h2>Latency</h2>',
+      latencyLegend(input),
+      canvas('latency', 'Latency of each operation, at the time of its invocation'),
+      '<h2>Rate</h2>',
+      `<p class="legend">${outcomesIn(input)
+        .map((outcome) => lineKey(outcome, outcomeWords[outcome]))
+        .join('')}</p>`,
+      canvas('rate', 'Operations that ended in each second, by outcome'),
+      '<h2>Availability</h2>',
+      `<p class="legend">${lineKey('answered', 'answered, of those invoked then')}${
+        bound === null
+          ? ''
+          : '<span><i class="could"></i>what any protocol could have answered</span>'
+      }</p>`,
+      canvas('availability', 'The share of operations that were answered, over time'),
+    );
+  }
+  if (sends !== null && operations.length > 0) {
+    parts.push(
+      '<h2>Messages for each operation</h2>',
+      '<p class="legend"><span>between servers, in each stretch of time, for each operation invoked in it</span></p>',
+      canvas('messages', 'Messages between servers for each operation, over time'),
+    );
+  }
+  parts.push('<div id="graphs"></div>', '</div>');
+  return parts.join('\n');
+}
+
+function canvas(name: string, label: string): string {
+  return `<canvas data-plot="${name}" role="img" aria-label="${escapeHtml(label)}"></canvas>`;
+}
+
+function lineKey(name: string, words: string): string {
+  return `<span><i class="line ${name}"></i>${words}</span>`;
+}
+
+const roleOrder = ['leader', 'follower', 'pre-candidate', 'candidate', 'learner'];
+const conditionWords = [
+  ['down', 'down'],
+  ['paused', 'paused'],
+  ['cut-off', 'cut off from every majority'],
+] as const;
+
+function laneLegend({ lanes, whyNoRoles }: ReportInput): string {
+  const roles = new Set(lanes.flatMap((lane) => lane.roles.map(({ role }) => role)));
+  const conditions = new Set(
+    lanes.flatMap((lane) => lane.conditions.map(({ condition }) => condition)),
+  );
+  const keys = [
+    ...roleOrder
+      .filter((role) => roles.has(role))
+      .map((role) => `<span><i class="${role}"></i>${role}</span>`),
+    ...conditionWords
+      .filter(([condition]) => conditions.has(condition))
+      .map(([condition, words]) => `<span><i class="${condition}"></i>${words}</span>`),
+  ];
+  if (roles.size > 0) keys.push('<span>numbers are terms</span>');
+  const why = whyNoRoles === null ? '' : `<p class="soft">${escapeHtml(whyNoRoles)}</p>`;
+  return `${why}<p class="legend">${keys.join('')}</p>`;
+}
+
+/** The outcomes that histories have, and `no` where there is one. */
+function outcomesIn({ operations }: ReportInput): readonly Outcome[] {
+  const hasNo = operations.some((it) => outcomeOf(it) === 'no');
+  return outcomes.filter((outcome) => outcome !== 'no' || hasNo);
+}
+
+const meanings: { readonly [O in Outcome]: string } = {
+  ok: 'ok',
+  no: 'answered no: another value, or no such key',
+  fail: 'fail: did not happen',
+  info: 'info: may have happened',
+};
+
+function latencyLegend(input: ReportInput): string {
+  const { faults, operations, diagram } = input;
+  const keys = outcomesIn(input).map(
+    (outcome) => `<span><i class="dot ${outcome}"></i>${meanings[outcome]}</span>`,
+  );
+  if (operations.some(isMissed)) {
+    keys.push('<span><i class="ring"></i>missed: could have been answered</span>');
+  }
+  for (const kind of new Set(faults.map(({ kind }) => kind))) {
+    const name = escapeHtml(faultWord(kind));
+    keys.push(`<span><i class="swatch ${faultClass(kind)}"></i>${name}</span>`);
+  }
+  if (diagram !== null) keys.push('<span>a click on a dot shows it in the diagram</span>');
+  return `<p class="legend">${keys.join('')}</p>`;
+}
+
+function facts({ facts: all }: ReportInput): string {
+  if (all.length === 0) return '';
+  return `<h2>The run</h2>\n${namedValues(all)}`;
+}
+
+function namedValues(all: readonly (readonly [name: string, value: string])[]): string {
+  const rows = all.map(
+    ([name, value]) =>
+      `<tr><th scope="row">${escapeHtml(name)}</th><td>${escapeHtml(value)}</td></tr>`,
+  );
+  return `<table class="facts"><tbody>${rows.join('')}</tbody></table>`;
+}

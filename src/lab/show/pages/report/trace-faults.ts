@@ -1,0 +1,67 @@
+/** Reads the effects of faults on nodes from a trace. */
+
+import type { ConditionSpan } from '../../../../observe/pages/timeline.ts';
+import type { TraceEvent } from '../../../../observe/trace/format.ts';
+
+const conditions = { partition: 'cut-off', kill: 'down', pause: 'paused' } as const;
+
+type Condition = ConditionSpan['condition'];
+
+/** When which node was down, paused or cut off. */
+export class ConditionSpans {
+  readonly #spans = new Map<string, ConditionSpan[]>();
+  /** By node and condition. */
+  readonly #open = new Map<string, Map<Condition, { fromMs: number; text: string }>>();
+
+  /** Takes the next event, in the order of time. */
+  note(event: TraceEvent): void {
+    const timeMs = Math.max(0, event.timeMs);
+    if (event.kind === 'start') this.#end(event.node, 'down', timeMs);
+    if (event.kind === 'crash') this.#begin(event.node, 'down', timeMs, 'crashed');
+    if (event.kind === 'halt') {
+      this.#begin(event.node, 'down', timeMs, `halted: ${event.reason.split('\n')[0]}`);
+    }
+    if (event.kind !== 'fault' || !isOfNodes(event.fault)) return;
+    const condition = conditions[event.fault];
+    const isOfAll = event.fault === 'partition' || event.nodes.length === 0;
+    if (event.phase === 'end' || event.fault === 'partition') {
+      const ended = isOfAll ? [...this.#open.keys()] : event.nodes;
+      for (const node of ended) this.#end(node, condition, timeMs);
+    }
+    if (event.phase !== 'begin') return;
+    for (const node of event.isolated ?? event.nodes) {
+      // A process that is killed does not come back paused.
+      if (event.fault === 'kill') this.#end(node, 'paused', timeMs);
+      const text = event.fault === 'partition' ? `cut off: ${event.text}` : condition;
+      this.#begin(node, condition, timeMs, text);
+    }
+  }
+
+  /** By node. */
+  finish(durationMs: number): ReadonlyMap<string, readonly ConditionSpan[]> {
+    for (const [node, open] of this.#open) {
+      for (const condition of [...open.keys()]) this.#end(node, condition, durationMs);
+    }
+    return this.#spans;
+  }
+
+  #begin(node: string, condition: Condition, fromMs: number, text: string): void {
+    const open = this.#open.get(node) ?? new Map();
+    this.#open.set(node, open);
+    if (!open.has(condition)) open.set(condition, { fromMs, text });
+  }
+
+  #end(node: string, condition: Condition, toMs: number): void {
+    const open = this.#open.get(node);
+    const begun = open?.get(condition);
+    open?.delete(condition);
+    if (begun === undefined) return;
+    const own = this.#spans.get(node) ?? [];
+    this.#spans.set(node, own);
+    own.push({ ...begun, toMs, condition });
+  }
+}
+
+function isOfNodes(fault: string): fault is keyof typeof conditions {
+  return Object.hasOwn(conditions, fault);
+}

@@ -1,0 +1,77 @@
+/** Finds in a history when nodes were down, paused, or separated from every majority. */
+
+import type { ConditionSpan } from '../../../observe/pages/timeline.ts';
+import type { HistoryEvent } from '../../ground/history/history.ts';
+import { type Condition, type Situation, situationsIn } from '../../ground/history/situations.ts';
+import type { Grudge } from '../../ground/network/maelstrom-network.ts';
+import { isolatedBy } from '../../ground/network/reach.ts';
+
+const words: { readonly [C in Exclude<Condition, 'up'>]: string } = {
+  paused: 'paused',
+  down: 'killed, and not started again yet',
+  starting: 'started again, has not answered init yet',
+};
+
+/** By node, in order. */
+export function conditionsIn(
+  events: readonly HistoryEvent[],
+  nodes: readonly string[],
+  durationMs: number,
+): ReadonlyMap<string, readonly ConditionSpan[]> {
+  const situations = situationsIn(events, nodes);
+  const isolated: Isolated = new Map(
+    [...new Set(situations.map(({ grudge }) => grudge))].map((grudge) => [
+      grudge,
+      isolatedBy(grudge, nodes),
+    ]),
+  );
+  return new Map(
+    nodes.map((node) => [node, conditionsOf(node, situations, isolated, nodes, durationMs)]),
+  );
+}
+
+/** The nodes that each partition isolates. */
+type Isolated = ReadonlyMap<Grudge, readonly string[]>;
+
+function conditionsOf(
+  node: string,
+  situations: readonly Situation[],
+  isolated: Isolated,
+  nodes: readonly string[],
+  durationMs: number,
+): ConditionSpan[] {
+  const spans: ConditionSpan[] = [];
+  const open = new Map<ConditionSpan['condition'], ConditionSpan>();
+  const note = (
+    condition: ConditionSpan['condition'],
+    text: string | null,
+    at: Situation,
+  ): void => {
+    const toMs = Math.min(durationMs, at.toMs);
+    const before = open.get(condition);
+    if (text === null) open.delete(condition);
+    else if (before?.text === text) Object.assign(before, { toMs });
+    else {
+      const span = { condition, fromMs: at.fromMs, toMs, text };
+      spans.push(span);
+      open.set(condition, span);
+    }
+  };
+  for (const at of situations) {
+    if (at.fromMs >= durationMs) break;
+    const condition = at.conditions.get(node) ?? 'up';
+    for (const kind of ['down', 'starting', 'paused'] as const) {
+      note(kind, kind === condition ? words[kind] : null, at);
+    }
+    const isCutOff = isolated.get(at.grudge)?.includes(node) === true;
+    note('cut-off', isCutOff ? whomItHears(node, nodes, at) : null, at);
+  }
+  return spans;
+}
+
+function whomItHears(node: string, nodes: readonly string[], { grudge }: Situation): string {
+  const others = nodes.filter((other) => other !== node);
+  const heard = others.filter((other) => !grudge.get(node)?.has(other));
+  if (heard.length === others.length) return 'cut off: is not heard by a majority';
+  return `cut off: hears ${heard.length === 0 ? 'nobody' : `${heard.join(' ')} only`}`;
+}

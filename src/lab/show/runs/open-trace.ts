@@ -1,0 +1,29 @@
+/** Opens all traces of a bench run as one. */
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import {
+  benchTraceName,
+  mergeTraces,
+  nodeTracesName,
+  readPlacedTrace,
+  tracesAt,
+  withoutPlaces,
+} from '../../../observe/trace/index.ts';
+import type { RunTrace } from './run-record.ts';
+
+/**
+ * Null when there is none. Lines are read on demand, and again for each iteration.
+ *
+ * @throws TraceFault with file and line when a trace is broken; iterating may throw it, too
+ */
+export function openRunTrace(directory: string): RunTrace | null {
+  const places = [
+    { file: benchTraceName, path: directory },
+    { file: nodeTracesName, path: join(directory, nodeTracesName) },
+  ];
+  const there = places.find(({ file }) => existsSync(join(directory, file)));
+  const files = there === undefined ? [] : tracesAt(there.path);
+  if (files.length === 0) return null;
+  return withoutPlaces(mergeTraces(files.map(readPlacedTrace)));
+}

@@ -1,0 +1,65 @@
+/** Reads the samples that nodes have left among the results of a run. */
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileName } from '../../../common/file-name.ts';
+import { readTextFile, TextFileFault } from '../../../common/text-file.ts';
+import { parseSample } from '../../../observe/samples/parse-sample.ts';
+import {
+  type NodeSample,
+  type SamplesByNode,
+  samplesFolder,
+} from '../../../observe/samples/sample.ts';
+import { plural } from '../pages/report/words.ts';
+
+export interface RunSamples {
+  /** Empty if no node has left a sample. */
+  readonly byNode: SamplesByNode;
+  /** The time 0 of the history, in milliseconds since 1970; null if that is unknown. */
+  readonly zeroMs: number | null;
+  /** What could not be read. A verdict needs no samples, so this is no error. */
+  readonly problems: readonly string[];
+}
+
+export function readSamples(
+  directory: string,
+  nodes: readonly string[],
+  zeroMs: number | null,
+): RunSamples {
+  const problems: string[] = [];
+  if (!existsSync(join(directory, samplesFolder))) return { byNode: new Map(), zeroMs, problems };
+  const byNode = new Map(nodes.map((node) => [node, samplesOf(directory, node, problems)]));
+  if ([...byNode.values()].every(({ length }) => length === 0)) byNode.clear();
+  else if (zeroMs === null) {
+    problems.push(
+      'The metrics of nodes are not shown: the run does not tell when its history began.',
+    );
+  }
+  return { byNode, zeroMs, problems };
+}
+
+function samplesOf(directory: string, node: string, problems: string[]): NodeSample[] {
+  const name = `${samplesFolder}/${fileName(node)}.jsonl`;
+  let lines: string[];
+  try {
+    lines = readTextFile(join(directory, name))
+      .split('\n')
+      .filter((line) => line.trim() !== '');
+  } catch (error) {
+    if (!(error instanceof TextFileFault)) throw error;
+    problems.push(`The metrics of ${node} are missing: ${error.message}`);
+    return [];
+  }
+  const samples: NodeSample[] = [];
+  for (const sample of lines.map(parseSample)) {
+    if (sample?.node === node && sample.atMs > (samples.at(-1)?.atMs ?? 0)) samples.push(sample);
+  }
+  const skipped = lines.length - samples.length;
+  if (lines.length === 0) problems.push(`The metrics of ${node} are missing: ${name} is empty`);
+  if (skipped > 0) {
+    problems.push(
+      `Skipped ${plural(skipped, 'line')} of ${name}: incomplete, out of order, or no sample of ${node}.`,
+    );
+  }
+  return samples;
+}

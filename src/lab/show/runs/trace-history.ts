@@ -1,0 +1,62 @@
+/** Converts the operations of a trace to a history, for the statistics and the checker. */
+
+import type { Json } from '../../../machine/json.ts';
+import type { TraceEvent } from '../../../observe/trace/format.ts';
+import type { ClientEvent } from '../../ground/history/history.ts';
+
+/** Receives the events of a trace in the order of time. */
+export class TraceHistory {
+  readonly #functions: readonly string[];
+  readonly #nodeCount: number;
+  readonly #concurrency: number;
+  readonly #events: ClientEvent[] = [];
+  readonly #open = new Map<number, { readonly client: string; readonly asked: ClientEvent }>();
+  /** The current process number of each client. */
+  readonly #processes = new Map<string, number>();
+
+  /**
+   * @param nodes as many clients come first that only send `init`
+   * @param concurrency the number of clients
+   * @param functions the operations to include
+   */
+  constructor(nodes: readonly string[], concurrency: number, functions: readonly string[]) {
+    this.#functions = functions;
+    this.#nodeCount = nodes.length;
+    this.#concurrency = concurrency;
+  }
+
+  get events(): readonly ClientEvent[] {
+    return this.#events;
+  }
+
+  note(event: TraceEvent): void {
+    const time = Math.round(event.timeMs * 1e6);
+    if (event.kind === 'invoke') {
+      const { f, key, value, client, final } = event;
+      if (!this.#functions.includes(f)) return;
+      const process = this.#processes.get(client) ?? this.#firstProcessOf(client);
+      this.#processes.set(client, process);
+      const phase = final === undefined ? {} : { final };
+      const invocation = { time, process, type: 'invoke', f, key, value, ...phase } as ClientEvent;
+      this.#open.set(event.operation, { client, asked: invocation });
+      this.#events.push(invocation);
+    } else if (event.kind === 'complete') {
+      const open = this.#open.get(event.operation);
+      if (open === undefined) return;
+      this.#open.delete(event.operation);
+      const { process, f, key } = open.asked;
+      const { type } = event;
+      const value = type === 'ok' ? (event.value as Json) : open.asked.value;
+      // After an operation with an unknown end, the client continues as another process.
+      if (type === 'info') this.#processes.set(open.client, process + this.#concurrency);
+      const phase = open.asked.final === undefined ? {} : { final: open.asked.final };
+      const completion = { time, process, type, f, key, value, ...phase };
+      this.#events.push(type === 'ok' ? completion : { ...completion, error: event.error as Json });
+    }
+  }
+
+  #firstProcessOf(client: string): number {
+    const number = Number(/[0-9]+$/.exec(client)?.[0] ?? 0);
+    return Math.max(0, number - this.#nodeCount);
+  }
+}

@@ -1,0 +1,138 @@
+/**
+ * Removes from a core's memory what cannot affect any result in a small world, so that equivalent
+ * states become equal.
+ *
+ * Time. With a real clock, each reading of each timer would be another state. Here clocks have no
+ * speed: a timer runs until the exploration lets it expire. A real cluster can reach every such
+ * state, because no tick rate is guaranteed, so there are no false alarms. The drawback is that
+ * leases, which rely on clocks, cannot be explored.
+ *
+ * - `leaderHeardTicks` is always long ago, so no node rejects a vote request because it has just
+ *   heard from a leader. Such a node would drop the request, as if it had arrived later, so this
+ *   leaves out refusals but no votes.
+ * - Counters of ticks stay at 0. An action that stands for the passing of time sets its own
+ *   counter to the limit, and ticks once. (node.ts)
+ * - Measured round trips are dropped, because nothing depends on them under these settings.
+ *
+ * Random numbers. They determine the length of waits, which have no length here, and the first
+ * number of read index questions, for which the count of restarts is used.
+ *
+ * Names. Tokens of writes count from the oldest pending write, because no others are ever
+ * reported.
+ */
+
+import { asWriteToken, type RaftState, type RaftView, type Settings } from '../../../raft/index.ts';
+
+/** Plain data for `load`, once the settings are added again. */
+export type AbstractCore = Omit<RaftState<number>, 'settings'>;
+
+export function abstractCore(view: RaftView): unknown {
+  const { settings, durability, snapshots, ...rest } = view;
+  const { min } = settings.electionTimeoutTicks;
+  const done = (durability.inFlight[0]?.token ?? durability.nextToken) - 1;
+  return {
+    ...rest,
+    durability: {
+      ...durability,
+      nextToken: durability.nextToken - done,
+      inFlight: durability.inFlight.map((write) => ({ ...write, token: write.token - done })),
+    },
+    snapshots: { ...snapshots, bytesSince: 0 },
+    role: abstractRole(view.role),
+    electionElapsedTicks: 0,
+    electionTimeoutTicks: 2 * min - 1,
+    campaigns: 0,
+    unansweredPreVotes: 0,
+    alarmTicks: 0,
+    preVoteStarts: [],
+    ticks: 0,
+    leaderHeardTicks: -min,
+    random: { state: 0 },
+  };
+}
+
+function abstractRole(role: RaftView['role']): unknown {
+  switch (role.kind) {
+    case 'follower':
+      return { ...role, ticksSinceReadRequest: 0 };
+    case 'preCandidate':
+    case 'candidate':
+      return { ...role, ticksSinceRequest: 0 };
+    case 'leader':
+      return {
+        ...role,
+        progress: role.progress.map(abstractProgress),
+        roundStarts: [],
+        hasTraffic: false,
+        traffic: 0,
+        ticksSinceAdapted: 0,
+        transferEndTicks: 0,
+        transfer: role.transfer && {
+          ...role.transfer,
+          ticks: 0,
+          ticksSinceTold: role.transfer.ticksSinceTold === null ? null : 0,
+        },
+        change: role.change && {
+          ...role.change,
+          catchUps: role.change.catchUps.map((it) => ({
+            ...it,
+            roundTicks: 0,
+            idleTicks: 0,
+            reached: 0,
+          })),
+        },
+      };
+  }
+}
+
+type LeaderView = Extract<RaftView['role'], { kind: 'leader' }>;
+
+function abstractProgress(progress: LeaderView['progress'][number]): unknown {
+  const { mode } = progress;
+  return {
+    ...progress,
+    mode: mode.kind === 'snapshot' ? { ...mode, ticks: 0 } : mode,
+    ticksSinceContact: 0,
+    ticksSinceAnswer: 0,
+    ticksSinceSent: 0,
+    ticksSinceAsked: 0,
+    ticksSinceAccept: 0,
+    timedAppend: null,
+    roundTrip: null,
+  };
+}
+
+/** Lets the election timer of a node expire that is not leader. */
+export function expireElectionTimer(core: AbstractCore): void {
+  core.electionElapsedTicks = core.electionTimeoutTicks - 1;
+}
+
+/** Acts as if no follower was heard for an election timeout. */
+export function expireContacts(core: AbstractCore, settings: Settings): void {
+  if (core.role.kind !== 'leader') return;
+  for (const progress of core.role.progress) {
+    progress.ticksSinceContact = settings.electionTimeoutTicks.min;
+  }
+}
+
+/** Acts as if no append in flight was answered for an election timeout. */
+export function expireAppends(core: AbstractCore, settings: Settings): void {
+  if (core.role.kind !== 'leader') return;
+  for (const progress of core.role.progress) {
+    progress.ticksSinceAccept = settings.electionTimeoutTicks.min;
+    if (progress.mode.kind === 'snapshot') progress.mode.ticks = settings.electionTimeoutTicks.min;
+  }
+}
+
+export function expireTransfer(core: AbstractCore, settings: Settings): void {
+  if (core.role.kind !== 'leader' || core.role.transfer === null) return;
+  core.role.transfer.ticks = settings.electionTimeoutTicks.min;
+}
+
+/** Numbers the tokens of pending writes from 1, as `abstractCore` does. */
+export function renumbered<Write extends { readonly token: number }>(
+  writes: readonly Write[],
+): readonly Write[] {
+  const done = (writes[0]?.token ?? 1) - 1;
+  return writes.map((write) => ({ ...write, token: asWriteToken(write.token - done) }));
+}

@@ -1,0 +1,80 @@
+/**
+ * Gives equivalent states the same text.
+ *
+ * Lists that represent sets are sorted. Node names may be permuted, because two states that
+ * differ only in the names of nodes are equivalent. (Clarke and others, "Exploiting symmetry in
+ * temporal logic model checking", 1996)
+ */
+
+import type { NodeId } from '../../../raft/index.ts';
+
+/** The new name of each node. */
+export type Renaming = ReadonlyMap<string, string>;
+
+/** Lists of node ids whose order has no meaning. */
+const setsOfNodes: ReadonlySet<string> = new Set([
+  'voters',
+  'outgoing',
+  'learners',
+  'granted',
+  'refused',
+]);
+
+/** Lists with one record for each node. */
+const recordsByPeer: ReadonlySet<string> = new Set(['progress', 'catchUps', 'matchHints']);
+
+/** Plain data with sorted sets and renamed nodes. */
+export function canonical(value: unknown, renaming: Renaming | null, name = ''): unknown {
+  if (typeof value === 'string') return renaming?.get(value) ?? value;
+  if (typeof value !== 'object' || value === null) return value;
+  if (!Array.isArray(value)) {
+    const copy: { [key: string]: unknown } = {};
+    for (const [key, part] of Object.entries(value)) copy[key] = canonical(part, renaming, key);
+    return copy;
+  }
+  const items = value.map((item) => canonical(item, renaming));
+  if (setsOfNodes.has(name)) return items.sort();
+  if (recordsByPeer.has(name)) return (items as { peer: string }[]).sort(byPeer);
+  return items;
+}
+
+function byPeer(x: { readonly peer: string }, y: { readonly peer: string }): number {
+  return x.peer < y.peer ? -1 : 1;
+}
+
+/** All permutations of the names, the identity first. */
+export function renamingsOf(ids: readonly NodeId[]): readonly Renaming[] {
+  return permutations(ids).map((names) => new Map(ids.map((id, i) => [id, names[i] ?? id])));
+}
+
+function permutations(ids: readonly NodeId[]): readonly (readonly NodeId[])[] {
+  if (ids.length <= 1) return [ids];
+  return ids.flatMap((first) =>
+    permutations(ids.filter((id) => id !== first)).map((rest) => [first, ...rest]),
+  );
+}
+
+/** Numbers different texts in order of appearance. */
+export class Numbering {
+  readonly #numbers = new Map<string, number>();
+  readonly #texts: string[] = [];
+
+  get size(): number {
+    return this.#texts.length;
+  }
+
+  numberOf(text: string): number {
+    const known = this.#numbers.get(text);
+    if (known !== undefined) return known;
+    const number = this.#texts.length;
+    this.#numbers.set(text, number);
+    this.#texts.push(text);
+    return number;
+  }
+
+  textOf(number: number): string {
+    const text = this.#texts[number];
+    if (text === undefined) throw new RangeError(`nothing has number ${number}`);
+    return text;
+  }
+}

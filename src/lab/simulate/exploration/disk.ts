@@ -1,0 +1,42 @@
+/** The content of a node's disk that survives a crash. */
+
+import type { Effect, Entry, HardState, LogIndex, SnapshotMeta } from '../../../raft/index.ts';
+import type { SnapshotPart } from '../../../storage/store.ts';
+import { DrivenDisk } from '../scenario/driver.ts';
+
+export type Persist = Extract<Effect<number>, { kind: 'persist' }>;
+
+export interface Disk {
+  readonly hardState: HardState;
+  readonly snapshot: SnapshotMeta | null;
+  readonly entries: readonly Entry<number>[];
+}
+
+/** States have no bytes of snapshots. */
+export const noBytes = [] as unknown as Uint8Array;
+
+/** A disk during one step of its node. */
+export class OpenDisk extends DrivenDisk<number> {
+  constructor({ hardState, snapshot, entries }: Disk, writes: readonly Persist[]) {
+    super();
+    this.hardState = hardState;
+    this.snapshot = snapshot && { meta: snapshot, data: noBytes };
+    this.entries = [...entries];
+    this.pending.push(...writes);
+  }
+
+  get contents(): Disk {
+    const { hardState, snapshot, entries } = this;
+    return { hardState, snapshot: snapshot?.meta ?? null, entries };
+  }
+
+  /** A snapshot has two parts of one byte each. */
+  override readSnapshot(index: LogIndex, offset: number): SnapshotPart | null {
+    if (this.snapshot?.meta.index !== index) return null;
+    return { data: new Uint8Array(1), isLast: offset >= 1 };
+  }
+}
+
+export function lastOnDisk(disk: Disk): number {
+  return disk.entries.at(-1)?.index ?? disk.snapshot?.index ?? 0;
+}

@@ -1,0 +1,280 @@
+/**
+ * One node of a small world: a real core, its disk and its pending writes.
+ *
+ * The next state of a node depends only on its memory and the input. So a step is a function, and
+ * its results are cached: when a node is in the same state in many states of the world, the core
+ * runs only once.
+ */
+
+import {
+  asRequestId,
+  type Effect,
+  type Input,
+  type NodeId,
+  Raft,
+  type RaftState,
+} from '../../../raft/index.ts';
+import { Driver } from '../scenario/driver.ts';
+import {
+  type AbstractCore,
+  abstractCore,
+  expireAppends,
+  expireContacts,
+  expireElectionTimer,
+  expireTransfer,
+  renumbered,
+} from './abstraction.ts';
+import { canonical } from './canonical.ts';
+import { type Disk, noBytes, OpenDisk, type Persist } from './disk.ts';
+import { type EntryKey, entryKey } from './entry-key.ts';
+import type { LocalInput, SmallMessage } from './local-input.ts';
+import { BrokenRule, checkDisk, checkPromise, type Promised } from './promises.ts';
+import type { NodeStart, World } from './world.ts';
+
+export interface NodeMemory {
+  readonly core: AbstractCore;
+  readonly disk: Disk;
+  /** Oldest first. */
+  readonly writes: readonly Persist[];
+  /** A vote that was sent and is not on disk; null when there is none. */
+  readonly promised: Promised | null;
+  /** The number of restarts; always 0 when it makes no difference. */
+  readonly life: number;
+}
+
+/** Results of a step that the rules for the whole world need. */
+export type NodeEvent =
+  | { readonly kind: 'applied'; readonly index: number; readonly entry: EntryKey }
+  | { readonly kind: 'restored'; readonly index: number; readonly term: number }
+  | { readonly kind: 'readReady'; readonly request: number; readonly index: number }
+  | { readonly kind: 'refused'; readonly request: number; readonly isDefinite: boolean };
+
+export interface Outcome {
+  readonly memory: NodeMemory;
+  readonly sent: readonly SmallMessage[];
+  readonly events: readonly NodeEvent[];
+}
+
+export function startNode(world: World, start: NodeStart): NodeMemory {
+  const hardState = { currentTerm: start.term, votedFor: start.votedFor } as Disk['hardState'];
+  const entries = start.log.map((term, offset) => ({
+    kind: 'command',
+    index: offset + 1,
+    term,
+    command: 0,
+    bytes: 1,
+  })) as unknown as Disk['entries'];
+  return restart(world, start.id, { hardState, snapshot: null, entries }, null, 0);
+}
+
+function restart(
+  world: World,
+  id: NodeId,
+  disk: Disk,
+  promised: Promised | null,
+  life: number,
+): NodeMemory {
+  const raft = Raft.create<number>({
+    id,
+    membership: { voters: world.voters, outgoing: [], learners: world.learners },
+    seed: 0,
+    settings: world.settings,
+    ...disk,
+  });
+  const core = {
+    ...(abstractCore(raft.view) as AbstractCore),
+    // In a real node this is random, and no two lives have the same number. (raft.ts)
+    readSequence: 1000 * life,
+  };
+  return { core, disk, writes: [], promised, life };
+}
+
+/**
+ * One step of a node.
+ *
+ * @throws BrokenRule when the node sends a message that its disk does not support
+ * @throws InvariantViolation when the core finds one of its own invariants broken
+ */
+export function stepNode(world: World, memory: NodeMemory, input: LocalInput): Outcome {
+  const { core, disk, promised, life } = memory;
+  if (input.kind === 'crash') {
+    const nextLife = world.budgets.reads > 0 ? life + 1 : life;
+    return { memory: restart(world, core.id, disk, promised, nextLife), sent: [], events: [] };
+  }
+  const run = new NodeRun(world, memory, input.kind);
+  run.take(input);
+  return run.outcome();
+}
+
+class NodeRun {
+  readonly #world: World;
+  readonly #raft: Raft<number>;
+  readonly #life: number;
+  readonly #isInstant: boolean;
+  readonly #disk: OpenDisk;
+  readonly #driver: Driver<number>;
+  #promised: Promised | null;
+  readonly #sent: SmallMessage[] = [];
+  readonly #events: NodeEvent[] = [];
+
+  constructor(world: World, memory: NodeMemory, kind: LocalInput['kind']) {
+    const { core, disk, writes, promised, life } = memory;
+    this.#world = world;
+    this.#disk = new OpenDisk(disk, writes);
+    this.#promised = promised;
+    this.#life = life;
+    this.#isInstant = !world.slowDisks.includes(core.id);
+    if (kind === 'timeout') expireElectionTimer(core);
+    if (kind === 'timeout') expireContacts(core, world.settings);
+    if (kind === 'resend') expireAppends(core, world.settings);
+    if (kind === 'abandon') expireTransfer(core, world.settings);
+    this.#raft = Raft.load<number>({ ...core, settings: world.settings } as RaftState<number>);
+    // Only the core remembers a snapshot that an earlier step has begun.
+    const { taking } = this.#raft.view.snapshots;
+    if (taking !== null) this.#disk.saving.push({ meta: taking, data: noBytes });
+    this.#driver = new Driver({
+      disk: this.#disk,
+      step: (input) => this.#raft.step(input),
+      drain: () => this.#raft.drain(),
+      isInstant: (work) => work === 'readSnapshot',
+      send: (message) => this.#send(message),
+      onEffect: (effect) => this.#note(effect),
+      snapshot: () => noBytes,
+    });
+  }
+
+  take(input: Exclude<LocalInput, { readonly kind: 'crash' }>): void {
+    if (input.kind === 'sync') this.#driver.sync();
+    else if (input.kind === 'saveSnapshot') this.#driver.save();
+    else this.#raft.step(inputOf(input));
+    if (input.kind === 'timeout' && this.#world.preVotes === 'granted') this.#grantPreVotes();
+    this.#settle();
+  }
+
+  /** Grants all pre-votes. A node that would have refused still refuses the vote itself. */
+  #grantPreVotes(): void {
+    const { nodes, voters } = this.#world;
+    for (const id of new Set([...nodes.map((node) => node.id), ...voters])) {
+      const { view } = this.#raft;
+      if (view.role.kind !== 'preCandidate' || id === view.id) continue;
+      const { currentTerm: term, preVoteRound: round } = view;
+      this.#raft.step({
+        kind: 'receive',
+        message: { kind: 'preVoteResponse', from: id, to: view.id, term, round, granted: true },
+      });
+    }
+  }
+
+  #settle(): void {
+    for (let round = 0; this.#driver.drainOnce(); round++) {
+      if (round === 10_000) throw new Error(`${this.#raft.view.id} never comes to rest`);
+      while (this.#isInstant && this.#disk.pending.length > 0) this.#driver.sync();
+    }
+  }
+
+  #note(effect: Effect<number>): void {
+    switch (effect.kind) {
+      case 'apply':
+        for (const entry of effect.entries) {
+          this.#events.push({ kind: 'applied', index: entry.index, entry: entryKey(entry) });
+        }
+        return;
+      case 'restore': {
+        const { index, term } = effect.snapshot;
+        this.#events.push({ kind: 'restored', index, term });
+        return;
+      }
+      case 'readReady':
+        this.#events.push({ kind: 'readReady', request: effect.requestId, index: effect.index });
+        return;
+      case 'refuse': {
+        const { requestId: request, refusal } = effect;
+        this.#events.push({ kind: 'refused', request, isDefinite: refusal.definite });
+        return;
+      }
+      case 'halt':
+        throw new BrokenRule('a node goes on', effect.reason);
+      default:
+        return;
+    }
+  }
+
+  #send(message: SmallMessage): void {
+    const isPreVote = message.kind === 'preVoteRequest' || message.kind === 'preVoteResponse';
+    if (isPreVote && this.#world.preVotes === 'granted') return;
+    this.#promised = checkPromise(message, this.#raft.view, this.#disk.contents, this.#promised);
+    if (this.#world.nodes.some(({ id }) => id === message.to)) {
+      this.#sent.push(message.kind === 'snapshotRequest' ? { ...message, data: noBytes } : message);
+    }
+  }
+
+  outcome(): Outcome {
+    const { view } = this.#raft;
+    const disk = this.#disk.contents;
+    checkDisk(view, disk);
+    const { hardState } = disk;
+    const isKept = this.#promised !== null && this.#promised.term >= hardState.currentTerm;
+    const isShown =
+      hardState.currentTerm === this.#promised?.term &&
+      hardState.votedFor === this.#promised?.candidate;
+    return {
+      memory: {
+        core: abstractCore(view) as AbstractCore,
+        disk,
+        writes: renumbered(this.#disk.pending.map(withoutBytes)),
+        promised: isKept && !isShown ? this.#promised : null,
+        life: this.#life,
+      },
+      sent: this.#sent,
+      events: this.#events,
+    };
+  }
+}
+
+function withoutBytes(write: Persist): Persist {
+  const { snapshotChunk } = write;
+  return snapshotChunk === null
+    ? write
+    : { ...write, snapshotChunk: { ...snapshotChunk, data: noBytes } };
+}
+
+function inputOf(
+  input: Exclude<LocalInput, { kind: 'crash' | 'sync' | 'saveSnapshot' }>,
+): Input<number> {
+  switch (input.kind) {
+    case 'receive': {
+      const { message } = input;
+      const whole =
+        message.kind === 'snapshotRequest' ? { ...message, data: new Uint8Array(1) } : message;
+      return { kind: 'receive', message: whole };
+    }
+    case 'timeout':
+    case 'heartbeat':
+    case 'resend':
+    case 'abandon':
+      return { kind: 'tick' };
+    case 'propose': {
+      const { request } = input;
+      return { kind: 'propose', requestId: asRequestId(request), command: request, bytes: 1 };
+    }
+    case 'read':
+      return {
+        kind: 'read',
+        requestId: asRequestId(input.request),
+        consistency: 'linearizable',
+      };
+    case 'transfer': {
+      const { request, target } = input;
+      return { kind: 'transferLeadership', requestId: asRequestId(request), target };
+    }
+    case 'change': {
+      const { request, voters, learners } = input;
+      return { kind: 'changeMembership', requestId: asRequestId(request), voters, learners };
+    }
+  }
+}
+
+/** The text that identifies a memory. */
+export function textOf(memory: NodeMemory): string {
+  return JSON.stringify(canonical(memory, null));
+}

@@ -1,0 +1,265 @@
+/**
+ * The rules for a whole world, and the history that they need.
+ *
+ * They are written independently of the core. For example, they compute quorums themselves.
+ * (Paper, Figure 3; dissertation 6.4 for reads)
+ */
+
+import type { Membership, NodeId } from '../../../raft/index.ts';
+import type { NodeFacts } from './automaton.ts';
+import { codeAt, type EntryKey, firstDifference, type LogFacts, lastOf } from './entry-key.ts';
+import type { NodeEvent } from './node.ts';
+import { BrokenRule } from './promises.ts';
+import { isProposal } from './world.ts';
+
+/** Past events that later states must not contradict. */
+export interface History {
+  /** Every entry that was ever committed, with the term of the leader that committed it. */
+  readonly committed: readonly { readonly entry: EntryKey; readonly inTerm: number }[];
+  /** The leader of each term, by term. */
+  readonly leaders: readonly { readonly term: number; readonly leader: NodeId }[];
+  /** Open reads, and the number of committed entries when they were requested. */
+  readonly reads: readonly {
+    readonly request: number;
+    readonly node: NodeId;
+    readonly floor: number;
+  }[];
+  /** Proposals that were refused definitely. */
+  readonly refused: readonly number[];
+}
+
+export const emptyHistory: History = { committed: [], leaders: [], reads: [], refused: [] };
+
+/** A step of one node, with the world after it. */
+export interface Change {
+  readonly nodes: readonly NodeFacts[];
+  readonly changed: NodeFacts;
+  /** The same node before the step. */
+  readonly before: NodeFacts;
+  readonly events: readonly NodeEvent[];
+  /** The request id of a read that was requested in this step, or null. */
+  readonly asked: number | null;
+  readonly hasCrashed: boolean;
+  /** The first membership of the cluster. */
+  readonly firstMembership: Membership;
+}
+
+/**
+ * Returns the history after a step.
+ *
+ * @throws BrokenRule
+ */
+export function advance(history: History, change: Change): History {
+  const { changed, nodes } = change;
+  const leaders = noteLeader(history, changed, nodes);
+  for (const other of nodes) if (other.id !== changed.id) checkLogMatching(changed, other);
+  const reads = noteQuestion(history, change);
+  const committed = noteCommitted(history, change);
+  checkCompleteness(committed, nodes);
+  checkMembership(committed, change);
+  checkEvents(committed, change);
+  const refused = noteRefused(history, change.events);
+  checkRefused(committed, refused);
+  return { committed, leaders, reads: answerReads(reads, committed, change), refused };
+}
+
+/** Each term has at most one leader, elected by votes that a majority has on disk. (5.2) */
+function noteLeader(
+  { leaders }: History,
+  changed: NodeFacts,
+  nodes: readonly NodeFacts[],
+): History['leaders'] {
+  if (changed.role !== 'leader') return leaders;
+  const { term, id, membership } = changed;
+  const known = leaders.find((it) => it.term === term);
+  if (known === undefined) {
+    const hasVoted = ({ diskTerm, diskVote }: NodeFacts): boolean =>
+      diskTerm > term || (diskTerm === term && diskVote === id);
+    const voters = nodes.filter(hasVoted).map((node) => node.id);
+    if (!isAgreed(membership, (voter) => voters.includes(voter))) {
+      throw new BrokenRule(
+        'a leader has the votes of a majority',
+        `${id} leads term ${term}; ${voters.join(' and ') || 'nobody'} may have voted for it`,
+      );
+    }
+    return [...leaders, { term, leader: id }].sort((x, y) => x.term - y.term);
+  }
+  if (known.leader !== id) {
+    throw new BrokenRule('election safety', `${known.leader} and ${id} both lead term ${term}`);
+  }
+  return leaders;
+}
+
+/** If two logs have an entry with the same index and term, they are equal up to there. (5.3) */
+function checkLogMatching(x: NodeFacts, y: NodeFacts): void {
+  const base = Math.max(x.log.base, y.log.base);
+  for (let index = Math.min(lastOf(x.log), lastOf(y.log)); index > base; index--) {
+    if (termOf(x.log, index) !== termOf(y.log, index)) continue;
+    const difference = firstDifference(x.log, y.log, index);
+    if (difference === null) return;
+    throw new BrokenRule(
+      'log matching',
+      `${x.id} and ${y.id} have the same term at ${index}, and differ at ${difference}`,
+    );
+  }
+}
+
+function termOf(log: LogFacts, index: number): number | undefined {
+  return log.keys[index - log.base - 1]?.[0];
+}
+
+/** An entry that a node considers committed is durable at a quorum, and the same on all nodes. */
+function noteCommitted({ committed }: History, change: Change): History['committed'] {
+  const { changed, before, nodes } = change;
+  const { id, log, commitIndex, term } = changed;
+  const known = Math.min(commitIndex, committed.length);
+  for (let index = log.base + 1; index <= known; index++) {
+    if (codeAt(log, index) === codeOf(committed, index)) continue;
+    throw new BrokenRule(
+      'state-machine safety',
+      `${id} holds ${codeAt(log, index)} committed at ${index}, not ${codeOf(committed, index)}`,
+    );
+  }
+  if (commitIndex <= committed.length) return committed;
+  const code = codeAt(log, commitIndex);
+  const has = (voter: NodeId): boolean => {
+    const node = nodes.find((it) => it.id === voter);
+    return (
+      node !== undefined &&
+      (node.snapshotIndex >= commitIndex ||
+        (code !== null && codeAt(node.disk, commitIndex) === code))
+    );
+  };
+  // Entries that the core appended after this commit, because of it, are not part of the decision.
+  const lastAsOf = Math.max(commitIndex, lastOf(before.log));
+  if (!isAgreed(membershipAsOf(committed, change, lastAsOf), has)) {
+    throw new BrokenRule(
+      'what is committed is durable at a quorum',
+      `${id} holds ${code} committed at ${commitIndex}`,
+    );
+  }
+  const news = log.keys.slice(committed.length - log.base, commitIndex - log.base);
+  return [...committed, ...news.map((entry) => ({ entry, inTerm: term }))];
+}
+
+function codeOf(committed: History['committed'], index: number): string {
+  return JSON.stringify(committed[index - 1]?.entry ?? null);
+}
+
+function isAgreed({ voters, outgoing }: Membership, has: (voter: NodeId) => boolean): boolean {
+  const isMajority = (group: readonly NodeId[]): boolean =>
+    2 * group.filter(has).length > group.length;
+  return isMajority(voters) && (outgoing.length === 0 || isMajority(outgoing));
+}
+
+/** Entries committed in a term are in the log of every later leader. (5.4) */
+function checkCompleteness(committed: History['committed'], nodes: readonly NodeFacts[]): void {
+  for (const { id, role, term, log } of nodes) {
+    if (role !== 'leader') continue;
+    for (let index = log.base + 1; index <= committed.length; index++) {
+      const inTerm = committed[index - 1]?.inTerm ?? term;
+      if (inTerm >= term || codeAt(log, index) === codeOf(committed, index)) continue;
+      throw new BrokenRule(
+        'leader completeness',
+        `${id} leads term ${term} and lacks ${codeOf(committed, index)}, ` +
+          `committed at ${index} in term ${inTerm}`,
+      );
+    }
+  }
+}
+
+/** The last membership in a node's log up to an index, or among the entries committed before it. */
+function membershipAsOf(
+  committed: History['committed'],
+  { changed, firstMembership }: Change,
+  index: number,
+): Membership {
+  const { log } = changed;
+  const before = committed.slice(0, log.base).map(({ entry }) => entry);
+  const entries = [...before, ...log.keys.slice(0, index - log.base)];
+  const found = entries.findLast(([, payload]) => typeof payload === 'object')?.[1];
+  return typeof found === 'object' ? found : firstMembership;
+}
+
+/** The membership in effect is the last one in the log, or the one at the log's beginning. (6) */
+function checkMembership(committed: History['committed'], change: Change): void {
+  const { id, log, membership } = change.changed;
+  const expected = JSON.stringify(membershipAsOf(committed, change, lastOf(log)));
+  if (JSON.stringify(membership) === expected) return;
+  throw new BrokenRule(
+    'the membership in effect is the last in the log',
+    `${id} goes by ${JSON.stringify(membership)}, not by ${expected}`,
+  );
+}
+
+/** Applied entries are committed, and so are all entries that a snapshot covers. */
+function checkEvents(committed: History['committed'], { changed, events }: Change): void {
+  for (const event of events) {
+    if (
+      event.kind === 'applied' &&
+      JSON.stringify(event.entry) !== codeOf(committed, event.index)
+    ) {
+      throw new BrokenRule(
+        'state-machine safety',
+        `${changed.id} applies ${JSON.stringify(event.entry)} at ${event.index}, ` +
+          `where ${codeOf(committed, event.index)} was committed`,
+      );
+    }
+    if (event.kind === 'restored' && committed[event.index - 1]?.entry[0] !== event.term) {
+      throw new BrokenRule(
+        'state-machine safety',
+        `${changed.id} restores a snapshot of ${event.index} in term ${event.term}`,
+      );
+    }
+  }
+}
+
+function noteRefused({ refused }: History, events: readonly NodeEvent[]): readonly number[] {
+  const news = events.flatMap((event) =>
+    event.kind === 'refused' && event.isDefinite && isProposal(event.request)
+      ? [event.request]
+      : [],
+  );
+  return news.length === 0 ? refused : [...refused, ...news].sort((x, y) => x - y);
+}
+
+/** A definitely refused proposal is never committed. */
+function checkRefused(committed: History['committed'], refused: readonly number[]): void {
+  for (const { entry } of committed) {
+    const [, payload] = entry;
+    if (typeof payload !== 'number' || !refused.includes(payload)) continue;
+    throw new BrokenRule('what was refused never happens', `proposal ${payload} was committed`);
+  }
+}
+
+function noteQuestion({ reads, committed }: History, change: Change): History['reads'] {
+  const { changed, asked, hasCrashed } = change;
+  const left = hasCrashed ? reads.filter((read) => read.node !== changed.id) : reads;
+  if (asked === null) return left;
+  return [...left, { request: asked, node: changed.id, floor: committed.length }];
+}
+
+/**
+ * A read returns everything that was committed when it was requested (6.4), and nothing that is
+ * not committed. Together this implies that no later read returns less.
+ */
+function answerReads(
+  reads: History['reads'],
+  committed: History['committed'],
+  { events }: Change,
+): History['reads'] {
+  let left = reads;
+  for (const event of events) {
+    if (event.kind !== 'readReady' && event.kind !== 'refused') continue;
+    const read = left.find((it) => it.request === event.request);
+    left = left.filter((it) => it !== read);
+    if (event.kind === 'refused' || read === undefined) continue;
+    if (event.index >= read.floor && event.index <= committed.length) continue;
+    throw new BrokenRule(
+      'reads are linearizable',
+      `${read.node} answers a read at ${event.index}; ${read.floor} was committed ` +
+        `when it was asked, and ${committed.length} is now`,
+    );
+  }
+  return left;
+}

@@ -1,0 +1,296 @@
+/**
+ * What happens to the machines of a cluster.
+ *
+ * In a careful run, a majority keeps its data, and only copies are used that the others can recognise as old.
+ * In a reckless run, anything happens to anyone, and writes may be lost.
+ */
+
+import { holdings } from '../../../identity/positions.ts';
+import {
+  bindingOf,
+  type ClusterRecord,
+  isBefore,
+  type Position,
+} from '../../../identity/record.ts';
+import { type GuardState, stateFile, writeState } from '../../../identity/state-file.ts';
+import { asNodeId, majority, nextFraction, nextInteger } from '../../../raft/index.ts';
+import { mountDisk } from '../../ground/disk/mounted-disk.ts';
+import type { SimulatedDisk } from '../../ground/disk/simulated-disk.ts';
+import { nothingSurvives } from '../../ground/disk/survival.ts';
+import { shuffle } from '../../ground/faults/targets.ts';
+import { Machine, type World } from './site.ts';
+
+export const accidents = [
+  'crash',
+  'partition',
+  'wipe',
+  'rollback',
+  'clone',
+  'stranger',
+  'damage',
+] as const;
+export type Accident = (typeof accidents)[number];
+
+interface Copy {
+  readonly disk: SimulatedDisk;
+  /** The most that the copy can hold. */
+  readonly holdings: Position;
+  readonly generation: number;
+}
+
+/** What a machine has lost, and how that ends. */
+interface Loss {
+  /** Its directory, if a person is to put that back. */
+  readonly original: SimulatedDisk | null;
+  /** The loss is over when the machine is a voter of this generation or a later one. */
+  readonly generation: number;
+}
+
+export class Accidents {
+  readonly #world: World;
+  readonly #site: readonly Machine[];
+  readonly #strangers: readonly Machine[];
+  readonly #isReckless: boolean;
+  readonly #copies = new Map<Machine, Copy>();
+  readonly #losses = new Map<Machine, Loss>();
+  /** What ends each accident that lasts. */
+  readonly #endings = new Set<() => void>();
+  readonly clones: Set<Machine> = new Set();
+  #cloneCount = 0;
+
+  constructor(
+    world: World,
+    site: readonly Machine[],
+    strangers: readonly Machine[],
+    isReckless: boolean,
+  ) {
+    this.#world = world;
+    this.#site = site;
+    this.#strangers = strangers;
+    this.#isReckless = isReckless;
+  }
+
+  strike(accident: Accident): void {
+    this.#noteRecoveries();
+    const [machine, ...others] = shuffle(this.#site, this.#world.random) as [Machine, ...Machine[]];
+    const some = [machine, ...others.filter(() => this.#chance(0.4))];
+    switch (accident) {
+      case 'crash':
+        for (const each of some) this.#stopForAWhile(each);
+        return;
+      case 'partition':
+        return this.#partition(some.map(({ address }) => address));
+      case 'wipe':
+      case 'rollback':
+        return this.#forget(this.#isReckless ? some : [machine], accident === 'wipe');
+      case 'clone':
+        return this.#clone(machine);
+      case 'stranger':
+        return this.#confuse(machine);
+      case 'damage':
+        for (const each of some) this.#damage(each);
+        return;
+    }
+  }
+
+  /** Ends all accidents, and starts every machine. */
+  end(): void {
+    for (const end of this.#endings) end();
+    for (const machine of this.#site) machine.start();
+  }
+
+  #chance(probability: number): boolean {
+    return nextFraction(this.#world.random) < probability;
+  }
+
+  #later(action: () => void, mostMs: number = this.#chance(0.5) ? 500 : 8000): void {
+    const end = (): void => {
+      if (this.#endings.delete(end)) action();
+    };
+    this.#endings.add(end);
+    this.#world.clock.after(nextInteger(this.#world.random, mostMs / 10, mostMs), end);
+  }
+
+  #stopForAWhile(machine: Machine): void {
+    machine.stop();
+    this.#later(() => machine.start());
+  }
+
+  #partition(addresses: readonly string[]): void {
+    const { hosts, tell } = this.#world;
+    tell(`${addresses.join(', ')}: cut off`);
+    hosts.partition(addresses);
+    this.#later(() => {
+      tell('the partition ends');
+      hosts.partition([]);
+    });
+  }
+
+  /** Keeps copies of all directories for later. */
+  takeCopies(): void {
+    for (const machine of this.#site) {
+      const core = machine.process?.core;
+      if (!core || (machine.hasForgotten && !this.#isReckless)) continue;
+      const generation = generationOf(machine);
+      this.#copies.set(machine, { disk: machine.copyDisk(), holdings: holdings(core), generation });
+    }
+  }
+
+  /**
+   * Half of the time, in the worst order: some members go down, and miss writes. Then the others go down, and
+   * those that have forgotten start again with those that are behind.
+   */
+  #forget(machines: readonly Machine[], isWiped: boolean): void {
+    const copies = machines.map((machine) => (isWiped ? null : this.#copies.get(machine)));
+    const replaceDisks = (): void => {
+      for (const [at, machine] of machines.entries()) {
+        const copy = copies[at];
+        if (copy !== undefined) this.#replaceDisk(machine, copy);
+      }
+    };
+    if (this.#chance(0.5)) return replaceDisks();
+    const others = this.#site.filter((other) => !machines.includes(other));
+    const behind = others.slice(0, Math.max(0, majority(this.#site.length) - machines.length));
+    for (const other of behind) other.stop();
+    this.#later(() => {
+      for (const each of this.#site) each.stop();
+      replaceDisks();
+      for (const each of [...machines, ...behind]) each.start();
+      this.#later(() => this.#site.forEach((each) => void each.start()), 5000);
+    }, 1500);
+  }
+
+  /** @param copy null for an empty disk */
+  #replaceDisk(machine: Machine, copy: Copy | null): void {
+    if (!this.#isReckless && !this.#mayForget(machine, copy)) return;
+    const isAdmitted = bindingOf(savedCluster(machine), machine.node)?.isAdmitted === true;
+    const isPutBack = isAdmitted && !machine.hasForgotten && this.#chance(0.3);
+    const generation = generationOf(machine) + (isAdmitted ? 1 : 0);
+    const original = isPutBack ? machine.disk : null;
+    this.#stopForAWhile(machine);
+    this.#world.tell(
+      `${machine.address} gets ${copy === null ? 'an empty disk' : 'its older copy'}`,
+    );
+    this.#losses.set(machine, { original, generation });
+    machine.disk = copy?.disk.copy() ?? machine.newDisk();
+    machine.hasForgotten = true;
+    machine.mayRejoin = !isPutBack;
+    if (original !== null) this.#later(() => this.#putBack(machine, original));
+  }
+
+  #putBack(machine: Machine, original: SimulatedDisk): void {
+    if (this.#losses.get(machine)?.original !== original) return;
+    machine.stop();
+    this.#world.tell(`${machine.address} gets its own directory back`);
+    this.#losses.delete(machine);
+    machine.disk = original;
+    machine.hasForgotten = false;
+    machine.start();
+  }
+
+  #mayForget(machine: Machine, copy: Copy | null): boolean {
+    // A consent may be on its way.
+    const isAnyDamaged = this.#site.some(({ process, node }) => process?.guard.damageOf(node));
+    if (machine.hasForgotten || isAnyDamaged) return false;
+    const isFounded = this.#site.some((it) => it.process?.guard.cluster ?? savedCluster(it));
+    if (!isFounded) return copy === null;
+    const records = this.#site
+      .filter((other) => other !== machine && !other.hasForgotten)
+      .flatMap((other) => savedCluster(other) ?? []);
+    const isOutdated = (record: ClusterRecord): boolean => {
+      const { mark, generation } = bindingOf(record, machine.node) ?? {};
+      return (
+        copy === null || (!!mark && generation === copy.generation && isBefore(copy.holdings, mark))
+      );
+    };
+    const isOne = records.every(({ id }) => id === records[0]?.id);
+    return records.length >= majority(this.#site.length) && isOne && records.every(isOutdated);
+  }
+
+  /** Also in a careful run, any number may be damaged: only the consent keeps a majority of the copies. */
+  #damage(machine: Machine): void {
+    const { tell } = this.#world;
+    const { process } = machine;
+    // A clone could consent in the place of a member that has forgotten, and then vanish.
+    const isUnsafe = this.clones.size > 0 && this.#site.some((it) => it.hasForgotten);
+    if (!process?.replica || machine.hasForgotten || (isUnsafe && !this.#isReckless)) return;
+    tell(`${machine.address} finds damage`);
+    process.guard.noteFiles('a file is damaged', false);
+    process.guard.petition(async (consent) => {
+      const disk = machine.newDisk();
+      await writeState(mountDisk(disk), {
+        cluster: consent.cluster,
+        pledge: null,
+        isRejoining: true,
+      });
+      if (machine.process !== process) return;
+      const generation = generationOf(machine) + 1;
+      this.#stopForAWhile(machine);
+      tell(`${machine.address} sets its files aside`);
+      this.#losses.set(machine, { original: null, generation });
+      Object.assign(machine, { disk, hasForgotten: true, mayRejoin: true });
+    });
+  }
+
+  #noteRecoveries(): void {
+    for (const [machine, { original, generation }] of this.#losses) {
+      const own = bindingOf(savedCluster(machine), machine.node);
+      const status = machine.process?.replica?.status();
+      if (original !== null || !own?.isAdmitted || own.generation < generation || !status) continue;
+      const { voters, outgoing } = status.committedMembership;
+      const isBack = voters.includes(asNodeId(machine.node)) && outgoing.length === 0;
+      if (!isBack || status.commitIndex <= own.since.index) continue;
+      if (machine.process?.guard.standing.kind !== 'admitted') continue;
+      this.#losses.delete(machine);
+      machine.hasForgotten = false;
+    }
+  }
+
+  /** A copy runs at another address. In a reckless run, the member's address may lead to it. */
+  #clone(machine: Machine): void {
+    const { hosts, tell } = this.#world;
+    if (machine.hasForgotten || savedCluster(machine) === null) return;
+    const address = `${machine.address}-clone${++this.#cloneCount}`;
+    const clone = new Machine(this.#world, machine.node, address, machine.addresses);
+    const isReached = this.#isReckless && this.#chance(0.5);
+    clone.disk = machine.copyDisk();
+    clone.hasForgotten = true;
+    clone.start();
+    this.clones.add(clone);
+    if (isReached) {
+      tell(`${machine.address} leads to ${address}`);
+      hosts.redirect(machine.address, address);
+    }
+    this.#later(() => {
+      clone.stop();
+      this.clones.delete(clone);
+      if (isReached) hosts.redirect(machine.address, null);
+    });
+  }
+
+  /** The address of a member leads to its namesake in the other cluster, or the other way round. */
+  #confuse(machine: Machine): void {
+    const { hosts, tell } = this.#world;
+    const namesake = this.#strangers.find(({ node }) => node === machine.node) as Machine;
+    const [from, to] = this.#chance(0.5) ? [machine, namesake] : [namesake, machine];
+    tell(`${from.address} leads to ${to.address}`);
+    hosts.redirect(from.address, to.address);
+    this.#later(() => {
+      tell(`${from.address} leads to its own machine again`);
+      hosts.redirect(from.address, null);
+    });
+  }
+}
+
+/** The record that a machine has after any crash. */
+export function savedCluster({ disk }: Machine): ClusterRecord | null {
+  const copy = disk.copy();
+  copy.crash(nothingSurvives);
+  const file = copy.files.get(stateFile);
+  if (file === undefined) return null;
+  const text = Buffer.from(file.read(0, file.length)).toString();
+  return (JSON.parse(text) as { readonly state: GuardState }).state.cluster;
+}
+
+const generationOf = (machine: Machine): number =>
+  bindingOf(machine.process?.guard.cluster ?? savedCluster(machine), machine.node)?.generation ?? 0;

@@ -1,0 +1,134 @@
+/** A process of the simulation: a replica with its guard and file store. */
+
+import { Guard, type Standing } from '../../../identity/index.ts';
+import type { StateMachine } from '../../../machine/machine.ts';
+import { SessionMachine } from '../../../machine/sessions.ts';
+import { defaultSettings, nextInteger, type RaftView, type Random } from '../../../raft/index.ts';
+import type { Clock, Replica } from '../../../replica/index.ts';
+import { startReplica } from '../../../startup/start-replica.ts';
+import { FileStore } from '../../../storage/index.ts';
+import { type Network, sessionFormat } from '../../../transport/index.ts';
+import { mountDisk } from '../../ground/disk/mounted-disk.ts';
+import type { SimulatedDisk } from '../../ground/disk/simulated-disk.ts';
+import { NodeClock } from '../../ground/time/node-clock.ts';
+
+export interface ProcessOptions {
+  readonly node: string;
+  readonly first: readonly string[];
+  readonly disk: SimulatedDisk;
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly snapshotEntries: number;
+  readonly mayRejoin: boolean;
+  /** The machine is about to append a write to these. */
+  readonly onApply: (write: string, earlier: readonly string[]) => void;
+  readonly onStanding: (standing: Standing) => void;
+  readonly onHalted: (reason: string) => void;
+}
+
+const text = {
+  encode: (value: string): Uint8Array => Buffer.from(value),
+  decode: (bytes: Uint8Array): string => Buffer.from(bytes).toString(),
+};
+
+const format = sessionFormat({ command: text, result: text });
+
+/** Keeps all writes in their order. A query returns them, with spaces between. */
+class Journal implements StateMachine<string, null, string, Uint8Array> {
+  #writes: string[] = [];
+  readonly #onApply: ProcessOptions['onApply'];
+
+  constructor(onApply: ProcessOptions['onApply']) {
+    this.#onApply = onApply;
+  }
+
+  apply(write: string): string {
+    this.#onApply(write, this.#writes);
+    this.#writes.push(write);
+    return '';
+  }
+
+  query(): string {
+    return this.#writes.join(' ');
+  }
+
+  snapshot(): Uint8Array {
+    return text.encode(this.query());
+  }
+
+  restore(snapshot: Uint8Array): void {
+    this.#writes = text.decode(snapshot).split(' ').filter(Boolean);
+  }
+}
+
+export class Process {
+  readonly guard: Guard;
+  readonly clock: NodeClock;
+  /** Null until the store is loaded. */
+  replica: Replica<string, null, string> | null = null;
+  core: RaftView | null = null;
+  /** Stands for the scrub. */
+  checkFiles: () => Promise<void> = async () => {};
+
+  constructor(options: ProcessOptions) {
+    const { node, first, random, mayRejoin, onStanding, onHalted } = options;
+    const disk = mountDisk(options.disk);
+    const createId = (): string => nextInteger(random, 0, 2 ** 31).toString(16);
+    this.clock = new NodeClock({ clock: options.clock, rate: 1, deferMs: 0 });
+    this.guard = new Guard({
+      node,
+      first,
+      disk,
+      clock: this.clock,
+      createId,
+      isRestoreNew: false,
+      rejoinsAs: mayRejoin ? 'voter' : null,
+      onChange: onStanding,
+      checkFiles: () => this.checkFiles(),
+      onSaveFailed: (error) => onHalted(`${error?.message}`),
+    });
+    const store = new FileStore({
+      disk,
+      node,
+      format: format.command,
+      segmentBytes: 8192,
+      createId,
+    });
+    this.#start(options, store).catch((error: Error) => onHalted(error.stack ?? error.message));
+  }
+
+  async #start(options: ProcessOptions, store: FileStore<Logged>): Promise<void> {
+    const { node, first, network, random, snapshotEntries, onApply, onHalted } = options;
+    const { guard, clock } = this;
+    const sizeOf = ({ length }: string): number => length;
+    this.replica = await startReplica<string, null, string>({
+      node,
+      first,
+      guard,
+      clock,
+      store,
+      sizeOf,
+      seed: nextInteger(random, 0, 2 ** 31),
+      settings: { ...defaultSettings, snapshotEntries, trailingEntries: 5 },
+      machine: new SessionMachine(new Journal(onApply), { sizeOf, results: text }),
+      links: {
+        network,
+        format,
+        cluster: '',
+        isDurable: true,
+        relaying: true,
+        checkCommand: () => {},
+        onMalformed: (_, fault) => onHalted(fault),
+      },
+      observer: {
+        onLoaded: (core) => {
+          this.core = core;
+        },
+        onHalted,
+      },
+    });
+  }
+}
+
+type Logged = ReturnType<typeof format.command.decode>;

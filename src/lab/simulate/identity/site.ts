@@ -1,0 +1,99 @@
+/** The machines of one simulated cluster: each has a name, an address, a disk, and perhaps a process. */
+
+import type { Standing } from '../../../identity/index.ts';
+import { nextFraction, type Random } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import { SimulatedDisk } from '../../ground/disk/simulated-disk.ts';
+import type { Hosts } from '../../ground/network/hosts.ts';
+import { Process } from './process.ts';
+
+export interface World {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly hosts: Hosts;
+  readonly diskMs: number;
+  readonly snapshotEntries: number;
+  /** Adds a line to the story of the run. */
+  readonly tell: (line: string) => void;
+  readonly onApply: (machine: Machine, write: string, earlier: readonly string[]) => void;
+  readonly onStanding: (machine: Machine, standing: Standing) => void;
+  readonly onHalted: (machine: Machine, reason: string) => void;
+}
+
+export class Machine {
+  readonly node: string;
+  readonly address: string;
+  /** Where the members of its cluster are. */
+  addresses: ReadonlyMap<string, string>;
+  readonly #world: World;
+  /** The first members of its cluster. */
+  first: readonly string[];
+  disk: SimulatedDisk;
+  process: Process | null = null;
+  /** Whether its directory may lack what the member has promised. */
+  hasForgotten = false;
+  mayRejoin = false;
+
+  constructor(world: World, node: string, address: string, addresses: ReadonlyMap<string, string>) {
+    this.#world = world;
+    this.node = node;
+    this.address = address;
+    this.addresses = addresses;
+    this.first = [...addresses.keys()];
+    this.disk = this.newDisk();
+  }
+
+  newDisk(): SimulatedDisk {
+    const { clock, random, diskMs } = this.#world;
+    const faults = { diskMs, diskFailure: 0, syncFailure: 0, lostWrites: 0.5, looseSectors: 0 };
+    return new SimulatedDisk({ clock, random, faults });
+  }
+
+  /** What a snapshot of its volume would have. */
+  copyDisk(): SimulatedDisk {
+    const copy = this.disk.copy();
+    copy.crash();
+    return copy;
+  }
+
+  start(): void {
+    if (this.process !== null) return;
+    const world = this.#world;
+    const { node, first, address, addresses, disk, mayRejoin } = this;
+    world.tell(`${address} starts${mayRejoin ? ', and may rejoin' : ''}`);
+    const process: Process = new Process({
+      ...world,
+      node,
+      first,
+      disk,
+      mayRejoin,
+      network: world.hosts.networkAt(address, addresses),
+      onApply: (write, earlier) => this.process === process && world.onApply(this, write, earlier),
+      onStanding: (standing) => this.process === process && world.onStanding(this, standing),
+      onHalted: (reason) => this.process === process && world.onHalted(this, reason),
+    });
+    this.process = process;
+  }
+
+  /** Kills the process, or cuts the power. */
+  stop(): void {
+    const { process } = this;
+    if (process === null) return;
+    const { random, hosts, tell } = this.#world;
+    const isPowerCut = nextFraction(random) < 0.3;
+    tell(`${this.address} ${isPowerCut ? 'loses power' : 'is killed'}`);
+    this.process = null;
+    process.clock.end();
+    process.replica?.stop();
+    hosts.leave(this.address, isPowerCut);
+    if (isPowerCut) this.disk.crash();
+    else this.disk.kill();
+  }
+}
+
+/** All sites use the same names for their nodes. */
+export function createSite(world: World, site: string, count: number): Machine[] {
+  const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
+  const addresses = new Map(names.map((node) => [node, `${site}/${node}`]));
+  return [...addresses].map(([node, address]) => new Machine(world, node, address, addresses));
+}

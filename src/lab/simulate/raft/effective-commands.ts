@@ -1,0 +1,89 @@
+/**
+ * Finds the commands of a log that take effect, with a simple model of sessions that shares no
+ * code with the real one. A command takes effect if it is the first with its number in its
+ * session, the session exists, and the number is not below the session's floor. The floor is the
+ * oldest number that the client still waits for, or higher once results were dropped.
+ */
+
+import type { SessionCommand } from '../../../machine/session-command.ts';
+import type { SessionLimits } from '../../../machine/sessions.ts';
+import type { LogEntry } from '../../check/invariants/node-watch.ts';
+
+export interface EffectiveCommand<Command> {
+  readonly index: number;
+  readonly command: Command;
+}
+
+export interface AccountLimits extends SessionLimits {
+  /** The assumed size of each remembered result, with its overhead, in bytes. */
+  readonly resultWeight: number;
+}
+
+interface NaiveSession {
+  readonly id: number;
+  readonly node: string;
+  usedAt: number;
+  floor: number;
+  /** The numbers whose results are remembered, oldest first, each with its index in the log. */
+  results: readonly { readonly sequence: number; readonly index: number }[];
+}
+
+export function effectiveCommands<Command>(
+  log: readonly LogEntry[],
+  limits: AccountLimits,
+): readonly EffectiveCommand<Command>[] {
+  const effective: EffectiveCommand<Command>[] = [];
+  let sessions: NaiveSession[] = [];
+  let opened = 0;
+  for (const entry of log) {
+    if (entry.kind !== 'command') continue;
+    const { index } = entry;
+    const command = entry.command as SessionCommand<Command>;
+    if (command.kind === 'openSession') {
+      const { node } = command.owner;
+      sessions = withRoomFor(node, sessions, limits);
+      sessions.push({ id: ++opened, node, usedAt: index, floor: 1, results: [] });
+      continue;
+    }
+    const session = sessions.find(({ id }) => id === command.session);
+    if (session === undefined) continue;
+    session.usedAt = index;
+    raiseFloor(session, command.firstOpen);
+    const { sequence } = command;
+    if (sequence < session.floor || session.results.some((it) => it.sequence === sequence))
+      continue;
+    session.results = [...session.results, { sequence, index }];
+    effective.push({ index, command: command.command });
+    if (session.results.length > limits.maxResults) dropOldest([session]);
+    while (weightOf(sessions, limits) > limits.maxResultBytes) dropOldest(sessions);
+  }
+  return effective;
+}
+
+/** Keeps the last used session of each node, and the last few of all sessions. */
+function withRoomFor(
+  node: string,
+  sessions: readonly NaiveSession[],
+  { maxSessions }: AccountLimits,
+): NaiveSession[] {
+  const byUse = sessions.toSorted((a, b) => b.usedAt - a.usedAt);
+  const own = byUse.filter((session) => session.node === node);
+  if (own.length > 1) return byUse.filter((session) => session.node !== node || session === own[0]);
+  return byUse.slice(0, maxSessions - 1);
+}
+
+function weightOf(sessions: readonly NaiveSession[], { resultWeight }: AccountLimits): number {
+  return resultWeight * sessions.reduce((sum, { results }) => sum + results.length, 0);
+}
+
+function dropOldest(sessions: readonly NaiveSession[]): void {
+  const [oldest] = sessions
+    .flatMap((session) => session.results.map((result) => ({ session, ...result })))
+    .sort((a, b) => a.index - b.index);
+  if (oldest !== undefined) raiseFloor(oldest.session, oldest.sequence + 1);
+}
+
+function raiseFloor(session: NaiveSession, floor: number): void {
+  session.floor = Math.max(session.floor, floor);
+  session.results = session.results.filter(({ sequence }) => sequence >= session.floor);
+}

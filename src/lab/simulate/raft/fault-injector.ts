@@ -1,0 +1,237 @@
+/** Injects the faults of a run, each kind at its own random times. */
+
+import { asNodeId, nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
+import type { Cancel, Clock } from '../../../replica/index.ts';
+import { describeGrudge } from '../../ground/faults/nemesis.ts';
+import { allPartitionShapes, drawPartition } from '../../ground/faults/partitions.ts';
+import type { AnyBody, MaelstromNetwork } from '../../ground/network/maelstrom-network.ts';
+import { isolatedBy } from '../../ground/network/reach.ts';
+import type { Faults } from './faults.ts';
+import type { SimulatedNode } from './simulated-node.ts';
+import type { Controlled } from './system.ts';
+
+/** A fault as it happened. */
+export interface FaultEvent {
+  readonly fault:
+    | 'partition'
+    | 'heal'
+    | 'crash'
+    | 'crashAll'
+    | 'restart'
+    | 'rot'
+    | 'pause'
+    | 'resume'
+    | 'overload'
+    | 'relief'
+    | 'changeMembership'
+    | 'transferLeadership';
+  /** The affected nodes; for a partition, those that do not hear some other node. */
+  readonly nodes: readonly string[];
+  /** Those of `nodes` that a partition separates from every majority. */
+  readonly isolated?: readonly string[];
+  /** Details, in a few words. */
+  readonly text: string;
+}
+
+export interface FaultInjectorOptions<Command, B extends AnyBody> {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly faults: Faults;
+  readonly network: MaelstromNetwork<B>;
+  readonly nodes: readonly SimulatedNode<Command, B>[];
+  readonly onFault: (event: FaultEvent) => void;
+}
+
+export class FaultInjector<Command, B extends AnyBody> {
+  readonly #options: FaultInjectorOptions<Command, B>;
+  readonly #names: readonly string[];
+  readonly #cancels: Cancel[] = [];
+  #isOver = false;
+  #isPartitioned = false;
+  #isOverloaded = false;
+
+  constructor(options: FaultInjectorOptions<Command, B>) {
+    this.#options = options;
+    this.#names = options.nodes.map(({ name }) => name);
+  }
+
+  /** @param faultyMs the time until `end` is called */
+  start(faultyMs: number): void {
+    const { faults } = this.#options;
+    if (faults.capacity) this.#alternateOverloads(faultyMs);
+    this.#repeat(faults.partitionEveryMs, () => this.#partition());
+    this.#repeat(faults.crashEveryMs, () => this.#crash());
+    this.#repeat(faults.pauseEveryMs, () => this.#pause());
+    this.#repeat(faults.membershipEveryMs, () => this.#changeMembership());
+    this.#repeat(faults.transferEveryMs, () => this.#transferLeadership());
+  }
+
+  /** Ends all faults: heals the network, resumes paused nodes, and restarts crashed ones. */
+  end(): void {
+    this.#isOver = true;
+    for (const cancel of this.#cancels) cancel();
+    this.#options.network.heal();
+    if (this.#isOverloaded) this.#overload(false);
+    for (const node of this.#options.nodes) {
+      node.doom(Number.POSITIVE_INFINITY);
+      node.resume();
+      this.startNode(node);
+    }
+  }
+
+  /** Starts a node that is down, with a new clock speed. */
+  startNode(node: SimulatedNode<Command, B>): void {
+    const { random, faults, onFault } = this.#options;
+    if (node.isUp) return;
+    if (this.#mayRot() && nextFraction(random) < faults.rot) {
+      onFault({ fault: 'rot', nodes: [node.name], text: '' });
+      node.rotDisk();
+    }
+    onFault({ fault: 'restart', nodes: [node.name], text: '' });
+    node.start(1 + faults.clockSpread * (2 * nextFraction(random) - 1));
+  }
+
+  /** Whether the other nodes can continue without this one. */
+  #mayRot(): boolean {
+    const { clock, faults, nodes } = this.#options;
+    const isRestart = clock.now() > 0 && !this.#isOver;
+    const isSafe = nodes.length >= 3 && faults.membershipEveryMs === 0;
+    return faults.rot > 0 && isRestart && isSafe && !nodes.some(({ isRotten }) => isRotten);
+  }
+
+  /** Schedules the restart of a node that is down for any reason. */
+  startLater(node: SimulatedNode<Command, B>): void {
+    const { clock, random, faults } = this.#options;
+    if (this.#isOver) clock.defer(() => this.startNode(node));
+    else clock.after(2 * faults.downMs * nextFraction(random), () => this.startNode(node));
+  }
+
+  /** At random times, `everyMs` apart on average. */
+  #repeat(everyMs: number, action: () => void): void {
+    if (everyMs === 0) return;
+    const { clock, random } = this.#options;
+    let cancel: Cancel = () => {};
+    const schedule = (): void => {
+      cancel = clock.after(2 * everyMs * nextFraction(random), () => {
+        action();
+        schedule();
+      });
+    };
+    schedule();
+    this.#cancels.push(() => cancel());
+  }
+
+  /** Overloads and normal periods take turns, counted back from the end of the faults. */
+  #alternateOverloads(faultyMs: number): void {
+    const { clock, network, faults } = this.#options;
+    const { capacity = 0, overloadMs = 0 } = faults;
+    network.limit(capacity);
+    if (overloadMs === 0) return;
+    const begin = (periodsLeft: number): void => {
+      this.#overload(periodsLeft % 2 === 1);
+      const lengthMs = faultyMs - (periodsLeft - 1) * overloadMs - clock.now();
+      if (periodsLeft > 1) clock.after(lengthMs, () => begin(periodsLeft - 1));
+    };
+    begin(Math.ceil(faultyMs / overloadMs));
+  }
+
+  #overload(isOn: boolean): void {
+    if (isOn === this.#isOverloaded) return;
+    this.#isOverloaded = isOn;
+    const { faults } = this.#options;
+    if (isOn) this.limit('overload', faults.overloadCapacity ?? 0);
+    else this.limit('relief', faults.capacity ?? 0);
+  }
+
+  /** Begins or ends an overload: the network now carries this many messages a second. */
+  limit(fault: 'overload' | 'relief', capacity: number): void {
+    const { network, onFault } = this.#options;
+    network.limit(capacity);
+    const text = `${capacity} messages a second`;
+    onFault({ fault, nodes: this.#names, text });
+  }
+
+  #partition(): void {
+    const { random, network, onFault } = this.#options;
+    if (this.#isPartitioned && nextFraction(random) < 0.5) {
+      this.#isPartitioned = false;
+      network.heal();
+      onFault({ fault: 'heal', nodes: [], text: '' });
+      return;
+    }
+    const shape = allPartitionShapes[nextInteger(random, 0, allPartitionShapes.length)] ?? 'one';
+    const grudge = drawPartition(shape, this.#names, random);
+    this.#isPartitioned = true;
+    network.partition(grudge);
+    onFault({
+      fault: 'partition',
+      nodes: this.#names.filter((name) => (grudge.get(name)?.size ?? 0) > 0),
+      isolated: isolatedBy(grudge, this.#names),
+      text: describeGrudge(grudge, this.#names),
+    });
+  }
+
+  #crash(): void {
+    const { random, faults, nodes, onFault } = this.#options;
+    if (faults.massCrash > 0 && nextFraction(random) < faults.massCrash) {
+      onFault({ fault: 'crashAll', nodes: this.#names, text: '' });
+      for (const node of nodes) node.crash();
+      return;
+    }
+    const node = this.#pick();
+    onFault({ fault: 'crash', nodes: [node.name], text: '' });
+    if (nextFraction(random) < 0.5) node.crash();
+    else node.doom(nextInteger(random, 0, 12));
+  }
+
+  #pause(): void {
+    const { clock, random, faults, onFault } = this.#options;
+    const node = this.#pick();
+    if (!node.isUp || node.isPaused) return;
+    onFault({ fault: 'pause', nodes: [node.name], text: '' });
+    node.pause();
+    clock.after(2 * faults.pauseMs * nextFraction(random), () => {
+      if (!node.isPaused) return;
+      onFault({ fault: 'resume', nodes: [node.name], text: '' });
+      node.resume();
+    });
+  }
+
+  #changeMembership(): void {
+    const { random, onFault } = this.#options;
+    const draws = this.#names.map((name) => ({ name, draw: nextFraction(random) }));
+    const voters = draws.filter(({ draw }) => draw < 0.6).map(({ name }) => name);
+    const learners = draws.filter(({ draw }) => draw > 0.8).map(({ name }) => name);
+    if (voters.length === 0) return;
+    const others = learners.length === 0 ? '' : `, learners ${learners.join(' ')}`;
+    onFault({
+      fault: 'changeMembership',
+      nodes: voters,
+      text: `voters ${voters.join(' ')}${others}`,
+    });
+    for (const replica of this.#leaders()) {
+      void replica.changeMembership(voters.map(asNodeId), learners.map(asNodeId));
+    }
+  }
+
+  #transferLeadership(): void {
+    const target = this.#pick().name;
+    this.#options.onFault({ fault: 'transferLeadership', nodes: [target], text: `to ${target}` });
+    for (const replica of this.#leaders()) void replica.transferLeadership(asNodeId(target));
+  }
+
+  /** Nodes that currently consider themselves leaders. */
+  #leaders(): Controlled[] {
+    return this.#options.nodes.flatMap((node) => {
+      const replica = node.view?.role.kind === 'leader' ? node.process?.replica : null;
+      return replica === null || replica === undefined ? [] : [replica];
+    });
+  }
+
+  #pick(): SimulatedNode<Command, B> {
+    const { random, nodes } = this.#options;
+    const node = nodes[nextInteger(random, 0, nodes.length)];
+    if (node === undefined) throw new Error('there are no nodes');
+    return node;
+  }
+}

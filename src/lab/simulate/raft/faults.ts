@@ -1,0 +1,206 @@
+/**
+ * The faults of a simulation and their strength, one number each, so that a run can be described,
+ * repeated and shrunk by its numbers. 0 turns a fault off.
+ */
+
+import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
+import type { Disturbance } from '../../ground/network/maelstrom-network.ts';
+import type { FileFaults } from './node-log-store.ts';
+
+/** Chances are from 0 to 1. Names with `EveryMs` are the mean time between two such events. */
+export interface Faults extends FileFaults {
+  /** The mean latency of messages between servers. */
+  readonly latencyMs: number;
+  /** 0: constant latency. 1: uniform distribution. 2: exponential distribution. */
+  readonly latencySpread: 0 | 1 | 2;
+  /** The chance that a message is lost. */
+  readonly loss: number;
+  /** The chance that a message arrives twice. */
+  readonly duplication: number;
+  /** 1: messages may be reordered. */
+  readonly reordering: 0 | 1;
+  /** The chance that a message is delayed by `spikeMs` more. */
+  readonly spikes: number;
+  /** See `spikes`. */
+  readonly spikeMs: number;
+  /** The mean time between the start and the end of a partition; half of the time there is one. */
+  readonly partitionEveryMs: number;
+  /** A random node crashes, possibly in the middle of a step. */
+  readonly crashEveryMs: number;
+  /** The chance that all nodes crash with it. */
+  readonly massCrash: number;
+  /** The mean time for which a crashed node stays down. */
+  readonly downMs: number;
+  /** A random node is paused, for `pauseMs` on average. */
+  readonly pauseEveryMs: number;
+  /** See `pauseEveryMs`. */
+  readonly pauseMs: number;
+  /**
+   * The chance that a starting node finds its disk corrupted, and is lost for good. This happens
+   * to one node at most, in clusters of at least three, and only while the membership does not
+   * change. With file stores, one bit of a file is flipped, and the node is lost only if that
+   * matters.
+   */
+  readonly rot: number;
+  /** At each start, a node's clock gets a rate between 1 - this and 1 + this. */
+  readonly clockSpread: number;
+  /** An operator requests a change of voters and learners. */
+  readonly membershipEveryMs: number;
+  /** An operator requests a leadership transfer. */
+  readonly transferEveryMs: number;
+  /** Nodes react to events only after this delay, so that more events are handled together. */
+  readonly deferMs: number;
+  /** 1: messages are serialized to text, as between real processes. */
+  readonly textWire: 0 | 1;
+  /**
+   * The messages between servers that the network carries in a second; the others wait. The limit
+   * stays when the faults end. 0 or absent: no limit, and no overloads.
+   */
+  readonly capacity?: number;
+  /** The length of each overload, and of the time between two. The last one ends with the faults. */
+  readonly overloadMs?: number;
+  /** The capacity during an overload. */
+  readonly overloadCapacity?: number;
+  /**
+   * When the cluster has come to rest, a network of limited capacity carries nothing for this long,
+   * and keeps the backlog. 0 or absent: no stall.
+   */
+  readonly stallMs?: number;
+  /** The capacity from the end of the stall on. 0 or absent: `capacity`. */
+  readonly capacityAfterStall?: number;
+}
+
+/** No faults: messages take a millisecond, and nothing fails. */
+export const noFaults: Required<Faults> = {
+  latencyMs: 1,
+  latencySpread: 0,
+  loss: 0,
+  duplication: 0,
+  reordering: 0,
+  spikes: 0,
+  spikeMs: 0,
+  partitionEveryMs: 0,
+  crashEveryMs: 0,
+  massCrash: 0,
+  downMs: 0,
+  pauseEveryMs: 0,
+  pauseMs: 0,
+  diskMs: 0,
+  diskFailure: 0,
+  lostWrites: 0,
+  rot: 0,
+  clockSpread: 0,
+  membershipEveryMs: 0,
+  transferEveryMs: 0,
+  deferMs: 0,
+  textWire: 0,
+  files: 0,
+  kills: 0,
+  segmentBytes: 0,
+  syncFailure: 0,
+  looseSectors: 0,
+  diskRoomBytes: 0,
+  capacity: 0,
+  overloadMs: 0,
+  overloadCapacity: 0,
+  stallMs: 0,
+  capacityAfterStall: 0,
+};
+
+/**
+ * Draws the faults of a run by swarm testing: each fault is on in about half of the runs, and
+ * some of them are extreme. Runs with all faults at once would hide the effects of single ones.
+ * (Groce and others, "Swarm Testing", 2012)
+ *
+ * @param electionMs the shortest election timeout; delays and pauses are relative to it
+ */
+export function drawFaults(random: Random, electionMs: number): Omit<Faults, keyof OwnFileFaults> {
+  const chance = (probability: number): boolean => nextFraction(random) < probability;
+  /**
+   * From 0 to 1, more often small. A product, because the result of a power differs between
+   * JavaScript engines.
+   */
+  const small = (): number => nextFraction(random) * nextFraction(random);
+  /** A number up to `most`, more often small, and 0 for half of the runs. */
+  const upTo = (most: number, isOn = chance(0.5)): number =>
+    isOn ? round(most * (chance(0.2) ? 1 : small())) : 0;
+  /** A mean time between events, from several election timeouts down to a fraction of one. */
+  const every = (isOn = chance(0.5)): number =>
+    isOn ? round(electionMs * (0.3 + 12 * small())) : 0;
+  const spread = nextInteger(random, 0, 3);
+  const isCrashing = chance(0.6);
+  const isSpiky = chance(0.3);
+  return {
+    latencyMs: chance(0.5)
+      ? 1
+      : round(electionMs * (chance(0.1) ? 1 : 0.15 * nextFraction(random))),
+    latencySpread: spread === 2 ? 2 : spread === 1 ? 1 : 0,
+    loss: upTo(0.3),
+    duplication: upTo(0.5),
+    reordering: chance(0.6) ? 1 : 0,
+    spikes: isSpiky ? round(0.1 * small()) : 0,
+    spikeMs: isSpiky ? round(electionMs * 10 * nextFraction(random)) : 0,
+    partitionEveryMs: every(),
+    crashEveryMs: every(isCrashing),
+    massCrash: isCrashing && chance(0.3) ? round(0.5 * nextFraction(random)) : 0,
+    downMs: isCrashing ? round(electionMs * 3 * nextFraction(random)) : 0,
+    pauseEveryMs: every(chance(0.25)),
+    pauseMs: round(electionMs * 3 * nextFraction(random)),
+    diskMs: upTo(electionMs / 10),
+    diskFailure: chance(0.15) ? 0.002 : 0,
+    lostWrites: 0.8,
+    rot: chance(0.15) ? 0.2 : 0,
+    clockSpread: upTo(0.5),
+    membershipEveryMs: every(chance(0.35)),
+    transferEveryMs: every(chance(0.3)),
+    deferMs: upTo(10, chance(0.25)),
+    textWire: chance(0.05) ? 1 : 0,
+  };
+}
+
+/** Faults that only file stores have. */
+type OwnFileFaults = Omit<FileFaults, 'diskMs' | 'diskFailure' | 'lostWrites'>;
+
+/**
+ * Draws whether nodes have file stores, and their faults. A separate random stream keeps the
+ * other draws of a seed unchanged.
+ */
+export function drawFileFaults(random: Random): OwnFileFaults {
+  const chance = (probability: number): boolean => nextFraction(random) < probability;
+  const small = (): number => nextFraction(random) * nextFraction(random);
+  const segmentBytes = [0, 600, 4096, 16_384][nextInteger(random, 0, 4)] ?? 0;
+  return {
+    files: chance(0.2) ? 1 : 0,
+    segmentBytes,
+    syncFailure: chance(0.2) ? 0.002 : 0,
+    looseSectors: chance(0.5) ? round(nextFraction(random)) : 0,
+    kills: chance(0.5) ? round(nextFraction(random)) : 0,
+    diskRoomBytes: chance(0.15) ? round(2000 + 60_000 * small()) : 0,
+  };
+}
+
+/** Draws overloads, which happen only if the capacity is limited. */
+export function drawOverloads(random: Random): Partial<Faults> {
+  return {
+    overloadMs: round(1000 + 6000 * nextFraction(random)),
+    overloadCapacity: Math.floor(200 * nextFraction(random) * nextFraction(random)),
+  };
+}
+
+/** Rounds before the run, so that a number copied by hand gives exactly the same run. */
+function round(value: number): number {
+  return Number(value.toPrecision(2));
+}
+
+/** The disturbances of the network, or null when there are none. */
+export function disturbanceOf(faults: Faults): Disturbance | null {
+  const { loss, duplication, reordering, spikes, spikeMs } = faults;
+  if (loss + duplication + reordering + spikes === 0) return null;
+  return {
+    loss,
+    duplication,
+    isReordering: reordering === 1,
+    spikeChance: spikes,
+    spikeMs,
+  };
+}

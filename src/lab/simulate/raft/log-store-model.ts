@@ -1,0 +1,148 @@
+/**
+ * A model of what a store must contain: the parts of the writes in order, up to some point that
+ * is not before the last acknowledged write.
+ */
+
+import type { Entry, HardState, LogIndex, SnapshotMeta } from '../../../raft/index.ts';
+import type { StoredState, StoreWrite } from '../../../storage/store.ts';
+import { partsOf, StoredContents } from '../../../storage/stored-contents.ts';
+import { isSameValue } from '../../check/invariants/same-value.ts';
+
+type Snapshot = NonNullable<StoredState<unknown>['snapshot']>;
+
+interface Save {
+  readonly snapshot: Snapshot;
+  isAcknowledged: boolean;
+}
+
+/** The unacknowledged writes that a store has loaded, or the error in what it has loaded. */
+export type Finding<Command> =
+  | {
+      readonly kind: 'held';
+      /** Parts of unacknowledged writes that were loaded. */
+      readonly parts: readonly StoreWrite<Command>[];
+    }
+  | { readonly kind: 'wrong'; readonly problem: string };
+
+export class LogStoreModel<Command> {
+  /** The result of all acknowledged writes. Of the snapshots, the one received last. */
+  readonly #acknowledged: StoredContents<Command>;
+  /** Writes that are not acknowledged yet. */
+  readonly #pending: StoreWrite<Command>[] = [];
+  #saves: Save[] = [];
+
+  constructor(acknowledged: StoredContents<Command> = new StoredContents()) {
+    this.#acknowledged = acknowledged;
+  }
+
+  /** A copy that later changes do not affect. */
+  copy(): LogStoreModel<Command> {
+    const copy = new LogStoreModel(this.#acknowledged.copy());
+    copy.#pending.push(...this.#pending);
+    copy.#saves = this.#saves.map((save) => ({ ...save }));
+    return copy;
+  }
+
+  write(write: StoreWrite<Command>): void {
+    this.#pending.push(write);
+  }
+
+  /** Acknowledges the oldest open write, and returns it. */
+  acknowledge(): StoreWrite<Command> | undefined {
+    const write = this.#pending.shift();
+    if (write !== undefined) this.#acknowledged.write(write);
+    return write;
+  }
+
+  /** Returns a function to call when the snapshot is acknowledged. */
+  saveSnapshot(meta: SnapshotMeta, data: Uint8Array): () => void {
+    const save = { snapshot: { meta, data }, isAcknowledged: false };
+    this.#saves.push(save);
+    return () => {
+      save.isAcknowledged = true;
+    };
+  }
+
+  /** Entries up to this index are covered by a snapshot, and may be missing. */
+  compact(index: LogIndex): void {
+    this.#acknowledged.compact(index);
+  }
+
+  /** Checks the data that a store has loaded after a crash. */
+  find(loaded: StoredState<Command>): Finding<Command> {
+    const state = this.#acknowledged.copy();
+    const parts: StoreWrite<Command>[] = [];
+    // The problem of the shortest possible content is the most useful one to report.
+    const first = this.#problemWith(state, loaded);
+    let problem = first;
+    for (const part of this.#pending.flatMap(partsOf)) {
+      if (problem === null) break;
+      state.write(part);
+      parts.push(part);
+      problem = this.#problemWith(state, loaded);
+    }
+    if (first === null || problem === null) return { kind: 'held', parts };
+    return { kind: 'wrong', problem: first };
+  }
+
+  /** Continues with the loaded data, which the store must keep from now on. */
+  restart(loaded: StoredState<Command>, parts: readonly StoreWrite<Command>[]): void {
+    for (const part of parts) this.#acknowledged.write(part);
+    this.#acknowledged.restart();
+    this.#pending.length = 0;
+    const { snapshot } = loaded;
+    this.#saves = snapshot === null ? [] : [{ snapshot, isAcknowledged: true }];
+  }
+
+  #problemWith(state: StoredContents<Command>, loaded: StoredState<Command>): string | null {
+    const { hardState, snapshot: installed, entries } = state;
+    if (!isSameValue(loaded.hardState, hardState)) {
+      return `term and vote are ${text(loaded.hardState)}, not ${text(hardState)}`;
+    }
+    const known = [installed, ...this.#saves.map(({ snapshot }) => snapshot)];
+    if (!known.some((it) => isSameSnapshot(it, loaded.snapshot)) && loaded.snapshot !== null) {
+      return `nobody has given it the snapshot at ${loaded.snapshot.meta.index}`;
+    }
+    const saved = this.#saves.filter(({ isAcknowledged }) => isAcknowledged);
+    const needed = Math.max(
+      installed?.meta.index ?? 0,
+      ...saved.map(({ snapshot }) => snapshot.meta.index),
+    );
+    const covered = loaded.snapshot?.meta.index ?? 0;
+    if (covered < needed) return `its snapshot is at ${covered}, not at ${needed}`;
+    return problemOfEntries(loaded.entries, entries, covered);
+  }
+}
+
+/** Entries that the snapshot covers may be missing, as long as there is no gap. */
+function problemOfEntries<Command>(
+  loaded: readonly Entry<Command>[],
+  wanted: readonly Entry<Command>[],
+  covered: number,
+): string | null {
+  const last = Math.max(covered, wanted.at(-1)?.index ?? 0);
+  const lastLoaded = Math.max(covered, loaded.at(-1)?.index ?? 0);
+  if (last !== lastLoaded) return `its log ends at ${lastLoaded}, not at ${last}`;
+  const first = loaded[0]?.index ?? covered + 1;
+  if (first > covered + 1) return `its log begins at ${first}, its snapshot ends at ${covered}`;
+  const firstWanted = wanted[0]?.index ?? covered + 1;
+  for (const [position, entry] of loaded.entries()) {
+    const index = first + position;
+    if (entry.index !== index) return `entry ${entry.index} stands where ${index} should`;
+    // Compacted entries do not matter.
+    if (index < firstWanted) continue;
+    if (!isSameValue(entry, wanted[index - firstWanted])) {
+      return `entry ${index} is not what was written`;
+    }
+  }
+  return null;
+}
+
+function isSameSnapshot(a: Snapshot | null, b: Snapshot | null): boolean {
+  if (a === null || b === null) return a === b;
+  return isSameValue(a.meta, b.meta) && Buffer.compare(a.data, b.data) === 0;
+}
+
+function text({ currentTerm, votedFor }: HardState): string {
+  return `${currentTerm}/${votedFor}`;
+}

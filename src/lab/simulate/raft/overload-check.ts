@@ -1,0 +1,123 @@
+/**
+ * Checks a cluster on a network of limited capacity. There, delay must not cause messages, because
+ * messages cause delay: such a cluster stays overloaded when the cause of the overload is gone.
+ */
+
+import type { RaftView } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { OnBroken } from '../../check/invariants/cluster-invariants.ts';
+import type { Plan } from './plan.ts';
+
+interface Parts {
+  readonly clock: Clock;
+  readonly network: { readonly congestion: number; readonly sentAmongServers: number };
+  readonly nodes: readonly { readonly view: RaftView | null }[];
+}
+
+/** See Recovery. */
+interface Recovering {
+  readonly isServing: boolean;
+  readonly isOver: boolean;
+  describeNodes(): string;
+}
+
+const lookEveryMs = 100;
+
+/** The largest backlog at any time, as the time that the normal capacity needs for it. */
+const maxBacklogMs = 5000;
+
+/** A cluster is calm when it has sent no more than heartbeats and their answers for this long. */
+const calmMs = 2000;
+
+/** Time for the answers to a backlog, and for a failed and a successful election by the slowest clock. */
+export function recoveryLimitMs({ settings, tickMs, faults }: Plan): number {
+  return 3000 + (2 * settings.electionTimeoutTicks.max * tickMs) / (1 - faults.clockSpread);
+}
+
+export class OverloadCheck {
+  /** The run must end, also if liveness is not checked: a storm would take all memory. */
+  hasFailed = false;
+  isCalm = false;
+  readonly #plan: Plan;
+  readonly #parts: Parts;
+  readonly #onBroken: OnBroken;
+  /** The time to recover, and then the time to become calm. */
+  readonly #limitMs: number;
+  #recovery: Recovering | null = null;
+  #recoveringMs = 0;
+  #hasRecovered = false;
+  /** The count of messages at each look since the cluster came to rest. */
+  readonly #sent: number[] = [];
+
+  constructor(plan: Plan, parts: Parts, onBroken: OnBroken) {
+    this.#plan = plan;
+    this.#parts = parts;
+    this.#onBroken = onBroken;
+    const { capacity } = plan.faults;
+    this.#limitMs = recoveryLimitMs(plan);
+    if (capacity) parts.clock.every(lookEveryMs, () => this.#look(capacity));
+  }
+
+  /** The faults have ended. */
+  expect(recovery: Recovering): void {
+    this.#recovery = recovery;
+    // No cluster can recover before the network has carried the backlog.
+    this.#recoveringMs = -this.#backlogMs;
+  }
+
+  get #backlogMs(): number {
+    return (1000 * this.#parts.network.congestion) / (this.#plan.faults.capacity || 1);
+  }
+
+  #look(capacity: number): void {
+    const { congestion } = this.#parts.network;
+    const backlogMs = this.#backlogMs;
+    if (backlogMs > maxBacklogMs) {
+      const detail = `${congestion} messages wait, and the network carries ${capacity} a second`;
+      return this.#fail('delay causes no storm of messages', detail);
+    }
+    if (this.#recovery === null || this.isCalm) return;
+    if (!this.#hasRecovered) this.#expectRecovery(this.#recovery, backlogMs);
+    else if (this.#sent.length > 0 || this.#recovery.isOver) this.#expectCalm();
+  }
+
+  #expectRecovery(recovery: Recovering, backlogMs: number): void {
+    // A healthy cluster has short backlogs too, because it sends to all nodes at once.
+    this.#hasRecovered = recovery.isServing && backlogMs <= lookEveryMs;
+    if (this.#hasRecovered || this.#isSendingSnapshot()) return;
+    this.#recoveringMs += lookEveryMs;
+    if (this.#recoveringMs <= this.#limitMs) return;
+    const waiting = `${this.#parts.network.congestion} messages wait`;
+    const serving = `${recovery.isServing ? 'every' : 'not every'} node has served a client`;
+    const detail = `${waiting}, and ${serving}\n${recovery.describeNodes()}`;
+    this.#fail('a cluster recovers from an overload within seconds', detail);
+  }
+
+  /** This time does not count, because it has no bound with chunks of ten bytes. */
+  #isSendingSnapshot(): boolean {
+    return this.#parts.nodes.some(
+      ({ view }) =>
+        view?.role.kind === 'leader' &&
+        view.role.progress.some(({ mode }) => mode.kind === 'snapshot'),
+    );
+  }
+
+  #expectCalm(): void {
+    const { nodes, settings, tickMs, faults } = this.#plan;
+    const now = this.#parts.network.sentAmongServers;
+    const restingMs = lookEveryMs * (this.#sent.push(now) - 1);
+    const before = this.#sent.at(-1 - calmMs / lookEveryMs);
+    if (before === undefined) return;
+    const heartbeats = (calmMs * (1 + faults.clockSpread)) / (settings.heartbeatTicks * tickMs);
+    const most = 2 * (nodes - 1) * Math.ceil(heartbeats + 1);
+    this.isCalm = now - before <= most;
+    if (this.isCalm || restingMs <= this.#limitMs) return;
+    const detail = `${now - before} messages in ${calmMs} ms, and heartbeats need at most ${most}`;
+    this.#fail('a cluster at rest sends only heartbeats and their answers', detail);
+  }
+
+  #fail(rule: string, detail: string): void {
+    this.hasFailed = true;
+    this.#onBroken(rule, '', detail);
+  }
+}

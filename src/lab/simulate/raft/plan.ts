@@ -1,0 +1,279 @@
+/** The parameters of a simulated run, as plain data. */
+
+import { interned } from '../../../common/interned.ts';
+import { checkOptionalsOf, kindsLike } from '../../../common/options.ts';
+import { defaultSessionLimits, type SessionLimits } from '../../../machine/sessions.ts';
+import {
+  createRandom,
+  defaultSettings,
+  nextFraction,
+  nextInteger,
+  type Random,
+  type Settings,
+  settingsForSize,
+} from '../../../raft/index.ts';
+import { crowding, smallClusterSize } from '../../../raft/settings.ts';
+import type { Latency } from '../../ground/network/latency.ts';
+import { drawFaults, drawFileFaults, drawOverloads, type Faults } from './faults.ts';
+
+/**
+ * A simulated run as numbers: the same plan gives the same run. Names with `Ms` are milliseconds
+ * of virtual time.
+ */
+export interface Plan extends SessionLimits {
+  /** Determines everything that the other fields leave open. */
+  readonly seed: number;
+  /** The number of servers. */
+  readonly nodes: number;
+  /** The number of clients of each node for each kind of operation; see LinKvWorkload. */
+  readonly clientsPerNode: number;
+  /** Operations per second, all clients together. */
+  readonly rate: number;
+  /** The duration of the faults. After it, the cluster must come to rest. */
+  readonly faultyMs: number;
+  /** The length of a tick by a node's clock. */
+  readonly tickMs: number;
+  /** A node answers each request within this time. Clients give up some time before or after it. */
+  readonly requestTimeoutMs: number;
+  /** See `requestTimeoutMs`. */
+  readonly clientTimeoutMs: number;
+  /** The number of nodes with a priority. The first node has the highest. */
+  readonly preferredNodes: number;
+  /**
+   * 0 when nodes of lin-kv do not send messages around broken links, so that their cores meet every
+   * partition as it is. Half of the seeds draw 0. Other simulated nodes never relay.
+   */
+  readonly relaying?: number;
+  /** The settings of the cores. Each core has its own priority: `settingsOf`. */
+  readonly settings: Settings;
+  /** The faults, for the first `faultyMs`. */
+  readonly faults: Faults;
+}
+
+/** The names of the nodes, in their order. */
+export function nodesOf({ nodes }: Plan): string[] {
+  return Array.from({ length: nodes }, (_, position) => interned(`n${position + 1}`));
+}
+
+/** The settings of one core. */
+export function settingsOf({ settings, preferredNodes }: Plan, position: number): Settings {
+  return { ...settings, priority: settings.priority + Math.max(0, preferredNodes - position) };
+}
+
+/** How long messages between nodes take. */
+export function latencyOf({ faults }: Plan): Latency {
+  const distribution = (['constant', 'uniform', 'exponential'] as const)[faults.latencySpread];
+  return { meanMs: faults.latencyMs, distribution };
+}
+
+/** Roughly how many deferred steps a request needs when there are no faults. */
+const stepsOfRequest = 20;
+
+/** How many more for each entry before it, if a follower gets one at a time. */
+const stepsOfEntry = 7;
+
+/**
+ * The least timeout on a limited network or in a large cluster. Clients that ask again sooner would
+ * overload it by themselves.
+ */
+const patientMs = 500;
+
+/** The most nodes that a seed draws, and that a command line can ask for. */
+export const maxNodes = 25;
+
+/** The share of seeds with a limited capacity, and the part of it that has a large cluster. */
+const limitedShare = 0.15;
+const largeShare = 0.025;
+
+/** Parts of a plan that are fixed instead of drawn. */
+export interface PlanChanges extends Partial<Omit<Plan, 'seed' | 'settings' | 'faults'>> {
+  readonly settings?: Partial<Settings>;
+  readonly faults?: Partial<Faults>;
+}
+
+/**
+ * Draws a plan from a seed. The draws do not depend on the changes, so that a run can be varied
+ * one number at a time. Only a large cluster, drawn or given, changes other numbers: it gets longer
+ * times, fewer requests and a limited capacity. And the capacity after a stall suits the heartbeats.
+ *
+ * @throws TypeError when the seed is no number, or a change is unknown
+ */
+export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
+  if (typeof seed !== 'number') throw new TypeError('drawPlan(seed, changes) needs a number first');
+  if (Object.keys(changes).length > 0) checkChanges(changes, drawPlan(seed));
+  const random = createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x5bd1e995);
+  const chance = (probability: number): boolean => nextFraction(random) < probability;
+  const fewNodes = chance(0.35) ? 5 : chance(0.75) ? 3 : nextInteger(random, 1, 8);
+  const { size, overloads } = drawCrowd(seed, changes.nodes);
+  const nodes = size ?? fewNodes;
+  const isCoarse = chance(0.5);
+  const settings = drawSettings(random, isCoarse);
+  const tickMs = isCoarse ? 30 : 10;
+  const faults = drawFaults(random, settings.electionTimeoutTicks.min * tickMs);
+  const drawnTimeoutMs = chance(0.7) ? 950 : nextInteger(random, 50, 3000);
+  const wantsLeases = chance(0.2);
+  const { settings: givenSettings, faults: givenFaults, ...given } = changes;
+  const fileFaults = drawFileFaults(createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x1b873593));
+  const sizedSettings = forSize(settings, nodes);
+  const stall = drawStall(seed, {
+    nodes,
+    tickMs,
+    ...given,
+    settings: { ...sizedSettings, ...givenSettings },
+    faults: { ...overloads, ...givenFaults },
+  });
+  const allFaults = Object.assign(faults, fileFaults, overloads, stall, givenFaults);
+  const limits = drawLimits(createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x2545f491), nodes);
+  const leaseReads = wantsLeases && mayTrustClocks(allFaults);
+  // Nodes still defer their work after the faults have ended, so a shorter timeout could never be
+  // met. Then all nodes are asked at once.
+  const isOneByOne = settings.maxInflightAppends === 1 || settings.maxInflightBytes === 1;
+  const steps = stepsOfRequest + (isOneByOne ? nodes * stepsOfEntry : 0);
+  const isCrowded = size !== null || Boolean(allFaults.capacity);
+  const leastTimeoutMs = Math.max(steps * allFaults.deferMs, isCrowded ? patientMs : 0);
+  const requestTimeoutMs = Math.max(drawnTimeoutMs, leastTimeoutMs);
+  const hastyTimeoutMs = Math.max(Math.ceil(requestTimeoutMs / 2), leastTimeoutMs);
+  return {
+    seed,
+    nodes,
+    clientsPerNode: chance(0.7) ? 2 : nextInteger(random, 1, 4),
+    rate: Math.ceil((chance(0.6) ? 100 : nextInteger(random, 5, 300)) / crowding(nodes)),
+    faultyMs: 7000,
+    tickMs,
+    requestTimeoutMs,
+    // Some clients give up before the reply comes.
+    clientTimeoutMs: chance(0.8) ? requestTimeoutMs + 100 : hastyTimeoutMs,
+    relaying: chance(0.5) ? 1 : 0,
+    ...limits.plan,
+    ...given,
+    settings: {
+      ...sizedSettings,
+      ...limits.settings,
+      leaseReads,
+      ...givenSettings,
+    },
+    faults: allFaults,
+  };
+}
+
+/** Draws the size of a large cluster (null: it is small) and overloads, from a separate stream. */
+function drawCrowd(
+  seed: number,
+  givenNodes: number | undefined,
+): { readonly size: number | null; readonly overloads: Partial<Faults> } {
+  const random = createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x61000be2);
+  const lot = nextFraction(random);
+  // A third of the large clusters have the largest size.
+  const drawn = Math.min(maxNodes, nextInteger(random, smallClusterSize + 1, maxNodes + 8));
+  const size = givenNodes ?? (lot < largeShare ? drawn : 0);
+  const isLarge = size > smallClusterSize;
+  const overloads = drawOverloads(random);
+  // Without batching, an entry costs 48 messages among 25 nodes. They need Maelstrom's capacity.
+  if (isLarge) return { size, overloads: { ...overloads, capacity: 4000 } };
+  const capacity = lot < limitedShare ? 100 * nextInteger(random, 20, 41) : 0;
+  return { size: null, overloads: { ...overloads, capacity } };
+}
+
+/**
+ * Draws the stall of a limited network, from a separate stream. The capacity after it is 1.5 to 3
+ * times what a heartbeat and its answer need, for each follower and every `heartbeatTicks`.
+ */
+function drawStall(
+  seed: number,
+  plan: Pick<Plan, 'nodes' | 'tickMs' | 'settings'> & { readonly faults: Partial<Faults> },
+): Partial<Faults> {
+  const { nodes, tickMs, settings, faults } = plan;
+  if (!faults.capacity) return { stallMs: 0, capacityAfterStall: 0 };
+  const random = createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x3c6ef372);
+  const heartbeats = (2000 * (nodes - 1)) / (settings.heartbeatTicks * tickMs);
+  return {
+    stallMs: 1000 * nextInteger(random, 2, 13),
+    capacityAfterStall: Math.ceil(1.5 * (1 + nextFraction(random)) * heartbeats),
+  };
+}
+
+/**
+ * A large cluster sends only a dozen waves a second. With one or two entries in each, it could not
+ * serve a client of each node in time, even without faults. So it keeps the usual batches.
+ */
+function forSize(settings: Settings, nodes: number): Settings {
+  if (nodes <= smallClusterSize) return settings;
+  const { maxAppendEntries, maxAppendBytes, maxInflightBytes, maxUncommittedEntries } =
+    defaultSettings;
+  const batches = { maxAppendEntries, maxAppendBytes, maxInflightBytes, maxUncommittedEntries };
+  return { ...settingsForSize(settings, nodes), ...batches };
+}
+
+/**
+ * Draws limits that runs would seldom reach otherwise (on sessions, on their results, and on the
+ * bytes between two snapshots), and priorities. They use a separate random stream.
+ */
+function drawLimits(
+  random: Random,
+  nodes: number,
+): {
+  readonly plan: SessionLimits & Pick<Plan, 'preferredNodes'>;
+  readonly settings: Partial<Settings>;
+} {
+  const chance = (probability: number): boolean => nextFraction(random) < probability;
+  const upTo = (most: number): number => nextInteger(random, 1, most + 1);
+  const { maxSessions, maxResults, maxResultBytes } = defaultSessionLimits;
+  return {
+    plan: {
+      // With fewer sessions than nodes, the nodes would evict each other's sessions for ever.
+      maxSessions: chance(0.3) ? nodes + upTo(nodes) : maxSessions,
+      maxResults: chance(0.2) ? upTo(20) : maxResults,
+      maxResultBytes: chance(0.2) ? upTo(5000) : maxResultBytes,
+      preferredNodes: chance(0.3) ? upTo(nodes) : 0,
+    },
+    settings: chance(0.3) ? { snapshotBytes: upTo(3000) } : {},
+  };
+}
+
+/** Whether clocks are exact enough for lease reads: see Settings.leaseReads. */
+function mayTrustClocks({ clockSpread }: Faults): boolean {
+  return clockSpread <= 0.05;
+}
+
+/** Draws settings close to their limits: batches and windows of one, small snapshots. */
+function drawSettings(random: Random, isCoarse: boolean): Settings {
+  const chance = (probability: number): boolean => nextFraction(random) < probability;
+  const oneOf = (...values: readonly number[]): number =>
+    values[nextInteger(random, 0, values.length)] ?? 0;
+  const timeouts = isCoarse
+    ? {
+        electionTimeoutTicks: { min: 10, max: oneOf(20, 40, 130) },
+        heartbeatTicks: oneOf(1, 2, 4),
+        quietTicks: oneOf(0, 10, 10, 30),
+      }
+    : {
+        electionTimeoutTicks: { min: oneOf(15, 30), max: oneOf(60, 100, 400) },
+        heartbeatTicks: oneOf(5, 10),
+        quietTicks: oneOf(0, 15, 15, 30),
+      };
+  const isCompacting = chance(0.5);
+  return {
+    ...defaultSettings,
+    ...timeouts,
+    maxAppendEntries: chance(0.3) ? oneOf(1, 2, 5) : defaultSettings.maxAppendEntries,
+    maxAppendBytes: chance(0.2) ? oneOf(1, 100, 500) : defaultSettings.maxAppendBytes,
+    maxInflightAppends: chance(0.3) ? oneOf(1, 2, 4) : defaultSettings.maxInflightAppends,
+    maxInflightBytes: chance(0.2) ? oneOf(1, 200) : defaultSettings.maxInflightBytes,
+    maxUncommittedEntries: chance(0.1) ? oneOf(1, 3, 10) : defaultSettings.maxUncommittedEntries,
+    maxPendingReads: chance(0.1) ? oneOf(1, 3) : defaultSettings.maxPendingReads,
+    snapshotEntries: isCompacting ? oneOf(1, 6, 6, 20, 100) : defaultSettings.snapshotEntries,
+    trailingEntries: isCompacting ? oneOf(0, 0, 2, 10) : defaultSettings.trailingEntries,
+    maxSnapshotChunkBytes: isCompacting
+      ? oneOf(10, 40, 200, 1_000_000)
+      : defaultSettings.maxSnapshotChunkBytes,
+    maxCatchUpRounds: chance(0.3) ? 1 : defaultSettings.maxCatchUpRounds,
+  };
+}
+
+/** @throws TypeError when a change is misspelt, or has the wrong type */
+function checkChanges(changes: PlanChanges, like: Plan): void {
+  const { settings, faults } = changes;
+  checkOptionalsOf<PlanChanges>('plan', changes, kindsLike(like));
+  if (settings) checkOptionalsOf('settings', settings, kindsLike(defaultSettings));
+  if (faults) checkOptionalsOf('faults', faults, kindsLike(like.faults));
+}

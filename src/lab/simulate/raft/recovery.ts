@@ -1,0 +1,135 @@
+/**
+ * Checks recovery after the faults: a leader is elected, every node serves its clients, every
+ * request ends, every node catches up, and all state machines are equal.
+ */
+
+import { asNodeId } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { AnyBody, MaelstromNetwork } from '../../ground/network/maelstrom-network.ts';
+import { Client } from '../../ground/workload/client.ts';
+import type { Ending } from '../../ground/workload/workload.ts';
+import type { SimulatedNode } from './simulated-node.ts';
+import type { Clients } from './system.ts';
+import type { Violation } from './violation.ts';
+
+export interface RecoveryOptions<Command, Operation, Completion extends Ending, B extends AnyBody> {
+  readonly clock: Clock;
+  readonly network: MaelstromNetwork<B>;
+  readonly nodes: readonly SimulatedNode<Command, B>[];
+  readonly clients: Clients<Operation, Completion, B>;
+  readonly clientTimeoutMs: number;
+  readonly onCompletion: (completion: Completion) => void;
+}
+
+type Complaint = Pick<Violation, 'net' | 'rule' | 'detail'>;
+
+/** Requests after the faults are numbered from here. */
+const firstProbe = 1_000_000;
+
+export class Recovery<Command, Operation, Completion extends Ending, B extends AnyBody> {
+  readonly #options: RecoveryOptions<Command, Operation, Completion, B>;
+  readonly #served = new Set<string>();
+  #isLoadOver = false;
+
+  constructor(options: RecoveryOptions<Command, Operation, Completion, B>) {
+    this.#options = options;
+  }
+
+  /** The nodes with an intact disk. Replacing the others is not part of this check. */
+  get #nodes(): readonly SimulatedNode<Command, B>[] {
+    return this.#options.nodes.filter(({ isLost }) => !isLost);
+  }
+
+  /** @param load resolves when every request of the load has ended */
+  start(load: Promise<void>): void {
+    void load.then(() => {
+      this.#isLoadOver = true;
+    });
+    this.#options.clock.every(100, () => this.#restoreMembership());
+    this.#nodes.forEach(({ name }, position) => void this.#probe(name, position));
+  }
+
+  /** Whether every node has served a client, for which it needs a leader. */
+  get isServing(): boolean {
+    return this.#served.size === this.#nodes.length;
+  }
+
+  get isOver(): boolean {
+    return this.#isLoadOver && this.isServing && this.#isAtRest();
+  }
+
+  /** Acts as an operator: makes every node a voter again, except the lost ones. */
+  #restoreMembership(): void {
+    const voters = this.#nodes.map(({ name }) => asNodeId(name));
+    for (const node of this.#nodes) {
+      if (node.view?.role.kind !== 'leader' || this.#isFull(node)) continue;
+      void node.process?.replica?.changeMembership(voters);
+    }
+  }
+
+  #isFull({ view }: SimulatedNode<Command, B>): boolean {
+    const { voters = [], outgoing = [] } = view?.memberships.at(-1)?.membership ?? {};
+    return voters.length === this.#nodes.length && outgoing.length === 0;
+  }
+
+  /** One client for each node, which retries until it is served. */
+  async #probe(node: string, position: number): Promise<void> {
+    const { clock, network, clients, clientTimeoutMs, onCompletion } = this.#options;
+    const { protocol, history } = clients;
+    const client = new Client(network, clock, `p${position}`);
+    for (let process = firstProbe + position; ; process += this.#nodes.length) {
+      const operation = clients.probe();
+      history.invoke(clock.now(), process, operation, client.name);
+      const reply = await client.call(node, protocol.toRequest(operation), clientTimeoutMs);
+      const completion =
+        reply === null
+          ? protocol.unanswered(operation, 'net-timeout')
+          : protocol.toCompletion(operation, reply);
+      onCompletion(completion);
+      history.complete(clock.now(), process, operation, completion);
+      if (completion.type === 'ok') break;
+      await new Promise<void>((resolve) => clock.after(20, resolve));
+    }
+    this.#served.add(node);
+  }
+
+  /** Whether every node has all entries, and no request is open. */
+  #isAtRest(): boolean {
+    const nodes = this.#nodes;
+    const commitIndex = nodes[0]?.view?.commitIndex;
+    return nodes.every(
+      (node) =>
+        node.view?.commitIndex === commitIndex &&
+        node.view?.appliedIndex === commitIndex &&
+        node.process?.replica?.openRequests === 0 &&
+        this.#isFull(node),
+    );
+  }
+
+  /** The conditions that were not met. */
+  complaints(): Complaint[] {
+    const nodes = this.#nodes;
+    const complaints: Complaint[] = [];
+    const complain = (rule: string): void =>
+      void complaints.push({ net: 'liveness', rule, detail: this.describeNodes() });
+    const { isServing } = this;
+    const isLeaderless = nodes.every(({ view }) => view?.role.kind !== 'leader');
+    if (isLeaderless && !isServing) complain('a leader emerges');
+    if (!isServing) complain('every node serves its clients');
+    const isAnswered = nodes.every(({ openRequests }) => openRequests.size === 0);
+    if (!this.#isLoadOver || !isAnswered) complain('every request is answered');
+    if (!this.#isAtRest()) complain('every node catches up, and no request is left open');
+    const machines = new Set(nodes.map(({ process }) => process?.machineState()));
+    if (complaints.length === 0 && machines.size > 1) {
+      const detail = [...machines].map((state) => String(state).slice(0, 500)).join('\n\n');
+      complaints.push({ net: 'machine', rule: 'machines at the same index are equal', detail });
+    }
+    return complaints;
+  }
+
+  describeNodes(): string {
+    return this.#nodes
+      .map(({ name, process }) => `${name}: ${process?.replica?.explain() ?? 'is down'}`)
+      .join('\n');
+  }
+}

@@ -1,0 +1,116 @@
+/** Runs a cluster on virtual time with faults, and checks it. */
+
+import {
+  checkOptionalsOf,
+  checkOptionsOf,
+  kindsLike,
+  type OptionKinds,
+} from '../../../common/options.ts';
+import type { SnapshotFormat } from '../../../machine/encoded-snapshots.ts';
+import type { StateMachine } from '../../../machine/machine.ts';
+import type { Operation } from '../../../replica/index.ts';
+import { type Faults, noFaults } from './faults.ts';
+import { linKvSystem } from './lin-kv-system.ts';
+import { machineSystem } from './machine-system.ts';
+import { drawPlan, type Plan, type PlanChanges } from './plan.ts';
+import { checkNumbers } from './plan-changes.ts';
+import { Simulation, type SimulationOptions, type SimulationResult } from './simulation.ts';
+
+/** The options of a run: its seed, its state machine, and what to check. */
+export interface SimulateOptions<Command, Query, Result, Snapshot> extends SimulationOptions {
+  /** From 0 to 2 ** 32 - 1. The same seed, with the same other options, gives the same run. */
+  readonly seed: number;
+  /**
+   * Creates a state machine in its initial state. Default: the key-value machine behind
+   * `bin/lin-kv`, with the load of Maelstrom's workload.
+   */
+  readonly machine?: () => StateMachine<Command, Query, Result, Snapshot>;
+  /**
+   * The next operation of a client. Required with your own machine. `random` gives numbers in [0,
+   * 1).
+   */
+  readonly workload?: (random: () => number, client: number) => Operation<Command, Query>;
+  /** Converts snapshots to bytes. Not needed for bytes, or for values that JSON can represent. */
+  readonly snapshotFormat?: SnapshotFormat<Snapshot>;
+  /**
+   * The faults. Default: drawn from the seed. `'none'`: no faults. Or some faults by name; the
+   * others are drawn from the seed.
+   */
+  readonly faults?: 'none' | Partial<Faults>;
+  /** Other parts of the plan that would be drawn from the seed: size, time, load, settings. */
+  readonly plan?: Omit<PlanChanges, 'faults'>;
+}
+
+const runKinds: OptionKinds<SimulationOptions> = {
+  onEvent: 'function',
+  hasSpecification: 'boolean',
+  nets: 'list',
+};
+
+const optionKinds: OptionKinds<SimulateOptions<never, never, never, never>> = {
+  seed: 'any',
+  machine: 'function',
+  workload: 'function',
+  snapshotFormat: 'object',
+  faults: 'any',
+  plan: 'object',
+  ...runKinds,
+};
+
+/**
+ * Simulates one run. It needs only the time of the computation, and has no effect outside.
+ *
+ * @throws TypeError when an option is unknown, the seed or a number of the plan is invalid, or a
+ *   machine comes without a workload
+ */
+export async function simulate<Command, Query, Result, Snapshot>(
+  options: SimulateOptions<Command, Query, Result, Snapshot>,
+): Promise<SimulationResult> {
+  checkOptionsOf<SimulateOptions<Command, Query, Result, Snapshot>>(
+    'simulate',
+    options,
+    optionKinds,
+  );
+  const { machine, workload, snapshotFormat } = options;
+  const plan = planOf(options);
+  if (machine === undefined && workload !== undefined)
+    throw new TypeError('a workload needs a machine');
+  if (machine === undefined) return await runPlan(plan, options);
+  if (workload === undefined) throw new TypeError('a machine needs a workload: what clients ask');
+  const system = machineSystem({
+    createMachine: machine,
+    nextOperation: workload,
+    ...(snapshotFormat === undefined ? {} : { snapshotFormat }),
+  });
+  return await new Simulation(plan, system, options).run();
+}
+
+/** Random generators are seeded with 32 bits. */
+export const maxSeed: number = 2 ** 32 - 1;
+
+/** A run of `bin/lin-kv` with an explicit plan. */
+export async function runPlan(
+  plan: Plan,
+  options: SimulationOptions = {},
+): Promise<SimulationResult> {
+  checkOptionsOf('runPlan', options, runKinds);
+  return await new Simulation(plan, linKvSystem, options).run();
+}
+
+function planOf({
+  seed,
+  faults = {},
+  plan = {},
+}: Pick<SimulateOptions<never, never, never, never>, 'seed' | 'faults' | 'plan'>): Plan {
+  if (!Number.isInteger(seed) || seed < 0 || seed > maxSeed) {
+    throw new TypeError(`seed must be a whole number from 0 to ${maxSeed}: ${seed}`);
+  }
+  checkOptionalsOf<PlanChanges>('plan', plan, kindsLike(drawPlan(seed)));
+  if (faults !== 'none') checkOptionsOf('faults', faults, kindsLike(noFaults));
+  const given = faults === 'none' ? noFaults : faults;
+  // The faults of a whole plan are complete, also if it was saved before newer ones existed.
+  const isWhole = 'faults' in plan && plan.faults === faults;
+  const drawn = drawPlan(seed, { ...plan, faults: isWhole ? { ...noFaults, ...given } : given });
+  checkNumbers(drawn);
+  return drawn;
+}

@@ -1,0 +1,412 @@
+/**
+ * One run: a cluster and its clients, on virtual time, in this process. Everything is checked
+ * after every step. After a while the faults end, and the cluster must come to rest: a leader is
+ * elected, every node serves its clients, every request ends, and all state machines are equal.
+ */
+
+import { createRandom } from '../../../raft/index.ts';
+import type { Observer } from '../../../replica/index.ts';
+import { ClusterInvariants, type OnBroken } from '../../check/invariants/cluster-invariants.ts';
+import { SecondOpinion } from '../../check/invariants/second-opinion.ts';
+import {
+  type AnyBody,
+  MaelstromNetwork,
+  type NetworkMessage,
+} from '../../ground/network/maelstrom-network.ts';
+import { settled, VirtualClock } from '../../ground/time/virtual-clock.ts';
+import { Load } from '../../ground/workload/load.ts';
+import type { Ending } from '../../ground/workload/workload.ts';
+import { FaultInjector } from './fault-injector.ts';
+import { disturbanceOf, noFaults } from './faults.ts';
+import { MachineComparison } from './machine-comparison.ts';
+import { OverloadCheck } from './overload-check.ts';
+import { latencyOf, nodesOf, type Plan } from './plan.ts';
+import { PromiseClock } from './promise-clock.ts';
+import { Recovery } from './recovery.ts';
+import { writeFailure } from './simulated-log-store.ts';
+import { createNodeStore, SimulatedNode } from './simulated-node.ts';
+import type { SimulationCounts, SimulationOptions, SimulationResult } from './simulation-result.ts';
+import { StallCheck } from './stall-check.ts';
+import type { Clients, System } from './system.ts';
+import { Timeliness } from './timeliness.ts';
+import { RunTrace } from './trace.ts';
+import { hashStep, TraceHash } from './trace-hash.ts';
+import { allNets, type Net, type Violation } from './violation.ts';
+
+export type { SimulationCounts, SimulationOptions, SimulationResult };
+
+/**
+ * The turns of the microtask queue that run before the next event. No chain of promise reactions
+ * is longer.
+ */
+const reactionTurns = 8;
+
+const resolved = Promise.resolve();
+
+/** A node with more drains than this at one moment is in an endless loop. */
+const maxDrainsAtOnce = 10_000;
+
+/** The time limit for coming to rest, in units of the longest election timeout. */
+const restTimeouts = 20;
+
+export class Simulation<Command, Operation, Completion extends Ending, B extends AnyBody> {
+  readonly #plan: Plan;
+  readonly #system: System<Command, Operation, Completion, B>;
+  readonly #clock = new VirtualClock();
+  /** For clients and operators, whose code uses promises. */
+  readonly #peopleClock = new PromiseClock(this.#clock, () => {
+    this.#isTurnDue = true;
+  });
+  readonly #network: MaelstromNetwork<B>;
+  readonly #nodes: SimulatedNode<Command, B>[];
+  readonly #clients: Clients<Operation, Completion, B>;
+  readonly #load: Load<Operation, Completion, B>;
+  readonly #injector: FaultInjector<Command, B>;
+  readonly #invariants: ClusterInvariants;
+  readonly #timeliness: Timeliness;
+  readonly #overload: OverloadCheck;
+  readonly #secondOpinion: SecondOpinion | null;
+  readonly #machines: MachineComparison;
+  readonly #hash = new TraceHash();
+  readonly #trace: RunTrace | null;
+  readonly #nets: readonly Net[];
+  #violation: Violation | null = null;
+  /** Promises may have been settled, so their reactions run before the next event. */
+  #isTurnDue = true;
+  #steps = 0;
+  #messages = 0;
+  #crashes = 0;
+
+  constructor(
+    plan: Plan,
+    system: System<Command, Operation, Completion, B>,
+    { onEvent = null, hasSpecification = true, nets = allNets }: SimulationOptions = {},
+  ) {
+    this.#plan = plan;
+    this.#system = system;
+    this.#nets = nets;
+    const names = nodesOf(plan);
+    this.#trace = onEvent === null ? null : new RunTrace(onEvent, this.#clock, names);
+    const broken =
+      (net: Net): OnBroken =>
+      (rule, node, detail) =>
+        this.#broken(net, rule, node, detail);
+    this.#invariants = new ClusterInvariants(names, broken('invariants'));
+    this.#machines = new MachineComparison(broken('machine'), (command) => system.nameOf(command));
+    this.#timeliness = new Timeliness(plan.settings, broken('invariants'));
+    this.#secondOpinion = hasSpecification
+      ? new SecondOpinion(names, plan.settings, broken('specification'))
+      : null;
+    this.#network = new MaelstromNetwork({
+      clock: this.#clock,
+      random: createRandom(plan.seed + 1),
+      latency: latencyOf(plan),
+      onEvent: (kind, envelope) => this.#trace?.message(kind, envelope),
+      mayDuplicate: (body) => system.mayDuplicate(body),
+    });
+    this.#network.disturb(latencyOf(plan), disturbanceOf(plan.faults));
+    this.#nodes = names.map((name, position) => this.#createNode(name, names, position));
+    this.#clients = system.createClients(plan, names);
+    this.#injector = new FaultInjector({
+      clock: this.#clock,
+      random: createRandom(plan.seed + 4),
+      faults: plan.faults,
+      network: this.#network,
+      nodes: this.#nodes,
+      onFault: (event) => {
+        this.#hash.addText(event.fault);
+        this.#trace?.fault(event);
+      },
+    });
+    this.#load = this.#createLoad(names);
+    const parts = { clock: this.#clock, network: this.#network, nodes: this.#nodes };
+    this.#overload = new OverloadCheck(plan, parts, broken('liveness'));
+  }
+
+  #createNode(name: string, nodes: readonly string[], position: number): SimulatedNode<Command, B> {
+    const { faults, seed } = this.#plan;
+    const store = createNodeStore<Command>({
+      node: name,
+      clock: this.#clock,
+      random: createRandom(seed + 100 + position),
+      faults,
+      format: this.#system.commandFormat,
+      witness: {
+        onDurable: (write) => {
+          this.#trace?.emit({ kind: 'durable', node: name, write });
+          this.#invariants.durable(name, write);
+        },
+        onSnapshot: (index, bytes) =>
+          this.#trace?.emit({ kind: 'snapshot', node: name, index, bytes }),
+      },
+      onBroken: (rule, detail) => this.#broken('node', rule, name, detail),
+      onFailedStart: () => node.crash(),
+      onTurn: () => {
+        this.#isTurnDue = true;
+      },
+    });
+    const node = new SimulatedNode<Command, B>({
+      name,
+      nodes,
+      plan: this.#plan,
+      clock: this.#clock,
+      store,
+      start: (context) => {
+        this.#isTurnDue = true;
+        return this.#system.start(context);
+      },
+      send: (message) => this.#send(node, message),
+      listener: {
+        observer: () => this.#observe(name, position),
+        onApplied: (...applied) => this.#machines.note(...applied),
+        onFault: (_node, rule, detail) => {
+          // A node that refuses to start on a corrupted disk behaves correctly.
+          if (!node.isLost) this.#broken('node', rule, name, detail);
+        },
+        onCrashed: () => {
+          this.#crashes++;
+          this.#trace?.crash(name);
+          this.#isTurnDue = true;
+          this.#invariants.crashed(name);
+          this.#secondOpinion?.crashed(name);
+          this.#injector.startLater(node);
+        },
+      },
+    });
+    this.#network.add(name, 'server', ({ message }) => {
+      if (this.#network.kindOf(message.src) === 'client') {
+        this.#isTurnDue = true;
+        if (node.isUp) node.openRequests.received(message);
+      }
+      node.receive(message);
+    });
+    return node;
+  }
+
+  #createLoad(names: readonly string[]): Load<Operation, Completion, B> {
+    const { rate, seed, clientTimeoutMs } = this.#plan;
+    const { concurrency, workload, protocol, history } = this.#clients;
+    const asked = this.#trace?.clients<Operation, Completion>(concurrency) ?? null;
+    return new Load({
+      clock: this.#peopleClock,
+      network: this.#network,
+      random: createRandom(seed + 2),
+      nodes: names,
+      concurrency,
+      rate,
+      clientTimeoutMs,
+      workload,
+      protocol,
+      history: {
+        invoke: (...event) => {
+          asked?.invoke(...event);
+          history.invoke(...event);
+        },
+        complete: (...event) => {
+          this.#noteAnswer(event[3]);
+          asked?.complete(...event);
+          history.complete(...event);
+        },
+      },
+      onMalformedReply: (node, fault) =>
+        this.#broken('node', 'nodes answer what was asked', node, fault),
+    });
+  }
+
+  #noteAnswer(completion: Completion): void {
+    this.#hash.add(Math.round(this.#clock.now() * 1000));
+    this.#hash.addValue(completion);
+  }
+
+  async run(): Promise<SimulationResult> {
+    for (const node of this.#nodes) this.#injector.startNode(node);
+    await settled();
+    this.#injector.start(this.#plan.faultyMs);
+    await this.#runUntil(this.#plan.faultyMs);
+    if (this.#violation === null) await this.#rest();
+    return this.#result();
+  }
+
+  /** Ends the faults and waits for the cluster to come to rest. */
+  async #rest(): Promise<void> {
+    const { settings, tickMs } = this.#plan;
+    this.#trace?.faultsEnd();
+    this.#network.disturb({ meanMs: 1, distribution: 'constant' }, null);
+    for (const node of this.#nodes) node.disk = noFaults;
+    this.#injector.end();
+    const recovery = new Recovery({
+      clock: this.#peopleClock,
+      network: this.#network,
+      nodes: this.#nodes,
+      clients: this.#clients,
+      clientTimeoutMs: this.#plan.clientTimeoutMs,
+      onCompletion: (completion) => this.#noteAnswer(completion),
+    });
+    recovery.start(this.#load.finish());
+    this.#overload.expect(recovery);
+    const limitMs = this.#clock.now() + restTimeouts * settings.electionTimeoutTicks.max * tickMs;
+    await this.#runUntil(limitMs, () => recovery.isOver);
+    if (this.#violation !== null) return;
+    // The last answers may be about to leave.
+    await this.#react();
+    for (const { net, rule, detail } of recovery.complaints()) this.#broken(net, rule, '', detail);
+    if (!this.#plan.faults.capacity || !recovery.isOver) return;
+    await this.#runUntil(Number.POSITIVE_INFINITY, () => this.#overload.isCalm);
+    if (this.#overload.isCalm && this.#violation === null) await this.#stall(recovery);
+  }
+
+  /** Stalls the network of a cluster at rest, and waits for the cluster to recover again. */
+  async #stall(recovery: Recovery<Command, Operation, Completion, B>): Promise<void> {
+    const { stallMs, capacityAfterStall, capacity = 0 } = this.#plan.faults;
+    if (!stallMs) return;
+    this.#injector.limit('overload', 0);
+    await this.#runUntil(this.#clock.now() + stallMs);
+    if (this.#violation !== null) return;
+    this.#injector.limit('relief', capacityAfterStall || capacity);
+    const parts = {
+      clock: this.#clock,
+      network: this.#network,
+      nodes: this.#nodes.filter(({ isLost }) => !isLost),
+      describeNodes: () => recovery.describeNodes(),
+    };
+    const check = new StallCheck(this.#plan, parts, (...rule) => this.#broken('liveness', ...rule));
+    await this.#runUntil(Number.POSITIVE_INFINITY, () => check.isOver);
+  }
+
+  async #runUntil(untilMs: number, isDone: () => boolean = () => false): Promise<void> {
+    while (this.#violation === null) {
+      if (this.#isTurnDue) {
+        this.#isTurnDue = false;
+        await this.#react();
+      }
+      if (!this.#runEvents(untilMs, isDone)) return;
+    }
+  }
+
+  /** Runs events until promises need a turn. False when the run is to go no further. */
+  #runEvents(untilMs: number, isDone: () => boolean): boolean {
+    do {
+      if (!this.#clock.runNext(untilMs) || isDone() || this.#overload.hasFailed) return false;
+    } while (!this.#isTurnDue && this.#violation === null);
+    return true;
+  }
+
+  async #react(): Promise<void> {
+    for (let turn = 0; turn < reactionTurns; turn++) await resolved;
+  }
+
+  #send(node: SimulatedNode<Command, B>, message: NetworkMessage<B>): void {
+    this.#messages++;
+    const { dest, body } = message;
+    const receiver = this.#network.kindOf(dest);
+    if (receiver === null) return;
+    if (receiver === 'client') {
+      this.#isTurnDue = true;
+      if (!node.openRequests.answered(message)) {
+        const rule = 'a node answers each request once';
+        this.#broken('node', rule, node.name, `${body.type} to ${dest}`);
+      }
+    }
+    const isText = this.#plan.faults.textWire === 1;
+    this.#network.send(isText ? { ...message, body: this.#system.copy(body) } : message);
+  }
+
+  /** Checks a node after each of its steps. */
+  #observe(name: string, position: number): Observer {
+    const invariants = this.#invariants;
+    const trace = this.#trace;
+    const opinion = this.#secondOpinion;
+    let drainedMs = 0;
+    let drains = 0;
+    return {
+      onLoaded: (core, beginning) => {
+        trace?.started(name, core, beginning);
+        invariants.loaded(name, core);
+        this.#timeliness.loaded(name, core);
+        opinion?.started(name, core);
+      },
+      onStep: (input, core) => {
+        this.#steps++;
+        hashStep(this.#hash, this.#clock.now(), position, input, core);
+        trace?.stepped(name, input, core);
+        invariants.stepped(name, input, core);
+        this.#timeliness.stepped(name, input, core);
+        opinion?.stepped(name, input, core);
+      },
+      onDrain: (effects, core) => {
+        const nowMs = this.#clock.now();
+        drains = nowMs === drainedMs ? drains + 1 : 1;
+        drainedMs = nowMs;
+        if (drains > maxDrainsAtOnce) {
+          this.#broken('liveness', 'a node comes to an end of what it does', name, '');
+          // Throwing halts the replica, which ends the loop.
+          throw new Error(`${name} has handed over effects ${drains} times at once`);
+        }
+        trace?.emit({ kind: 'drain', node: name, effects });
+        invariants.drained(name, effects, core);
+        opinion?.drained(name, effects, core);
+      },
+      ...(trace === null ? {} : { onIdle: () => trace.idle(name) }),
+      onSent: (message) => invariants.sent(message),
+      onAnswered: () => {
+        this.#isTurnDue = true;
+      },
+      onHalted: (reason, input) => {
+        trace?.emit({ kind: 'halt', node: name, reason, input });
+        this.#halted(name, reason);
+      },
+    };
+  }
+
+  /** A failing disk must halt its node. The disk is then repaired and the node restarted. */
+  #halted(name: string, reason: string): void {
+    const node = this.#nodes.find((it) => it.name === name);
+    if (reason === writeFailure) return this.#clock.defer(() => node?.crash());
+    // A node that refuses to run on a corrupted disk behaves correctly.
+    if (node?.isLost) return;
+    const [firstLine = ''] = reason.split('\n');
+    this.#broken('node', 'no node stops by itself', name, firstLine);
+  }
+
+  #broken(net: Net, rule: string, node: string, detail: string): void {
+    if (!this.#nets.includes(net)) return;
+    if (this.#violation === null) this.#trace?.broken(rule, node, detail);
+    this.#violation ??= {
+      net,
+      rule,
+      detail,
+      node: node === '' ? null : node,
+      timeMs: this.#clock.now(),
+    };
+  }
+
+  #result(): SimulationResult {
+    let verdict: SimulationResult['verdict'] = 'valid';
+    if (this.#violation === null && this.#nets.includes('linearizability')) {
+      const opinion = this.#clients.judge(this.#invariants.committed);
+      verdict = opinion.verdict;
+      if (opinion.verdict === 'invalid') {
+        this.#broken('linearizability', opinion.rule, '', opinion.detail);
+      }
+    }
+    if (this.#violation !== null) verdict = 'invalid';
+    const { ok, fail, info } = this.#load.counts;
+    return {
+      plan: this.#plan,
+      verdict,
+      violation: this.#violation,
+      traceHash: this.#hash.digest,
+      simulatedMs: Math.round(this.#clock.now()),
+      counts: {
+        steps: this.#steps,
+        messages: this.#messages,
+        elections: this.#invariants.leadersSeen,
+        crashes: this.#crashes,
+        committed: this.#invariants.committed.length,
+        ok,
+        fail,
+        info,
+      },
+    };
+  }
+}

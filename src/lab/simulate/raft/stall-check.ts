@@ -1,0 +1,58 @@
+/**
+ * Checks recovery from a stall of the network. The network has kept all messages, and then carries
+ * little more than a healthy cluster needs. So the backlog ends only if the nodes' retries back off.
+ */
+
+import type { RaftView } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { OnBroken } from '../../check/invariants/cluster-invariants.ts';
+import { recoveryLimitMs } from './overload-check.ts';
+import type { Plan } from './plan.ts';
+
+interface Parts {
+  readonly clock: Clock;
+  readonly network: { readonly congestion: number };
+  readonly nodes: readonly { readonly view: RaftView | null }[];
+  readonly describeNodes: () => string;
+}
+
+const lookEveryMs = 100;
+
+/** A cluster has recovered when it has been healthy for this long. */
+const steadyMs = 2000;
+
+export class StallCheck {
+  /** Whether the cluster has recovered, or its time is over. */
+  isOver = false;
+  readonly #parts: Parts;
+
+  /** Starts the check, at the end of the stall. */
+  constructor(plan: Plan, parts: Parts, onBroken: OnBroken) {
+    this.#parts = parts;
+    const { clock, network, describeNodes } = parts;
+    // Nodes may use the whole capacity during the stall, and each of these messages has an answer.
+    // The limit ignores the actual backlog, because a flood must not earn more time.
+    const deadlineMs = clock.now() + 2 * (plan.faults.stallMs ?? 0) + recoveryLimitMs(plan);
+    let troubleMs = clock.now();
+    clock.every(lookEveryMs, () => {
+      if (!this.#isHealthy()) troubleMs = clock.now();
+      this.isOver = troubleMs > deadlineMs || clock.now() - troubleMs >= steadyMs;
+      if (troubleMs <= deadlineMs) return;
+      const detail = `${network.congestion} messages wait\n${describeNodes()}`;
+      onBroken('retries back off until a stalled network has drained', '', detail);
+    });
+  }
+
+  /** Whether all nodes follow a leader that has committed an entry, and little waits. */
+  #isHealthy(): boolean {
+    const { nodes, network } = this.#parts;
+    const leader = nodes.find(({ view }) => view?.role.kind === 'leader')?.view;
+    if (leader?.role.kind !== 'leader') return false;
+    const { termStart } = leader.role;
+    const isLed = nodes.every(
+      ({ view }) => view?.termLeader === leader.id && view.commitIndex >= termStart,
+    );
+    // A healthy leader sends to all nodes at once, and they all answer.
+    return isLed && network.congestion <= 2 * nodes.length;
+  }
+}

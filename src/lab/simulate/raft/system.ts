@@ -1,0 +1,82 @@
+/**
+ * The interface of a simulated system: how its nodes are created, what its clients do, and how
+ * their results are checked.
+ */
+
+import type { NodeId } from '../../../raft/index.ts';
+import type { Clock, ControlOutcome, Observer } from '../../../replica/index.ts';
+import type { CommandFormat } from '../../../storage/log-record.ts';
+import type { Store } from '../../../storage/store.ts';
+import type { LogEntry } from '../../check/invariants/node-watch.ts';
+import type { AnyBody, NetworkMessage } from '../../ground/network/maelstrom-network.ts';
+import type { Recorder } from '../../ground/workload/load.ts';
+import type { Ending, Protocol, Workload } from '../../ground/workload/workload.ts';
+import type { Plan } from './plan.ts';
+import type { OnApplied } from './witness.ts';
+
+/** The arguments for one life of a node. */
+export interface NodeContext<Command, B extends AnyBody> {
+  readonly name: string;
+  readonly nodes: readonly string[];
+  readonly plan: Plan;
+  /** The seed of the node's random generator, different in each life. */
+  readonly seed: number;
+  readonly clock: Clock;
+  readonly store: Store<Command>;
+  readonly observer: Observer;
+  readonly onApplied: OnApplied;
+  /** Called when the node has failed, or sent a message that no node may send. */
+  readonly onFault: (rule: string, detail: string) => void;
+  send(message: NetworkMessage<B>): void;
+}
+
+/** The part of a replica that operators and the simulation use. */
+export interface Controlled {
+  readonly openRequests: number;
+  explain(): string;
+  changeMembership(
+    voters: readonly NodeId[],
+    learners?: readonly NodeId[],
+  ): Promise<ControlOutcome>;
+  transferLeadership(target: NodeId | null): Promise<ControlOutcome>;
+  stop(): void;
+}
+
+/** A running node. */
+export interface NodeProcess<B extends AnyBody> {
+  /** Null while it is starting. */
+  readonly replica: Controlled | null;
+  /** Its complete state, for comparison with other nodes. */
+  machineState(): string;
+  receive(message: NetworkMessage<B>): void;
+}
+
+/** The verdict on the results of clients after the run. */
+export type Opinion =
+  | { readonly verdict: 'valid' }
+  | { readonly verdict: 'invalid' | 'unknown'; readonly rule: string; readonly detail: string };
+
+/** The clients of one run, with a record of their results. */
+export interface Clients<Operation, Completion extends Ending, B extends AnyBody> {
+  readonly concurrency: number;
+  readonly workload: Workload<Operation, Completion>;
+  readonly protocol: Protocol<Operation, Completion, B>;
+  readonly history: Recorder<Operation, Completion>;
+  /** An operation that a healthy cluster answers ok. */
+  probe(): Operation;
+  /** Called once at the end, with the committed log. */
+  judge(committed: readonly LogEntry[]): Opinion;
+}
+
+export interface System<Command, Operation, Completion extends Ending, B extends AnyBody> {
+  start(context: NodeContext<Command, B>): NodeProcess<B>;
+  /** The format of commands in files. */
+  readonly commandFormat: CommandFormat<Command>;
+  createClients(plan: Plan, nodes: readonly string[]): Clients<Operation, Completion, B>;
+  /** A value that identifies a command of the state machine; null when there is none. */
+  nameOf(command: unknown): unknown;
+  /** A copy of a message after serialization to text. */
+  copy(body: B): B;
+  /** Whether the network may deliver a message twice; see Transport. */
+  mayDuplicate(body: B): boolean;
+}

@@ -1,0 +1,106 @@
+/**
+ * Checks what must happen within a time limit, measured in the node's own ticks, whatever the
+ * network does. A leader that hears from no quorum steps down, and a voter that hears from no
+ * leader campaigns. Otherwise a cluster could stay without a leader, or keep one that cannot
+ * lead. (Dissertation 6.2; paper 5.2)
+ */
+
+import type { Input, Message, RaftView, Settings } from '../../../raft/index.ts';
+import type { OnBroken } from '../../check/invariants/cluster-invariants.ts';
+
+interface Sight {
+  /** The node's tick at which it last had a reason not to campaign. */
+  waitingSince: number;
+  leaderSince: number;
+  /** The tick at which each other node was last heard in this leader's term. */
+  readonly heard: Map<string, number>;
+  term: number;
+  votedFor: string | null;
+  hasCampaigned: boolean;
+  role: RaftView['role']['kind'];
+}
+
+export class Timeliness {
+  readonly #limitTicks: number;
+  /** A leader probes a node that was silent for the quiet time, and then waits for twice T. */
+  readonly #silenceTicks: number;
+  readonly #onBroken: OnBroken;
+  readonly #sights = new Map<string, Sight>();
+
+  /** @param settings of the cores; no wait is longer than the longest election timeout */
+  constructor({ electionTimeoutTicks, quietTicks }: Settings, onBroken: OnBroken) {
+    const { min, max } = electionTimeoutTicks;
+    this.#limitTicks = max + 1;
+    this.#silenceTicks = this.#limitTicks + Math.ceil((quietTicks * max) / (2 * min));
+    this.#onBroken = onBroken;
+  }
+
+  /** A node starts. */
+  loaded(node: string, { ticks, currentTerm, votedFor, role }: RaftView): void {
+    this.#sights.set(node, {
+      waitingSince: ticks,
+      leaderSince: ticks,
+      heard: new Map(),
+      term: currentTerm,
+      votedFor,
+      hasCampaigned: false,
+      role: role.kind,
+    });
+  }
+
+  stepped(node: string, input: Input<unknown>, view: RaftView): void {
+    const sight = this.#sights.get(node);
+    if (sight === undefined) return;
+    if (input.kind === 'receive') this.#noteMessage(sight, input.message, view);
+    sight.hasCampaigned = view.campaigns > 0;
+    this.#noteChange(sight, view);
+    if (input.kind === 'tick') this.#expectInTime(node, sight, view);
+  }
+
+  #noteMessage(sight: Sight, { kind, from, term }: Message<unknown>, view: RaftView): void {
+    // A node may leave its first campaign to another one, whose pre-vote it grants.
+    const isYielded = kind === 'preVoteRequest' && view.campaigns > 0 && !sight.hasCampaigned;
+    if (isYielded) sight.waitingSince = view.ticks;
+    if (term !== view.currentTerm) return;
+    if (view.role.kind === 'leader') sight.heard.set(from, view.ticks);
+    // A candidate that has not received its vote asks again, and gets the same vote again.
+    const isGranted = kind === 'voteRequest' && from === view.votedFor;
+    if (isGranted || from === view.termLeader) sight.waitingSince = view.ticks;
+  }
+
+  #noteChange(sight: Sight, { role, currentTerm, votedFor, ticks }: RaftView): void {
+    const isSame =
+      role.kind === sight.role && currentTerm === sight.term && votedFor === sight.votedFor;
+    if (isSame) return;
+    // A vote was granted, a campaign has started or ended, or the leader has changed.
+    sight.waitingSince = ticks;
+    if (role.kind === 'leader') {
+      sight.leaderSince = ticks;
+      sight.heard.clear();
+    }
+    sight.role = role.kind;
+    sight.term = currentTerm;
+    sight.votedFor = votedFor;
+  }
+
+  #expectInTime(node: string, sight: Sight, view: RaftView): void {
+    const { ticks, role } = view;
+    const { voters = [], outgoing = [] } = view.memberships.at(-1)?.membership ?? {};
+    if (role.kind === 'leader') {
+      if (ticks - sight.leaderSince <= this.#silenceTicks) return;
+      const isHeard = (voter: string): boolean =>
+        voter === node || ticks - (sight.heard.get(voter) ?? 0) <= this.#silenceTicks;
+      const hasQuorum = [voters, outgoing].every(
+        (side) => side.length === 0 || 2 * side.filter(isHeard).length > side.length,
+      );
+      if (hasQuorum) return;
+      const detail = `it has led for ${ticks - sight.leaderSince} ticks`;
+      this.#onBroken('a leader that hears from no quorum steps down', node, detail);
+    } else if (role.kind !== 'follower' || !(voters as readonly string[]).includes(node)) {
+      sight.waitingSince = ticks;
+    } else if (ticks - sight.waitingSince > this.#limitTicks) {
+      const detail = `it has waited for ${ticks - sight.waitingSince} ticks`;
+      this.#onBroken('a voter that hears no leader campaigns', node, detail);
+    }
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * Shortcuts that make a node candidate or leader. They print only the outcome.
+ *
+ * Time passes for the other voters until they no longer hear from a leader. Their own campaign
+ * messages are dropped, and so are messages to nodes that are not among the given voters.
+ */
+
+import type { Message } from '../../../../raft/index.ts';
+import { type Commands, type ScenarioState, takeNode, takeRestAsNodes } from '../command.ts';
+import { demand } from '../fault.ts';
+import type { ScenarioNode } from '../node.ts';
+import type { Command } from '../notation.ts';
+import type { Words } from '../words.ts';
+import type { World } from '../world.ts';
+import { tickUntil, timeOut } from './time.ts';
+
+type MessageTest = (message: Message<Command>) => boolean;
+
+const preVoteKinds: readonly string[] = ['preVoteRequest', 'preVoteResponse'];
+const voteKinds: readonly string[] = ['voteRequest', 'voteResponse'];
+const votingKinds: readonly string[] = [...preVoteKinds, ...voteKinds];
+
+interface Campaign {
+  readonly node: ScenarioNode;
+  readonly voters: readonly ScenarioNode[];
+  readonly isAmongThem: MessageTest;
+}
+
+function takeCampaign(world: World, words: Words): Campaign {
+  const node = takeNode(world, words);
+  const isChosen = words.skip('by');
+  if (!isChosen) words.end();
+  const voters = isChosen
+    ? takeRestAsNodes(world, words)
+    : world.running.filter((other) => other !== node);
+  const ids = [node, ...voters].map(({ id }) => id);
+  return { node, voters, isAmongThem: ({ from, to }) => ids.includes(from) && ids.includes(to) };
+}
+
+function forgetLeader(world: World, { node, voters }: Campaign): void {
+  for (const voter of voters) {
+    tickUntil(
+      voter,
+      () => !voter.isUp || (!voter.hearsLeader && !voter.hasPreVotePriority),
+      'never stops following its leader',
+    );
+  }
+  forget(world, ({ kind, from }) => votingKinds.includes(kind) && from !== node.id);
+}
+
+function forget(world: World, isMeant: MessageTest): void {
+  for (const message of world.network.flying.filter(isMeant)) world.network.remove(message);
+}
+
+/** Delivers these kinds of messages between the node and its voters, and drops the rest of them. */
+function deliverKinds(world: World, campaign: Campaign, kinds: readonly string[]): void {
+  const { node, isAmongThem } = campaign;
+  const isMeant: MessageTest = ({ kind, from, to }) =>
+    kinds.includes(kind) && (from === node.id || to === node.id);
+  world.settle((message) => isMeant(message) && isAmongThem(message));
+  forget(world, isMeant);
+}
+
+/** A node in a trial asks one voter at a time. Time passes until it asks one that answers. */
+function passTrials(world: World, campaign: Campaign): void {
+  const { node } = campaign;
+  const { memberships, settings } = node.raft.view;
+  const { voters = [], outgoing = [] } = memberships.at(-1)?.membership ?? {};
+  const mostTicks = (voters.length + outgoing.length) * settings.electionTimeoutTicks.max;
+  for (let tick = 0; tick < mostTicks; tick++) {
+    const { role } = node.raft.view;
+    if (role.kind !== 'preCandidate' || !role.isTrial) return;
+    node.step({ kind: 'tick' });
+    deliverKinds(world, campaign, preVoteKinds);
+  }
+}
+
+/** A node with an old term learns the new one from refusals, and tries again. */
+const maxAttempts = 5;
+
+function becomeCandidate(world: World, campaign: Campaign): void {
+  const { node } = campaign;
+  for (let attempt = 0; attempt < maxAttempts; attempt++) {
+    forgetLeader(world, campaign);
+    timeOut(node);
+    deliverKinds(world, campaign, preVoteKinds);
+    passTrials(world, campaign);
+    if (node.status.role !== 'preCandidate' && node.status.role !== 'follower') return;
+  }
+  demand(false, `${node.id} does not win its pre-vote: it is ${node.status.role}`);
+}
+
+function becomeLeader(world: World, campaign: Campaign): void {
+  const { node } = campaign;
+  for (let attempt = 0; attempt < maxAttempts; attempt++) {
+    becomeCandidate(world, campaign);
+    deliverKinds(world, campaign, voteKinds);
+    if (node.status.role === 'leader') return;
+  }
+  demand(false, `${node.id} does not win its election: it is ${node.status.role}`);
+}
+
+/** Tells the other nodes the commit index, by a commit hint or a heartbeat. */
+function tellCommit({ network }: World, node: ScenarioNode): void {
+  const before = network.sent.length;
+  const { heartbeatTicks } = node.settings;
+  for (let tick = 0; tick < heartbeatTicks && network.sent.length === before; tick++) {
+    node.step({ kind: 'tick' });
+  }
+}
+
+function outcome({ world }: ScenarioState, text: string): readonly string[] {
+  world.journal.leaveOut();
+  return [text];
+}
+
+export const elections: Commands = {
+  campaign: {
+    usage: 'campaign NODE [by NODE...]',
+    does: 'Makes the node a candidate; its requests for votes are on their way.',
+    run(state, words) {
+      const campaign = takeCampaign(state.world, words);
+      becomeCandidate(state.world, campaign);
+      const { id, role, currentTerm } = campaign.node.status;
+      return outcome(state, `${id} is ${role} of term ${currentTerm}`);
+    },
+  },
+  win: {
+    usage: 'win NODE [by NODE...]',
+    does: 'Makes the node leader; its first appends are on their way.',
+    run(state, words) {
+      const campaign = takeCampaign(state.world, words);
+      becomeLeader(state.world, campaign);
+      const { id, currentTerm } = campaign.node.status;
+      return outcome(state, `${id} is leader of term ${currentTerm}`);
+    },
+  },
+  elect: {
+    usage: 'elect NODE [by NODE...]',
+    does:
+      'Makes the node leader, and delivers until all of them know it, and that its first entry ' +
+      'is committed.',
+    run(state, words) {
+      const campaign = takeCampaign(state.world, words);
+      becomeLeader(state.world, campaign);
+      state.world.settle(campaign.isAmongThem);
+      tellCommit(state.world, campaign.node);
+      state.world.settle(campaign.isAmongThem);
+      const { id, currentTerm, commitIndex } = campaign.node.status;
+      return outcome(state, `${id} is leader of term ${currentTerm}, commit ${commitIndex}`);
+    },
+  },
+};

@@ -1,0 +1,69 @@
+/**
+ * A disk that can be slow, fail, and lose pending writes.
+ *
+ * A write has parts, in the order of the contract: term and vote, a part of a snapshot, the
+ * truncation, then each entry. After a crash, any number of the first parts of the pending writes
+ * may be on disk. Parts of an incomplete snapshot are useless after a crash.
+ */
+
+import type { Entry, HardState } from '../../../raft/index.ts';
+import type { StoreWrite } from '../../../storage/store.ts';
+import { partsOf } from '../../../storage/stored-contents.ts';
+import { type DiskWork, DrivenDisk, type StoredSnapshot } from './driver.ts';
+import { demand } from './fault.ts';
+import type { Command } from './notation.ts';
+
+export type DiskMode = 'instant' | 'slow' | 'failing' | 'slowSnapshots';
+
+export const diskModes: readonly DiskMode[] = ['instant', 'slow', 'failing', 'slowSnapshots'];
+
+export class Disk extends DrivenDisk<Command> {
+  mode: DiskMode = 'instant';
+  readonly #onDurable: (part: StoreWrite<Command>) => void;
+
+  /** @param onDurable called for each part of a write that is on disk */
+  constructor(
+    hardState: HardState,
+    entries: readonly Entry<Command>[],
+    snapshot: StoredSnapshot | null,
+    onDurable: (part: StoreWrite<Command>) => void,
+  ) {
+    super();
+    this.#onDurable = onDurable;
+    this.hardState = hardState;
+    this.entries = [...entries];
+    this.snapshot = snapshot;
+  }
+
+  /** Whether new work of this kind is done without delay. */
+  isInstant(work: DiskWork): boolean {
+    if (work !== 'persist') return this.mode === 'instant' || this.mode === 'failing';
+    return (this.mode === 'instant' || this.mode === 'slowSnapshots') && this.pending.length === 0;
+  }
+
+  override write(write: StoreWrite<Command>): void {
+    for (const part of partsOf(write)) this.#carryOut(part);
+  }
+
+  /** Loses the pending writes, except their first `kept` parts. */
+  crash(kept: number): void {
+    const parts = this.pending.splice(0).flatMap((write) => partsOf(write));
+    demand(kept <= parts.length, `only ${parts.length} parts are being written`);
+    for (const part of parts.slice(0, kept)) this.#carryOut(part);
+    this.restart();
+  }
+
+  #carryOut(part: StoreWrite<Command>): void {
+    const { snapshotChunk, entries } = part;
+    if (snapshotChunk !== null && snapshotChunk.offset > 0) {
+      const isNext = this.receivedBytes === snapshotChunk.offset;
+      demand(isNext, 'the core mixes up the parts of a snapshot');
+    }
+    for (const { index } of entries) {
+      const next = this.lastIndex + 1;
+      demand(index === next, `the core writes entry ${index} where ${next} is next`);
+    }
+    super.write(part);
+    this.#onDurable(part);
+  }
+}

@@ -1,0 +1,119 @@
+/**
+ * Drives a core by hand, according to its contract. Scenarios, exploration and the tests of the core
+ * share it. Unlike a replica, it has no clock: its owner decides when the disk finishes its work.
+ */
+
+import type { Effect, Message, PersistEffect, Raft, SnapshotMeta } from '../../../raft/index.ts';
+import { StoredContents } from '../../../storage/stored-contents.ts';
+
+export interface StoredSnapshot {
+  readonly meta: SnapshotMeta;
+  readonly data: Uint8Array;
+}
+
+/** What a disk holds, and the work that it has not finished, oldest first. */
+export class DrivenDisk<Command> extends StoredContents<Command> {
+  readonly pending: PersistEffect<Command>[] = [];
+  readonly saving: StoredSnapshot[] = [];
+  readonly reading: Extract<Effect<Command>, { kind: 'readSnapshot' }>[] = [];
+
+  /** Drops all unfinished work. */
+  override restart(): void {
+    super.restart();
+    this.pending.length = 0;
+    this.saving.length = 0;
+    this.reading.length = 0;
+  }
+}
+
+export type DiskWork = 'persist' | 'takeSnapshot' | 'readSnapshot';
+
+/** The core's `step` and `drain`, and what surrounds the core. */
+export interface DriverOptions<Command> extends Pick<Raft<Command>, 'step' | 'drain'> {
+  readonly disk: DrivenDisk<Command>;
+  /** Whether the disk does this work at once. Otherwise it waits for `sync`, `save` or `read`. */
+  isInstant(work: DiskWork): boolean;
+  send(message: Message<Command>): void;
+  /** Gets every other effect before the driver acts on it. The machine applies and restores here. */
+  onEffect(effect: Effect<Command>): void;
+  /** The state of the machine. */
+  snapshot(): Uint8Array;
+}
+
+export class Driver<Command> {
+  readonly #options: DriverOptions<Command>;
+
+  constructor(options: DriverOptions<Command>) {
+    this.#options = options;
+  }
+
+  /** Carries out the effects that are due. False when there are none. */
+  drainOnce(): boolean {
+    const effects = this.#options.drain();
+    for (const effect of effects) this.#carryOut(effect);
+    return effects.length > 0;
+  }
+
+  #carryOut(effect: Effect<Command>): void {
+    const { disk, step, isInstant, send, onEffect, snapshot } = this.#options;
+    if (effect.kind === 'send') return send(effect.message);
+    onEffect(effect);
+    switch (effect.kind) {
+      case 'persist': {
+        const isDurable = isInstant(effect.kind);
+        disk.pending.push(effect);
+        if (isDurable) this.sync();
+        return;
+      }
+      case 'apply': {
+        const last = effect.entries.at(-1);
+        if (last !== undefined) step({ kind: 'applied', index: last.index });
+        return;
+      }
+      case 'restore':
+        return step({ kind: 'applied', index: effect.snapshot.index });
+      case 'takeSnapshot':
+        disk.saving.push({ meta: effect.snapshot, data: snapshot() });
+        if (isInstant(effect.kind)) this.save();
+        return;
+      case 'readSnapshot':
+        disk.reading.push(effect);
+        if (isInstant(effect.kind)) this.read();
+        return;
+      case 'compact':
+        return disk.compact(effect.index);
+      default:
+        return;
+    }
+  }
+
+  /** Makes the oldest write durable, and sends the messages that have waited for it. */
+  sync(): void {
+    const { disk, step, send } = this.#options;
+    const write = disk.pending.shift();
+    if (write === undefined) return;
+    disk.write(write);
+    for (const message of write.messages) send(message);
+    step({ kind: 'persisted', token: write.token });
+  }
+
+  /** Makes the oldest snapshot durable, or lets it fail. */
+  save(isFailing = false): void {
+    const { disk, step } = this.#options;
+    const taken = disk.saving.shift();
+    if (taken === undefined) return;
+    if (!isFailing) disk.saveSnapshot(taken.meta, taken.data);
+    step({ kind: isFailing ? 'snapshotFailed' : 'snapshotTaken', index: taken.meta.index });
+  }
+
+  /** Reads the part at this position of `reading`, or reports that its snapshot is gone. */
+  read(position = 0, isLost = false): void {
+    const { disk, step } = this.#options;
+    const [wanted] = disk.reading.splice(position, 1);
+    if (wanted === undefined) return;
+    const { peer, snapshotIndex, offset, maxBytes } = wanted;
+    const part = isLost ? null : disk.readSnapshot(snapshotIndex, offset, maxBytes);
+    if (part === null) step({ kind: 'snapshotLost', peer, snapshotIndex });
+    else step({ kind: 'snapshotRead', peer, chunk: { snapshotIndex, offset, ...part } });
+  }
+}

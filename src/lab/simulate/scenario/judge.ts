@@ -1,0 +1,141 @@
+/**
+ * Checks a scenario's cluster like a simulation's: every memory and every disk after every step.
+ * It is off when the script forges messages, or starts with logs that no run could produce.
+ */
+
+import {
+  type Effect,
+  type Input,
+  InvariantViolation,
+  type RaftOptions,
+  type RaftView,
+} from '../../../raft/index.ts';
+import type { PeerMessage } from '../../../replica/transport.ts';
+import type { StoreWrite } from '../../../storage/store.ts';
+import { ClusterInvariants } from '../../check/invariants/cluster-invariants.ts';
+import { SecondOpinion } from '../../check/invariants/second-opinion.ts';
+import { ScriptFault } from './fault.ts';
+import type { ScenarioRecorder } from './recorder.ts';
+
+/** A rule that the cluster has broken. */
+export interface Breach {
+  /**
+   * The check that has found it: the invariants of the cluster, the specification, the core's own
+   * assertions, or `safety`, which is also on where the others are off.
+   */
+  readonly by: 'invariants' | 'specification' | 'core' | 'safety';
+  readonly rule: string;
+  readonly node: string;
+  readonly detail: string;
+}
+
+export class Judge {
+  readonly #invariants: ClusterInvariants;
+  readonly #specification: SecondOpinion;
+  readonly #recorder: ScenarioRecorder | null;
+  #breach: Breach | null = null;
+  #isOff = false;
+
+  constructor(
+    nodes: readonly string[],
+    voters: readonly string[] = nodes,
+    learners: readonly string[] = [],
+    recorder: ScenarioRecorder | null = null,
+  ) {
+    this.#recorder = recorder;
+    const noted = (by: Breach['by']) => (rule: string, node: string, detail: string) => {
+      // The detail repeats the node and the rule; remove them.
+      const rest = detail.replace(`${node}: ${rule}`, '').trim();
+      this.#break({ by, rule, node, detail: rest });
+      // Later violations may only be consequences of this one.
+      throw new Error(rule);
+    };
+    this.#invariants = new ClusterInvariants(nodes, noted('invariants'));
+    // Scripts control each clock separately, so lease reads are not checked.
+    const settings = { leaseReads: false };
+    this.#specification = new SecondOpinion(
+      nodes,
+      settings,
+      noted('specification'),
+      voters,
+      learners,
+    );
+  }
+
+  get isOff(): boolean {
+    return this.#isOff;
+  }
+
+  /** Turns the checks off, because the script creates states that no cluster can reach. */
+  turnOff(): void {
+    this.#isOff = true;
+    this.#recorder?.forged();
+  }
+
+  /** The first rule that was broken, or null. */
+  get breach(): Breach | null {
+    return this.#breach;
+  }
+
+  #break(breach: Breach): void {
+    if (this.#breach !== null) return;
+    this.#breach = breach;
+    this.#recorder?.broken(breach.rule, breach.node, breach.detail);
+  }
+
+  /** Two nodes contradict each other, in a cluster that may begin as no run could. */
+  contradicted(how: string): void {
+    this.#break({ by: 'safety', rule: how, node: '', detail: '' });
+  }
+
+  /** Runs a core. If it throws, it has broken one of its own invariants, or is wrong otherwise. */
+  watch<T>(node: string, act: () => T): T {
+    try {
+      return act();
+    } catch (error) {
+      // The script has asked for the impossible.
+      if (error instanceof ScriptFault) throw error;
+      const rule = error instanceof InvariantViolation ? error.message : String(error);
+      this.#break({ by: 'core', rule, node, detail: '' });
+      throw error;
+    }
+  }
+
+  loaded(node: string, core: RaftView, options: RaftOptions<unknown>): void {
+    this.#recorder?.loaded(node, core, options);
+    if (this.isOff) return;
+    this.#invariants.loaded(node, core);
+    this.#specification.started(node, core);
+  }
+
+  crashed(node: string): void {
+    this.#recorder?.crashed(node);
+    if (this.isOff) return;
+    this.#invariants.crashed(node);
+    this.#specification.crashed(node);
+  }
+
+  durable(node: string, write: StoreWrite<unknown>): void {
+    this.#recorder?.durable(node, write);
+    if (!this.isOff) this.#invariants.durable(node, write);
+  }
+
+  stepped(node: string, input: Input<unknown>, core: RaftView): void {
+    this.#recorder?.stepped(node, input, core);
+    if (this.isOff) return;
+    this.#invariants.stepped(node, input, core);
+    this.#specification.stepped(node, input, core);
+  }
+
+  drained(node: string, effects: readonly Effect<unknown>[], core: RaftView): void {
+    if (effects.length === 0) return this.#recorder?.idle(node);
+    this.#recorder?.drained(node, effects);
+    if (this.isOff) return;
+    this.#invariants.drained(node, effects, core);
+    this.#specification.drained(node, effects, core);
+  }
+
+  sent(message: PeerMessage<unknown, unknown>): void {
+    if (!this.isOff) this.#invariants.sent(message);
+  }
+}

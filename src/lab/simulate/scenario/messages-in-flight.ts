@@ -1,0 +1,91 @@
+/** The messages in flight. They move only by commands. */
+
+import type { Message } from '../../../raft/index.ts';
+import { ScriptFault } from './fault.ts';
+import { formatMessage } from './messages.ts';
+import type { Command } from './notation.ts';
+import { formatPattern, matches, type Pattern } from './pattern.ts';
+
+/** The most messages in flight that an error message lists. */
+const shownMessages = 50;
+
+export class MessagesInFlight {
+  /** In the order of sending. */
+  #flying: Message<Command>[] = [];
+  /** All messages that were ever sent, for counting. */
+  readonly sent: Message<Command>[] = [];
+  readonly #cut = new Set<string>();
+  /** Messages that match these patterns stay in flight until they are released. */
+  readonly #held: Pattern[] = [];
+
+  get flying(): readonly Message<Command>[] {
+    return this.#flying;
+  }
+
+  send(message: Message<Command>): void {
+    this.sent.push(message);
+    this.#flying.push(message);
+  }
+
+  /** The network has made a copy, which no node has sent. */
+  addCopy(message: Message<Command>): void {
+    this.#flying.push(message);
+  }
+
+  /** The messages that match, in the order of sending. */
+  find(pattern: Pattern): Message<Command>[] {
+    return this.#flying.filter((message) => matches(pattern, message));
+  }
+
+  /** Like `find`, but an error if there are none. */
+  demandSome(pattern: Pattern): Message<Command>[] {
+    const found = this.find(pattern);
+    if (found.length > 0) return found;
+    const flying = this.#flying
+      .slice(0, shownMessages)
+      .map((message) => `\n  ${message.from} → ${message.to} ${formatMessage(message)}`);
+    throw new ScriptFault(
+      `no ${formatPattern(pattern)} on the way; there is:${flying.join('') || ' nothing'}`,
+    );
+  }
+
+  /** The messages that are not held. */
+  findFree(): Message<Command>[] {
+    return this.#flying.filter(
+      (message) => !this.#held.some((pattern) => matches(pattern, message)),
+    );
+  }
+
+  remove(message: Message<Command>): void {
+    this.#flying = this.#flying.filter((other) => other !== message);
+  }
+
+  hold(pattern: Pattern): void {
+    this.#held.push(pattern);
+  }
+
+  releaseAll(): void {
+    this.#held.length = 0;
+  }
+
+  /** Links that drop their messages, as `from>to`, in alphabetical order. */
+  get cutLinks(): readonly string[] {
+    return [...this.#cut].sort();
+  }
+
+  isCut(from: string, to: string): boolean {
+    return this.#cut.has(`${from}>${to}`);
+  }
+
+  cut(from: string, to: string): void {
+    this.#cut.add(`${from}>${to}`);
+  }
+
+  heal(from: string, to: string): void {
+    this.#cut.delete(`${from}>${to}`);
+  }
+
+  healAll(): void {
+    this.#cut.clear();
+  }
+}

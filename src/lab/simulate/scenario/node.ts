@@ -1,0 +1,354 @@
+/** A node of a scenario: one core with its disk and its state machine. */
+
+import {
+  asNodeId,
+  asTerm,
+  type Effect,
+  type Entry,
+  type HardState,
+  type Input,
+  type Membership,
+  type Message,
+  type NodeId,
+  Raft,
+  type RaftStatus,
+  type Settings,
+} from '../../../raft/index.ts';
+import type { StoreWrite } from '../../../storage/store.ts';
+import { isSameValue } from '../../check/invariants/same-value.ts';
+import { Disk } from './disk.ts';
+import { Driver, type StoredSnapshot } from './driver.ts';
+import type { Journal } from './events.ts';
+import { demand } from './fault.ts';
+import { type Given, snapshotOf } from './given.ts';
+import type { Judge } from './judge.ts';
+import { type Restored, type SnapshotContents, StateMachine } from './machine.ts';
+import { type Command, formatSnapshot } from './notation.ts';
+import type { Requests } from './requests.ts';
+
+type EffectOf<K extends Effect<Command>['kind']> = Extract<Effect<Command>, { kind: K }>;
+
+/** A cluster that takes this many steps of one kind within one command is in an endless loop. */
+export const endlessCount = 10_000;
+
+/** The parts of the world that a node uses. */
+export interface Surroundings {
+  readonly journal: Journal;
+  readonly requests: Requests;
+  readonly judge: Judge;
+  readonly contents: SnapshotContents;
+  /** The first membership of the cluster. */
+  readonly membership: Membership;
+  readonly settings: Settings;
+  send(message: Message<Command>): void;
+}
+
+export class ScenarioNode {
+  readonly id: NodeId;
+  readonly #world: Surroundings;
+  readonly #seed: number;
+  #restarts = 0;
+  #disk: Disk;
+  #driver: Driver<Command>;
+  /** Null between a crash and a restart. */
+  #raft: Raft<Command> | null;
+  #hasRun = false;
+  /** Process inputs without handing over effects. */
+  #isBatching = false;
+  #settings: Settings;
+  readonly #machine: StateMachine;
+  /** All role changes and dropped messages, for commands that need them later. */
+  readonly roleChanges: EffectOf<'roleChange'>[] = [];
+  readonly drops: EffectOf<'drop'>[] = [];
+
+  constructor(id: NodeId, seed: number, world: Surroundings) {
+    this.id = id;
+    this.#world = world;
+    this.#seed = seed;
+    this.#machine = new StateMachine(world.contents);
+    this.#settings = world.settings;
+    this.#disk = this.#createDisk({ currentTerm: asTerm(0), votedFor: null }, []);
+    this.#driver = this.#createDriver();
+    this.#raft = this.#boot();
+  }
+
+  #boot(): Raft<Command> {
+    const { hardState, snapshot, entries } = this.#disk;
+    const index = snapshot?.meta.index ?? 0;
+    this.#machine.restore(snapshot === null ? null : { index, data: snapshot.data });
+    const beginning = {
+      id: this.id,
+      membership: this.#world.membership,
+      seed: this.#seed + 1000 * this.#restarts,
+      settings: this.#settings,
+      hardState,
+      snapshot: snapshot?.meta ?? null,
+      entries: [...entries],
+    };
+    const raft = Raft.create<Command>(beginning);
+    this.#world.judge.loaded(this.id, raft.view, beginning);
+    return raft;
+  }
+
+  #createDisk(
+    hardState: HardState,
+    entries: readonly Entry<Command>[],
+    snapshot: StoredSnapshot | null = null,
+  ): Disk {
+    const onDurable = (write: StoreWrite<Command>) => this.#world.judge.durable(this.id, write);
+    return new Disk(hardState, entries, snapshot, onDurable);
+  }
+
+  #createDriver(): Driver<Command> {
+    const { judge } = this.#world;
+    return new Driver({
+      disk: this.#disk,
+      step: (input) => this.#take(input),
+      drain: () => {
+        const effects = judge.watch(this.id, () => this.raft.drain());
+        judge.drained(this.id, effects, this.raft.view);
+        return effects;
+      },
+      isInstant: (work) => this.#disk.isInstant(work),
+      send: (message) => this.#send(message),
+      onEffect: (effect) => this.#note(effect),
+      snapshot: () => this.#machine.snapshot(),
+    });
+  }
+
+  get settings(): Settings {
+    return this.#settings;
+  }
+
+  /** The state of the state machine at its start, from a snapshot. */
+  get restored(): Restored {
+    return this.#machine.restored;
+  }
+
+  /** The entries applied since then. */
+  get applied(): readonly Entry<Command>[] {
+    return this.#machine.applied;
+  }
+
+  /** All commands in its state. */
+  get commands(): readonly Command[] {
+    return this.#machine.commands;
+  }
+
+  /** The first membership of the cluster, with which this node was started. */
+  get firstMembership(): Membership {
+    return this.#world.membership;
+  }
+
+  get disk(): Disk {
+    return this.#disk;
+  }
+
+  get isUp(): boolean {
+    return this.#raft !== null;
+  }
+
+  get raft(): Raft<Command> {
+    demand(this.#raft !== null, `${this.id} is down`);
+    return this.#raft;
+  }
+
+  get status(): RaftStatus {
+    return this.raft.status();
+  }
+
+  /** Whether it would ignore a vote request because it hears from a leader. (roles.ts) */
+  get hearsLeader(): boolean {
+    const { role, electionTicks, ticks, leaderHeardTicks } = this.raft.save();
+    const { leaseReads, electionTimeoutTicks } = this.#settings;
+    if (leaseReads && ticks - leaderHeardTicks < electionTimeoutTicks.min) return true;
+    return (
+      role.kind === 'follower' && role.leader !== null && ticks - leaderHeardTicks < electionTicks
+    );
+  }
+
+  /** Whether it has just started a pre-vote, and so has priority over other nodes. */
+  get hasPreVotePriority(): boolean {
+    const { role, electionElapsedTicks, electionTicks } = this.raft.save();
+    return role.kind === 'preCandidate' && electionElapsedTicks < electionTicks / 2;
+  }
+
+  /** The settings, log, snapshot, term and vote that the node starts with. */
+  prepare(given: Given): void {
+    demand(!this.#hasRun, `${this.id} has run already: say what it starts with before that`);
+    const { hardState } = this.#disk;
+    const vote = given.vote === undefined ? hardState.votedFor : given.vote;
+    const { log } = given;
+    if (log !== undefined || given.term !== undefined) this.#world.judge.turnOff();
+    const snapshot =
+      log === undefined
+        ? this.#disk.snapshot
+        : snapshotOf(log, given.snapshotIndex ?? 0, this.firstMembership);
+    const firstIndex = given.firstIndex ?? (snapshot?.meta.index ?? 0) + 1;
+    const entries = (log ?? this.#disk.entries).filter(({ index }) => index >= firstIndex);
+    const lastTerm = Math.max(entries.at(-1)?.term ?? 0, snapshot?.meta.term ?? 0);
+    const currentTerm = asTerm(Math.max(given.term ?? hardState.currentTerm, lastTerm));
+    const votedFor = vote === null ? null : asNodeId(vote);
+    this.#disk = this.#createDisk({ currentTerm, votedFor }, entries, snapshot);
+    this.#driver = this.#createDriver();
+    this.#settings = given.settings ?? this.#settings;
+    this.#raft = this.#boot();
+  }
+
+  step(input: Input<Command>): void {
+    this.#hasRun = true;
+    this.#take(input);
+    if (!this.#isBatching) this.drain();
+  }
+
+  #take(input: Input<Command>): void {
+    const { judge } = this.#world;
+    judge.watch(this.id, () => this.raft.step(input));
+    judge.stepped(this.id, input, this.raft.view);
+  }
+
+  batch(): void {
+    this.#isBatching = true;
+  }
+
+  endBatch(): void {
+    demand(this.#isBatching, `${this.id} does not batch: say "batch ${this.id}" before`);
+    this.#isBatching = false;
+    this.drain();
+  }
+
+  drainOnce(): void {
+    demand(this.#isBatching, `${this.id} does not batch: say "batch ${this.id}" before`);
+    this.#handOver();
+  }
+
+  drain(): void {
+    let rounds = 0;
+    while (this.#handOver()) {
+      demand(++rounds < endlessCount, `${this.id} never comes to rest: it always has new effects`);
+    }
+  }
+
+  /** Returns false when there are no effects. */
+  #handOver(): boolean {
+    if (!this.#driver.drainOnce()) return false;
+    const isFailed = this.#disk.mode === 'failing' && this.#disk.pending.length > 0;
+    if (isFailed) this.failDisk('the write failed');
+    return true;
+  }
+
+  #note(effect: Effect<Command>): void {
+    const { journal } = this.#world;
+    if (effect.kind === 'persist') {
+      const isDurable = this.#disk.isInstant(effect.kind);
+      journal.record({ kind: 'write', node: this.id, write: effect, isDurable });
+      return;
+    }
+    journal.record({ kind: 'effect', node: this.id, effect });
+    switch (effect.kind) {
+      case 'apply':
+        this.#apply(effect);
+        break;
+      case 'readReady':
+        this.#world.requests.settle(effect.requestId, { kind: 'ready', index: effect.index });
+        break;
+      case 'refuse':
+        this.#world.requests.settle(effect.requestId, {
+          kind: 'refused',
+          refusal: effect.refusal,
+        });
+        break;
+      case 'roleChange':
+        this.roleChanges.push(effect);
+        break;
+      case 'drop':
+        this.drops.push(effect);
+        break;
+      case 'transferred':
+        this.#world.requests.settle(effect.requestId, { kind: 'transferred' });
+        break;
+      case 'restore': {
+        const { snapshot } = this.#disk;
+        demand(
+          isSameValue(snapshot?.meta, effect.snapshot),
+          'the core restores a snapshot that is not durable',
+        );
+        const { index } = effect.snapshot;
+        this.#machine.restore(snapshot === null ? null : { index, data: snapshot.data });
+        break;
+      }
+    }
+  }
+
+  /** Sets the size of its next snapshot. */
+  weighSnapshot(bytes: number): void {
+    this.#machine.snapshotBytes = bytes;
+  }
+
+  /** Completes the oldest pending snapshot, or lets it fail. */
+  saveSnapshot(isFailing: boolean): void {
+    const [taken] = this.#disk.saving;
+    demand(taken !== undefined, `${this.id} saves no snapshot`);
+    const how = isFailing ? 'cannot save' : 'saves';
+    this.#world.journal.note('disk', `${this.id} ${how} snapshot ${formatSnapshot(taken.meta)}`);
+    this.#driver.save(isFailing);
+    if (!this.#isBatching) this.drain();
+  }
+
+  /** Reads the oldest requested part, or reports that the snapshot is gone. */
+  loadPart(isLost: boolean, peer: string | null = null): void {
+    const position = this.#disk.reading.findIndex((it) => peer === null || it.peer === peer);
+    demand(position >= 0, `${this.id} reads no snapshot`);
+    this.#driver.read(position, isLost);
+    if (!this.#isBatching) this.drain();
+  }
+
+  #send(message: Message<Command>): void {
+    this.#world.journal.record({ kind: 'sent', message });
+    this.#world.judge.sent(message);
+    this.#world.send(message);
+  }
+
+  #apply(effect: EffectOf<'apply'>): void {
+    demand(effect.entries.length > 0, 'the core applies no entries');
+    this.#machine.apply(effect.entries);
+    effect.entries.forEach((entry, at) => {
+      const requestId = effect.requestIds[at] ?? null;
+      if (requestId === null) return;
+      this.#world.requests.settle(requestId, { kind: 'applied', index: entry.index });
+    });
+  }
+
+  /** Completes the oldest pending write. */
+  sync(): void {
+    const [write] = this.#disk.pending;
+    demand(write !== undefined, `the disk of ${this.id} has nothing to write`);
+    if (this.#disk.mode === 'failing') return this.failDisk('the write failed');
+    this.#world.journal.enclose({ kind: 'synced', node: this.id, write }, () => {
+      this.#driver.sync();
+      if (!this.#isBatching) this.drain();
+    });
+  }
+
+  /** Reports that the store has failed. Pending writes never become durable. */
+  failDisk(reason: string): void {
+    this.#disk.crash(0);
+    this.step({ kind: 'storageFailed', reason });
+  }
+
+  /** Loses its memory and its pending writes, except their first parts. */
+  crash(keptParts: number): void {
+    demand(this.#raft !== null, `${this.id} is down already`);
+    this.#disk.crash(keptParts);
+    this.#raft = null;
+    this.#world.judge.crashed(this.id);
+    this.#hasRun = true;
+    this.#isBatching = false;
+  }
+
+  restart(): void {
+    demand(this.#raft === null, `${this.id} is running: crash it first`);
+    this.#restarts++;
+    this.#raft = this.#world.judge.watch(this.id, () => this.#boot());
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * Checks in every scenario that a term has one leader, and that all nodes have the same command
+ * at each committed index. (Paper, Figure 3)
+ */
+
+import type { Entry } from '../../../raft/index.ts';
+import { commandsIn } from './machine.ts';
+import type { ScenarioNode } from './node.ts';
+import { type Command, formatEntries } from './notation.ts';
+
+/** The part of a node that is checked. */
+export type Judged = Pick<ScenarioNode, 'id' | 'roleChanges' | 'applied' | 'restored'>;
+
+/** The part of a node that was checked before. */
+interface Seen {
+  readonly roleChanges: number;
+  readonly applied: number;
+  readonly restored: Judged['restored'];
+}
+
+export class Safety {
+  readonly #leaderOfTerm = new Map<number, string>();
+  readonly #committed: Entry<Command>[] = [];
+  readonly #seen = new Map<string, Seen>();
+  /** Forged messages may break the rules. */
+  isOff = false;
+
+  /** How the nodes contradict each other, or null. Nothing can be checked after a contradiction. */
+  check(nodes: readonly Judged[]): string | null {
+    if (this.isOff) return null;
+    for (const node of nodes) {
+      const [contradiction] = this.#contradictions(node);
+      if (contradiction !== undefined) return contradiction;
+    }
+    return null;
+  }
+
+  *#contradictions(node: Judged): Generator<string, void, undefined> {
+    const { id, roleChanges, applied, restored } = node;
+    const seen = this.#seen.get(id);
+    const isSameLife = seen?.restored === restored;
+    for (const { role, term } of roleChanges.slice(seen?.roleChanges ?? 0)) {
+      if (role === 'leader') yield* this.#checkLeader(id, term);
+    }
+    if (!isSameLife) yield* this.#checkRestored(id, restored);
+    for (const entry of applied.slice(isSameLife ? seen.applied : 0)) {
+      yield* this.#checkCommitted(id, entry, entry.index - 1);
+    }
+    const counts = { roleChanges: roleChanges.length, applied: applied.length };
+    this.#seen.set(id, { ...counts, restored });
+  }
+
+  /** A snapshot must match the committed commands, as far as they are known. */
+  *#checkRestored(id: string, { index, commands }: Judged['restored']): Generator<string> {
+    const known = this.#committed.slice(0, index).filter((entry) => entry !== undefined);
+    if (known.length < index) return;
+    const wanted = commandsIn(known).join(' ');
+    const actual = commands.join(' ');
+    if (wanted !== actual) yield `${id} restores ${actual} where ${wanted} is committed`;
+  }
+
+  *#checkLeader(id: string, term: number): Generator<string> {
+    const leader = this.#leaderOfTerm.get(term) ?? id;
+    if (leader !== id) yield `${leader} and ${id} both lead term ${term}`;
+    this.#leaderOfTerm.set(term, id);
+  }
+
+  *#checkCommitted(id: string, entry: Entry<Command>, at: number): Generator<string> {
+    const known = this.#committed[at] ?? entry;
+    const [wanted, actual] = [formatEntries([known]), formatEntries([entry])];
+    if (wanted !== actual) yield `${id} commits ${actual} where ${wanted} is committed`;
+    this.#committed[at] = entry;
+  }
+}

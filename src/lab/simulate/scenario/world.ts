@@ -1,0 +1,146 @@
+/** A cluster that a script controls completely: cores, disks, and the network between them. */
+
+import {
+  asNodeId,
+  defaultSettings,
+  type Message,
+  membershipOf,
+  type NodeId,
+  type Settings,
+} from '../../../raft/index.ts';
+import { Journal } from './events.ts';
+import { demand } from './fault.ts';
+import { Judge } from './judge.ts';
+import { SnapshotContents } from './machine.ts';
+import { MessagesInFlight } from './messages-in-flight.ts';
+import { endlessCount, ScenarioNode } from './node.ts';
+import type { Command } from './notation.ts';
+import type { ScenarioRecorder } from './recorder.ts';
+import { Requests } from './requests.ts';
+import { Safety } from './safety.ts';
+
+/** Short timeouts keep scenarios short. */
+export const scenarioSettings: Settings = {
+  ...defaultSettings,
+  electionTimeoutTicks: { min: 10, max: 20 },
+  heartbeatTicks: 2,
+  quietTicks: 0,
+};
+
+export interface ClusterOptions {
+  readonly voters: readonly string[];
+  readonly learners: readonly string[];
+  /** Nodes that are not members. */
+  readonly outside: readonly string[];
+  readonly settings: Settings;
+  readonly seed: number;
+}
+
+export class World {
+  readonly journal: Journal;
+  /** Receives all events when a trace is wanted. */
+  readonly recorder: ScenarioRecorder | null;
+  network: MessagesInFlight = new MessagesInFlight();
+  requests: Requests = new Requests();
+  safety: Safety = new Safety();
+  judge: Judge = new Judge([]);
+  settings: Settings = scenarioSettings;
+  #nodes: readonly ScenarioNode[] = [];
+  /** Messages sent before this point are not counted. */
+  countFrom = 0;
+
+  constructor(recorder: ScenarioRecorder | null = null) {
+    this.recorder = recorder;
+    this.journal = new Journal((what) => recorder?.happened(what));
+  }
+
+  /** Replaces the cluster by a new one. */
+  create({ voters, learners, outside, settings, seed }: ClusterOptions): void {
+    this.recorder?.created();
+    this.network = new MessagesInFlight();
+    this.requests = new Requests();
+    this.safety = new Safety();
+    const ids = [...voters, ...learners, ...outside];
+    this.judge = new Judge(ids, voters, learners, this.recorder);
+    this.settings = settings;
+    this.countFrom = 0;
+    const surroundings = {
+      journal: this.journal,
+      requests: this.requests,
+      judge: this.judge,
+      contents: new SnapshotContents(),
+      membership: membershipOf(voters.map(asNodeId), learners.map(asNodeId)),
+      settings,
+      send: (message: Message<Command>) => this.network.send(message),
+    };
+    this.#nodes = ids.map(
+      (id, at) => new ScenarioNode(asNodeId(id), 100 * seed + 1 + at, surroundings),
+    );
+  }
+
+  get nodes(): readonly ScenarioNode[] {
+    demand(this.#nodes.length > 0, 'there is no cluster yet: begin with "cluster n1 n2 n3"');
+    return this.#nodes;
+  }
+
+  /** Tells the judge when two nodes contradict each other. */
+  checkSafety(): void {
+    const contradiction = this.safety.check(this.#nodes);
+    if (contradiction !== null) this.judge.contradicted(contradiction);
+  }
+
+  get ids(): readonly NodeId[] {
+    return this.nodes.map(({ id }) => id);
+  }
+
+  isNode(id: string | undefined): boolean {
+    return this.#nodes.some((node) => node.id === id);
+  }
+
+  node(id: string): ScenarioNode {
+    const node = this.nodes.find((candidate) => candidate.id === id);
+    demand(node !== undefined, `no node "${id}"; known: ${this.ids.join(' ')}`);
+    return node;
+  }
+
+  get running(): readonly ScenarioNode[] {
+    return this.nodes.filter(({ isUp }) => isUp);
+  }
+
+  /** Delivers a message in flight to its receiver, unless its link is cut. */
+  deliver(message: Message<Command>): void {
+    this.network.remove(message);
+    this.handOver(message);
+  }
+
+  /** Delivers a copy, as a real network would. */
+  handOver(message: Message<Command>): void {
+    const { from, to } = message;
+    const receiver = this.nodes.find(({ id }) => id === to);
+    if (this.network.isCut(from, to)) this.#lose(message, 'the link is cut');
+    else if (receiver === undefined) this.#lose(message, `there is no ${to}`);
+    else if (!receiver.isUp) this.#lose(message, `${to} is down`);
+    else {
+      this.journal.enclose({ kind: 'delivered', message }, () => {
+        receiver.step({ kind: 'receive', message: structuredClone(message) });
+      });
+    }
+  }
+
+  #lose(message: Message<Command>, why: string): void {
+    this.journal.record({ kind: 'lost', message, why });
+  }
+
+  /** Delivers messages until no message that `isMeant` accepts is in flight, except held ones. */
+  settle(isMeant: (message: Message<Command>) => boolean = () => true): void {
+    let delivered = 0;
+    for (;;) {
+      const messages = this.network.findFree().filter(isMeant);
+      if (messages.length === 0) return;
+      for (const message of messages) {
+        demand(++delivered < endlessCount, 'the cluster never comes to rest');
+        this.deliver(message);
+      }
+    }
+  }
+}

@@ -1,0 +1,56 @@
+/** Formats the events of a simulated run, one per line. */
+
+import type { TraceEvent } from '../raft/trace.ts';
+import { linesOf } from './trace-words.ts';
+
+/** The longest repeated group of lines, such as a request and its refusal. */
+const alternatingLines = 2;
+
+/**
+ * The last events, without ticks and finished disk writes. Repeated groups are shown only once,
+ * for their last occurrence.
+ */
+export function formatEvents(events: readonly TraceEvent[], count: number): string {
+  const lines: string[] = [];
+  let repeats = 0;
+  for (let at = events.length - 1; at >= 0 && lines.length < count; at--) {
+    const recorded = events[at];
+    if (recorded === undefined) break;
+    const time = (recorded.timeMs / 1000).toFixed(4);
+    for (const line of linesOf(recorded).toReversed()) {
+      lines.push(`${time} ${line}`);
+      if (isRepeated(lines)) {
+        lines.length -= alternatingLines;
+        repeats++;
+      } else if (repeats > 0 && !mayRepeat(lines)) {
+        lines.splice(-1, 0, `(before that the same ${repeats} times)`);
+        repeats = 0;
+      }
+    }
+  }
+  if (repeats > 0) lines.push(`(before that the same ${repeats} times)`);
+  return `${lines.toReversed().join('\n')}\n`;
+}
+
+/** Whether the earliest lines, which are the last ones here, repeat the lines after them. */
+function isRepeated(lines: readonly string[]): boolean {
+  const [later, earlier] = [
+    lines.slice(-2 * alternatingLines, -alternatingLines),
+    lines.slice(-alternatingLines),
+  ];
+  return later.length === alternatingLines && later.every((line, at) => isSame(line, earlier[at]));
+}
+
+/** Whether the last line may be the first half of a repeated group. */
+function mayRepeat(lines: readonly string[]): boolean {
+  return isSame(lines.at(-1 - alternatingLines), lines.at(-1));
+}
+
+/** Compares lines without their time and request number. */
+function isSame(one = '', other = ''): boolean {
+  return contentOf(one) === contentOf(other);
+}
+
+function contentOf(line: string): string {
+  return line.replace(/^\S+ /, '').replace(/request [0-9]+/g, 'request');
+}

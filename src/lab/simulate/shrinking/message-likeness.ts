@@ -1,0 +1,51 @@
+/** Matches the messages of a scenario with those of a simulated run. */
+
+import type { Entry, Message } from '../../../raft/index.ts';
+import { formatMessage, formatMessageFields } from '../scenario/messages.ts';
+import { type Command, formatPosition } from '../scenario/notation.ts';
+
+/** The message as text without the clients' commands, because index and term identify an entry. */
+export function likenessOf(message: Message<unknown>): string {
+  return `${message.from} ${message.to} ${formatMessage(withoutContent(message))}`;
+}
+
+/** A message as it would be in a scenario, with commands named after their positions. */
+export function withoutContent(message: Message<unknown>): Message<Command> {
+  switch (message.kind) {
+    case 'appendRequest':
+      return { ...message, entries: message.entries.map(withoutCommand) };
+    case 'snapshotRequest':
+      return { ...message, data: new Uint8Array() };
+    default:
+      return message;
+  }
+}
+
+function withoutCommand(entry: Entry<unknown>): Entry<Command> {
+  if (entry.kind !== 'command') return entry;
+  return { ...entry, command: formatPosition(entry.index, entry.term) };
+}
+
+/**
+ * The fewest words that match this message and none of the others; all its words when no two of
+ * them are enough.
+ */
+export function wordsThatMean(
+  message: Message<Command>,
+  others: readonly Message<Command>[],
+): readonly string[] {
+  if (others.length === 0) return [];
+  const words = wordsOf(message);
+  const otherWords = others.map(wordsOf);
+  const means = (choice: readonly string[]): boolean =>
+    !otherWords.some((theirs) => choice.every((word) => theirs.includes(word)));
+  const choices = [
+    ...words.map((word) => [word]),
+    ...words.flatMap((word, at) => words.slice(at + 1).map((second) => [word, second])),
+  ];
+  return choices.find(means) ?? words;
+}
+
+function wordsOf(message: Message<Command>): readonly string[] {
+  return formatMessageFields(message).split(' ');
+}

@@ -1,0 +1,192 @@
+/**
+ * Makes a failing run smaller, number by number: fewer nodes, faults off, settings as usual, fewer
+ * clients, less time. What is left is what the failure needs.
+ *
+ * A plan and its seed determine a run, so a smaller plan is simply run. Little changes make another
+ * run of it, in which the failure may not come up with the same seed; so some others are tried too,
+ * and more of them when those were not enough.
+ */
+
+import { defaultSessionLimits } from '../../../machine/sessions.ts';
+import { defaultSettings, settingsForSize } from '../../../raft/index.ts';
+import { type Faults, noFaults } from '../raft/faults.ts';
+import type { Plan } from '../raft/plan.ts';
+import type { SimulationResult } from '../raft/simulation.ts';
+import type { OnEvent } from '../raft/trace.ts';
+import type { Violation } from '../raft/violation.ts';
+import { scenarioSettings } from '../scenario/world.ts';
+
+/** Runs a plan; what system it is of is the caller's choice. */
+export type RunPlan = (
+  plan: Plan,
+  options?: { readonly onEvent?: OnEvent },
+) => Promise<SimulationResult>;
+
+/** How much work making a plan small may be. */
+export interface ShrinkOptions {
+  /** The most runs. Default: 800. */
+  readonly maxRuns?: number;
+  /** The number of seeds with which each smaller plan is tried at first. Default: 4. */
+  readonly seedsPerPlan?: number;
+}
+
+export interface Shrunk {
+  readonly plan: Plan;
+  readonly result: SimulationResult;
+  /** How many runs it took. */
+  readonly runs: number;
+}
+
+/** A run of fewer steps is told in few enough lines. */
+const fewSteps = 400;
+
+/** Smaller plans than this one, those that would help most first. */
+type Simplification = (plan: Plan) => readonly Plan[];
+
+/**
+ * @param failure a result with a violation
+ * @param run has to give the same result for the same plan
+ */
+export async function shrinkPlan(
+  failure: SimulationResult,
+  run: RunPlan,
+  { maxRuns = 800, seedsPerPlan = 4 }: ShrinkOptions = {},
+): Promise<Shrunk> {
+  let best = failure;
+  let runs = 0;
+  const tried = new Set<string>();
+
+  const attempt = async (plan: Plan, seeds: number): Promise<boolean> => {
+    for (let more = 0; more < seeds && runs < maxRuns; more++) {
+      const candidate = { ...plan, seed: plan.seed + more };
+      const key = JSON.stringify(candidate);
+      if (tried.has(key)) continue;
+      tried.add(key);
+      runs++;
+      const result = await run(candidate);
+      if (!isSameFailure(failure, result)) continue;
+      best = result;
+      return true;
+    }
+    return false;
+  };
+
+  for (let seeds = seedsPerPlan, runsBefore = -1; runs < maxRuns && runs > runsBefore; ) {
+    runsBefore = runs;
+    let isSmaller = false;
+    for (const simplify of simplifications) {
+      for (const plan of simplify(best.plan)) {
+        if (!(await attempt(plan, seeds))) continue;
+        isSmaller = true;
+        // Later events do not matter, and would cost time in every other run.
+        const cut = cutToViolation(best);
+        if (cut !== null) await attempt(cut, 1);
+        break;
+      }
+    }
+    if (isSmaller) continue;
+    if (best.counts.steps < fewSteps) break;
+    // What fails rarely needs more seeds.
+    seeds *= 4;
+  }
+  return { plan: best.plan, result: best, runs };
+}
+
+/** Whether the same rule of the same net is broken. */
+export function isSameFailure(a: SimulationResult, b: SimulationResult): boolean {
+  return (
+    a.violation !== null && b.violation !== null && nameOf(a.violation) === nameOf(b.violation)
+  );
+}
+
+/** A node that stops itself says why; the numbers in it are another thing. */
+function nameOf({ net, rule, detail }: Violation): string {
+  const reason = net === 'node' ? detail.split('\n')[0]?.replaceAll(/\d+/g, '#') : '';
+  return `${net}: ${rule} ${reason}`;
+}
+
+function cutToViolation({ plan, violation }: SimulationResult): Plan | null {
+  const faultyMs = Math.ceil(violation?.timeMs ?? plan.faultyMs) + 1;
+  return faultyMs < plan.faultyMs ? { ...plan, faultyMs } : null;
+}
+
+const simplifications: readonly Simplification[] = [
+  (plan) =>
+    [3, ...(plan.nodes > 7 ? [Math.ceil(plan.nodes / 2)] : []), plan.nodes - 1]
+      .filter((nodes) => nodes > 0 && nodes < plan.nodes)
+      .map((nodes) => ({ ...plan, nodes })),
+  ({ faults, ...plan }) => withoutFaults(faults).map((fewer) => ({ ...plan, faults: fewer })),
+  (plan) => withUsualSettings(plan),
+  (plan) => withUsualLimits(plan),
+  (plan) => (plan.clientsPerNode > 1 ? [{ ...plan, clientsPerNode: 1 }] : []),
+  ({ rate, ...plan }) =>
+    [5, rate / 4, rate / 2]
+      .filter((lower) => lower >= 5 && lower < rate)
+      .map((lower) => ({ ...plan, rate: Math.ceil(lower) })),
+  (plan) =>
+    [0.3, 0.6, 0.85]
+      .map((part) => ({ ...plan, faultyMs: Math.floor(plan.faultyMs * part) }))
+      .filter(({ faultyMs }) => faultyMs >= 10 && faultyMs < plan.faultyMs),
+];
+
+/** Faults that mean something only together. */
+const faultGroups: readonly (readonly (keyof Faults)[])[] = [
+  ['loss', 'duplication', 'reordering', 'spikes', 'spikeMs'],
+  ['partitionEveryMs'],
+  ['crashEveryMs', 'massCrash', 'downMs'],
+  ['pauseEveryMs', 'pauseMs'],
+  ['files', 'kills', 'segmentBytes', 'syncFailure', 'looseSectors', 'diskRoomBytes'],
+  ['diskMs', 'diskFailure', 'lostWrites', 'rot'],
+  ['membershipEveryMs'],
+  ['transferEveryMs'],
+  ['latencyMs', 'latencySpread'],
+  ['clockSpread'],
+  ['deferMs'],
+  ['textWire'],
+  ['capacity', 'overloadMs', 'overloadCapacity'],
+  ['stallMs', 'capacityAfterStall'],
+];
+
+/** All faults off; else a group of them; else one. */
+function withoutFaults(faults: Faults): Faults[] {
+  const isOn = (name: keyof Faults): boolean => faults[name] !== noFaults[name];
+  const off = (names: readonly (keyof Faults)[]): Faults => ({
+    ...faults,
+    ...Object.fromEntries(names.map((name) => [name, noFaults[name]])),
+  });
+  const names = (Object.keys(noFaults) as (keyof Faults)[]).filter(isOn);
+  if (names.length === 0) return [];
+  const groups = faultGroups.filter((group) => group.some(isOn));
+  return [noFaults, ...groups.map(off), ...names.map((name) => off([name]))];
+}
+
+/** No priorities, and sessions without narrow limits; else one of these. */
+function withUsualLimits(plan: Plan): Plan[] {
+  const usual = { ...defaultSessionLimits, preferredNodes: 0 };
+  const names = (Object.keys(usual) as (keyof typeof usual)[]).filter(
+    (name) => plan[name] !== usual[name],
+  );
+  if (names.length === 0) return [];
+  return [{ ...plan, ...usual }, ...names.map((name) => ({ ...plan, [name]: usual[name] }))];
+}
+
+/** All settings as in scenarios, with ticks to match; else as usual; else one of them as usual. */
+function withUsualSettings(plan: Plan): Plan[] {
+  const { settings } = plan;
+  // With the times of a small cluster, a large one would fail for that reason alone.
+  const short = settingsForSize(scenarioSettings, plan.nodes);
+  const isShort = settings.electionTimeoutTicks.min === short.electionTimeoutTicks.min;
+  const base = isShort ? short : settingsForSize(defaultSettings, plan.nodes);
+  const names = (Object.keys(settings) as (keyof typeof settings)[]).filter(
+    (name) => JSON.stringify(settings[name]) !== JSON.stringify(base[name]),
+  );
+  if (names.length === 0) return [];
+  const isTimeOpen = names.some((name) => /Ticks$/.test(name));
+  return [
+    { ...plan, settings: short, tickMs: 30 },
+    ...(isTimeOpen ? [] : [{ ...plan, settings: base }]),
+    ...names
+      .filter((name) => !/Ticks$/.test(name))
+      .map((name) => ({ ...plan, settings: { ...settings, [name]: base[name] } })),
+  ];
+}

@@ -1,0 +1,329 @@
+/**
+ * Makes calls, and judges each answer at once.
+ *
+ * A write must have the outcome that the model has at its place in the log. A read must have the answer of some moment
+ * in its *window*. That begins with the newest committed write if the read is linearizable, and otherwise with the state
+ * of its member. It ends when the answer comes. The header of each answer must have the revision of that moment.
+ */
+
+import { codes } from '../../../rpc/grpc/status.ts';
+import { type ApiErrorName, apiError } from '../../../store/api/errors.ts';
+import type { CallError, Caller, Connection } from './connection.ts';
+import { type Ledger, type Moment, type Outcome, outcomeOf } from './ledger.ts';
+import { type State, sizeOf } from './model.ts';
+import { answerMs, transferMs } from './network.ts';
+import { type Answer, type Operation, type Read, tagField, type Write } from './operations.ts';
+import type { Plan } from './plan.ts';
+import type { Refusable, SpaceRules } from './space-rules.ts';
+import { show, type World } from './world.ts';
+
+/** How a call has ended. */
+export type Reply<Response> =
+  | { readonly answer: Response; readonly error?: undefined }
+  | { readonly answer?: undefined; readonly error: CallError };
+
+/** What is known at the end of a call. */
+export interface Ended<Response> {
+  readonly reply: Reply<Response>;
+  /** The states that a linearizable answer may be of. */
+  readonly since: readonly State[];
+  /** The writes that were applied during the call. */
+  readonly logged: readonly Moment[];
+  /** The states that the member may have had. */
+  readonly local: readonly State[];
+  /** Whether the call has taken so long that the member may have stopped waiting for its size. */
+  readonly hasWaited: boolean;
+}
+
+/** The states that a linearizable answer may be of, by its header. None after an error. */
+export const statesRead = ({ reply, since }: Ended<Answer>): State[] =>
+  since.filter(({ revision }) => revision === reply.answer?.header?.revision);
+
+export interface Scene {
+  readonly world: World;
+  readonly ledger: Ledger;
+  readonly plan: Plan;
+  readonly space: SpaceRules;
+  /** The calls that have no answer yet. */
+  readonly openCalls: Set<{ readonly text: string }>;
+}
+
+/** Longer than a member takes to give a request up. */
+const timeoutOf = ({ network, largeValueBytes }: Plan): number =>
+  10_000 + 3 * answerMs(network) + 2 * transferMs(network, largeValueBytes);
+
+/** The calls whose answers have no revision in etcd. */
+const lacksRevision = /^Cluster\/|^Maintenance\/(Defragment|MoveLeader)$/;
+
+export const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
+  message === apiError(name).message;
+
+const needsRoom = ({ takesSpace, changes, revokes }: Refusable): boolean =>
+  Boolean(takesSpace || changes) || revokes !== undefined;
+
+/** The refusal of a deletion goes on with advice. */
+export const isNoSpace = ({ message }: CallError): boolean =>
+  message.startsWith(apiError('noSpace').message);
+
+export class Client {
+  readonly scene: Scene;
+  readonly connection: Connection;
+  readonly caller: Caller | null;
+  /** For the story. */
+  readonly name: string;
+
+  constructor(scene: Scene, connection: Connection, caller: Caller | null, step: string) {
+    this.scene = scene;
+    this.connection = connection;
+    this.caller = caller;
+    this.name = `${step} at ${connection.life.name}${caller ? ` as ${caller.user}` : ''}`;
+  }
+
+  /** The position of the first moment that the member may be at. */
+  get localMoment(): number {
+    const { revision, compactRevision } = this.connection.offer.member.machine.keyspace;
+    return this.scene.ledger.moments.findIndex(
+      ({ state }) => state.revision >= revision && state.compactRevision >= compactRevision,
+    );
+  }
+
+  statesFrom(moment: number): State[] {
+    return this.scene.ledger.moments.slice(Math.max(0, moment)).map(({ state }) => state);
+  }
+
+  /**
+   * Makes a call whose answer is the sum of its messages. `judge` is called at the moment of its end, unless it may have
+   * failed for a reason that no model knows.
+   */
+  call<Response extends Answer>(
+    operation: Operation<Response>,
+    judge: (ended: Ended<Response>) => void = () => {},
+    request: Uint8Array = operation.request,
+  ): Promise<Reply<Response>> {
+    const { world, ledger, openCalls } = this.scene;
+    const [first, firstLocal, startMs] = [ledger.now, this.localMoment, world.clock.now()];
+    const open = { text: `${this.name}: ${operation.text}` };
+    const messages: Buffer[] = [];
+    world.tell(open.text);
+    openCalls.add(open);
+    return new Promise((resolve) => {
+      const onEnd = (error: CallError | null): void => {
+        openCalls.delete(open);
+        const reply = error
+          ? { error }
+          : {
+              answer: operation.response.decode(
+                Buffer.concat(operation.join?.(messages) ?? messages),
+              ),
+            };
+        const said = error?.message ?? `ok, revision ${reply.answer?.header?.revision ?? 0}`;
+        world.tell(`  ${this.name}: ${said}`);
+        resolve(reply);
+        if (error !== null && this.#isUnknown(open.text, error)) return;
+        const hasWaited =
+          world.clock.now() - startMs > this.connection.life.thresholds.sizeWaitMs - 1 ||
+          this.connection.life.isTroubled();
+        const [since, local] = [this.statesFrom(first), this.statesFrom(firstLocal)];
+        try {
+          if (reply.answer) this.judgeHeader(operation, reply.answer, local);
+          judge({ reply, since, local, logged: ledger.moments.slice(first + 1), hasWaited });
+        } catch (thrown) {
+          world.noteThrown(thrown);
+        }
+      };
+      const { caller } = this;
+      const { method, timeoutMs = timeoutOf(this.scene.plan) } = operation;
+      const onMessage = (message: Buffer): void => void messages.push(message);
+      const path = method.includes('.') ? `/${method}` : `/etcdserverpb.${method}`;
+      this.connection.call(path, { caller, timeoutMs, onMessage, onEnd }).send(request, true);
+    });
+  }
+
+  /** The revision of an answer must lie among these states. One expiry of leases may make several revisions. */
+  judgeHeader(
+    { method, text }: Pick<Operation, 'method' | 'text'>,
+    { header }: Answer,
+    states: readonly State[],
+  ): void {
+    const revision = header?.revision ?? 0;
+    const [least = 0, most = 0] = [states[0]?.revision, states.at(-1)?.revision];
+    if (revision === 0 ? lacksRevision.test(method) : revision >= least && revision <= most) return;
+    const detail = `${this.name} was told revision ${revision}, but the store was at ${least} to ${most}. It has called ${text}`;
+    this.scene.world.break('each header is true', detail);
+  }
+
+  #isUnknown(text: string, { code, message }: CallError): boolean {
+    const { world } = this.scene;
+    if (code === codes.unavailable) return world.excuse('unavailable');
+    if (code !== codes.internal) return false;
+    if (this.connection.life.isTroubled()) return world.excuse('troubled');
+    world.break('no call has an internal error', `${text}: ${message}`);
+    return true;
+  }
+
+  read<Response extends Answer>(read: Read<Response>): Promise<Reply<Response>> {
+    const { model } = this.scene.ledger;
+    return this.call(read, (ended) => {
+      const { reply, since, local } = ended;
+      if (this.isRefusedEarly(read, ended)) return;
+      const window = read.isSerializable ? local : since;
+      const revision = reply.answer?.header?.revision;
+      const states = window.filter((state) => reply.error || state.revision === revision);
+      const outcomeIn = (state: State): Outcome => outcomeOf(() => read.answer(model, state));
+      if (!this.mayBePermitted(read, local))
+        this.#wrong(read, reply, 'its user has no right to it');
+      else if (states[0] === undefined) {
+        this.#wrong(read, reply, `the store has been at ${window[0]?.revision} or later`);
+      } else if (!states.some((state) => agrees(read, reply, outcomeIn(state))))
+        this.#wrong(read, reply, difference(read, reply, outcomeIn(states[0])));
+    });
+  }
+
+  write<Response extends Answer>(write: Write<Response>): Promise<Reply<Response>> {
+    const { world, ledger, plan } = this.scene;
+    const { life, offer } = this.connection;
+    const tag = ledger.expect(write, this.caller?.user ?? null);
+    // A member takes puts while it measures its size.
+    const { measurements } = life.counts;
+    const wasMeasured = offer.member.machine.keyspace.sizes.isMeasured;
+    const isExcused = (): boolean =>
+      (!wasMeasured || life.counts.measurements > measurements) && world.excuse('unmeasured');
+    const judge = (ended: Ended<Response>): void => {
+      const { reply, local } = ended;
+      const name = write.name ?? `write ${tag}`;
+      const logged = ended.logged.filter((moment) => moment.name === name);
+      const isRight = ({ state, outcome }: Moment): boolean =>
+        outcome !== undefined &&
+        agrees(write, reply, outcome) &&
+        (reply.error !== undefined || reply.answer.header?.revision === state.revision);
+      if (logged.some(isRight)) {
+        const hadRoom = local.some((state) => sizeOf(state) <= plan.quotaBytes);
+        if (write.takesSpace && reply.answer && !hadRoom && !isExcused())
+          this.#wrong(write, reply, 'the quota was used up');
+        if (reply.answer && write.faults?.length)
+          this.#wrong(write, reply, `it is ${write.faults}`);
+      } else if ((logged.length === 0 || write.name) && this.isRefusedEarly(write, ended)) {
+        ledger.noteRefused(tag);
+      } else if (logged[0]?.outcome === undefined)
+        this.#wrong(write, reply, 'it is not in the log');
+      else {
+        const { state, outcome } = logged[0];
+        this.#wrong(
+          write,
+          reply,
+          `at revision ${state.revision}, ${difference(write, reply, outcome)}`,
+        );
+      }
+    };
+    return this.call(write, judge, Buffer.concat([write.request, tagField.encode({ tag })]));
+  }
+
+  /** Whether it has ended with an error that its member could rightly give without asking the others. */
+  isRefusedEarly(
+    operation: Refusable & Pick<Write, 'isPermitted' | 'faults'>,
+    { reply: { error }, local, hasWaited }: Pick<Ended<unknown>, 'reply' | 'local' | 'hasWaited'>,
+  ): boolean {
+    const { world, plan, space } = this.scene;
+    if (error === undefined) return false;
+    if (isNoSpace(error)) return this.#isRefusedForSpace(operation, local, hasWaited);
+    // The tag and etcd's own overhead count too.
+    if (isError(error, 'requestTooLarge'))
+      return operation.request.length + 30 > plan.maxRequestBytes;
+    if (isError(error, 'tooManyRequests') && hasWaited && plan.capacities && needsRoom(operation))
+      space.judgeLongWait(this.connection.life.name, operation, local);
+    if (error.code === codes.resourceExhausted) {
+      world.reach('a request is refused for memory');
+      return world.excuse('overloaded');
+    }
+    if (this.#isRefusedForUser(operation, error, local)) {
+      world.reach('a request is refused for its user');
+      return true;
+    }
+    return operation.faults?.some((fault) => isError(error, fault)) ?? false;
+  }
+
+  #isRefusedForSpace(write: Refusable, states: readonly State[], hasWaited: boolean): boolean {
+    const { world, plan, space, ledger } = this.scene;
+    const isOverQuota = (state: State): boolean => sizeOf(state) > plan.quotaBytes;
+    if (write.takesSpace && states.some(isOverQuota)) {
+      world.reach('a write is refused for the quota');
+      return true;
+    }
+    if (write.takesSpace && hasWaited && ledger.moments.some(({ state }) => isOverQuota(state)))
+      return world.excuse('unmeasured');
+    if (!needsRoom(write)) return false;
+    world.reach('a write is refused for a disk');
+    space.judgeRefusal(this.connection.life.name, write, states);
+    return true;
+  }
+
+  #isRefusedForUser(
+    operation: Pick<Operation, 'isPermitted'>,
+    error: CallError,
+    states: readonly State[],
+  ): boolean {
+    const { caller } = this;
+    const checked = states.filter(({ users }) => users.isEnabled);
+    if (checked.length === 0) return false;
+    if (caller === null) return isError(error, 'userEmpty');
+    // A member forgets its tokens when it starts.
+    if (isError(error, 'invalidToken')) return caller.token !== undefined;
+    const { model } = this.scene.ledger;
+    const isDenied = (state: State): boolean => !operation.isPermitted(model, state, caller.user);
+    return isError(error, 'permissionDenied') && checked.some(isDenied);
+  }
+
+  mayBePermitted(operation: Pick<Operation, 'isPermitted'>, states: readonly State[]): boolean {
+    const { model } = this.scene.ledger;
+    const user = this.caller?.user;
+    return states.some(
+      (state) =>
+        !state.users.isEnabled || (user !== undefined && operation.isPermitted(model, state, user)),
+    );
+  }
+
+  #wrong<Response extends Answer>(
+    operation: Operation<Response>,
+    reply: Reply<Response>,
+    why: string,
+  ): void {
+    const said = reply.error
+      ? `"${reply.error.message}"`
+      : `revision ${reply.answer.header?.revision}`;
+    const detail = `${this.name} was told ${said}, but ${why}. It has called ${operation.text}`;
+    this.scene.world.break('each answer is that of the model', detail);
+  }
+}
+
+const bodyOf = <Response extends Answer>(
+  { response }: Operation<Response>,
+  answer: Answer,
+): Uint8Array => response.encode({ ...answer, header: undefined } as Partial<Response>);
+
+function agrees<Response extends Answer>(
+  operation: Operation<Response>,
+  reply: Reply<Response>,
+  outcome: Outcome,
+): boolean {
+  if ('refusal' in outcome)
+    return reply.error !== undefined && isError(reply.error, outcome.refusal);
+  if (reply.error) return false;
+  return Buffer.compare(bodyOf(operation, reply.answer), bodyOf(operation, outcome.answer)) === 0;
+}
+
+/** Shows both answers, from shortly before the place where they differ. */
+function difference<Response extends Answer>(
+  operation: Operation<Response>,
+  reply: Reply<Response>,
+  outcome: Outcome,
+): string {
+  if ('refusal' in outcome) return `the model says "${apiError(outcome.refusal).message}"`;
+  const shown = (answer: Answer): string =>
+    show(operation.response.decode(bodyOf(operation, answer)));
+  const [told, right] = [shown(reply.answer ?? {}), shown(outcome.answer)];
+  let at = 0;
+  while (at < told.length && told[at] === right[at]) at++;
+  const part = (text: string): string =>
+    (at > 80 ? '…' : '') + text.slice(Math.max(0, at - 80), at + 160);
+  return `the answer is ${part(told)} and the model's is ${part(right)}`;
+}

@@ -1,0 +1,252 @@
+/** The machines of a run, and what goes wrong with them. */
+
+import { ownLevel } from '../../../store/server/config/version.ts';
+import { Hosts } from '../../ground/network/hosts.ts';
+import { perfectLink } from '../../ground/network/wire.ts';
+import { Copies } from './copies.ts';
+import { Dice } from './dice.ts';
+import { Elections } from './elections.ts';
+import type { Ledger } from './ledger.ts';
+import { Machine } from './machine.ts';
+import { aftermathMs, linkName } from './network.ts';
+import { hasNetwork, nameOf, type Plan, promisedFiles } from './plan.ts';
+import { Troubles } from './troubles.ts';
+import type { World } from './world.ts';
+
+const clusterOf = (machines: readonly Machine[]): string =>
+  `--initial-cluster=${machines.map(({ name, peerUrl }) => `${name}=${peerUrl}`)}`;
+
+const nameAt = (address: string): string => address.replace(/^tcp:\/\/|(\.new)*:\d+$/g, '');
+
+export class Cluster {
+  /** Those that are meant to run. */
+  readonly machines: Machine[];
+  /** The spare machine runs only when a client has added it. */
+  readonly spare: Machine;
+  readonly troubles: Troubles;
+  readonly elections: Elections;
+  readonly #world: World;
+  readonly #plan: Plan;
+  readonly #hosts: Hosts;
+  /** What ends each fault that lasts. */
+  readonly #endings = new Set<() => void>();
+  readonly #sentBytes = new Map<string, number>();
+  #hasWiped = false;
+
+  constructor(world: World, plan: Plan, ledger: Ledger) {
+    const dice = new Dice(plan.seed);
+    this.#world = world;
+    this.#plan = plan;
+    this.troubles = new Troubles(world.clock, aftermathMs(plan.network));
+    this.elections = new Elections(world, this.troubles);
+    // With the tiny thresholds of other seeds, members drop large things on purpose.
+    const copies = hasNetwork(plan) ? new Copies(world) : null;
+    this.#hosts = new Hosts(world.clock, dice.random, plan.latencyMs, {
+      linkOf: (from, to) =>
+        plan.network.links.get(linkName(nameAt(from), nameAt(to))) ?? perfectLink,
+      onSent: (sent) => {
+        const { address } = sent.connection;
+        this.#sentBytes.set(address, this.bytesTo({ address }) + sent.message.length);
+        const receiver = this.machines.find(({ name }) => name === nameAt(address));
+        copies?.follow(sent, receiver?.ignoredMs ?? Number.NEGATIVE_INFINITY);
+      },
+      onPacketLost: () => world.reach('a packet is lost'),
+    });
+    this.machines = plan.thresholds.map((thresholds, at) => {
+      const machine: Machine = new Machine({
+        name: nameOf(at),
+        troubles: this.troubles,
+        world,
+        thresholds,
+        hosts: this.#hosts,
+        seed: dice.seed(),
+        diskMs: plan.diskMs,
+        flags: plan.flags,
+        onAdmitted: (cluster) => ledger.noteCluster(cluster),
+        onEffects: (effects) => {
+          ledger.follow(effects);
+          for (const effect of effects)
+            if (effect.kind === 'roleChange') this.elections.follow(machine, effect, this.machines);
+        },
+      });
+      machine.volume.capacityBytes = plan.capacities?.[at] ?? machine.volume.capacityBytes;
+      machine.volume.isTiny =
+        machine.volume.capacityBytes < promisedFiles * machine.thresholds.leastFileBytes;
+      machine.isHeld = plan.firstLevel < ownLevel && at === plan.founders - 1;
+      return machine;
+    });
+    const all = clusterOf(this.machines);
+    this.spare = this.machines.pop() as Machine;
+    this.spare.isVoter = false;
+    this.spare.ownFlags = [all, '--initial-cluster-state=existing'];
+    for (const machine of this.machines) {
+      machine.ownFlags = [clusterOf(this.machines)];
+      this.#later(dice.below(plan.spreadMs), () => machine.start());
+    }
+  }
+
+  /** Null during an election. */
+  get leader(): Machine | null {
+    return this.elections.leader;
+  }
+
+  /** The size of all messages that were sent to a machine. */
+  bytesTo({ address }: Pick<Machine, 'address'>): number {
+    return this.#sentBytes.get(address) ?? 0;
+  }
+
+  /** Whether only a minority would lack data, if this member did. Only runs with damaged files keep track of that. */
+  mayLose(machine: Machine): boolean {
+    const { victims, founders } = this.#plan;
+    const others = [...new Set([...this.machines, this.spare])].filter(
+      (other) => other !== machine,
+    );
+    const lacking = others.filter(({ isVoter, health }) => isVoter && !health.isWhole);
+    return victims === 'none' || 2 * (lacking.length + 1) < founders;
+  }
+
+  /** Whether the other members that run have a majority of the votes. */
+  isMinority(some: readonly Machine[]): boolean {
+    const voters = [...new Set([...this.machines, this.spare])].filter(({ isVoter }) => isVoter);
+    const others = this.machines.filter((it) => it.isVoter && !it.isHeld && !some.includes(it));
+    return 2 * others.length > voters.length;
+  }
+
+  #later(ms: number, action: () => void): void {
+    const end = (): void => {
+      if (this.#endings.delete(end)) action();
+    };
+    this.#endings.add(end);
+    this.#world.clock.after(ms, end);
+  }
+
+  /** Mostly short, so that a run has time for much else. */
+  #afterAWhile(dice: Dice, action: () => void): void {
+    this.#later(dice.between(10, 3000), action);
+  }
+
+  kill(dice: Dice): void {
+    const isPowerCut = dice.chance(0.4);
+    for (const machine of dice.chance(0.15) ? this.machines : [dice.one(this.machines)]) {
+      if (machine.life === null) continue;
+      machine.kill(isPowerCut);
+      this.#afterAWhile(dice, () => machine.start());
+    }
+  }
+
+  /** Kills a member for a while, unless it is down. */
+  interrupt(machine: Machine, dice: Dice): void {
+    if (machine.life === null) return;
+    machine.kill(dice.chance(0.4));
+    this.#afterAWhile(dice, () => machine.start());
+  }
+
+  stop(dice: Dice): void {
+    dice.one(this.machines).stop();
+  }
+
+  /** Gives a stopped member a new address. The others have it in their flags from their next start on. */
+  move(machine: Machine, peerUrl: string): void {
+    this.#world.tell(`${machine.name} moves to ${peerUrl}`);
+    for (const each of [...this.machines, this.spare])
+      each.ownFlags = each.ownFlags.map((flag) => flag.replace(machine.peerUrl, peerUrl));
+    machine.peerUrl = peerUrl;
+  }
+
+  pause(dice: Dice): void {
+    const { name, life } = dice.one(this.machines);
+    this.#world.tell(`${name} pauses`);
+    life?.clock.pause();
+    const endTrouble = this.troubles.begin(name);
+    this.#afterAWhile(dice, () => {
+      life?.clock.resume();
+      endTrouble();
+    });
+  }
+
+  partition(dice: Dice): void {
+    this.#afterAWhile(dice, this.cutOff(dice.one(this.machines)));
+  }
+
+  /** Returns a function that ends the partition. */
+  cutOff({ name, address }: Machine): () => void {
+    const endTrouble = this.troubles.begin(name);
+    this.#world.tell(`${name} is cut off`);
+    this.#hosts.partition([address]);
+    return () => {
+      this.#world.tell('the partition ends');
+      this.#hosts.partition([]);
+      endTrouble();
+    };
+  }
+
+  breakDisk(dice: Dice): void {
+    const machine = dice.one(this.machines);
+    const fault = dice.one(['full', 'diskFailure', 'syncFailure', 'readFailure'] as const);
+    if (fault === 'full')
+      return this.#afterAWhile(dice, this.fillDisk(machine, dice.chance(0.3), dice.chance(0.3)));
+    const { name, volume } = machine;
+    const part = fault === 'readFailure' ? 'files' : dice.chance(0.7) ? 'tables' : 'log';
+    const code = part !== 'files' && dice.chance(0.5) ? 'ENOSPC' : 'EIO';
+    this.#world.tell(`the disk with the ${part} of ${name} has a fault: ${fault} with ${code}`);
+    if (part === 'files') volume.failReads(dice.one([0.02, 0.2, 1]));
+    else volume[part].faults = { ...volume[part].faults, [fault]: 0.2, code };
+    const endTrouble = this.troubles.begin(name);
+    this.#afterAWhile(dice, () => {
+      volume.failReads(0);
+      volume.repair();
+      endTrouble();
+    });
+  }
+
+  /** Returns a function that gives the space back. See `Volume.fill`. */
+  fillDisk({ name, volume }: Machine, isGreedy: boolean, isHidden = false): () => void {
+    const endTrouble = this.troubles.begin(name);
+    const what = isHidden ? 'quota' : 'disk';
+    this.#world.tell(
+      `another program fills the ${what} of ${name}${isGreedy ? ', and goes on' : ''}`,
+    );
+    this.#world.reach('another program fills a disk');
+    volume.fill(isGreedy, isHidden);
+    return () => {
+      this.#world.tell(`the other program leaves the disk of ${name}`);
+      volume.release();
+      endTrouble();
+    };
+  }
+
+  /** One founder of three loses its directory, once. */
+  wipe(dice: Dice): void {
+    const founders = this.machines.filter((machine) => machine !== this.spare);
+    const isWhole = this.machines.every(
+      ({ life }) => life?.isReady && life.offer?.member.takesPart,
+    );
+    const machine = dice.one(founders);
+    if (this.#hasWiped || founders.length < 3 || !isWhole || !this.mayLose(machine)) return;
+    this.#hasWiped = true;
+    machine.loseDirectory();
+    this.#afterAWhile(dice, () => machine.start());
+  }
+
+  startSpare(): void {
+    this.machines.push(this.spare);
+    this.spare.start();
+  }
+
+  /** The member goes on as after a snapshot of a release that stores no size. */
+  forgetSize(dice: Dice): void {
+    const { name, life } = dice.one(this.machines);
+    const machine = life?.offer?.member.machine;
+    if (!life || !machine?.keyspace.sizes.isMeasured) return;
+    this.#world.tell(`${name} forgets its size`);
+    machine.keyspace.sizes.restore(machine.keyspace.bytes, undefined);
+    machine.onGarbage();
+  }
+
+  /** Ends all faults. */
+  heal(): void {
+    for (const machine of [...this.machines, this.spare]) machine.isBusy = false;
+    for (const end of this.#endings) end();
+    for (const machine of this.machines) machine.start();
+  }
+}

@@ -1,0 +1,213 @@
+/** A client's connection to a member. It stands for the socket and HTTP/2, and calls the member's methods. */
+
+import type { LongReply, MessageReceiver, StreamCall } from '../../../rpc/grpc/server.ts';
+import { codes } from '../../../rpc/grpc/status.ts';
+import { type Account, unlimited } from '../../../rpc/shares.ts';
+import type { ClientSocket } from '../../../store/server/net/client.ts';
+import { grpcErrorOf } from '../../../store/server/net/unary.ts';
+import type { Offer } from '../../../store/server/start/setup.ts';
+import type { Life } from './machine.ts';
+
+export interface CallError {
+  readonly code: number;
+  readonly message: string;
+}
+
+/** How a client says who it is. */
+export interface Caller {
+  readonly user: string;
+  /** Without it, the client shows a certificate. */
+  readonly token?: string | undefined;
+}
+
+export interface CallOptions {
+  readonly caller: Caller | null;
+  readonly timeoutMs: number;
+  /** Is called at the moment in which the member sends it. */
+  readonly onMessage: (message: Buffer) => void;
+  readonly onEnd: (error: CallError | null) => void;
+}
+
+export interface Sender {
+  send(message: Uint8Array, isLast?: boolean): void;
+}
+
+const broken: CallError = { code: codes.unavailable, message: 'the connection is closed' };
+
+export const late: CallError = {
+  code: codes.deadlineExceeded,
+  message: 'context deadline exceeded',
+};
+
+export class Connection implements ClientSocket {
+  readonly remoteAddress = 'client';
+  readonly bytesRead = 0;
+  bytesWritten = 0;
+  readonly life: Life;
+  readonly offer: Offer;
+  readonly #account: Account | null;
+  readonly #calls = new Set<Call>();
+  readonly #bytesPerMs: number;
+  /** When the client will have read all that was sent. */
+  #readAtMs = 0;
+  #stalledUntilMs = 0;
+  #onClose: () => void = () => {};
+  isOpen = true;
+
+  /** @param bytesPerMs how fast the client reads */
+  constructor(life: Life, offer: Offer, bytesPerMs: number) {
+    this.life = life;
+    this.offer = offer;
+    this.#bytesPerMs = bytesPerMs;
+    life.closers.add(this.destroy);
+    this.#account = offer.clients.admit(this);
+    if (this.#account === null) this.destroy();
+  }
+
+  get writableLength(): number {
+    const fromMs = Math.max(this.life.clock.now(), this.#stalledUntilMs);
+    return Math.max(0, Math.round((this.#readAtMs - fromMs) * this.#bytesPerMs));
+  }
+
+  /** The client reads nothing for a while. */
+  stall(ms: number): void {
+    const unreadBytes = this.writableLength;
+    this.#stalledUntilMs = this.life.clock.now() + ms;
+    this.#readAtMs = this.#stalledUntilMs + unreadBytes / this.#bytesPerMs;
+  }
+
+  noteSent(bytes: number): void {
+    this.bytesWritten += bytes;
+    this.#readAtMs = Math.max(this.#readAtMs, this.life.clock.now()) + bytes / this.#bytesPerMs;
+    this.#account?.sent(bytes);
+  }
+
+  once(_: 'close', action: () => void): void {
+    this.#onClose = action;
+  }
+
+  readonly destroy = (): void => {
+    if (!this.isOpen) return;
+    this.isOpen = false;
+    this.life.closers.delete(this.destroy);
+    for (const call of this.#calls) call.abort(broken);
+    this.#onClose();
+  };
+
+  /** Begins a call. */
+  call(path: string, options: CallOptions): Sender {
+    const method = this.offer.services.methods.get(path);
+    if (method === undefined) throw new Error(`there is no method ${path}`);
+    const call: Call = new Call(this, this.#account ?? unlimited, options, () =>
+      this.#calls.delete(call),
+    );
+    this.#calls.add(call);
+    if (!this.isOpen) call.abort(broken);
+    let receiver: MessageReceiver | null = null;
+    const deliver = (message: Uint8Array, isLast: boolean): void => {
+      const lent = Buffer.from(message);
+      try {
+        if (method.kind === 'unary') method.handle(lent, call);
+        else {
+          receiver ??= method.handle(call);
+          receiver.onMessage(lent);
+          if (isLast) receiver.onEnd();
+        }
+      } catch (error) {
+        call.abort(grpcErrorOf(error));
+      }
+      // A socket uses this memory again.
+      lent.fill(0xff);
+    };
+    return {
+      send: (message, isLast = false) =>
+        this.life.clock.perform(() => call.isOver || deliver(message, isLast)),
+    };
+  }
+}
+
+class Call implements StreamCall {
+  readonly #connection: Connection;
+  readonly #options: CallOptions;
+  readonly #forget: () => void;
+  readonly account: Account;
+  readonly timeoutMs: number;
+  readonly certificateName: string | undefined;
+  isOver = false;
+  onCancel: (() => void) | null = null;
+
+  constructor(connection: Connection, account: Account, options: CallOptions, forget: () => void) {
+    const { caller, timeoutMs } = options;
+    this.#connection = connection;
+    this.#options = options;
+    this.#forget = forget;
+    this.account = account;
+    this.timeoutMs = timeoutMs;
+    this.certificateName = caller?.token === undefined ? caller?.user : undefined;
+  }
+
+  get waitingBytes(): number {
+    return this.#connection.writableLength;
+  }
+
+  metadata(name: string): string | undefined {
+    return name === 'token' ? this.#options.caller?.token : undefined;
+  }
+
+  accept(): void {}
+
+  limitTime(): void {
+    if (this.timeoutMs === Number.POSITIVE_INFINITY) return;
+    this.#connection.life.clock.after(this.timeoutMs, () => this.abort(late));
+  }
+
+  send(...parts: readonly Uint8Array[]): void {
+    if (this.isOver) return;
+    const message = Buffer.concat(parts);
+    this.#connection.noteSent(message.length);
+    this.#options.onMessage(message);
+  }
+
+  reply(...parts: readonly Uint8Array[]): void {
+    this.send(...parts);
+    this.end();
+  }
+
+  beginReply(length: number): LongReply {
+    const parts: Buffer[] = [];
+    return {
+      add: (part) => {
+        parts.push(Buffer.from(part));
+        this.#connection.noteSent(part.length);
+      },
+      end: () => {
+        const message = Buffer.concat(parts);
+        if (message.length !== length)
+          throw new Error('an answer has another length than was sent');
+        if (!this.isOver) this.#options.onMessage(message);
+        this.end();
+      },
+    };
+  }
+
+  end(): void {
+    this.#finish(null);
+  }
+
+  fail(error: CallError): void {
+    this.#finish(error);
+  }
+
+  abort(error: CallError): void {
+    if (this.isOver) return;
+    this.#finish(error);
+    this.onCancel?.();
+  }
+
+  #finish(error: CallError | null): void {
+    if (this.isOver) return;
+    this.isOver = true;
+    this.#forget();
+    this.#options.onEnd(error);
+  }
+}

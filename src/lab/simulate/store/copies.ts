@@ -1,0 +1,77 @@
+/** The rule "nothing large is sent twice". It reads what members write to their connections. */
+
+import type { Fields } from '../../../raft/parsing/fields.ts';
+import { longBytes } from '../../../replica/relaying/conversation.ts';
+import { decodePacket } from '../../../transport/packets.ts';
+import type { Sent } from '../../ground/network/hosts.ts';
+import type { World } from './world.ts';
+
+/** A copy of a smaller part costs less than a tenth of a second on the thinnest link. */
+const largeBytes = 10_000;
+
+/** Until a leader learns of an ignored entry, it sends later ones, which are refused for the gap. In milliseconds. */
+const gapMs = 5000;
+
+export class Copies {
+  readonly #world: World;
+  /** The names of the large parts that each connection has carried, and when. */
+  readonly #carried = new WeakMap<object, Map<string, number>>();
+  /** The forwarded commands that were refused, and have not been sent since. */
+  readonly #refused = new Set<string>();
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** @param ignoredMs when the receiver has last had no room for a message */
+  follow({ connection, from, to, message }: Sent, ignoredMs: number): void {
+    const packet = decodePacket(message);
+    // A relayed message may be lost on a later connection.
+    if (packet.kind === 'survey' || (packet.kind === 'relayed' && packet.path.length > 0)) return;
+    const { type, outcome, id } = packet.payload;
+    if (type === 'forwardResponse' && (outcome as Fields)['kind'] === 'refused')
+      this.#refused.add(`forwarded command ${id} of ${to}`);
+    // A new detour drops long messages. The short ones behind them are refused, and sent again.
+    const isShortDetour = packet.kind === 'relayed' && message.length <= longBytes;
+    const origin = packet.kind === 'relayed' ? packet.origin : from;
+    const carried = this.#carried.get(connection) ?? new Map<string, number>();
+    this.#carried.set(connection, carried);
+    for (const part of largePartsOf(packet.payload)) {
+      const name = `${part} of ${origin}`;
+      const sentMs = carried.get(name);
+      if (!isShortDetour) carried.set(name, this.#world.clock.now());
+      if (sentMs === undefined) continue;
+      if (isShortDetour) this.#world.excuse('shortDetour');
+      else if (this.#refused.delete(name)) this.#world.excuse('refusedCommand');
+      else if (ignoredMs > sentMs - gapMs) this.#world.excuse('ignoredMessage');
+      else this.#world.break('nothing large is sent twice', `${from} sends ${name} to ${to} again`);
+    }
+  }
+}
+
+const lengthOf = (bytes: unknown): number => (bytes instanceof Uint8Array ? bytes.length : 0);
+
+/** The names of the large entries, blocks of a snapshot, or command in a message. */
+function largePartsOf(fields: Fields): string[] {
+  const { type, term, entries, snapshot, offset, data, id, command } = fields;
+  switch (type) {
+    case 'appendRequest':
+      return (entries as Fields[])
+        .filter((entry) => lengthOf(entry['command']) >= largeBytes)
+        .map((entry) => `entry ${entry['index']} in term ${term}`);
+    case 'snapshotRequest': {
+      // A copy may begin at another offset, so each whole block has a name.
+      const first = Math.ceil(Number(offset) / largeBytes);
+      const end = Math.floor((Number(offset) + lengthOf(data)) / largeBytes);
+      const name = `snapshot ${(snapshot as Fields)['index']} in term ${term}`;
+      return Array.from(
+        { length: end - first },
+        (_, at) => `byte ${(first + at) * largeBytes} of ${name}`,
+      );
+    }
+    case 'forwardRequest':
+      return lengthOf(command) >= largeBytes ? [`forwarded command ${id}`] : [];
+    default:
+      return [];
+  }
+}

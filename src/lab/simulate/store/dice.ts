@@ -1,0 +1,48 @@
+/** Draws from a seed. */
+
+import { createRandom, nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
+
+export class Dice {
+  readonly random: Random;
+
+  constructor(seed: number) {
+    this.random = createRandom(seed);
+  }
+
+  chance(probability: number): boolean {
+    return nextFraction(this.random) < probability;
+  }
+
+  /** A whole number from 0 on, and below `end`. */
+  below(end: number): number {
+    return nextInteger(this.random, 0, end);
+  }
+
+  /** A whole number from `least` to `most`. Each order of magnitude is equally likely. */
+  between(least: number, most: number): number {
+    return Math.floor((least + 1) * ((most + 2) / (least + 1)) ** nextFraction(this.random)) - 1;
+  }
+
+  one<Item>(items: readonly Item[]): Item {
+    return items[this.below(items.length)] as Item;
+  }
+
+  some<Item>(count: number, draw: () => Item): Item[] {
+    return Array.from({ length: count }, draw);
+  }
+
+  /** The seed of other dice, whose draws leave these alone. */
+  seed(): number {
+    return this.below(2 ** 31);
+  }
+
+  bytes(length: number): Buffer {
+    const bytes = Buffer.allocUnsafe(length);
+    // One draw for each byte would slow down the filling of disks.
+    for (let at = 0, state = this.seed(); at < length; at++) {
+      state = (Math.imul(state, 1_664_525) + 1_013_904_223) | 0;
+      bytes[at] = state >>> 24;
+    }
+    return bytes;
+  }
+}

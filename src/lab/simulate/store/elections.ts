@@ -1,0 +1,57 @@
+/**
+ * The rule "no needless election". A new term needs a reason: the last leader has a trouble, or half of the voters
+ * have one. A slow link is no trouble.
+ */
+
+import type { RoleChange } from '../../../raft/index.ts';
+import type { Machine } from './machine.ts';
+import type { Troubles } from './troubles.ts';
+import type { World } from './world.ts';
+
+export class Elections {
+  /** The leader of the newest term; null while it has none. */
+  leader: Machine | null = null;
+  term = 0;
+  /** How many terms have had a leader. */
+  won = 0;
+  /** Whether a member has so little space that it may hand over. */
+  isFull: (machine: Machine) => boolean = () => false;
+  readonly #world: World;
+  readonly #troubles: Troubles;
+  #formerLeader: Machine | null = null;
+  /** The members that have heard from the leader of the newest term. */
+  readonly #informed = new Set<Machine>();
+
+  constructor(world: World, troubles: Troubles) {
+    this.#world = world;
+    this.#troubles = troubles;
+  }
+
+  /** @param machines all that are meant to run */
+  follow(machine: Machine, { role, term, leader }: RoleChange, machines: readonly Machine[]): void {
+    if (term > this.term) {
+      if (this.leader !== null) this.#judge(this.leader, machine, term, machines);
+      this.term = term;
+      this.#formerLeader = this.leader ?? this.#formerLeader;
+      this.leader = null;
+      this.#informed.clear();
+    }
+    if (term === this.term && leader !== null) this.#informed.add(machine);
+    if (role !== 'leader' || term !== this.term) return;
+    this.leader = machine;
+    this.won++;
+  }
+
+  #judge(leader: Machine, first: Machine, term: number, machines: readonly Machine[]): void {
+    const { voters = [], outgoing = [] } =
+      leader.life?.offer?.member.replica.status().membership ?? {};
+    const fewestVoters = Math.min(voters.length, outgoing.length || voters.length);
+    const troubled = machines.filter(({ name, isVoter }) => isVoter && this.#troubles.has(name));
+    if (this.#troubles.has(leader.name) || 2 * troubled.length >= fewestVoters) return;
+    if (this.isFull(leader)) return void this.#world.excuse('fullLeader');
+    const isFailover = this.#formerLeader !== null && this.#troubles.has(this.#formerLeader.name);
+    if (isFailover && !this.#informed.has(first)) return void this.#world.excuse('unheardWinner');
+    const detail = `${first.name} begins term ${term}, although ${leader.name} and a quorum have no fault`;
+    this.#world.break('no needless election', detail);
+  }
+}

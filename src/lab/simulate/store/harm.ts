@@ -1,0 +1,78 @@
+/** Damages one file of a member: changes a bit, cuts it, or removes it. */
+
+import { basename, extname, join } from 'node:path';
+import { decodeManifest, manifestName } from '../../../lsm/manifest.ts';
+import { tableName } from '../../../lsm/table-format.ts';
+import { stateDirectory } from '../../../store/server/directory/state-directory.ts';
+import type { SimulatedFile } from '../../ground/disk/simulated-file.ts';
+import type { Dice } from './dice.ts';
+import type { Volume } from './volume.ts';
+
+export interface Harm {
+  /** For the story. */
+  readonly text: string;
+  /** Whether the member certainly needs a byte that is still wrong. Other harms may have hit unused bytes. */
+  readonly isCertain: () => boolean;
+}
+
+const contentsOf = (file: SimulatedFile): Uint8Array => file.read(0, file.durableLength);
+
+/** All segments are one kind, and so on. */
+const kindOf = (path: string): string => basename(path).replace(/^\d+/, '');
+
+/**
+ * Each kind of file is equally likely, however small. Null if there are no files.
+ *
+ * @param sparesJson whether to leave the files alone by which a member proves to which cluster it belongs
+ */
+export function harm(volume: Volume, dice: Dice, sparesJson: boolean): Harm | null {
+  const paths = [volume.dataDir, join(volume.dataDir, stateDirectory)]
+    .flatMap((folder) => volume.namesIn(folder).map((name) => join(folder, name)))
+    .filter((path) => volume.file(path)?.durableLength && !(sparesJson && path.includes('.json')));
+  const kinds = new Set(paths.map(kindOf));
+  // The member writes the small ones again from memory, so only the others need a healing.
+  const kind = dice.one([...kinds, ...[...kinds].filter((each) => each.startsWith('.'))]);
+  const path = dice.one(paths.filter((each) => kindOf(each) === kind));
+  const file = path === undefined ? undefined : volume.file(path);
+  if (file === undefined) return null;
+  // A segment ends with unused zeros.
+  const usedBytes = contentsOf(file).findLastIndex((byte) => byte !== 0) + 1;
+  const at = dice.below(usedBytes > 0 && dice.chance(0.9) ? usedBytes : file.durableLength);
+  const way = dice.one(['flip', 'flip', 'cut', 'remove']);
+  if (way === 'remove') {
+    volume.remove(path);
+    return { text: `${path} is removed`, isCertain: () => false };
+  }
+  if (way === 'cut') {
+    file.cut(at);
+    return { text: `${path} is cut at byte ${at} of ${usedBytes}`, isCertain: () => false };
+  }
+  const [right] = file.read(at, 1);
+  file.flip(8 * at + dice.below(8));
+  const [wrong] = file.read(at, 1);
+  // A write that is not synced yet may cover the wrong bit.
+  const wasNeeded =
+    wrong !== right &&
+    at < usedBytes &&
+    file.length === file.durableLength &&
+    isNeeded(volume, path);
+  return {
+    text: `${path} gets a wrong bit in byte ${at} of ${usedBytes}`,
+    isCertain: () =>
+      wasNeeded &&
+      volume.file(path) === file &&
+      file.read(at, 1)[0] === wrong &&
+      isNeeded(volume, path),
+  };
+}
+
+function isNeeded(volume: Volume, path: string): boolean {
+  if (['.wal', '.snapshot'].includes(extname(path))) return true;
+  const manifest = volume.file(join(volume.dataDir, stateDirectory, manifestName));
+  try {
+    const tables = manifest ? decodeManifest(contentsOf(manifest)).levels.flat() : [];
+    return tables.some(({ number }) => tableName(number) === basename(path));
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,123 @@
+/** The host of one life of a member, on virtual time. */
+
+import { dirname } from 'node:path';
+import { addressText } from '../../../common/socket-address.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { Folders } from '../../../startup/folders.ts';
+import { ReadFailure } from '../../../storage/read-failure.ts';
+import { dialled } from '../../../store/server/config/urls.ts';
+import { damagedFilesOf } from '../../../store/server/directory/damaged-files.ts';
+import type { TextFiles } from '../../../store/server/directory/text-files.ts';
+import type { Host } from '../../../store/server/host.ts';
+import type { Hosts } from '../../ground/network/hosts.ts';
+import type { Dice } from './dice.ts';
+import { mountFolder, mountTables } from './member-disk.ts';
+import type { Threads } from './side-faults.ts';
+import type { Volume } from './volume.ts';
+
+export interface HostOptions {
+  readonly address: string;
+  readonly volume: Volume;
+  readonly hosts: Hosts;
+  /** Of the process. */
+  readonly clock: Clock;
+  readonly threads: Threads;
+  readonly dice: Dice;
+  /** False once the faults have ended. */
+  readonly isBusy: () => boolean;
+  readonly timeOfDayMs: () => number;
+  /** Must call the function that sets the member's files aside. */
+  readonly followHealing: (settingAside: () => Promise<string>) => Promise<string>;
+}
+
+export function simulatedHost({
+  address,
+  volume,
+  hosts,
+  clock,
+  threads,
+  dice,
+  isBusy,
+  timeOfDayMs,
+  followHealing,
+}: HostOptions): Host {
+  const later = <Value>(value: Value): Promise<Value> =>
+    new Promise((resolve) => void clock.after(dice.below(50), () => resolve(value)));
+  // Work takes no virtual time, so long work would never pause. Each look at this clock finds that some has passed.
+  const lookMs = dice.one([0.05, 0.5, 5, 5]);
+  // A busy member has long turns, so its background work meets more commands.
+  const busyTurnMs = lookMs === 5 ? dice.one([0.1, 2, 5]) : 0.1;
+  const turnMs = (): number => (isBusy() ? busyTurnMs : 0.1);
+  let workedMs = 0;
+  const mount = { volume, clock, dice, turnMs, threads };
+  // A crash can come between any two of these.
+  const turn = (): Promise<void> => new Promise((resolve) => void clock.after(turnMs(), resolve));
+  const folders: Folders = {
+    namesIn: async (folder) => volume.read(volume.namesIn(folder), folder),
+    create: (folder) => turn().then(() => volume.folder(folder)),
+    rename: (from, to) => turn().then(() => volume.rename(from, to)),
+    remove: (path) => turn().then(() => volume.remove(path)),
+    disk: (folder) => mountFolder(mount, folder),
+    timeOfDayMs,
+  };
+  return {
+    clock,
+    loop: {
+      now: () => {
+        workedMs += lookMs * dice.below(3);
+        return clock.now() + workedMs;
+      },
+      after: (ms, action) => clock.after(ms, action),
+      nextTurn: (action) => void clock.after(turnMs(), action),
+      afterRequests: (action) => void clock.after(0, action),
+    },
+    sideWork: threads.budget,
+    randomBytes: (length) => dice.bytes(length),
+    hashPassword: (password) => later(`plain:${password}`),
+    isPassword: (password, hash) => later(hash === `plain:${password}`),
+    files: textFiles(volume),
+    damagedFiles: (flags) => {
+      const files = damagedFilesOf(flags, folders);
+      return { ...files, setAside: (...parts) => followHealing(() => files.setAside(...parts)) };
+    },
+    disk: (path, observer) =>
+      dirname(path) === volume.dataDir
+        ? mountTables(mount, path)
+        : mountFolder(mount, path, observer),
+    statfs: async () => ({ bsize: 1, blocks: volume.capacityBytes, bavail: volume.reportedBytes }),
+    diskLimits: new Map(),
+    network: (options) => ({
+      ...hosts.networkAt(
+        address,
+        new Map(Object.entries(options.addresses)),
+        options,
+        (name, connect) => threads.afterLookup(name, connect),
+      ),
+      renewTls() {},
+    }),
+    ask: (question) =>
+      hosts.ask(
+        address,
+        dialled(`http://${addressText(question.address)}`),
+        clock,
+        question.timeoutMs,
+      ),
+  };
+}
+
+function textFiles(volume: Volume): TextFiles {
+  const replace = (path: string, text: string): void => volume.replace(path, Buffer.from(text));
+  return {
+    read(path) {
+      const file = volume.file(path);
+      try {
+        return file ? Buffer.from(volume.read(file.read(0, file.length))).toString() : null;
+      } catch (error) {
+        throw new ReadFailure(path, error as Error);
+      }
+    },
+    replace,
+    replaceSoon: async (path, text) => replace(path, text),
+    createDirectory: async () => {},
+  };
+}

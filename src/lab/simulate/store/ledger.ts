@@ -1,0 +1,192 @@
+/**
+ * Applies the committed log to the model, and keeps each state. The log only gives the order: what a write does comes
+ * from the request that its client has made, and from the model.
+ */
+
+import type { SessionCommand } from '../../../machine/session-command.ts';
+import type { Effect } from '../../../raft/index.ts';
+import { nameRequest } from '../../../store/api/auth.ts';
+import type { ApiErrorName } from '../../../store/api/errors.ts';
+import { compactionRequest } from '../../../store/api/kv.ts';
+import { leaseGrantRequest } from '../../../store/api/lease.ts';
+import { accessChanges } from '../../../store/server/machine/access-changes.ts';
+import { commandsIn } from '../../../store/server/machine/batch.ts';
+import { commandKinds } from '../../../store/server/machine/commands.ts';
+import { leaseExpiry } from '../../../store/server/machine/lease-expiry.ts';
+import { decodeUserCommand, type UserCommand } from '../../../store/server/machine/user-command.ts';
+import { lockWriteIn } from './locks-model.ts';
+import { Model, Refused, type State } from './model.ts';
+import { type Answer, grant, tagField, usersChange, type Write } from './operations.ts';
+import { SessionsModel } from './sessions-model.ts';
+import type { World } from './world.ts';
+
+export type Outcome = { readonly refusal: ApiErrorName } | { readonly answer: Answer };
+
+/** A state, and the write of a client that has led to it, if one has. */
+export interface Moment {
+  readonly state: State;
+  readonly name?: string;
+  readonly outcome?: Outcome;
+}
+
+interface Sent {
+  readonly write: Write;
+  readonly user: string | null;
+  /** Its client was told that it will have no effect. */
+  isRefused: boolean;
+  isApplied: boolean;
+}
+
+export function outcomeOf(evaluate: () => Answer): Outcome {
+  try {
+    return { answer: evaluate() };
+  } catch (error) {
+    if (error instanceof Refused) return { refusal: error.refusal };
+    throw error;
+  }
+}
+
+export class Ledger {
+  readonly model: Model = new Model();
+  /** The oldest first. */
+  readonly moments: Moment[] = [{ state: this.model.state }];
+  /** The members that the comparison of hashes has blamed. */
+  readonly blamed: Set<string> = new Set();
+  /** The size of all committed entries. */
+  loggedBytes = 0;
+  onExpired: (lease: bigint) => void = () => {};
+  readonly #world: World;
+  readonly #sent: Sent[] = [];
+  readonly #sessions = new SessionsModel();
+  /** Of each applied entry, by its index. */
+  readonly #terms = new Map<number, number>();
+  #cluster: string | null = null;
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** The position of the newest moment. */
+  get now(): number {
+    return this.moments.length - 1;
+  }
+
+  /** Notes a write that is about to be sent, and returns its tag. */
+  expect(write: Write, user: string | null): number {
+    return this.#sent.push({ write, user, isRefused: false, isApplied: false });
+  }
+
+  noteRefused(tag: number): void {
+    (this.#sent[tag - 1] as Sent).isRefused = true;
+  }
+
+  /** Takes the identity of the cluster that has admitted a member. */
+  noteCluster(cluster: string): void {
+    this.#cluster ??= cluster;
+    if (cluster !== this.#cluster) this.#world.break('no second cluster is founded', cluster);
+  }
+
+  /** Takes the entries that some member is the first to apply. */
+  follow(effects: readonly Effect<unknown>[]): void {
+    for (const entry of effects.flatMap((effect) =>
+      effect.kind === 'apply' ? effect.entries : [],
+    )) {
+      const term = this.#terms.get(entry.index);
+      if (term !== undefined && term !== entry.term)
+        this.#world.break(
+          'no committed entry is lost',
+          `entry ${entry.index} of term ${term} is replaced in term ${entry.term}`,
+        );
+      if (term !== undefined) continue;
+      this.#terms.set(entry.index, entry.term);
+      if (entry.kind !== 'command') continue;
+      this.loggedBytes += entry.bytes;
+      const command = this.#sessions.follow(entry.command as SessionCommand<Uint8Array>);
+      if (command !== null) for (const write of commandsIn(command)) this.#apply(write);
+    }
+  }
+
+  #apply(logged: Uint8Array): void {
+    const { identity, command } =
+      logged[0] === commandKinds.asUser
+        ? decodeUserCommand(logged.subarray(1))
+        : { identity: null, command: logged };
+    const found = this.#writeIn(command, identity?.user);
+    if (found === null) return this.#applyOwn(command);
+    const [name, write] = found;
+    const outcome = outcomeOf(() => {
+      this.#checkRights(write, identity);
+      return write.apply(this.model);
+    });
+    this.moments.push({ state: this.model.state, name, outcome });
+  }
+
+  /** Null for a command that no client has asked for. */
+  #writeIn(command: Uint8Array, user: string | undefined): readonly [name: string, Write] | null {
+    const named = (write: Write): readonly [string, Write] => [write.name ?? '', write];
+    switch (command[0]) {
+      case commandKinds.leaseGrant: {
+        const { ID, TTL } = leaseGrantRequest.decode(command, 1);
+        return named(grant(ID, TTL));
+      }
+      case commandKinds.access: {
+        const method = ['UserAdd', 'UserChangePassword'].find(
+          (each) => accessChanges[each]?.kind === command[1],
+        );
+        if (method === undefined) return this.#tagged(command.subarray(2), user);
+        return named(usersChange(method, { user: nameRequest.decode(command, 2).name }));
+      }
+      case commandKinds.put:
+      case commandKinds.delete:
+      case commandKinds.txn:
+      case commandKinds.compact:
+      case commandKinds.leaseRevoke: {
+        const ofLock = tagField.decode(command, 1).tag === 0 && lockWriteIn(command);
+        return ofLock ? named(ofLock) : this.#tagged(command.subarray(1), user);
+      }
+      default:
+        return null;
+    }
+  }
+
+  #tagged(request: Uint8Array, user: string | undefined): readonly [string, Write] {
+    const { tag } = tagField.decode(request);
+    const sent = this.#sent[tag - 1];
+    if (sent === undefined) throw new Error('the log has a write that no client has sent');
+    const { write } = sent;
+    if (sent.isApplied) this.#world.break('a write takes effect once', write.text);
+    if (sent.isRefused) this.#world.break('a refused write takes no effect', write.text);
+    if (user !== undefined && user !== sent.user)
+      this.#world.break('a write has its own user', `${write.text} of ${sent.user} is of ${user}`);
+    sent.isApplied = true;
+    return [`write ${tag}`, write];
+  }
+
+  /** @throws Refused */
+  #checkRights(write: Write, identity: UserCommand['identity'] | null): void {
+    const { state } = this.model;
+    if (!state.users.isEnabled) return;
+    if (identity === null) throw new Refused('userEmpty');
+    const { user, since } = identity;
+    if (since !== null && since !== state.users.users.get(user)?.since)
+      throw new Refused('invalidToken');
+    if (!write.isPermitted(this.model, state, user)) throw new Refused('permissionDenied');
+  }
+
+  /** Applies a command that a member has written by itself. */
+  #applyOwn(command: Uint8Array): void {
+    const { model } = this;
+    if (command[0] === commandKinds.corrupt) {
+      this.blamed.add(Buffer.from(command.subarray(1)).toString());
+    } else if (command[0] === commandKinds.ownCompact) {
+      const { revision } = compactionRequest.decode(command, 1);
+      this.#world.tell(`  the leader compacts at ${revision}`);
+      this.#world.reach('the leader compacts by itself');
+      if (revision > model.state.compactRevision) model.compact(revision);
+    } else if (command[0] === commandKinds.leaseExpire) {
+      const { term, ids } = leaseExpiry.decode(command, 1);
+      for (const id of model.expire(term, ids)) this.onExpired(id);
+    }
+    if (model.state !== this.moments.at(-1)?.state) this.moments.push({ state: model.state });
+  }
+}

@@ -1,0 +1,313 @@
+/** Takes locks, leads elections and observes them. Each answer must hold at the revision in its header. */
+
+import * as api from '../../../store/api/concurrency.ts';
+import * as kv from '../../../store/api/kv.ts';
+import { afterPrefix } from '../../../store/api/prefix.ts';
+import type { Pair } from '../../check/store/timeline.ts';
+import { type Client, type Ended, isError, type Scene, statesRead } from './client.ts';
+import { late } from './connection.ts';
+import type { Dice } from './dice.ts';
+import type { Moment } from './ledger.ts';
+import { lockNames, lockWriteName, ownerOf } from './locks-model.ts';
+import type { State } from './model.ts';
+import { type Answer, deletion, type Operation, transaction } from './operations.ts';
+import { show } from './world.ts';
+
+/** A call, with the requests for keys that decide about its rights. */
+interface Call<Response extends Answer>
+  extends Pick<Operation<Response>, 'method' | 'request' | 'response' | 'timeoutMs'> {
+  readonly fields: object;
+  readonly needs: readonly Partial<kv.RequestOp>[];
+}
+
+/** What a client asks for. Without a lease, the member grants one. */
+export type Wish = api.CampaignRequest;
+
+const rule = 'locks and elections are those of the model';
+
+const keyOf = ({ name, lease }: Wish): string =>
+  `${name}/${BigInt.asUintN(64, lease).toString(16)}`;
+
+const reading = (name: string): Partial<kv.RequestOp> => ({
+  requestRange: kv.rangeRequest.create({
+    key: `${name}/`,
+    rangeEnd: afterPrefix(`${name}/`) ?? '',
+  }),
+});
+
+const writing = (key: string, lease = 0n): Partial<kv.RequestOp> => ({
+  requestPut: kv.putRequest.create({ key, lease }),
+});
+
+/** The write that an answer is about, by its header. */
+const ownWrite = ({ reply, logged }: Ended<Answer>, name: string): Moment | undefined =>
+  logged.find((it) => it.name === name && it.state.revision === reply.answer?.header?.revision);
+
+/** A call has no user if it begins before users are enabled. It then fails at its next read or write. */
+const isOvertaken = ({ reply: { error }, local }: Ended<Answer>): boolean =>
+  error !== undefined &&
+  isError(error, 'userEmpty') &&
+  new Set(local.map(({ users }) => users.isEnabled)).size > 1;
+
+/** Whether a lease was granted during the call, and has a key that this client may not write. */
+function isNewLeaseDenied(client: Client, key: string, since: readonly State[]): boolean {
+  const putWith = (lease: bigint) =>
+    transaction(kv.txnRequest.create({ success: [kv.requestOp.create(writing(key, lease))] }));
+  return since.some((state) =>
+    [...state.leases.keys()].some(
+      (lease) => !since[0]?.leases.has(lease) && !client.mayBePermitted(putWith(lease), [state]),
+    ),
+  );
+}
+
+const isSamePair = (told: kv.KeyValue | undefined, pair: Pair | undefined): boolean =>
+  pair !== undefined &&
+  told?.key === pair.key &&
+  told.modRevision === pair.modRevision &&
+  told.value === pair.value;
+
+export class LockCalls {
+  readonly #scene: Scene;
+  /** The calls without a deadline that have no answer yet. */
+  readonly #waiting = new Set<Wish>();
+
+  constructor(scene: Scene) {
+    this.#scene = scene;
+  }
+
+  get isWaiting(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  /** Deletes the key of each owner, unless a call still waits to be told of it. */
+  async release(root: Client): Promise<boolean> {
+    for (const name of lockNames) {
+      const { key } = this.#ownerOf(name, this.#scene.ledger.model.state) ?? {};
+      if (key === undefined || [...this.#waiting].some((wish) => keyOf(wish) === key)) continue;
+      await root.write(deletion({ key, rangeEnd: '', prevKv: false }));
+    }
+    return true;
+  }
+
+  /** Takes a lock, and mostly gives it back. @param next a client at any member */
+  async lock(client: Client, wish: Wish, dice: Dice, next: () => Client | null): Promise<void> {
+    const call = {
+      method: 'v3lockpb.Lock/Lock',
+      request: api.lockRequest.encode(wish),
+      response: api.lockResponse,
+    };
+    const answer = await this.#win(client, { ...wish, value: '' }, dice, call, (answer, ended) =>
+      statesRead(ended).some((state) => this.#ownerOf(wish.name, state)?.key === answer.key)
+        ? answer.key
+        : null,
+    );
+    if (answer === undefined || dice.chance(0.1)) return;
+    const { key } = answer;
+    const unlock = {
+      method: 'v3lockpb.Lock/Unlock',
+      fields: { key },
+      request: api.unlockRequest.encode({ key }),
+      response: kv.headerResponse,
+      needs: [writing(key)],
+    };
+    await this.#later(
+      dice,
+      next,
+      unlock,
+      (ended) => ownWrite(ended, lockWriteName('unlock', key)) !== undefined,
+    );
+  }
+
+  /** Campaigns, proclaims, and mostly resigns. */
+  async lead(client: Client, wish: Wish, dice: Dice, next: () => Client | null): Promise<void> {
+    const call = {
+      method: 'v3electionpb.Election/Campaign',
+      request: api.campaignRequest.encode(wish),
+      response: api.campaignResponse,
+    };
+    const { leader } =
+      (await this.#win(client, wish, dice, call, ({ leader }, ended) => {
+        // As in etcd, the header is that of the write with which it has entered the queue.
+        const written = leader && ownWrite(ended, lockWriteName('put', leader.key))?.state;
+        if (!leader || !written || this.#pairOf(leader, written)?.value !== wish.value) return null;
+        const leads = (state: State): boolean =>
+          state.revision >= written.revision &&
+          this.#ownerOf(wish.name, state)?.createRevision === leader.rev;
+        return ended.since.some(leads) ? leader.key : null;
+      })) ?? {};
+    if (leader === undefined) return;
+    for (let left = dice.below(3); left > 0; left--) await this.#proclaim(leader, dice, next);
+    if (dice.chance(0.1)) return;
+    await this.#later(dice, next, this.#changeOf('Resign', leader, ''), (ended) => {
+      const written = ownWrite(ended, lockWriteName('resign', leader.key));
+      return written !== undefined && this.#pairOf(leader, written.state) === null;
+    });
+    if (dice.chance(0.2)) await this.#proclaim(leader, dice, next);
+  }
+
+  #proclaim(leader: api.LeaderKey, dice: Dice, next: () => Client | null): Promise<void> {
+    const value = `value ${dice.below(1000)}`;
+    return this.#later(dice, next, this.#changeOf('Proclaim', leader, value), (ended) => {
+      const { reply, since } = ended;
+      if (reply.error)
+        return (
+          reply.error.message === 'election: not leader' &&
+          since.some((state) => this.#pairOf(leader, state) === null)
+        );
+      const written = ownWrite(ended, lockWriteName('put', leader.key))?.state;
+      const pair = written && this.#pairOf(leader, written);
+      return pair?.value === value && pair.modRevision === written?.revision;
+    });
+  }
+
+  #changeOf(method: string, leader: api.LeaderKey, value: string): Call<Answer> {
+    return {
+      method: `v3electionpb.Election/${method}`,
+      fields: { leader, value },
+      request: api.proclaimRequest.encode({ leader, value }),
+      response: kv.headerResponse,
+      needs: [reading(leader.name), writing(leader.key, method === 'Proclaim' ? leader.lease : 0n)],
+    };
+  }
+
+  askLeader(client: Client, name: string): Promise<unknown> {
+    const call = {
+      method: 'v3electionpb.Election/Leader',
+      fields: { name },
+      request: api.leaderRequest.encode({ name }),
+      response: api.leaderResponse,
+      needs: [reading(name)],
+    };
+    return this.#call(client, call, (ended) => {
+      const { answer, error } = ended.reply;
+      if (answer)
+        return statesRead(ended).some((state) => isSamePair(answer.kv, this.#ownerOf(name, state)));
+      return (
+        error.message === 'election: no leader' &&
+        ended.since.some((state) => !this.#ownerOf(name, state))
+      );
+    });
+  }
+
+  /** Observes an election until the connection ends. */
+  observe(client: Client, name: string): void {
+    const { world, ledger } = this.#scene;
+    const text = `${client.name}: Observe ${name}`;
+    let earliest = ledger.model.state.revision;
+    const onMessage = (message: Buffer): void => {
+      const answer = api.leaderResponse.decode(message);
+      const revision = answer.header?.revision ?? 0;
+      const isInOrder = revision >= earliest && revision <= ledger.model.state.revision;
+      earliest = revision + 1;
+      if (isInOrder && isSamePair(answer.kv, this.#ownerOf(name, { revision })))
+        world.reach('a leader is observed');
+      else world.break(rule, `${text} was told ${show(answer)}`);
+    };
+    const options = {
+      caller: client.caller,
+      timeoutMs: Number.POSITIVE_INFINITY,
+      onMessage,
+      onEnd() {},
+    };
+    world.tell(text);
+    client.connection
+      .call('/v3electionpb.Election/Observe', options)
+      .send(api.leaderRequest.encode({ name }), true);
+  }
+
+  /** @param wonKey the key that an answer rightly names, or null */
+  async #win<Response extends Answer>(
+    client: Client,
+    wish: Wish,
+    dice: Dice,
+    call: Pick<Call<Response>, 'method' | 'request' | 'response'>,
+    wonKey: (answer: Response, ended: Ended<Response>) => string | null,
+  ): Promise<Response | undefined> {
+    const { world, ledger, plan } = this.#scene;
+    const { name, lease } = wish;
+    const own = keyOf(wish);
+    // Without a majority, nobody could release the lock.
+    const isPatient = lease !== 0n && plan.victims !== 'majority' && dice.chance(0.7);
+    if (isPatient) this.#waiting.add(wish);
+    const timeoutMs = isPatient ? Number.POSITIVE_INFINITY : dice.between(1, 3000);
+    const needs = [reading(name), writing(own, lease)];
+    const isTaken = this.#ownerOf(name, ledger.model.state) !== undefined;
+    const answer = await this.#call(
+      client,
+      { ...call, fields: wish, needs, timeoutMs },
+      (ended) => {
+        const { reply } = ended;
+        if (reply.error === undefined) {
+          const key = wonKey(reply.answer, ended);
+          return key !== null && (lease === 0n || key === own);
+        }
+        const { error } = reply;
+        if (error.message === late.message) return !isPatient;
+        if (isError(error, 'permissionDenied'))
+          return lease === 0n && isNewLeaseDenied(client, own, ended.since);
+        const isLost = ['mutex: session is expired', 'election: not leader'].includes(
+          error.message,
+        );
+        if (!isLost && !isError(error, 'leaseNotFound')) return false;
+        // Only the member knows a lease that it has granted.
+        if (lease === 0n) return world.excuse('ownLease');
+        return isLost
+          ? this.#wasDeleted(own, ended.since)
+          : ended.since.some(({ leases }) => !leases.has(lease));
+      },
+    );
+    this.#waiting.delete(wish);
+    if (answer && isTaken) world.reach('a lock is handed over');
+    return answer;
+  }
+
+  /** Makes a call after a pause, at any member. */
+  async #later(
+    dice: Dice,
+    next: () => Client | null,
+    call: Call<Answer>,
+    isRight: (ended: Ended<Answer>) => boolean,
+  ): Promise<void> {
+    const { world } = this.#scene;
+    await world.sleep(dice.between(0, 500));
+    const client = world.isCalm ? null : next();
+    if (client) await this.#call(client, call, isRight);
+  }
+
+  async #call<Response extends Answer>(
+    client: Client,
+    { fields, needs, ...call }: Call<Response>,
+    isRight: (ended: Ended<Response>) => boolean,
+  ): Promise<Response | undefined> {
+    const success = needs.map((need) => kv.requestOp.create(need));
+    const { isPermitted } = transaction(kv.txnRequest.create({ success }));
+    const text = `${call.method} ${show(fields)}`;
+    const operation = { ...call, text, isPermitted, takesSpace: true };
+    const { answer } = await client.call(operation, (ended) => {
+      if (client.isRefusedEarly(operation, ended) || isRight(ended)) return;
+      if (isOvertaken(ended)) return void this.#scene.world.excuse('overtaken');
+      this.#scene.world.break(
+        rule,
+        `${client.name} has called ${text}, and was told ${ended.reply.error?.message ?? show(ended.reply.answer)}`,
+      );
+    });
+    return answer;
+  }
+
+  #ownerOf(name: string, { revision }: Pick<State, 'revision'>): Pair | undefined {
+    return ownerOf(this.#scene.ledger.model, name, revision);
+  }
+
+  /** Null if the key of this leader was deleted, even if it was created again. */
+  #pairOf({ key, rev }: api.LeaderKey, { revision }: State): Pair | null {
+    const pair = this.#scene.ledger.model.timeline.pairAt(key, revision);
+    return pair?.createRevision === rev ? pair : null;
+  }
+
+  #wasDeleted(key: string, [first]: readonly State[]): boolean {
+    const { events } = this.#scene.ledger.model;
+    return events.some(
+      (it) => it.key === key && it.value === null && it.revision > (first?.revision ?? 0),
+    );
+  }
+}

@@ -1,0 +1,45 @@
+/** What locks and elections are, in terms of keys. The owner of a name is the key below it that was created first. */
+
+import * as kv from '../../../store/api/kv.ts';
+import { leaseRequest } from '../../../store/api/lease.ts';
+import { commandKinds } from '../../../store/server/machine/commands.ts';
+import type { Pair } from '../../check/store/timeline.ts';
+import type { Model } from './model.ts';
+import { deletion, revocation, transaction, type Write } from './operations.ts';
+
+/** They lie among the other keys, so other calls delete and watch them, too. */
+export const lockNames: readonly string[] = ['a/lock', 'c/lock'];
+
+export const ownerOf = ({ timeline }: Model, name: string, revision: number): Pair | undefined =>
+  timeline
+    .stateAt(revision)
+    .filter(({ key }) => key.startsWith(`${name}/`))
+    .sort((one, other) => one.createRevision - other.createRevision)[0];
+
+/** The name of a write in the log. */
+export const lockWriteName = (verb: 'put' | 'resign' | 'unlock', key: string): string =>
+  `${verb} ${key}`;
+
+/** A write that a member has made for a call of its locks or elections. Null if it cannot be one. */
+export function lockWriteIn(command: Uint8Array): Write | null {
+  const named = (write: Write, ...[verb, key]: Parameters<typeof lockWriteName>): Write | null =>
+    lockNames.some((name) => key.startsWith(`${name}/`))
+      ? { ...write, name: lockWriteName(verb, key) }
+      : null;
+  switch (command[0]) {
+    case commandKinds.delete: {
+      const request = kv.deleteRangeRequest.decode(command, 1);
+      return named(deletion(request), 'unlock', request.key);
+    }
+    case commandKinds.txn: {
+      const request = kv.txnRequest.decode(command, 1);
+      const verb = request.success[0]?.requestPut ? 'put' : 'resign';
+      return named(transaction(request), verb, request.compare[0]?.key ?? '');
+    }
+    case commandKinds.leaseRevoke:
+      // The member has granted it for a client that has named none.
+      return revocation(leaseRequest.decode(command, 1).ID);
+    default:
+      return null;
+  }
+}

@@ -1,0 +1,84 @@
+/** A simulated disk with what a member uses besides: hard links, the times of syncs, and reads that take time or fail. */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { Disk, DiskFile, ReadableFile } from '../../../storage/disk.ts';
+import type { DiskObserver } from '../../../storage/index.ts';
+import { mountDisk } from '../../ground/disk/mounted-disk.ts';
+import type { Dice } from './dice.ts';
+import type { Threads } from './side-faults.ts';
+import type { Volume } from './volume.ts';
+
+export interface Mount {
+  readonly volume: Volume;
+  /** Of the process, so that nothing ends after it. */
+  readonly clock: Clock;
+  readonly threads: Threads;
+  readonly dice: Dice;
+  /** A read of a table takes some turns of the event loop. */
+  readonly turnMs: () => number;
+}
+
+export function mountFolder(
+  { volume, clock, threads }: Mount,
+  path: string,
+  observer?: DiskObserver,
+): Disk {
+  const folder = volume.folder(path);
+  const sound = mountDisk(folder);
+  const timed = (file: DiskFile): DiskFile => {
+    const persist = file.persist.bind(file);
+    file.persist = (data, position, done) => {
+      const startMs = clock.now();
+      threads.whenFree(() =>
+        persist(data, position, (failure) => {
+          if (failure === null) observer?.onPersisted?.(data.length, 0, clock.now() - startMs);
+          done(failure);
+        }),
+      );
+    };
+    return file;
+  };
+  return Object.assign(mountDisk(folder), {
+    path,
+    list: () => sound.list().then((names) => volume.read(names, path)),
+    read: (...part) => sound.read(...part).then((bytes) => volume.read(bytes)),
+    open: (name) => sound.open(name).then(timed),
+  } satisfies Partial<Disk>);
+}
+
+export function mountTables(mount: Mount, path: string): Disk {
+  const { volume, clock, dice, turnMs } = mount;
+  const disk = volume.folder(path);
+  /** The chance that the system's cache has what is read. */
+  const cachedChance = dice.one([0, 0.7, 1]);
+  const openToRead = async (name: string): Promise<ReadableFile> => {
+    // As on Linux, an open file stays readable without its name.
+    const file = disk.file(name);
+    let isClosed = false;
+    const readNow = (offset: number, length: number, into?: Uint8Array): Uint8Array => {
+      if (isClosed) throw new Error(`EBADF: ${name} is closed`);
+      const bytes = volume.read(file.read(offset, length));
+      into?.set(bytes);
+      return into?.subarray(0, bytes.length) ?? bytes;
+    };
+    return {
+      async read(offset, length, into) {
+        const bytes = readNow(offset, length, into);
+        await new Promise<void>((resolve) =>
+          volume.clock.perform(() => clock.after(turnMs() * dice.below(6), resolve)),
+        );
+        return bytes;
+      },
+      readAtOnce: (...read) =>
+        volume.readFailure === 0 && dice.chance(cachedChance) && !isClosed
+          ? readNow(...read)
+          : null,
+      async close() {
+        isClosed = true;
+      },
+    };
+  };
+  const link = async (from: string, to: string): Promise<void> =>
+    disk.changeNames([to, disk.file(from)]);
+  return Object.assign(mountFolder(mount, path), { openToRead }, dice.chance(0.8) && { link });
+}

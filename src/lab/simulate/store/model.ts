@@ -1,0 +1,177 @@
+/**
+ * What the store promises, as a plain program: keys, leases, compaction and the size. It shares no code with the
+ * keyspace. Ranges and transactions are those of the model of `test -w store`.
+ */
+
+import type { ApiErrorName } from '../../../store/api/errors.ts';
+import type { PutRequest, RequestOp, TxnRequest, TxnResponse } from '../../../store/api/kv.ts';
+import { transact } from '../../check/store/model.ts';
+import { type Pair, type StoreEvent, Timeline, type Write } from '../../check/store/timeline.ts';
+import { noUsers, type Users } from './users-model.ts';
+
+/** A request that must be answered with this error. */
+export class Refused extends Error {
+  readonly refusal: ApiErrorName;
+
+  constructor(refusal: ApiErrorName) {
+    super(refusal);
+    this.refusal = refusal;
+  }
+}
+
+/** The store between two writes. Its keys are in the timeline, at its revision. */
+export interface State {
+  readonly revision: number;
+  readonly compactRevision: number;
+  /** The time to live of each, in seconds. */
+  readonly leases: ReadonlyMap<bigint, number>;
+  /** The newest term whose leader has timed the leases. */
+  readonly leaseTerm: number;
+  readonly users: Users;
+  /** The size of all pairs that are not compacted. */
+  readonly pairsBytes: number;
+}
+
+/** As docs/store/limits.md#the-quota defines it. */
+export const sizeOf = ({ pairsBytes, leases }: State): number => pairsBytes + 24 * leases.size;
+
+const bytesOf = ({ key, value }: Write): number =>
+  value === null ? 0 : key.length + value.length + 40;
+
+export class Model {
+  readonly timeline: Timeline = new Timeline();
+  /** All events since the beginning, also the compacted ones. */
+  readonly events: StoreEvent[] = [];
+  state: State = {
+    revision: 1,
+    compactRevision: 0,
+    leases: new Map(),
+    leaseTerm: 0,
+    users: noUsers,
+    pairsBytes: 0,
+  };
+
+  /** The answer to a transaction in a state, and what it would write. @throws Refused */
+  evaluate(request: TxnRequest, state: State): ReturnType<typeof transact> {
+    const outcome = transact(request, this.timeline, state.revision + 1);
+    for (const { requestRange, requestPut } of outcome.taken) {
+      const wanted = requestRange?.revision ?? 0;
+      if (wanted > state.revision) throw new Refused('futureRevision');
+      if (wanted > 0 && wanted < state.compactRevision) throw new Refused('compacted');
+      if (requestPut === undefined) continue;
+      const { key, ignoreValue, ignoreLease } = requestPut;
+      const isMissing = this.timeline.pairAt(key, state.revision) === null;
+      if (isMissing && (ignoreValue || ignoreLease)) throw new Refused('keyNotFound');
+      this.checkLease(requestPut);
+    }
+    return outcome;
+  }
+
+  /** @throws Refused */
+  checkLease({ lease }: PutRequest): void {
+    if (lease !== 0n && !this.state.leases.has(lease)) throw new Refused('leaseNotFound');
+  }
+
+  /** @throws Refused */
+  transact(request: TxnRequest): TxnResponse {
+    const { response, writes } = this.evaluate(request, this.state);
+    this.#commit(writes);
+    return response;
+  }
+
+  #commit(writes: readonly Write[]): void {
+    if (writes.length === 0) return;
+    const revision = this.state.revision + 1;
+    let { pairsBytes } = this.state;
+    for (const write of writes) {
+      const pair = this.timeline.add({ ...write, revision });
+      this.events.push({ ...write, revision, ...(pair && { pair }) });
+      pairsBytes += bytesOf(write);
+    }
+    this.state = { ...this.state, revision, pairsBytes };
+  }
+
+  /** @throws Refused */
+  compact(revision: number): void {
+    if (revision <= this.state.compactRevision) throw new Refused('compacted');
+    if (revision > this.state.revision) throw new Refused('futureRevision');
+    const later = this.events.filter((event) => event.revision > revision);
+    const kept = [...this.timeline.stateAt(revision), ...later];
+    const pairsBytes = kept.reduce((sum, write) => sum + bytesOf(write), 0);
+    this.state = { ...this.state, compactRevision: revision, pairsBytes };
+  }
+
+  /** @throws Refused */
+  grant(id: bigint, ttl: number): void {
+    if (this.state.leases.has(id)) throw new Refused('leaseExists');
+    this.state = { ...this.state, leases: new Map(this.state.leases).set(id, ttl) };
+  }
+
+  /** @throws Refused */
+  revoke(id: bigint): void {
+    const leases = new Map(this.state.leases);
+    if (!leases.delete(id)) throw new Refused('leaseNotFound');
+    this.#commit(this.keysOf(id, this.state).map((key) => ({ key, value: null })));
+    this.state = { ...this.state, leases };
+  }
+
+  /** Returns the leases that have ended. A leader that was deposed ends none. */
+  expire(term: number, ids: readonly bigint[]): readonly bigint[] {
+    if (term < this.state.leaseTerm) return [];
+    this.state = { ...this.state, leaseTerm: term };
+    const ending = ids.filter((id) => this.state.leases.has(id));
+    for (const id of ending) this.revoke(id);
+    return ending;
+  }
+
+  /** The keys of a lease, in their order. */
+  keysOf(id: bigint, { revision }: State): string[] {
+    const isAttached = ({ lease }: Pair): boolean => lease === id;
+    return this.timeline
+      .stateAt(revision)
+      .filter(isAttached)
+      .map(({ key }) => key);
+  }
+}
+
+/** The operations of all branches, without the transactions around them. */
+export const operationsIn = ({ success, failure }: TxnRequest): RequestOp[] =>
+  [...success, ...failure].flatMap((each) =>
+    each.requestTxn ? operationsIn(each.requestTxn) : each,
+  );
+
+/** The errors that a request deserves in any state. */
+export function faultsOf(request: TxnRequest): ApiErrorName[] {
+  const faults = operationsIn(request).flatMap((operation): ApiErrorName[] => {
+    const { requestRange, requestPut: put, requestDeleteRange } = operation;
+    if ((requestRange ?? put ?? requestDeleteRange)?.key === '') return ['keyNotProvided'];
+    if (put?.ignoreValue && put.value !== '') return ['valueProvided'];
+    return put?.ignoreLease && put.lease !== 0n ? ['leaseProvided'] : [];
+  });
+  const isTwice = writesTwice(request.success) || writesTwice(request.failure);
+  return isTwice ? [...faults, 'duplicateKey'] : faults;
+}
+
+/**
+ * Whether a branch puts a key that it also puts or deletes elsewhere. etcd overlooks a range with an open end, and the
+ * deletions of a nested transaction that follows the nested put.
+ */
+function writesTwice(branch: readonly RequestOp[]): boolean {
+  return branch.some((operation, at) => {
+    const { requestTxn } = operation;
+    if (requestTxn && (writesTwice(requestTxn.success) || writesTwice(requestTxn.failure)))
+      return true;
+    const inner = (each: RequestOp): RequestOp[] =>
+      each.requestTxn ? operationsIn(each.requestTxn) : [each];
+    const keys = inner(operation).flatMap(({ requestPut }) => requestPut?.key ?? []);
+    return branch.some((other, otherAt) => {
+      const isOverlooked = requestTxn && other.requestTxn && otherAt > at;
+      const isWritten = (key: string): boolean =>
+        inner(other).some(({ requestPut, requestDeleteRange: range }) => {
+          if (range === undefined) return requestPut?.key === key;
+          return !isOverlooked && key >= range.key && key < (range.rangeEnd || `${range.key}\0`);
+        });
+      return otherAt !== at && keys.some(isWritten);
+    });
+  });
+}

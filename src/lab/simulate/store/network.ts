@@ -1,0 +1,93 @@
+/** The links that a seed draws, and the time limits that follow from them. */
+
+import { patiencesToConnect } from '../../../transport/lanes.ts';
+import { slowPatienceMs } from '../../../transport/link-meter.ts';
+import { maxRetryMs, silenceMs } from '../../../transport/tcp/options.ts';
+import {
+  type Link,
+  packetBytes,
+  perfectLink,
+  retransmissionMs,
+  sendingMs,
+} from '../../ground/network/wire.ts';
+import type { Dice } from './dice.ts';
+
+export interface Network {
+  /** By names such as `n1-n3`. Those that are left out are perfect. */
+  readonly links: ReadonlyMap<string, Link>;
+  /** The value of `--election-timeout`, or 0 for no timer flags. */
+  readonly electionMs: number;
+}
+
+export const perfectNetwork: Network = { links: new Map(), electionMs: 0 };
+
+export const linkName = (one: string, other: string): string => [one, other].sort().join('-');
+
+/** All links are alike, or one member is remote, or each link is different. */
+export function drawNetwork(dice: Dice, names: readonly string[]): Network {
+  const drawLink = (): Link => ({
+    roundTripMs: dice.one([0, 0, 30, 100, 280, 600]),
+    bitsPerSecond: 1e6 * dice.one([1, 1, 4, 20, 100, 1000]),
+    loss: dice.one([0, 0, 0, 0.005, 0.02]),
+  });
+  const [shape, remote, usual] = [dice.below(3), dice.one(names.slice(0, -1)), drawLink()];
+  const pairs = names
+    .flatMap((one, at) => names.slice(at + 1).map((other) => [one, other] as const))
+    .filter((pair) => shape !== 1 || pair.includes(remote));
+  return {
+    links: new Map(pairs.map((pair) => [linkName(...pair), shape === 2 ? drawLink() : usual])),
+    electionMs: dice.one([0, 0, 0, 0, 1000, 5000]),
+  };
+}
+
+export const timerFlags = ({ electionMs }: Network): string[] =>
+  electionMs === 0
+    ? []
+    : [`--heartbeat-interval=${electionMs / 10}`, `--election-timeout=${electionMs}`];
+
+/** A line for each kind of link, and one for the timers. */
+export function describe(network: Network): string[] {
+  const names = new Map<string, string[]>();
+  for (const [name, { roundTripMs, bitsPerSecond, loss }] of network.links) {
+    const kind = `${roundTripMs} ms of round trip, ${bitsPerSecond / 1e6} Mbit/s, ${100 * loss} % lost`;
+    names.set(kind, [...(names.get(kind) ?? []), name]);
+  }
+  const lines = [...names].map(([kind, all]) => `${all.join(', ')}: ${kind}`);
+  return network.electionMs === 0 ? lines : [...lines, timerFlags(network).join(' ')];
+}
+
+/** The largest value that any link has. */
+export const worst = ({ links }: Network, measure: (link: Link) => number): number =>
+  Math.max(...[perfectLink, ...links.values()].map(measure));
+
+/**
+ * The limit for a small call. A write at a follower takes two round trips, and may wait for the write before it. One more
+ * is spare. Each way may find a packet ahead of it, three packets may be lost, and disks and timers get 300 ms.
+ */
+export const answerMs = (network: Network): number =>
+  300 +
+  worst(network, (link) => 5 * link.roundTripMs + 10 * sendingMs(link, packetBytes)) +
+  worst(network, (link) => (link.loss > 0 ? 3 * retransmissionMs(link) : 0));
+
+/** The limit for sending this many bytes over one link, without the round trips. */
+export const transferMs = (network: Network, bytes: number): number =>
+  worst(network, (link) => sendingMs(link, 1.2 * bytes));
+
+/** A lost packet, or the first large value on a thin link, can make a survey choose a detour. */
+const mayBeAvoided = ({ loss, bitsPerSecond }: Link): boolean => loss > 0 || bitsPerSecond <= 4e6;
+
+/** A new detour around a link carries no long message for this long. */
+export const detourMs = ({ links }: Network, name: string): number =>
+  mayBeAvoided(links.get(name) ?? perfectLink) ? patiencesToConnect * slowPatienceMs : 0;
+
+/**
+ * The limit for the first write after a leader is lost. etcd waits for up to twice its election timeout. Without the flag,
+ * members wait longer after large values have moved slowly.
+ */
+export const failoverMs = (network: Network): number =>
+  2 * Math.max(network.electionMs, network.links.size > 0 ? slowPatienceMs : 0) +
+  3 * answerMs(network);
+
+/** For this long after its end, a fault may still break connections and cause elections. */
+export const aftermathMs = (network: Network): number =>
+  silenceMs + maxRetryMs + failoverMs(network);

@@ -1,0 +1,247 @@
+/** The calls that clients make, each with what the model says of it. */
+
+import { int } from '../../../rpc/protobuf/fields.ts';
+import { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import * as auth from '../../../store/api/auth.ts';
+import type { ApiErrorName } from '../../../store/api/errors.ts';
+import * as kv from '../../../store/api/kv.ts';
+import { leaseGrantRequest, leaseGrantResponse, leaseRequest } from '../../../store/api/lease.ts';
+import { faultsOf, type Model, operationsIn, Refused, type State } from './model.ts';
+import { changeUsers, isAllowed, isRoot, type Need, type UsersChange } from './users-model.ts';
+import { show } from './world.ts';
+
+export interface Answer {
+  readonly header?: kv.ResponseHeader | undefined;
+}
+
+export interface Operation<Response extends Answer = Answer> {
+  /** The package `etcdserverpb` is left out. */
+  readonly method: string;
+  readonly request: Uint8Array;
+  /** For the story. */
+  readonly text: string;
+  readonly response: {
+    encode(response: Partial<Response>): Uint8Array;
+    decode(bytes: Uint8Array): Response;
+  };
+  /** Makes parts of one response from the messages of a stream. */
+  readonly join?: (messages: readonly Buffer[]) => readonly Uint8Array[];
+  /** Default: longer than a member takes to give a request up. */
+  readonly timeoutMs?: number;
+  /** The errors that it deserves in any state. */
+  readonly faults?: readonly ApiErrorName[];
+  isPermitted(model: Model, state: State, user: string): boolean;
+}
+
+export interface Read<Response extends Answer = Answer> extends Operation<Response> {
+  readonly isSerializable: boolean;
+  /** @throws Refused */
+  answer(model: Model, state: State): Partial<Response>;
+}
+
+export interface Write<Response extends Answer = Answer> extends Operation<Response> {
+  /** Whether the quota may refuse it. */
+  readonly takesSpace?: boolean;
+  /** What it does to keys, or the lease that it ends. A full disk may refuse either, even if the quota may not. */
+  readonly changes?: kv.TxnRequest;
+  readonly revokes?: bigint;
+  /** How to find it in the log, if the member encodes its request again. Other requests carry a tag. */
+  readonly name?: string;
+  /** @throws Refused */
+  apply(model: Model): Partial<Response>;
+}
+
+/** A field that no request has. It reaches the log, because requests stand there as their own bytes. */
+export const tagField: MessageType<{ readonly tag: number }> = new MessageType({ tag: int(999) });
+
+const byRoot: Operation['isPermitted'] = (_, state, user) => isRoot(state.users, user);
+
+const keysOfLease = (model: Model, state: State, id: bigint, isWrite: boolean): Need[] =>
+  id === 0n ? [] : model.keysOf(id, state).map((key) => ({ key, rangeEnd: '', isWrite }));
+
+/** The right to read or write all keys of a lease. */
+export const byLease =
+  (id: bigint, isWrite: boolean): Operation['isPermitted'] =>
+  (model, state, user) =>
+    keysOfLease(model, state, id, isWrite).every((need) => isAllowed(state.users, user, need));
+
+const comparisonsIn = ({ compare, success, failure }: kv.TxnRequest): kv.Compare[] => [
+  ...compare,
+  ...[...success, ...failure].flatMap(({ requestTxn }) =>
+    requestTxn ? comparisonsIn(requestTxn) : [],
+  ),
+];
+
+/** What all requests for keys share, because each is like a transaction. */
+function asTransaction(request: kv.TxnRequest): Pick<Operation, 'faults' | 'isPermitted'> {
+  const isPermitted: Operation['isPermitted'] = (model, state, user) => {
+    const needs = comparisonsIn(request).map((keys): Need => ({ ...keys, isWrite: false }));
+    for (const { requestRange, requestPut, requestDeleteRange } of operationsIn(request)) {
+      const written = requestPut ? { ...requestPut, rangeEnd: '' } : requestDeleteRange;
+      const read = written?.prevKv ? written : requestRange;
+      if (read) needs.push({ ...read, isWrite: false });
+      if (written) needs.push({ ...written, isWrite: true });
+      needs.push(...keysOfLease(model, state, requestPut?.lease ?? 0n, true));
+    }
+    return needs.every((need) => isAllowed(state.users, user, need));
+  };
+  return { faults: faultsOf(request), isPermitted };
+}
+
+const alone = (operation: Partial<kv.RequestOp>): kv.TxnRequest =>
+  kv.txnRequest.create({ success: [kv.requestOp.create(operation)] });
+
+function callOf<Request extends object>(
+  method: string,
+  type: MessageType<Request>,
+  request: Request,
+) {
+  return { method, request: type.encode(request), text: `${method} ${show(request)}` };
+}
+
+export function range(requestRange: kv.RangeRequest): Read<kv.RangeResponse> {
+  const request = alone({ requestRange });
+  return {
+    ...callOf('KV/Range', kv.rangeRequest, requestRange),
+    ...asTransaction(request),
+    response: kv.rangeResponse,
+    isSerializable: requestRange.serializable,
+    answer: (model, state) =>
+      model.evaluate(request, state).response.responses[0]?.responseRange ?? {},
+  };
+}
+
+export function readInTransaction(request: kv.TxnRequest): Read<kv.TxnResponse> {
+  const operations = [...request.success, ...request.failure];
+  return {
+    ...callOf('KV/Txn', kv.txnRequest, request),
+    ...asTransaction(request),
+    response: kv.txnResponse,
+    isSerializable:
+      operations.length > 0 && operations.every(({ requestRange }) => requestRange?.serializable),
+    answer: (model, state) => model.evaluate(request, state).response,
+  };
+}
+
+export function put(requestPut: kv.PutRequest): Write<kv.PutResponse> {
+  const request = alone({ requestPut });
+  return {
+    ...callOf('KV/Put', kv.putRequest, requestPut),
+    ...asTransaction(request),
+    response: kv.putResponse,
+    takesSpace: true,
+    changes: request,
+    apply(model) {
+      // Outside a transaction, etcd looks for the lease first.
+      model.checkLease(requestPut);
+      return model.transact(request).responses[0]?.responsePut ?? {};
+    },
+  };
+}
+
+export function deletion(requestDeleteRange: kv.DeleteRangeRequest): Write<kv.DeleteRangeResponse> {
+  const request = alone({ requestDeleteRange });
+  return {
+    ...callOf('KV/DeleteRange', kv.deleteRangeRequest, requestDeleteRange),
+    ...asTransaction(request),
+    response: kv.deleteRangeResponse,
+    changes: request,
+    apply: (model) => model.transact(request).responses[0]?.responseDeleteRange ?? {},
+  };
+}
+
+/** @param request has a put or a deletion in some branch */
+export const transaction = (request: kv.TxnRequest): Write<kv.TxnResponse> => ({
+  ...callOf('KV/Txn', kv.txnRequest, request),
+  ...asTransaction(request),
+  response: kv.txnResponse,
+  takesSpace: operationsIn(request).some(({ requestPut }) => requestPut !== undefined),
+  changes: request,
+  apply: (model) => model.transact(request),
+});
+
+export const compaction = (revision: number, physical: boolean): Write => ({
+  ...callOf('KV/Compact', kv.compactionRequest, { revision, physical }),
+  response: kv.headerResponse,
+  isPermitted: byRoot,
+  apply(model) {
+    model.compact(revision);
+    return {};
+  },
+});
+
+/** @param id 0 lets the member choose */
+export const grant = (id: bigint, ttl: number): Write<Answer & { ID: bigint; TTL: number }> => ({
+  ...callOf('Lease/LeaseGrant', leaseGrantRequest, { ID: id, TTL: ttl }),
+  response: leaseGrantResponse,
+  takesSpace: true,
+  // The least time depends on the network.
+  name: ttl > 60 ? `a lease of ${ttl} s` : 'a short lease',
+  isPermitted: () => true,
+  apply(model) {
+    model.grant(id, ttl);
+    return { ID: id, TTL: ttl };
+  },
+});
+
+export const revocation = (id: bigint): Write => ({
+  ...callOf('Lease/LeaseRevoke', leaseRequest, { ID: id }),
+  response: kv.headerResponse,
+  revokes: id,
+  isPermitted: byLease(id, true),
+  apply(model) {
+    model.revoke(id);
+    return {};
+  },
+});
+
+/** The same for all users. */
+export const password = 'secret';
+
+const encoders: { readonly [method: string]: (change: UsersChange) => Uint8Array } = {
+  AuthEnable: () => new Uint8Array(0),
+  AuthDisable: () => new Uint8Array(0),
+  UserAdd: ({ user: name }) => auth.userAddRequest.encode({ name, password }),
+  UserDelete: ({ user: name }) => auth.nameRequest.encode({ name }),
+  UserChangePassword: ({ user: name }) => auth.passwordRequest.encode({ name, password }),
+  UserGrantRole: (change) => auth.userGrantRoleRequest.encode(change),
+  UserRevokeRole: ({ user: name, role }) => auth.userRevokeRoleRequest.encode({ name, role }),
+  RoleAdd: ({ role: name }) => auth.nameRequest.encode({ name }),
+  RoleDelete: (change) => auth.roleRequest.encode(change),
+  RoleGrantPermission: ({ role: name, permission: perm }) =>
+    auth.grantPermissionRequest.encode({ name, perm }),
+  RoleRevokePermission: ({ role, permission: { key, range_end } }) =>
+    auth.revokePermissionRequest.encode({ role, key, rangeEnd: range_end }),
+};
+
+export const usersMethods: readonly string[] = Object.keys(encoders);
+
+export function usersChange(method: string, fields: Partial<UsersChange>): Write {
+  const none = { permType: 0, key: '', range_end: '' };
+  const change = { method, user: '', role: '', permission: none, ...fields };
+  const hasPassword = method === 'UserAdd' || method === 'UserChangePassword';
+  return {
+    method: `Auth/${method}`,
+    request: encoders[method]?.(change) ?? new Uint8Array(0),
+    text: `Auth/${method} ${show(fields)}`,
+    response: kv.headerResponse,
+    ...(hasPassword && { name: `${method} ${change.user}` }),
+    isPermitted: byRoot,
+    apply(model) {
+      const users = changeUsers(model.state.users, change);
+      if (typeof users === 'string') throw new Refused(users);
+      model.state = { ...model.state, users };
+      return {};
+    },
+  };
+}
+
+export const authStatus: Read<auth.AuthStatusResponse> = {
+  method: 'Auth/AuthStatus',
+  request: new Uint8Array(0),
+  text: 'Auth/AuthStatus',
+  response: auth.authStatusResponse,
+  isSerializable: false,
+  isPermitted: byRoot,
+  answer: (_, { users }) => ({ enabled: users.isEnabled, authRevision: BigInt(users.revision) }),
+};

@@ -1,0 +1,319 @@
+/**
+ * All that a seed decides before a run begins. Each step has a seed of its own, so a plan with fewer steps is still a
+ * plan, and its steps do much the same.
+ */
+
+import { ownLevel } from '../../../store/server/config/version.ts';
+import type { ThresholdName } from '../../../store/tuning/thresholds.ts';
+import { Dice } from './dice.ts';
+import { drawNetwork, type Network, perfectNetwork, timerFlags, worst } from './network.ts';
+import { drawPassingFault, type PassingFault } from './passing-faults.ts';
+import { alwaysDrawn, type DrawnThresholds, drawThresholds } from './thresholds.ts';
+
+/** The kinds of steps, and how frequent each is in a run that has it. */
+const weights = {
+  put: 16,
+  keepWriting: 1,
+  lurk: 6,
+  fill: 10,
+  delete: 7,
+  transact: 12,
+  compact: 4,
+  clear: 2,
+  range: 12,
+  streamRange: 2,
+  readInTransaction: 3,
+  status: 3,
+  watch: 5,
+  askProgress: 3,
+  cancelWatch: 1,
+  stall: 1,
+  grant: 3,
+  revoke: 1.5,
+  renew: 3,
+  askLeases: 2,
+  changeUsers: 2,
+  logIn: 1,
+  kill: 1,
+  stop: 0.4,
+  pause: 0.4,
+  partition: 0.7,
+  breakDisk: 0.5,
+  moveLeader: 0.4,
+  wipe: 0.3,
+  addMember: 0.5,
+  forgetSize: 0.4,
+} as const;
+
+export type StepKind =
+  | keyof typeof weights
+  | 'grantLong'
+  | 'setUpUsers'
+  | 'corrupt'
+  | 'flood'
+  | SideKind;
+
+/** The kinds of steps that half of the runs take beside the others. */
+export const sideKinds = [
+  'lock',
+  'lock',
+  'lead',
+  'lead',
+  'askLeader',
+  'observe',
+  'inspect',
+] as const;
+
+type SideKind = (typeof sideKinds)[number];
+
+/** Whose files the steps `corrupt` damage. Except for `majority`, a minority at a time. */
+export type Victims = 'none' | 'any' | 'inTurn' | 'same' | 'majority';
+
+export interface Step {
+  /** Its place in the whole plan, from 1. */
+  readonly number: number;
+  readonly atMs: number;
+  readonly kind: StepKind;
+  readonly seed: number;
+}
+
+export interface Plan {
+  /** For the network, the disks and the members. */
+  readonly seed: number;
+  /** How many members found the cluster. */
+  readonly founders: number;
+  /** The cluster's level during the steps. Below the highest one, the last founder starts only in the audit. */
+  readonly firstLevel: number;
+  /** Of the founders, and of one more member that may be added. */
+  readonly thresholds: readonly DrawnThresholds[];
+  /** The flags that all members get. */
+  readonly flags: readonly string[];
+  readonly quotaBytes: number;
+  readonly maxRequestBytes: number;
+  /** Whether the members compare their hashes. Then one is damaged in the end, and must be found. */
+  readonly comparesHashes: boolean;
+  readonly victims: Victims;
+  readonly hasUsers: boolean;
+  /** How many different keys clients use. */
+  readonly keyCount: number;
+  /** The chance that a key or a value is very long. */
+  readonly longChance: number;
+  /** The mean time that each packet takes beside that of its link. */
+  readonly latencyMs: number;
+  readonly network: Network;
+  /** The size of the values in the trial of the network, or 0 without one. */
+  readonly largeValueBytes: number;
+  readonly diskMs: number;
+  /** The size of each member's disk in bytes, or null if no run can fill them. */
+  readonly capacities: readonly number[] | null;
+  /** The time between the starts of the founders is at most this. */
+  readonly spreadMs: number;
+  readonly steps: readonly Step[];
+  /** Whether the audit lets a follower with a stalled watch miss a compaction. */
+  readonly strandsWatches: boolean;
+  /** How many writes the audit compares with their price. */
+  readonly weighedWrites: number;
+  /** They come one at a time, after the steps. */
+  readonly passingFaults: readonly PassingFault[];
+}
+
+/** The parts of a plan to keep. */
+export interface Selection {
+  /** By their numbers. Default: all. */
+  readonly steps?: readonly number[];
+  /** The others have their defaults. Default: all. */
+  readonly thresholds?: readonly ThresholdName[];
+  /** By their names. The others are perfect. Default: all. */
+  readonly links?: readonly string[];
+}
+
+/** Whether its seed has drawn a network, even if a selection has left out all links. */
+export const hasNetwork = ({ largeValueBytes }: Plan): boolean => largeValueBytes > 0;
+
+/** The name of the member at a position. */
+export const nameOf = (at: number): string => `n${at + 1}`;
+
+/** One seed in this many draws a network. Such a run takes longer, and its thresholds reach fewer modes. */
+const networkEvery = 5;
+
+/** One seed in this many damages files. */
+const damageEvery = 3;
+
+/** One seed in this many has small disks, unless it draws a network. */
+const smallDisksEvery = 4;
+
+/** One seed in this many compacts when its quota or a disk is nearly full. */
+const spaceModeEvery = 17;
+
+/** A disk of this many times `leastFileBytes` has all promises: 256 MiB with the default. */
+export const promisedFiles = 4096;
+
+/** The least size of such a disk in a run. A larger one would take long to fill. */
+const promisedBytes = promisedFiles * 1000;
+
+/** The defaults have these proportions to 256 MiB. */
+function drawScale(dice: Dice): DrawnThresholds {
+  const leastFileBytes = dice.between(500, promisedBytes / promisedFiles);
+  return { leastFileBytes, reserveBytes: 1024 * leastFileBytes };
+}
+
+export function drawPlan(seed: number): Plan {
+  const dice = new Dice(seed);
+  const isSlow = seed % networkEvery === 0;
+  const victims =
+    seed % damageEvery === 0
+      ? dice.one(['any', 'any', 'inTurn', 'inTurn', 'same', 'majority'] as const)
+      : 'none';
+  const heals = victims !== 'none' && victims !== 'majority';
+  const founders = dice.one(isSlow ? [3, 3, 5] : heals ? [3, 3, 3, 3, 3, 5] : [1, 1, 2, 3, 3, 3]);
+  const names = Array.from({ length: founders + 1 }, (_, at) => nameOf(at));
+  const network = isSlow ? drawNetwork(dice, names) : perfectNetwork;
+  // On far links, the steps come more slowly.
+  const pace = 1 + worst(network, ({ roundTripMs }) => roundTripMs) / 200;
+  const hasSmallDisks = !isSlow && seed % smallDisksEvery === 0;
+  const isPromised = hasSmallDisks && dice.chance(0.5);
+  const quotaBytes =
+    !isSlow && !hasSmallDisks && dice.chance(0.25) ? dice.between(5000, 300_000) : 2 ** 31;
+  const drawnRequestBytes = !isSlow && dice.chance(0.2) ? 3000 : 1_500_000;
+  const maxRequestBytes = isPromised ? Math.floor(promisedBytes / 170) : drawnRequestBytes;
+  const comparesHashes = dice.chance(0.4);
+  const hasUsers = dice.chance(0.2);
+  // An absent founder and a damaged member would be no minority.
+  const isLate = founders >= 3 && victims === 'none' && dice.chance(hasSmallDisks ? 0.5 : 0.2);
+  const largeValueBytes = isSlow ? dice.one([100_000, 300_000, 900_000]) : 0;
+  // With such a short log, a follower that misses large values needs a snapshot.
+  const shortLog = isSlow && dice.chance(0.5) ? { logBytes: largeValueBytes } : {};
+  const ownSeed = dice.seed();
+  const thresholds = drawThresholds(dice, founders + 1, { hasNetwork: isSlow, hasSmallDisks }).map(
+    (own) => ({
+      ...own,
+      ...shortLog,
+      ...(isPromised && drawScale(dice)),
+      ...(victims !== 'none' && drawQuickScrub(dice)),
+    }),
+  );
+  return {
+    seed: ownSeed,
+    founders,
+    firstLevel: isLate ? dice.one([0, dice.below(ownLevel)]) : ownLevel,
+    thresholds,
+    capacities: hasSmallDisks ? drawCapacities(dice, founders + 1, isPromised) : null,
+    flags: [
+      `--quota-backend-bytes=${quotaBytes}`,
+      `--max-request-bytes=${maxRequestBytes}`,
+      `--snapshot-count=${dice.one([3, 10, 30, 1000])}`,
+      `--corrupt-check-time=${comparesHashes ? dice.between(300, 2000) * (isSlow ? 10 : 1) : 0}ms`,
+      dice.chance(0.1)
+        ? '--auto-compaction-retention=1s'
+        : `--auto-compaction-mode=${seed % spaceModeEvery === 0 ? 'space' : 'periodic'}`,
+      '--watch-progress-notify-interval=500ms',
+      '--strict-reconfig-check=false',
+      ...timerFlags(network),
+      ...(victims === 'none' ? [] : ['--rejoin']),
+    ],
+    quotaBytes,
+    maxRequestBytes,
+    comparesHashes,
+    victims,
+    hasUsers,
+    keyCount: dice.one([6, 30, 100, 300, 1000]),
+    longChance: dice.one([0, 0.005, 0.03]),
+    latencyMs: dice.one([0.2, 1, 5]),
+    network,
+    largeValueBytes,
+    diskMs: dice.one([0, 0.5, 3]),
+    spreadMs: dice.one([10, 10, 10, 3000]),
+    steps: drawSteps(dice, {
+      hasUsers,
+      needsMember: comparesHashes && founders === 1,
+      floods: hasSmallDisks ? 2 : 0,
+      corruptions: { none: 0, any: 5, inTurn: 2 * founders, same: 8, majority: 3 }[victims],
+    }).map((step) => ({ ...step, atMs: pace * step.atMs })),
+    // Their clients need room for puts.
+    passingFaults:
+      quotaBytes < 2 ** 31
+        ? []
+        : dice.some(dice.one(hasSmallDisks ? [0, 0, 1] : [0, 1, 1, 2]), () =>
+            drawPassingFault(dice),
+          ),
+    weighedWrites: isSlow ? 0 : dice.one([0, 0, 8]),
+    strandsWatches: founders >= 3 && !isSlow && dice.chance(0.25),
+  };
+}
+
+/** In half of the runs, all disks are alike. */
+function drawCapacities(dice: Dice, count: number, isPromised: boolean): number[] {
+  const draw = (): number =>
+    isPromised
+      ? dice.between(promisedBytes, 1.3 * promisedBytes)
+      : dice.between(150_000, 1_000_000);
+  return dice.chance(0.5) ? dice.some(count, draw) : Array(count).fill(draw());
+}
+
+/** A run waits for two scrubs after each damage that does no harm. */
+const drawQuickScrub = (dice: Dice): DrawnThresholds => ({
+  scrubPauseMs: dice.between(300, 3000),
+  scrubBytesPerSecond: dice.between(2_000_000, 10_000_000),
+});
+
+interface StepsOptions extends Record<'hasUsers' | 'needsMember', boolean> {
+  /** How many steps are of the kinds `corrupt` and `flood`. */
+  readonly corruptions: number;
+  readonly floods: number;
+}
+
+/** Each run leaves some kinds out and has much more of others, as in swarm testing (Groce et al., 2012). */
+function drawSteps(
+  dice: Dice,
+  { hasUsers, needsMember, corruptions, floods }: StepsOptions,
+): readonly Step[] {
+  const isAllowed = (kind: string): boolean => hasUsers || !['changeUsers', 'logIn'].includes(kind);
+  const urn = Object.entries(weights)
+    .filter(([kind]) => isAllowed(kind))
+    .flatMap(([kind, weight]) =>
+      dice.some(Math.round(10 * weight * dice.one([0, 1, 1, 1, 1, 4])), () => kind as StepKind),
+    );
+  const longestGapMs = dice.one([20, 100, 200]);
+  const fixed = new Map<number, StepKind>();
+  if (dice.chance(0.5)) fixed.set(0, 'grantLong');
+  if (hasUsers) fixed.set(10, 'setUpUsers');
+  if (needsMember) fixed.set(30, 'addMember');
+  const length = dice.one([60, 100, 200]);
+  const scatter = (kind: StepKind, count: number): void => {
+    for (const at of dice.some(count, () => dice.below(length)))
+      fixed.set(at, fixed.get(at) ?? kind);
+  };
+  scatter('corrupt', corruptions);
+  scatter('flood', floods);
+  let atMs = 0;
+  const steps = Array.from({ length }, (_, at) => {
+    // Steps at the same moment share batches.
+    if (dice.chance(0.6)) atMs += dice.between(1, longestGapMs);
+    const kind = fixed.get(at) ?? dice.one(urn);
+    return { atMs, kind, seed: dice.seed() };
+  });
+  const beside = dice.some(dice.one([0, 0, length / 10, length / 2]), () => ({
+    atMs: dice.one(steps).atMs,
+    kind: dice.one(sideKinds),
+    seed: dice.seed(),
+  }));
+  return [...steps, ...beside]
+    .sort((one, other) => one.atMs - other.atMs)
+    .map((step, at) => ({ number: at + 1, ...step }));
+}
+
+export function select(plan: Plan, { steps, thresholds, links }: Selection): Plan {
+  const isKept = ([name]: readonly [string, unknown]): boolean =>
+    thresholds === undefined || [...thresholds, ...alwaysDrawn].includes(name as ThresholdName);
+  return {
+    ...plan,
+    network: {
+      ...plan.network,
+      links: new Map([...plan.network.links].filter(([name]) => links?.includes(name) ?? true)),
+    },
+    steps: plan.steps.filter(({ number }) => steps?.includes(number) ?? true),
+    thresholds: plan.thresholds.map((own) =>
+      Object.fromEntries(Object.entries(own).filter(isKept)),
+    ),
+  };
+}

@@ -1,0 +1,197 @@
+/** Tries a sound cluster with one passing fault at a time. No protection may make it worse, and no person helps. */
+
+import { putRequest, rangeRequest } from '../../../store/api/kv.ts';
+import { memberListResponse, memberUpdateRequest } from '../../../store/api/maintenance.ts';
+import { attemptAt } from './attempt.ts';
+import type { Client, Scene } from './client.ts';
+import type { Cluster } from './cluster.ts';
+import { Dice } from './dice.ts';
+import type { Machine } from './machine.ts';
+import { aftermathMs, answerMs, transferMs } from './network.ts';
+import { put, range } from './operations.ts';
+import { plainCall } from './other-calls.ts';
+import { type Fault, faults, type PassingFault, type Replacement } from './passing-faults.ts';
+import { isSideFault } from './side-faults.ts';
+import { show } from './world.ts';
+
+const rules = {
+  recovery: 'a fault that has passed leaves nothing',
+  elections: 'a shared fault causes no series of elections',
+  minority: 'a minority never stops the others',
+  replacement: 'a rolling replacement keeps the majority',
+} as const;
+
+/** A condition that counts events ends after a minute without one, and that of elections after 150 s. */
+const lingeringMs = (key: string): number => (key === 'elections' ? 150_000 : 60_000);
+
+export class Recovery {
+  readonly #scene: Scene;
+  readonly #cluster: Cluster;
+  readonly #dice: Dice;
+  readonly #aftermathMs: number;
+
+  constructor(scene: Scene, cluster: Cluster, dice: Dice) {
+    this.#scene = scene;
+    this.#cluster = cluster;
+    this.#dice = dice;
+    this.#aftermathMs = aftermathMs(scene.plan.network);
+  }
+
+  async try(fault: PassingFault): Promise<void> {
+    const { world } = this.#scene;
+    await this.#awaitReadiness();
+    // The end of an earlier trouble must excuse no election.
+    if (await world.until(() => false, this.#aftermathMs)) return;
+    world.tell(`a passing fault begins: ${show(fault)}`);
+    if (fault.kind === 'a rolling replacement') await this.#replaceAll(fault);
+    else await this.#suffer(fault);
+    await this.#awaitEndOfConditions();
+  }
+
+  async #suffer({ kind, target, restarts }: Fault): Promise<void> {
+    const { world, plan } = this.#scene;
+    const { machines, troubles, elections } = this.#cluster;
+    const [victims, seed] = [this.#victims(target), this.#dice.seed()];
+    const { term, won } = elections;
+    for (const machine of machines) machine.haltsAsLeader = 0;
+    // A fault beside the data excuses nothing.
+    const excused = isSideFault(kind) && !restarts ? [] : victims;
+    const endings = victims.flatMap((machine) => {
+      world.tell(`${machine.name} has ${kind}`);
+      const end = faults[kind](machine, new Dice(seed));
+      return excused.includes(machine) ? [troubles.begin(machine.name), end] : end;
+    });
+    if (restarts) for (const machine of victims) this.#cluster.interrupt(machine, this.#dice);
+    const failoverMs = target === 'leader' ? this.#aftermathMs + plan.network.electionMs : 0;
+    const lastingMs = this.#dice.one([0.4, 3, 10]) * this.#aftermathMs;
+    await this.#work(rules.minority, excused, lastingMs, failoverMs);
+    world.tell('the passing fault ends');
+    for (const end of endings) end();
+    await this.#awaitReadiness();
+    const [terms, leaders] = [elections.term - term, elections.won - won];
+    // A restart and a wait for reads each need a new leader. On slow disks, that election may take many terms.
+    const halts = machines.reduce((sum, { haltsAsLeader }) => sum + haltsAsLeader, 0);
+    const forReads = kind === 'failing reads' ? Math.max(1, halts) : 0;
+    if (forReads > 1) world.excuse('unreadableLeaders');
+    const needed = Number(restarts) + forReads;
+    if (target === 'all' && machines.length > 1 && (needed > 0 ? leaders - needed : terms) > 1)
+      world.break(rules.elections, `${terms} terms and ${leaders} leaders with ${kind}`);
+    world.reach(`a fault of ${target === 'all' ? 'all members' : 'one member'} passes`);
+  }
+
+  #victims(target: Fault['target']): readonly Machine[] {
+    const { machines, leader } = this.#cluster;
+    if (target === 'all') return machines;
+    const roleOf = (machine: Machine): Fault['target'] =>
+      machine === leader ? 'leader' : machine.isVoter ? 'follower' : 'learner';
+    return machines.filter((machine) => roleOf(machine) === target).slice(-1);
+  }
+
+  /** The other members, if they have a majority. */
+  #survivors(victims: readonly Machine[]): readonly Machine[] {
+    const { machines } = this.#cluster;
+    const others = machines.filter((machine) => !victims.includes(machine));
+    const votes = (some: readonly Machine[]): number => some.filter((it) => it.isVoter).length;
+    return 2 * votes(others) > votes(machines) ? others : [];
+  }
+
+  /** Clients work at all members for a time. Those of the survivors may only have to wait for a failover. */
+  async #work(
+    rule: string,
+    victims: readonly Machine[],
+    lastingMs: number,
+    failoverMs: number,
+  ): Promise<void> {
+    const { world, plan } = this.#scene;
+    const roundMs = 2 * answerMs(plan.network);
+    const limitMs = failoverMs + 2 * roundMs;
+    const survivors = this.#survivors(victims);
+    const stops = this.#cluster.machines.map((machine) => {
+      let servedMs = world.clock.now();
+      return world.clock.every(roundMs, async () => {
+        if (survivors.includes(machine) && world.clock.now() - servedMs > limitMs)
+          world.break(rule, `${machine.name} has served no client for ${Math.round(limitMs)} ms`);
+        if (await attemptAt(this.#scene, machine, 'a client', (root) => this.#putAndRead(root)))
+          servedMs = world.clock.now();
+      });
+    });
+    await world.until(() => false, lastingMs);
+    for (const stop of stops) stop();
+  }
+
+  async #putAndRead(root: Client): Promise<boolean> {
+    const key = `passing/${this.#dice.below(20)}`;
+    const { error } = await root.write(put(putRequest.create({ key, value: key, prevKv: true })));
+    return !error && !(await root.read(range(rangeRequest.create({ key })))).error;
+  }
+
+  async #replaceAll({ isGraceful, keepsDisks, keepsAddresses }: Replacement): Promise<void> {
+    const { world } = this.#scene;
+    const [cluster, dice] = [this.#cluster, this.#dice];
+    const rule = rules.replacement;
+    for (const left = [...cluster.machines]; left.length > 0 && world.violation === null; ) {
+      const [machine] = left.splice(dice.below(left.length), 1) as [Machine];
+      // Only a majority can admit a member without data.
+      const isWiped = !keepsDisks && this.#survivors([machine]).length > 0;
+      const peerUrl = machine.peerUrl.replace(/:\d+$/, '.new$&');
+      if (!keepsAddresses && !isWiped) await this.#announce(machine, peerUrl);
+      if (isGraceful) machine.stop();
+      else machine.kill(dice.chance(0.5));
+      machine.isHeld = true;
+      await this.#demand(rule, () => machine.life !== null && `${machine.name} does not stop`);
+      if (isWiped) machine.loseDirectory();
+      if (!keepsAddresses) cluster.move(machine, peerUrl);
+      await this.#work(rule, [machine], dice.one([0, 2]) * this.#aftermathMs, this.#aftermathMs);
+      machine.isHeld = false;
+      machine.start();
+      await this.#demand(rule, () => !machine.life?.isReady && `${machine.name} is not ready`);
+    }
+    await this.#awaitReadiness();
+    world.reach('all members are replaced');
+  }
+
+  /** A member that moves with its data looks like a copy. So docs/store/members.md demands this call first. */
+  async #announce(machine: Machine, peerUrl: string): Promise<void> {
+    const ID = machine.life?.member?.id ?? 0n;
+    const request = memberUpdateRequest.encode({ ID, peerURLs: [peerUrl] });
+    const update = plainCall('Cluster/MemberUpdate', request, memberListResponse);
+    let isDone = false;
+    void attemptAt(this.#scene, machine, 'the operator', async (root) => {
+      isDone = !(await root.call(update)).error;
+      return isDone;
+    });
+    await this.#demand(rules.replacement, () => !isDone && `${machine.name} gets no new address`);
+  }
+
+  #awaitReadiness(): Promise<void> {
+    return this.#demand(rules.recovery, () => {
+      if (this.#cluster.leader === null) return 'no leader is elected';
+      const late = this.#cluster.machines.find(
+        ({ isInItsRole, life }) =>
+          !isInItsRole || life?.offer?.services.health.obstacles.length !== 0,
+      );
+      return late !== undefined && `${late.name} is not ready`;
+    });
+  }
+
+  async #awaitEndOfConditions(): Promise<void> {
+    const { world } = this.#scene;
+    const sinceMs = world.clock.now() + 2 * this.#aftermathMs;
+    while (!(await world.until(() => false, 1000))) {
+      const open = this.#cluster.machines.flatMap(({ name, conditions }) =>
+        conditions.map(({ key, what, cause }) => ({ key, text: `${name}: ${what}: ${cause}` })),
+      );
+      if (open.length === 0) return;
+      const late = open.find(({ key }) => world.clock.now() - sinceMs > lingeringMs(key));
+      if (late) world.break(rules.recovery, late.text);
+    }
+  }
+
+  /** Waits until nothing lacks. A member may have to be admitted again, and to get all data. */
+  async #demand(rule: string, lack: () => string | false): Promise<void> {
+    const { world, plan, ledger } = this.#scene;
+    const limitMs = 6 * this.#aftermathMs + 2 * transferMs(plan.network, ledger.loggedBytes);
+    if (await world.until(() => lack() === false, limitMs)) return;
+    world.break(rule, `${lack()} within ${Math.round(limitMs)} ms`);
+  }
+}

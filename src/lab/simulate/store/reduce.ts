@@ -1,0 +1,53 @@
+/** Reduces a failing run to few steps, few drawn thresholds and few slow links. */
+
+import { leaveOutParts } from '../../../common/leave-out-parts.ts';
+import { drawPlan, type Selection } from './plan.ts';
+import { type StoreResult, simulateStore } from './run.ts';
+import { alwaysDrawn, drawnNames } from './thresholds.ts';
+
+export interface Reduced {
+  readonly selection: Required<Selection>;
+  readonly result: StoreResult;
+}
+
+/** The search ends after this many runs. */
+const maxRuns = 600;
+
+/**
+ * Any change also changes the timing of a run. So the result is small, and need not be the smallest.
+ *
+ * @param failed a run of the whole plan that has broken a rule. The reduced one breaks the same
+ */
+export async function reduce(failed: StoreResult): Promise<Reduced> {
+  const { seed, violation } = failed;
+  const plan = drawPlan(seed);
+  const steps = plan.steps.map(({ number }) => number);
+  const links = [...plan.network.links.keys()];
+  const thresholds = drawnNames.filter((name) => !alwaysDrawn.includes(name));
+  let best: Reduced = { selection: { steps, thresholds, links }, result: failed };
+  let runs = 0;
+  const stillFails = async (change: Selection): Promise<boolean> => {
+    if (++runs > maxRuns) return false;
+    const selection = { ...best.selection, ...change };
+    const result = await simulateStore(seed, selection);
+    if (result.violation?.rule !== violation?.rule) return false;
+    best = { selection, result };
+    return true;
+  };
+  for (let before: Reduced | null = null; before !== best; ) {
+    before = best;
+    await leaveOutParts(
+      () => best.selection.steps,
+      (kept) => stillFails({ steps: kept }),
+    );
+    await leaveOutParts(
+      () => best.selection.thresholds,
+      (kept) => stillFails({ thresholds: kept }),
+    );
+    await leaveOutParts(
+      () => best.selection.links,
+      (kept) => stillFails({ links: kept }),
+    );
+  }
+  return best;
+}

@@ -1,0 +1,83 @@
+/** What an operator does about a full disk. It follows the advice of the members, and does nothing else. */
+
+import { putRequest } from '../../../store/api/kv.ts';
+import { attemptAt } from './attempt.ts';
+import { type Client, isNoSpace, type Scene } from './client.ts';
+import type { Cluster } from './cluster.ts';
+import type { Exemption } from './exemptions.ts';
+import type { Machine } from './machine.ts';
+import { compaction, deletion, put, revocation } from './operations.ts';
+import { spareBytes } from './space-rules.ts';
+import { allKeys } from './workload.ts';
+
+/** How long a member asks for space before the operator acts, in milliseconds. */
+const patienceMs = 3000;
+
+/** A member that stays behind must catch up once the keys are deleted. Disks grow only at the documented limits. */
+export function keepRelieving(scene: Scene, cluster: Cluster): void {
+  const { world } = scene;
+  const { machines } = cluster;
+  const enlarge = ({ name, volume }: Machine, exemption: Exemption): void => {
+    world.tell(`a person enlarges the disk of ${name}`);
+    world.excuse(exemption);
+    volume.capacityBytes *= 2;
+    volume.release();
+  };
+  const relieve = async (behind: readonly Machine[]): Promise<void> => {
+    const other = machines.find((machine) => machine.life?.isReady && !behind.includes(machine));
+    if (other !== undefined) await attemptAt(scene, other, 'the relief', clearAndPut);
+    await world.sleep(patienceMs);
+    const left = behind.filter(({ asksForSpace }) => asksForSpace);
+    if (left.length === 0) world.reach('a member stays behind until keys are deleted');
+    if (!cluster.isMinority(left)) return;
+    const tableBytes = cluster.leader?.volume.tables.usedBytes ?? 0;
+    for (const machine of left)
+      if (spareBytes(machine) < tableBytes) enlarge(machine, 'staysBehind');
+  };
+  let asking: readonly Machine[] = [];
+  let relieving: Promise<null> | null = null;
+  world.clock.every(patienceMs, () => {
+    const before = asking;
+    asking = machines.filter(
+      (it) => it.asksForSpace || (it.volume.isTiny && (it.hasAlarm || it.keepsGarbage)),
+    );
+    const stuck = asking.filter((machine) => before.includes(machine));
+    for (const machine of stuck) if (machine.volume.isTiny) enlarge(machine, 'tinyDiskGrows');
+    const behind = stuck.filter(({ volume }) => !volume.isTiny);
+    if (behind.length > 0) relieving ??= relieve(behind).then(() => (relieving = null));
+  });
+}
+
+async function compact(root: Client): Promise<boolean> {
+  const { error } = await root.write(compaction(root.scene.ledger.model.state.revision, false));
+  return error === undefined || /compacted/.test(error.message);
+}
+
+/** Deletes all keys: after a refusal fewer at a time, with a compaction after each part. Resolves to whether all are gone. */
+export async function clear(root: Client): Promise<boolean> {
+  const { world, ledger } = root.scene;
+  for (let count = Number.POSITIVE_INFINITY; count >= 1; ) {
+    const pairs = ledger.model.timeline.stateAt(ledger.model.state.revision);
+    const rangeEnd = pairs[count]?.key ?? allKeys.rangeEnd;
+    const { error } = await root.write(deletion({ ...allKeys, rangeEnd, prevKv: false }));
+    if (!(await compact(root)) || (error && !isNoSpace(error))) return false;
+    if (!error && count >= pairs.length) return true;
+    if (!error) world.reach('keys are deleted in parts');
+    else await world.sleep(100);
+    count = error ? Math.floor(Math.min(count, pairs.length) / 2) : count;
+  }
+  return false;
+}
+
+export async function clearWithLeases(root: Client): Promise<boolean> {
+  const { model } = root.scene.ledger;
+  for (const id of model.state.leases.keys()) await root.write(revocation(id));
+  return (await clear(root)) && model.state.leases.size === 0;
+}
+
+/** The compacted revision keeps its tombstones. After the put, the next compaction can drop them. */
+export async function clearAndPut(root: Client): Promise<boolean> {
+  const isCleared = await clearWithLeases(root);
+  const { error } = await root.write(put(putRequest.create({ key: 'relief' })));
+  return (await compact(root)) && isCleared && error === undefined;
+}

@@ -1,0 +1,246 @@
+/** Draws keys, values and requests. */
+
+import * as kv from '../../../store/api/kv.ts';
+import { type WatchCreateRequest, watchCreateRequest } from '../../../store/api/watch.ts';
+import { within } from '../../check/store/model.ts';
+import type { Dice } from './dice.ts';
+import type { Model } from './model.ts';
+import type { Plan } from './plan.ts';
+
+type Keys = Pick<kv.RangeRequest, 'key' | 'rangeEnd'>;
+
+const prefixes = ['a/', 'b/', 'c/'];
+
+/** Keys that begin with each other, and have the bytes with which the keyspace escapes and ends keys. */
+const oddEndings = ['\0', '\0\0', '\0\xff', '\xff', '\x01', '/'];
+
+export class Requests {
+  readonly #dice: Dice;
+  readonly #plan: Plan;
+  readonly #model: Model;
+
+  /** @param model for the revisions, keys and leases that exist */
+  constructor(dice: Dice, plan: Plan, model: Model) {
+    this.#dice = dice;
+    this.#plan = plan;
+    this.#model = model;
+  }
+
+  /** Keys sort as their numbers do. */
+  #keyAt(number: number): string {
+    const prefix = prefixes[Math.floor((prefixes.length * number) / this.#plan.keyCount)] ?? 'd/';
+    return `${prefix}${String(number).padStart(4, '0')}`;
+  }
+
+  /** Often one of a few, which so get many versions. */
+  #number(): number {
+    const { keyCount } = this.#plan;
+    return this.#dice.chance(0.3)
+      ? Math.floor((keyCount * this.#dice.below(4)) / 4)
+      : this.#dice.below(keyCount);
+  }
+
+  key(): string {
+    const dice = this.#dice;
+    const key = this.#keyAt(this.#number());
+    if (dice.chance(this.#plan.longChance)) return key.padEnd(dice.one([1500, 20_000]), '.');
+    return dice.chance(0.1) ? key + dice.one(oddEndings) : key;
+  }
+
+  value(): string {
+    const dice = this.#dice;
+    if (dice.chance(0.1)) return '';
+    const length = dice.chance(this.#plan.longChance)
+      ? dice.between(1000, 50_000)
+      : dice.between(1, 150);
+    // Some can be compressed.
+    return ''.padEnd(length, dice.bytes(dice.one([2, 200])).toString('latin1'));
+  }
+
+  keys(): Keys {
+    const dice = this.#dice;
+    const from = this.#number();
+    const prefix = dice.one(prefixes);
+    const [one, other] = [this.key(), this.key()].sort() as [string, string];
+    return dice.one([
+      { key: one, rangeEnd: '' },
+      { key: one, rangeEnd: `${one}\0` },
+      { key: one, rangeEnd: `${other}\0` },
+      { key: other, rangeEnd: '\0' },
+      // The rights to an empty range are not modelled.
+      { key: other, rangeEnd: this.#plan.hasUsers ? '' : one },
+      { key: this.#keyAt(from), rangeEnd: this.#keyAt(from + dice.between(1, 30)) },
+      { key: this.#keyAt(from), rangeEnd: this.#keyAt(from + dice.between(1, 300)) },
+      { key: prefix, rangeEnd: `${prefix[0]}0` },
+      dice.chance(0.3) ? { key: '\0', rangeEnd: '\0' } : { key: other, rangeEnd: '' },
+    ]);
+  }
+
+  /** Mostly one that can be read. */
+  revision(): number {
+    const dice = this.#dice;
+    const { revision, compactRevision } = this.#model.state;
+    const within = compactRevision + dice.below(revision - compactRevision + 1);
+    return dice.one([
+      within,
+      within,
+      within,
+      revision,
+      compactRevision,
+      compactRevision - 1,
+      revision + 1,
+    ]);
+  }
+
+  /** Mostly one that exists. */
+  lease(): bigint {
+    const ids = [...this.#model.state.leases.keys()];
+    return ids.length > 0 && this.#dice.chance(0.95) ? this.#dice.one(ids) : this.leaseId();
+  }
+
+  /** One of few, so that leases are granted again. */
+  leaseId(): bigint {
+    return this.#dice.one([1n, 2n, 3n, 255n, 256n, -1n, 2n ** 63n - 1n]);
+  }
+
+  range(): kv.RangeRequest {
+    const dice = this.#dice;
+    const bound = (): number => (dice.chance(0.04) ? Math.max(0, this.revision()) : 0);
+    return kv.rangeRequest.create({
+      ...this.keys(),
+      ...(dice.chance(0.005) && { key: '' }),
+      ...(dice.chance(0.2) && { sortOrder: dice.below(3), sortTarget: dice.below(5) }),
+      limit: dice.chance(0.5) ? dice.between(1, 100) : 0,
+      revision: dice.chance(0.35) ? this.revision() : 0,
+      serializable: dice.chance(0.4),
+      keysOnly: dice.chance(0.15),
+      countOnly: dice.chance(0.15),
+      minModRevision: bound(),
+      maxModRevision: bound(),
+      minCreateRevision: bound(),
+      maxCreateRevision: bound(),
+    });
+  }
+
+  put(key: string = this.key()): kv.PutRequest {
+    const dice = this.#dice;
+    const [ignoreValue, ignoreLease] = [dice.chance(0.04), dice.chance(0.04)];
+    const hasLease = dice.chance(this.#model.state.leases.size > 0 ? 0.5 : 0.02);
+    return {
+      key: dice.chance(0.005) ? '' : key,
+      value: ignoreValue && dice.chance(0.9) ? '' : this.value(),
+      lease: hasLease && (!ignoreLease || dice.chance(0.1)) ? this.lease() : 0n,
+      prevKv: dice.chance(0.3),
+      ignoreValue,
+      ignoreLease,
+    };
+  }
+
+  deletion(): kv.DeleteRangeRequest {
+    return { ...this.keys(), prevKv: this.#dice.chance(0.25) };
+  }
+
+  /** Puts many neighbouring keys. */
+  fill(): kv.TxnRequest {
+    const dice = this.#dice;
+    const { keyCount } = this.#plan;
+    const from = dice.below(keyCount);
+    const length = Math.min(keyCount - from, dice.one([5, 20, 120]));
+    const lease = this.#model.state.leases.size > 0 && dice.chance(0.3) ? this.lease() : 0n;
+    const success = Array.from({ length }, (_, at) => {
+      const requestPut = kv.putRequest.create({
+        key: this.#keyAt(from + at),
+        value: this.value(),
+        lease,
+      });
+      return kv.requestOp.create({ requestPut });
+    });
+    return kv.txnRequest.create({ success });
+  }
+
+  /** Puts values that cannot be compressed. */
+  putAll(keys: readonly string[], valueBytes: number, lease: bigint): kv.TxnRequest {
+    const success = keys.map((key) => {
+      const value = this.#dice.bytes(valueBytes).toString('latin1');
+      return kv.requestOp.create({ requestPut: kv.putRequest.create({ key, value, lease }) });
+    });
+    return kv.txnRequest.create({ success });
+  }
+
+  transaction(isReadOnly: boolean, depth = 0): kv.TxnRequest {
+    const dice = this.#dice;
+    const operation = (): Partial<kv.RequestOp> => {
+      if (depth < 2 && dice.chance(0.12))
+        return { requestTxn: this.transaction(isReadOnly, depth + 1) };
+      if (isReadOnly || dice.chance(0.35)) return { requestRange: this.range() };
+      return dice.chance(0.7)
+        ? { requestPut: this.put() }
+        : { requestDeleteRange: this.deletion() };
+    };
+    const branch = (): kv.RequestOp[] =>
+      (!isReadOnly && dice.chance(0.3)
+        ? this.#sameKeyAgain()
+        : dice.some(dice.below(4), operation)
+      ).map((each) => kv.requestOp.create(each));
+    const compare = dice.some(dice.one([0, 0, 1, 1, 2]), () => this.#comparison());
+    return { compare, success: branch(), failure: branch() };
+  }
+
+  /** A deletion with an open end may have a key that its transaction also puts. */
+  #sameKeyAgain(): Partial<kv.RequestOp>[] {
+    const dice = this.#dice;
+    const key = [this.key(), this.key(), this.key()].sort()[2] as string;
+    const deletion = (): Partial<kv.RequestOp> => {
+      const from = dice.chance(0.7) ? key : key.slice(0, 5);
+      return { requestDeleteRange: { key: from, rangeEnd: '\0', prevKv: dice.chance(0.3) } };
+    };
+    const read = (): Partial<kv.RequestOp> => ({
+      requestRange: { ...this.range(), key, rangeEnd: dice.one(['', '\0']) },
+    });
+    const others = (): Partial<kv.RequestOp>[] =>
+      dice.some(dice.below(3), () => (dice.chance(0.6) ? deletion() : read()));
+    return [...others(), { requestPut: this.put(key) }, ...others()];
+  }
+
+  #comparison(): kv.Compare {
+    const dice = this.#dice;
+    const keys = dice.chance(0.5) ? { key: this.key(), rangeEnd: '' } : this.keys();
+    // Then it holds for some keys of a range, and not for others.
+    const pair = dice.one(within(this.#model.timeline.stateAt(this.#model.state.revision), keys));
+    const target = dice.below(5);
+    const wanted = [
+      { version: pair?.version ?? 0 },
+      { createRevision: pair?.createRevision ?? 0 },
+      { modRevision: pair?.modRevision ?? 0 },
+      { value: pair?.value ?? '' },
+      { lease: pair?.lease ?? 0n },
+    ];
+    return kv.compare.create({
+      ...keys,
+      ...wanted[target],
+      target,
+      result: dice.one([0, 0, 1, 2, 3]),
+    });
+  }
+
+  /** Watches of one stream. Some differ in one option only, so that they may be taken for each other. */
+  watches(): WatchCreateRequest[] {
+    const dice = this.#dice;
+    const options = (): Partial<WatchCreateRequest> => ({
+      prevKv: dice.chance(0.5),
+      filters: dice.chance(0.15) ? [dice.below(2)] : [],
+      fragment: dice.chance(0.3),
+      progressNotify: dice.chance(0.3),
+    });
+    const { key, rangeEnd } = this.keys();
+    const first = watchCreateRequest.create({
+      ...options(),
+      key,
+      rangeEnd: rangeEnd === '\0' || rangeEnd > key ? rangeEnd : '',
+      startRevision: dice.chance(0.5) ? Math.max(0, this.revision() + dice.one([0, 0, 0, 5])) : 0,
+    });
+    const similar = (): WatchCreateRequest =>
+      dice.one([first, { ...first, prevKv: !first.prevKv }, { ...first, ...options() }]);
+    return [first, ...dice.some(dice.below(4), similar)];
+  }
+}

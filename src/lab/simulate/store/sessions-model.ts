@@ -1,0 +1,39 @@
+/** Says which commands of the log take effect: those of an open session, and each only once. */
+
+import type { SessionCommand } from '../../../machine/session-command.ts';
+
+interface Session {
+  readonly node: string;
+  /** A command below it was given up, and takes no effect after a later one has said so. */
+  floor: number;
+  readonly applied: Set<number>;
+}
+
+export class SessionsModel {
+  /** By their ids, the least recently used first. */
+  readonly #sessions = new Map<number, Session>();
+  #nextId = 1;
+
+  /** Takes the next command of the log, and returns what it asks the store to do, or null. */
+  follow(logged: SessionCommand<Uint8Array>): Uint8Array | null {
+    if (logged.kind === 'openSession') {
+      this.#open(logged.owner.node);
+      return null;
+    }
+    const session = this.#sessions.get(logged.session);
+    if (session === undefined) return null;
+    this.#sessions.delete(logged.session);
+    this.#sessions.set(logged.session, session);
+    session.floor = Math.max(session.floor, logged.firstOpen);
+    if (logged.sequence < session.floor || session.applied.has(logged.sequence)) return null;
+    session.applied.add(logged.sequence);
+    return logged.command;
+  }
+
+  /** A node keeps two sessions. */
+  #open(node: string): void {
+    const own = [...this.#sessions].filter(([, session]) => session.node === node);
+    for (const [id] of own.slice(0, -1)) this.#sessions.delete(id);
+    this.#sessions.set(this.#nextId++, { node, floor: 1, applied: new Set() });
+  }
+}

@@ -1,0 +1,18 @@
+/** Runs many seeds of the simulation of the store. */
+
+import { runSeeds, type SeedsOptions } from '../raft/seeds.ts';
+import { type StoreResult, simulateStore } from './run.ts';
+
+/** Without its story, which only a single run prints. */
+export const runStoreSeed = async (seed: number): Promise<StoreResult> => ({
+  ...(await simulateStore(seed)),
+  story: [],
+});
+
+export const soakStore = (options: SeedsOptions<StoreResult>): Promise<void> =>
+  runSeeds(options, {
+    taskOf: (seed) => seed,
+    run: runStoreSeed,
+    worker: new URL('./store-soak-worker.js', import.meta.url),
+    isFailure: ({ violation }) => violation !== null,
+  });

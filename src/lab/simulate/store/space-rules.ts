@@ -1,0 +1,148 @@
+/** The rules for disk space. They look at the files of the volumes, and not at what a member makes of them. */
+
+import { decodeManifest, manifestName } from '../../../lsm/manifest.ts';
+import { within } from '../../check/store/model.ts';
+import type { Pair } from '../../check/store/timeline.ts';
+import type { Cluster } from './cluster.ts';
+import type { Machine } from './machine.ts';
+import { type Model, operationsIn, type State } from './model.ts';
+import type { Write } from './operations.ts';
+import type { World } from './world.ts';
+
+const lookMs = 50;
+
+/** A refusal may rest on a report of this age. */
+const memoryMs = 6000;
+
+/** A change writes each key up to six times, and may copy its value. */
+const copyBytesOf = (pairs: readonly Pair[]): number =>
+  pairs.reduce((sum, { key, value }) => sum + 6 * (key.length + 50) + value.length, 0);
+
+export type Refusable = Pick<Write, 'request' | 'takesSpace' | 'changes' | 'revokes'>;
+
+/** The most that a write may need in a state. A put also leaves room for the end of all leases. */
+function neededBytes(write: Refusable, { timeline }: Model, { revision }: State): number {
+  const pairs = timeline.stateAt(revision);
+  const leased = pairs.filter(({ lease }) => (write.takesSpace ? lease : lease === write.revokes));
+  let bytes = 10 * write.request.length + copyBytesOf(leased);
+  for (const { requestPut, requestDeleteRange } of write.changes
+    ? operationsIn(write.changes)
+    : []) {
+    const keys = requestPut ? { ...requestPut, rangeEnd: '' } : requestDeleteRange;
+    if (keys) bytes += 1000 + copyBytesOf(within(pairs, keys));
+  }
+  return bytes;
+}
+
+/** What is left of a disk beside all that its member may keep free. */
+export function spareBytes({ volume, life, thresholds }: Machine): number {
+  const marginBytes = Math.min(thresholds.reserveBytes, volume.capacityBytes / 8);
+  const unappliedBytes = life?.member?.replica.unappliedBytes ?? 0;
+  const debtBytes =
+    2 * thresholds.memtableBytes +
+    4 * unappliedBytes +
+    volume.largestBytes(/\.snapshot$/) +
+    3 * volume.largestBytes(/manifest/i);
+  return volume.writableBytes - volume.largestBytes(/\.table$/) - marginBytes - debtBytes;
+}
+
+/** The mean size of a table's line in the manifest. 0 unless it has a key beyond the limit in docs/store/disk-space.md. */
+function longBoundsBytes({ volume }: Machine): number {
+  try {
+    const file = volume.tables.file(manifestName);
+    const tables = decodeManifest(file.read(0, file.length)).levels.flat();
+    const lengths = tables.flatMap(({ smallest, largest }) => [smallest.length, largest.length]);
+    return Math.max(...lengths) > volume.capacityBytes / 1000 ? file.length / tables.length : 0;
+  } catch {
+    // The manifest may be missing or damaged.
+    return 0;
+  }
+}
+
+export class SpaceRules {
+  readonly #world: World;
+  readonly #cluster: Cluster;
+  readonly #model: Model;
+  /** The recent values of `spareBytes`. */
+  readonly #looks = new Map<Machine, number[]>();
+  /** When a member has last ignored messages while the leader's tables did not fit. */
+  readonly #behindMs = new Map<Machine, number>();
+
+  constructor(world: World, cluster: Cluster, model: Model) {
+    this.#world = world;
+    this.#cluster = cluster;
+    this.#model = model;
+    for (const machine of [...cluster.machines, cluster.spare])
+      machine.onNoSpace = () => this.#judgeWait(machine);
+    const put = { request: new Uint8Array(0), takesSpace: true };
+    cluster.elections.isFull = (leader) =>
+      this.#lacks(leader, neededBytes(put, model, model.state));
+    world.clock.every(lookMs, () => this.#look());
+  }
+
+  #look(): void {
+    for (const machine of this.#cluster.machines) {
+      const looks = this.#looks.get(machine) ?? [];
+      this.#looks.set(machine, looks);
+      looks.push(machine.volume.isLimited ? spareBytes(machine) : Number.POSITIVE_INFINITY);
+      if (looks.length > memoryMs / lookMs) looks.shift();
+      if (machine.keepsGarbage && !machine.volume.isTiny && longBoundsBytes(machine) > 0)
+        machine.volume.isTiny = this.#world.excuse('longKeys');
+      if (this.#world.clock.now() - machine.ignoredMs > memoryMs) continue;
+      if (spareBytes(machine) < (this.#cluster.leader?.volume.tables.usedBytes ?? 0))
+        this.#behindMs.set(machine, this.#world.clock.now());
+    }
+  }
+
+  /** Whether a member has recently had less than this to spare. */
+  #lacks(machine: Machine, bytes: number): boolean {
+    const leastBytes = Math.min(spareBytes(machine), ...(this.#looks.get(machine) ?? []));
+    if (leastBytes < bytes) return true;
+    const sinceMs = this.#world.clock.now() - memoryMs;
+    const { takenMs, surprisedMs } = machine.volume;
+    if (takenMs > sinceMs) return true;
+    if ((this.#behindMs.get(machine) ?? sinceMs) > sinceMs)
+      return this.#world.excuse('lacksTables');
+    if (leastBytes - 32 * longBoundsBytes(machine) < bytes) return this.#world.excuse('longKeys');
+    return (
+      surprisedMs > sinceMs - machine.thresholds.hiddenLimitMs && this.#world.excuse('hiddenLimit')
+    );
+  }
+
+  /** Judges the answer NOSPACE of a member, unless the quota explains it. @param states those that it may have had */
+  judgeRefusal(name: string, write: Refusable, states: readonly State[]): void {
+    const { machines, troubles } = this.#cluster;
+    const bytes = Math.max(...states.map((state) => neededBytes(write, this.#model, state)));
+    const short = machines.filter((machine) => this.#lacks(machine, bytes));
+    const away = machines.filter((machine) => troubles.has(machine.name) || troubles.has(name));
+    if (short.some(({ isVoter }) => isVoter) && !this.#cluster.isMinority([...short, ...away]))
+      return;
+    const spare = machines.map((each) => `${each.name} ${Math.round(spareBytes(each))}`);
+    this.#world.break(
+      short.length > 0 ? 'a minority never stops the others' : 'a refusal for space was needed',
+      `${name} refuses a write that needs at most ${bytes} bytes. To spare: ${spare.join(', ')}`,
+    );
+  }
+
+  /** A write has waited for room in vain. Without a fault, that needs the same reason as a refusal. */
+  judgeLongWait(name: string, write: Refusable, states: readonly State[]): void {
+    const { machines, troubles } = this.#cluster;
+    if (!machines.some((it) => troubles.has(it.name))) this.judgeRefusal(name, write, states);
+  }
+
+  /** The reserve of a member is gone, and it cannot write. */
+  #judgeWait(machine: Machine): void {
+    const world = this.#world;
+    const { name, volume } = machine;
+    const waiting = this.#cluster.machines.filter((it) => it === machine || it.asksForSpace);
+    if (Math.max(volume.takenMs, volume.surprisedMs) > world.clock.now() - memoryMs)
+      world.excuse('takenSpace');
+    else if (volume.isTiny) world.excuse('tinyDiskFull');
+    else if (this.#cluster.isMinority(waiting)) world.excuse('fullMinority');
+    else if (longBoundsBytes(machine) > 0) volume.isTiny = world.excuse('longKeys');
+    else {
+      const detail = `${name} waits with ${volume.usedBytes} of ${volume.capacityBytes} bytes`;
+      world.break('a member does not fill its disk', detail);
+    }
+  }
+}

@@ -1,0 +1,101 @@
+/** Clients of a cluster without faults. Each of their calls must succeed within a limit. */
+
+import { putRequest, rangeRequest } from '../../../store/api/kv.ts';
+import { watchCreateRequest } from '../../../store/api/watch.ts';
+import { Client, type Reply, type Scene } from './client.ts';
+import { Connection } from './connection.ts';
+import type { LeaseCalls } from './lease-calls.ts';
+import type { Machine } from './machine.ts';
+import { answerMs } from './network.ts';
+import { put, range } from './operations.ts';
+import { WatchStream } from './watch-stream.ts';
+import { allKeys, asRoot } from './workload.ts';
+
+/** How often a client begins a round of calls. */
+const roundMs = 1000;
+
+/** The clients at one member. */
+export class SteadyClients {
+  readonly root: Client;
+  readonly #scene: Scene;
+  readonly #name: string;
+  readonly #answerMs: number;
+  readonly #watch: WatchStream;
+  readonly #loops: Promise<void>[] = [];
+  #isOver = false;
+
+  /** @throws Error when the member takes no calls */
+  constructor(scene: Scene, { name, life }: Machine) {
+    if (!life?.offer) throw new Error(`${name} takes no calls`);
+    const connection = new Connection(life, life.offer, 1e9);
+    this.root = new Client(scene, connection, scene.plan.hasUsers ? asRoot : null, 'the trial');
+    this.#scene = scene;
+    this.#name = name;
+    this.#answerMs = answerMs(scene.plan.network);
+    this.#watch = new WatchStream(this.root, [watchCreateRequest.create(allKeys)]);
+  }
+
+  /** Resolves to the answer of a call. @param loadMs how long it may wait for large values */
+  async demand<Response>(
+    what: string,
+    loadMs: number,
+    call: Promise<Reply<Response>>,
+  ): Promise<Response | undefined> {
+    const { world } = this.#scene;
+    const name = `${what} at ${this.#name}`;
+    const { answer, error } = await world.within(name, this.#answerMs + loadMs, call);
+    if (error) world.break('the cluster makes progress', `${name} fails: ${error.message}`);
+    return answer;
+  }
+
+  /** Resolves to the revision of the put. */
+  async put(key: string, value: string, loadMs: number): Promise<number> {
+    const call = this.root.write(put(putRequest.create({ key, value })));
+    return (await this.demand('a put', loadMs, call))?.header?.revision ?? 0;
+  }
+
+  /** Resolves when the watch has the event of a revision. */
+  see(revision: number, loadMs: number): Promise<void> {
+    const { world } = this.#scene;
+    const seen = world.when(() => this.#watch.hasSeen(revision));
+    return world.within(`an event at ${this.#name}`, this.#answerMs + loadMs, seen);
+  }
+
+  /** Puts, reads and watches until `stop`. A leader's reads never wait for large values. */
+  keepWorking(loadMs: number, isLeader: boolean): void {
+    const key = `small/${this.#name}`;
+    const read = range(rangeRequest.create({ key }));
+    this.#repeat(roundMs, async () => {
+      await this.see(await this.put(key, '', loadMs), loadMs);
+      await this.demand('a read', isLeader ? 0 : loadMs, this.root.read(read));
+    });
+  }
+
+  /**
+   * Resolves when a lease is granted, and renews it until `stop`. Renewals never wait for large values. Each is answered
+   * while the one before still holds, so `LeaseCalls` objects if the lease ends.
+   */
+  async keepLease(leases: LeaseCalls, id: bigint, isLong: boolean): Promise<void> {
+    const ttl = Math.max(2, Math.ceil((2 * this.#answerMs) / 1000));
+    await this.demand('a grant', 0, leases.grant(this.root, id, isLong ? 600 : ttl));
+    // The renewal of a long lease waits for the log, but for a second or two round trips at most.
+    const loggingMs = isLong ? 1000 + this.#answerMs : 0;
+    // etcd's clients renew after a third of the time.
+    this.#repeat((1000 * ttl) / 3, () =>
+      this.demand('a renewal', loggingMs, leases.renew(this.root, id)),
+    );
+  }
+
+  #repeat(everyMs: number, round: () => Promise<unknown>): void {
+    const loop = async (): Promise<void> => {
+      while (!this.#isOver) await Promise.all([round(), this.#scene.world.sleep(everyMs)]);
+    };
+    this.#loops.push(loop());
+  }
+
+  async stop(): Promise<void> {
+    this.#isOver = true;
+    await Promise.all(this.#loops);
+    this.root.connection.destroy();
+  }
+}

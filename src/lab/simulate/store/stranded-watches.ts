@@ -1,0 +1,44 @@
+/**
+ * A follower keeps history for a watch whose client has stopped reading. Then it is cut off, and misses a compaction.
+ * Random steps would seldom do all that in a row.
+ */
+
+import { putRequest, rangeRequest } from '../../../store/api/kv.ts';
+import { watchCreateRequest } from '../../../store/api/watch.ts';
+import type { Client } from './client.ts';
+import { compaction, put, range } from './operations.ts';
+import { WatchStream } from './watch-stream.ts';
+
+const key = 'stranded';
+
+/** How soon a watch must have its events, or have ended, once its member has caught up. */
+const limitMs = 3000;
+
+/**
+ * @param clients the first two have connections of their own to the follower
+ * @param cutOff returns a function that ends the follower's partition
+ */
+export async function strandWatches(
+  [stalled, reader, writer]: readonly [Client, Client, Client],
+  cutOff: () => () => void,
+): Promise<void> {
+  const { world, ledger } = writer.scene;
+  const writeAndCompact = async (client: Client): Promise<void> => {
+    const write = put(putRequest.create({ key, value: ''.padEnd(2000, key) }));
+    for (let left = 40; left > 0; left--) if ((await client.write(write)).error) break;
+    await client.write(compaction(ledger.model.state.revision, false));
+    await client.write(write);
+  };
+  const watch = watchCreateRequest.create({ key });
+  stalled.connection.stall(60_000);
+  new WatchStream(stalled, [watch]);
+  const stream = new WatchStream(reader, [watch]);
+  await writeAndCompact(reader);
+  const reconnect = cutOff();
+  await writeAndCompact(writer);
+  // The connections break, and lose what they have not delivered.
+  await world.sleep(5000);
+  reconnect();
+  const { error } = await reader.read(range(rangeRequest.create({ key })));
+  if (!error) await world.within('a watch beside a stalled one', limitMs, stream.catchUp());
+}

@@ -1,0 +1,131 @@
+/** Draws the thresholds of a member, as FoundationDB's simulator draws its knobs. */
+
+import type { ThresholdName, Thresholds } from '../../../store/tuning/thresholds.ts';
+import type { Dice } from './dice.ts';
+
+export type DrawnThresholds = Partial<Pick<Thresholds, ThresholdName>>;
+
+type Range = readonly [least: number, most: number];
+
+/** Null for one that is not drawn, because only sockets, flags and backups use it. */
+const ranges: { readonly [name in ThresholdName]: Range | null } = {
+  budgetBytes: null,
+  peerBytes: null,
+  longestRequestBytes: null,
+  messageOverheadBytes: [0, 1000],
+  memtableBytes: [4000, 60_000],
+  cacheBytes: [0, 200_000],
+  logBytes: [30_000, 1_000_000],
+  connectionsBytes: [1_000_000, 10_000_000],
+  callsBytes: [20_000, 1_000_000],
+  requestsBytes: [50_000, 1_000_000],
+  answersBytes: [3000, 2_000_000],
+  revisionBytes: [5000, 2_000_000],
+  leasesBytes: [3000, 100_000],
+  segmentBytes: [8000, 100_000],
+  tableBytes: [2000, 100_000],
+  replacedBytes: [1000, 100_000],
+  reserveBytes: [40_000, 200_000],
+  leastFileBytes: [500, 4000],
+  plentyBytes: [2_000_000, 20_000_000],
+  spaceLookMs: [50, 200],
+  spaceWaitMs: [2000, 5000],
+  sizeWaitMs: [1000, 2000],
+  hiddenLimitMs: [5000, 60_000],
+  snapshotPartBytes: [1, 10_000],
+  snapshotChunkBytes: [2000, 100_000],
+  lastSnapshotMs: [0, 200],
+  apartBytes: [1, 500],
+  countedKeys: [1, 20],
+  stepBytes: [100, 30_000],
+  firstPairs: [1, 10],
+  stepPairs: [1, 50],
+  stepEntries: [1, 50],
+  stepKeys: [1, 30],
+  scrubStepBytes: [2000, 100_000],
+  scrubBytesPerSecond: [100_000, 10_000_000],
+  scrubPauseMs: [500, 10_000],
+  batchBytes: [300, 10_000],
+  shortKeys: [0, 30],
+  shortBytes: [0, 30_000],
+  sentResultBytes: [50, 5000],
+  resultBytes: [300, 50_000],
+  manyKeys: [1, 50],
+  deferredDeletions: [0, 6],
+  reservedDeletions: [0, 3],
+  awaitingDeletions: [1, 3],
+  refilledBytes: [100, 20_000],
+  rewrittenBytes: [100, 5000],
+  rewrittenKeys: [1, 10],
+  quickSteps: [0, 1],
+  freeReadBytes: [0, 5000],
+  smallAnswerBytes: [0, 2000],
+  unreadBytes: [100, 30_000],
+  streamPartBytes: [1, 5000],
+  liveBytes: [200, 30_000],
+  groupWatches: [1, 4],
+  groupEvents: [1, 50],
+  keptHistoryMs: [100, 30_000],
+  // A renewal must be answered within half of it.
+  longLeaseMs: [2000, 3500],
+  expiredLeases: [1, 3],
+  askedLeases: [1, 3],
+};
+
+export const drawnNames: readonly ThresholdName[] = (Object.keys(ranges) as ThresholdName[]).filter(
+  (name) => ranges[name] !== null,
+);
+
+/** All members of a cluster must have the same. */
+const shared: readonly ThresholdName[] = ['sentResultBytes', 'resultBytes', 'longLeaseMs'];
+
+/** With their defaults, a run would spend its time on filling megabytes with zeros. */
+export const alwaysDrawn: readonly ThresholdName[] = [
+  'segmentBytes',
+  'memtableBytes',
+  'reserveBytes',
+  'leastFileBytes',
+];
+
+/** These keep their defaults in a seed that draws a network, because its rules would not hold otherwise. */
+const keptForNetworks: readonly ThresholdName[] = [
+  // Small pools refuse large values, and leases.
+  'callsBytes',
+  'requestsBytes',
+  'answersBytes',
+  'revisionBytes',
+  'leasesBytes',
+  // A follower drops the entries that it has no room for, and forwards a command again whose result is not sent.
+  'logBytes',
+  'sentResultBytes',
+  // Each part takes a round trip.
+  'snapshotChunkBytes',
+  // The drawn times are too short for far links.
+  'longLeaseMs',
+];
+
+/** The thresholds of each member of a cluster. Those that are left out keep their defaults. */
+export function drawThresholds(
+  dice: Dice,
+  memberCount: number,
+  {
+    hasNetwork = false,
+    hasSmallDisks = false,
+  }: { hasNetwork?: boolean; hasSmallDisks?: boolean } = {},
+): readonly DrawnThresholds[] {
+  const draw = (names: readonly ThresholdName[]): DrawnThresholds => {
+    // The defaults are made for larger disks.
+    const share = hasSmallDisks ? 1 : dice.one([0.3, 0.7, 1]);
+    const chosen = names
+      .filter((name) => !hasNetwork || !keptForNetworks.includes(name))
+      .filter((name) => alwaysDrawn.includes(name) || dice.chance(share));
+    return Object.fromEntries(
+      chosen.map((name) => [name, dice.between(...(ranges[name] as Range))]),
+    );
+  };
+  const ofCluster = draw(shared);
+  return dice.some(memberCount, () => ({
+    ...draw(drawnNames.filter((name) => !shared.includes(name))),
+    ...ofCluster,
+  }));
+}

@@ -1,0 +1,189 @@
+/**
+ * Tries a cluster on the links that its seed has drawn. Nothing fails here but what the trial itself stops, so each
+ * thing must finish within a limit that follows from the links. Meanwhile, clients keep working at the other members.
+ */
+
+import { putRequest } from '../../../store/api/kv.ts';
+import * as api from '../../../store/api/maintenance.ts';
+import type { Scene } from './client.ts';
+import type { Cluster } from './cluster.ts';
+import { Dice } from './dice.ts';
+import type { LeaseCalls } from './lease-calls.ts';
+import { type Machine, peerUrlOf } from './machine.ts';
+import {
+  aftermathMs,
+  answerMs,
+  detourMs,
+  failoverMs,
+  linkName,
+  type Network,
+  transferMs,
+} from './network.ts';
+import { put } from './operations.ts';
+import { plainCall } from './other-calls.ts';
+import { SteadyClients } from './steady-clients.ts';
+
+/** How many large values a follower misses. */
+const missedValues = 3;
+
+/** Beside 1.2 times what it lacks, a member that catches up may get this much: heartbeats, and the headers of entries. */
+const allowanceBytes = (ms: number): number => 20_000 + 2 * ms;
+
+const isServing = ({ life }: Machine): boolean => Boolean(life?.isReady && life.offer);
+
+export class Trial {
+  readonly #scene: Scene;
+  readonly #cluster: Cluster;
+  readonly #leases: LeaseCalls;
+  readonly #network: Network;
+  readonly #dice: Dice;
+  #nextLease = 1000n;
+
+  constructor(scene: Scene, cluster: Cluster, leases: LeaseCalls) {
+    this.#scene = scene;
+    this.#cluster = cluster;
+    this.#leases = leases;
+    this.#network = scene.plan.network;
+    this.#dice = new Dice(scene.plan.seed + 2);
+  }
+
+  async run(): Promise<void> {
+    const { world, plan } = this.#scene;
+    await this.#restart();
+    world.tell('the trial begins');
+    await this.#missValues();
+    if (
+      !this.#cluster.machines.includes(this.#cluster.spare) &&
+      !plan.steps.some(({ kind }) => kind === 'addMember')
+    )
+      await this.#changeMembers();
+    await this.#loseLeader();
+    if (plan.founders === 5) world.reach('five members pass the trial');
+    if (plan.network.electionMs > 0) world.reach('members with timer flags pass the trial');
+  }
+
+  /** A snapshot every few entries would replace each one that is being sent. So only large values cause one here. */
+  async #restart(): Promise<void> {
+    const { world } = this.#scene;
+    const { machines, spare } = this.#cluster;
+    world.tell('all members start again for the trial');
+    for (const machine of machines) machine.kill(false);
+    for (const machine of new Set([...machines, spare]))
+      machine.ownFlags = [...machine.ownFlags, '--snapshot-count=100000'];
+    this.#cluster.heal();
+    const started = world.when(() => machines.every(isServing));
+    await world.within('the start', 2 * aftermathMs(this.#network), started);
+    await world.sleep(aftermathMs(this.#network));
+  }
+
+  /** @param loadMs how long calls may wait for large values */
+  async #withClients(
+    machines: readonly Machine[],
+    loadMs: number,
+    task: (clients: readonly SteadyClients[]) => Promise<void>,
+  ): Promise<void> {
+    const clients = machines.map((machine) => new SteadyClients(this.#scene, machine));
+    await Promise.all(
+      clients.map((each) =>
+        each.keepLease(this.#leases, this.#nextLease++, this.#dice.chance(0.3)),
+      ),
+    );
+    for (const [at, each] of clients.entries())
+      each.keepWorking(loadMs, machines[at] === this.#cluster.leader);
+    await task(clients);
+    await Promise.all(clients.map((each) => each.stop()));
+  }
+
+  /** A follower is down while clients put large values, and then catches up. */
+  async #missValues(): Promise<void> {
+    const { world, ledger, plan } = this.#scene;
+    const { machines, leader } = this.#cluster;
+    const follower = this.#dice.one(machines.filter((machine) => machine !== leader));
+    const others = machines.filter((machine) => machine !== follower);
+    const hadBytes = ledger.loggedBytes;
+    follower.kill(false);
+    // A value goes to the leader, and from there to the followers.
+    const links = others.map(({ name }) => linkName(name, leader?.name ?? name));
+    const aroundMs = Math.max(...links.map((link) => detourMs(this.#network, link)));
+    if (aroundMs > 0) world.excuse('newDetour');
+    const loadMs = 2 * transferMs(this.#network, plan.largeValueBytes) + aroundMs;
+    // A small put may wait for one value, and then share its batch with the next.
+    await this.#withClients(others, 2 * loadMs, async (clients) => {
+      for (let count = 0; count < missedValues; count++) {
+        const value = this.#dice.bytes(plan.largeValueBytes).toString('latin1');
+        const revision = await this.#dice.one(clients).put(`large/${count}`, value, loadMs);
+        await Promise.all(clients.map((each) => each.see(revision, loadMs)));
+      }
+    });
+    await this.#withClients(others, 0, () => this.#catchUp(follower, hadBytes));
+  }
+
+  /** Starts a member. @param hadBytes how much of the log it has */
+  async #catchUp(machine: Machine, hadBytes: number): Promise<void> {
+    const { world, ledger } = this.#scene;
+    const [startMs, bytesBefore] = [world.clock.now(), this.#cluster.bytesTo(machine)];
+    machine.start();
+    const started = world.when(() => isServing(machine));
+    const limitMs = this.#catchUpMs(ledger.loggedBytes - hadBytes);
+    await world.within(`the catching up of ${machine.name}`, limitMs, started);
+    const sentBytes = this.#cluster.bytesTo(machine) - bytesBefore;
+    const missingBytes = ledger.loggedBytes - hadBytes;
+    const detail = `${machine.name} has lacked ${missingBytes} bytes, and was sent ${sentBytes}`;
+    world.tell(detail);
+    if (sentBytes > 1.2 * missingBytes + allowanceBytes(world.clock.now() - startMs))
+      world.break('catching up sends little more than is missing', detail);
+    const hasSnapshot = machine.life?.counts.snapshots !== 0;
+    world.reach(`a member catches up in time by ${hasSnapshot ? 'a snapshot' : 'entries'}`);
+  }
+
+  /** A member connects, is admitted, reads and publishes its address. Each part of a snapshot waits for its answer. */
+  #catchUpMs(bytes: number): number {
+    const { snapshotChunkBytes } = this.#cluster.leader?.life?.thresholds ?? {};
+    const parts = Math.ceil(bytes / (snapshotChunkBytes ?? bytes));
+    const network = this.#network;
+    return aftermathMs(network) + transferMs(network, bytes) + (parts * answerMs(network)) / 2;
+  }
+
+  /** A learner is added and promoted. Then it is stopped and removed. */
+  async #changeMembers(): Promise<void> {
+    const { machines, spare } = this.#cluster;
+    await this.#withClients([...machines], 0, async (clients) => {
+      const change = (method: string, request: Uint8Array): Promise<unknown> => {
+        const at = this.#dice.one(clients);
+        const call = at.root.call(plainCall(`Cluster/${method}`, request, api.memberListResponse));
+        // The roster changes, and then the membership in two steps.
+        return at.demand(method, 2 * answerMs(this.#network), call);
+      };
+      const peerURLs = [peerUrlOf(spare.name)];
+      await change('MemberAdd', api.memberAddRequest.encode({ peerURLs, isLearner: true }));
+      machines.push(spare);
+      await this.#catchUp(spare, 0);
+      // A member promotes only a learner that it is connected with.
+      await this.#scene.world.sleep(answerMs(this.#network));
+      const request = api.memberUpdateRequest.encode({ ID: spare.life?.offer?.member.id ?? 0n });
+      await change('MemberPromote', request);
+      spare.kill(false);
+      await change('MemberRemove', request);
+      machines.pop();
+    });
+    this.#scene.world.reach('a member is added, promoted and removed in time');
+  }
+
+  /** The leader is cut off, and a client of another member repeats its put until it succeeds. */
+  async #loseLeader(): Promise<void> {
+    const { world } = this.#scene;
+    const { machines, leader } = this.#cluster;
+    if (leader === null) return world.break('the cluster makes progress', 'there is no leader');
+    const other = this.#dice.one(machines.filter((machine) => machine !== leader));
+    const clients = new SteadyClients(this.#scene, other);
+    const write = async (): Promise<void> => {
+      const request = put(putRequest.create({ key: other.name }));
+      while ((await clients.root.write(request)).error) await world.sleep(10);
+    };
+    const reconnect = this.#cluster.cutOff(leader);
+    await world.within('a failover', failoverMs(this.#network), write());
+    reconnect();
+    await clients.stop();
+    world.reach('a leader is replaced in time');
+  }
+}

@@ -1,0 +1,117 @@
+/** Users, roles and their rights, as a plain program. */
+
+import type { PermissionMessage } from '../../../store/api/auth.ts';
+import type { ApiErrorName } from '../../../store/api/errors.ts';
+
+export interface Users {
+  readonly isEnabled: boolean;
+  /** Counts the changes, as `AuthStatus` tells it. */
+  readonly revision: number;
+  /** The roles of each user, and the revision that has set the password. */
+  readonly users: ReadonlyMap<
+    string,
+    { readonly roles: readonly string[]; readonly since: number }
+  >;
+  readonly roles: ReadonlyMap<string, readonly PermissionMessage[]>;
+}
+
+export const noUsers: Users = { isEnabled: false, revision: 1, users: new Map(), roles: new Map() };
+
+/** A call of the service Auth. Each method uses some of the fields. */
+export interface UsersChange {
+  readonly method: string;
+  readonly user: string;
+  readonly role: string;
+  readonly permission: PermissionMessage;
+}
+
+/** The users after a change, or why it is refused. */
+export function changeUsers(before: Users, change: UsersChange): Users | ApiErrorName {
+  const { method, user: name, role, permission } = change;
+  const [users, roles] = [new Map(before.users), new Map(before.roles)];
+  const revision = before.revision + 1;
+  const after = { ...before, revision, users, roles };
+  const user = users.get(name);
+  const others = roles
+    .get(role)
+    ?.filter(({ key, range_end }) => key !== permission.key || range_end !== permission.range_end);
+  const isRootNeeded = (...names: string[]): boolean =>
+    before.isEnabled && names.every((each) => each === 'root');
+  switch (method) {
+    case 'AuthEnable':
+      if (before.isEnabled) return before;
+      if (!users.has('root')) return 'rootNotFound';
+      return isRoot(before, 'root') ? { ...before, isEnabled: true } : 'rootRoleNotFound';
+    case 'AuthDisable':
+      return before.isEnabled ? { ...after, isEnabled: false } : before;
+    case 'UserAdd':
+      if (user !== undefined) return 'userExists';
+      users.set(name, { roles: [], since: revision });
+      return after;
+    case 'UserDelete':
+      if (isRootNeeded(name)) return 'invalidAuthManagement';
+      return users.delete(name) ? after : 'userNotFound';
+    case 'UserChangePassword':
+      if (user === undefined) return 'userNotFound';
+      users.set(name, { ...user, since: revision });
+      return after;
+    case 'UserGrantRole':
+      if (user === undefined) return 'userNotFound';
+      if (role !== 'root' && !roles.has(role)) return 'roleNotFound';
+      users.set(name, { ...user, roles: [...user.roles, role] });
+      return user.roles.includes(role) ? before : after;
+    case 'UserRevokeRole':
+      if (isRootNeeded(name, role)) return 'invalidAuthManagement';
+      if (user === undefined) return 'userNotFound';
+      users.set(name, { ...user, roles: user.roles.filter((each) => each !== role) });
+      return user.roles.includes(role) ? after : 'roleNotGranted';
+    case 'RoleAdd':
+      if (roles.has(role)) return 'roleExists';
+      roles.set(role, []);
+      return after;
+    case 'RoleDelete':
+      if (isRootNeeded(role)) return 'invalidAuthManagement';
+      for (const [each, known] of users)
+        users.set(each, { ...known, roles: known.roles.filter((own) => own !== role) });
+      return roles.delete(role) ? after : 'roleNotFound';
+    case 'RoleGrantPermission':
+      if (others === undefined) return 'roleNotFound';
+      roles.set(role, [...others, permission]);
+      return after;
+    case 'RoleRevokePermission':
+      if (others === undefined) return 'roleNotFound';
+      roles.set(role, others);
+      return others.length === before.roles.get(role)?.length ? 'permissionNotGranted' : after;
+    default:
+      throw new Error(`the model has no method ${method}`);
+  }
+}
+
+export const isRoot = ({ users }: Users, name: string): boolean =>
+  users.get(name)?.roles.includes('root') === true;
+
+/** Keys that a request reads or writes. */
+export interface Need {
+  readonly key: string;
+  readonly rangeEnd: string;
+  readonly isWrite: boolean;
+}
+
+/** Later than every key. */
+const beyond = '\u0100';
+
+const endOf = (key: string, rangeEnd: string): string =>
+  rangeEnd === '\0' ? beyond : rangeEnd || `${key}\0`;
+
+/** A range is covered if its first key is, and each key within it at which a permission ends. */
+export function isAllowed(state: Users, name: string, { key, rangeEnd, isWrite }: Need): boolean {
+  if (isRoot(state, name)) return true;
+  const granted = (state.users.get(name)?.roles ?? [])
+    .flatMap((role) => state.roles.get(role) ?? [])
+    .filter(({ permType }) => permType !== (isWrite ? 0 : 1))
+    .map((each) => ({ from: each.key, to: endOf(each.key, each.range_end) }));
+  const ends = granted.map(({ to }) => to).filter((to) => to > key && to < endOf(key, rangeEnd));
+  return [key, ...ends].every((point) =>
+    granted.some(({ from, to }) => from <= point && point < to),
+  );
+}

@@ -1,0 +1,236 @@
+/**
+ * The file system of a machine, which outlives its processes. Each folder is a simulated disk of its own, so that a
+ * sync of one makes nothing durable in another. All share one capacity.
+ */
+
+import { basename, dirname, join } from 'node:path';
+import { nextFraction } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import {
+  reserveDirectory,
+  stateDirectory,
+} from '../../../store/server/directory/state-directory.ts';
+import { SimulatedDisk, type SimulatedDiskOptions } from '../../ground/disk/simulated-disk.ts';
+import { SimulatedFile } from '../../ground/disk/simulated-file.ts';
+import { NodeClock } from '../../ground/time/node-clock.ts';
+
+/** The capacity of a disk that no run can fill. */
+const hugeBytes = 2 ** 41;
+
+const isWithin = (path: string, folder: string): boolean => `${path}/`.startsWith(`${folder}/`);
+
+export class Volume {
+  readonly dataDir: string;
+  /** Syncs and the reads of tables wait while it is paused. */
+  readonly clock: NodeClock;
+  /** The chance that a read fails. */
+  readFailure = 0;
+  /** In the present life of the process. */
+  hasFailedRead = false;
+  /** Whether a write or a sync has failed in that life. Lack of space does not count. */
+  hasFailedWrite = false;
+  capacityBytes: number = hugeBytes;
+  /** Whether it is below the size for which docs/store/disk-space.md makes all promises. */
+  isTiny = false;
+  /** When it has last answered ENOSPC although it reported free space. */
+  surprisedMs: number = Number.NEGATIVE_INFINITY;
+  /** Until when another program has filled it. */
+  takenMs: number = Number.NEGATIVE_INFINITY;
+  /** Whether that program uses up a quota, which the file system does not report. */
+  #isHidden = false;
+  readonly #now: () => number;
+  #options: SimulatedDiskOptions;
+  /** Null unless another program fills the disk. It leaves this much to the member's files, or takes each free byte. */
+  #left: number | 'nothing' | null = null;
+  /** By their paths. */
+  readonly #folders = new Map<string, SimulatedDisk>();
+
+  constructor(dataDir: string, options: SimulatedDiskOptions & { readonly clock: Clock }) {
+    this.dataDir = dataDir;
+    this.clock = new NodeClock({ clock: options.clock, rate: 1, deferMs: 0 });
+    this.#now = () => options.clock.now();
+    this.#options = {
+      ...options,
+      clock: this.clock,
+      roomBytes: () => this.freeBytes,
+      onFailure: (code, isInjected) => {
+        if (code === 'EIO') this.hasFailedWrite = true;
+        else if (isInjected || this.#isHidden) this.surprisedMs = this.#now();
+      },
+    };
+  }
+
+  get log(): SimulatedDisk {
+    return this.folder(this.dataDir);
+  }
+
+  get tables(): SimulatedDisk {
+    return this.folder(join(this.dataDir, stateDirectory));
+  }
+
+  /** A file with two names counts once. */
+  get usedBytes(): number {
+    const counted = new Set<SimulatedFile>();
+    let bytes = 0;
+    for (const { files } of this.#folders.values())
+      for (const file of files.values()) counted.add(file);
+    for (const { length } of counted) bytes += length;
+    return bytes;
+  }
+
+  get freeBytes(): number {
+    const limitBytes = this.#left ?? this.capacityBytes;
+    if (limitBytes === 'nothing') return 0;
+    // Counting would slow down each write.
+    return limitBytes === hugeBytes ? hugeBytes : Math.max(0, limitBytes - this.usedBytes);
+  }
+
+  get reportedBytes(): number {
+    return this.#isHidden ? this.capacityBytes - this.usedBytes : this.freeBytes;
+  }
+
+  /** The free bytes and the reserve. */
+  get writableBytes(): number {
+    return (
+      this.freeBytes + (this.#folders.get(join(this.dataDir, reserveDirectory))?.usedBytes ?? 0)
+    );
+  }
+
+  get isLimited(): boolean {
+    return this.capacityBytes < hugeBytes;
+  }
+
+  /** The size of the largest file with such a name. */
+  largestBytes(pattern: RegExp): number {
+    let bytes = 0;
+    for (const { files } of this.#folders.values())
+      for (const [name, { length }] of files)
+        if (length > bytes && pattern.test(name)) bytes = length;
+    return bytes;
+  }
+
+  /** Another program takes the last byte. A greedy one also takes each byte that the member frees. */
+  fill(isGreedy: boolean, isHidden = false): void {
+    this.#isHidden = isHidden;
+    this.takenMs = Number.POSITIVE_INFINITY;
+    this.#left = isGreedy ? 'nothing' : this.usedBytes;
+  }
+
+  /** The other program deletes its files. */
+  release(): void {
+    this.#left = null;
+    this.#isHidden = false;
+    this.takenMs = Math.min(this.takenMs, this.#now());
+  }
+
+  /** The result of each read passes here. @param path of a folder that is listed @throws Error when the read fails */
+  read<Result>(result: Result, path?: string): Result {
+    if (this.readFailure === 0 || nextFraction(this.#options.random) >= this.readFailure)
+      return result;
+    this.hasFailedRead = true;
+    const syscall = path === undefined ? 'read' : 'scandir';
+    throw Object.assign(new Error(`EIO: i/o error, ${syscall}`), {
+      code: 'EIO',
+      errno: -5,
+      syscall,
+      path,
+    });
+  }
+
+  // The next three return a function that ends the fault.
+
+  failReads(chance: number): () => void {
+    this.readFailure = chance;
+    return () => void this.failReads(0);
+  }
+
+  /** @param diskMs the mean time of a sync */
+  slowDown(diskMs: number): () => void {
+    const { faults } = this.#options;
+    this.#options = { ...this.#options, faults: { ...faults, diskMs } };
+    this.repair();
+    return () => void this.slowDown(faults.diskMs);
+  }
+
+  freeze(): () => void {
+    // A sync that takes no time would not ask the clock.
+    const speedUp = this.slowDown(1);
+    this.clock.pause();
+    return () => {
+      speedUp();
+      this.clock.resume();
+    };
+  }
+
+  /** Creates it if necessary. */
+  folder(path: string): SimulatedDisk {
+    const disk = this.#folders.get(path) ?? new SimulatedDisk(this.#options);
+    this.#folders.set(path, disk);
+    return disk;
+  }
+
+  file(path: string): SimulatedFile | undefined {
+    return this.#folders.get(dirname(path))?.files.get(basename(path));
+  }
+
+  /** Of files and folders. */
+  namesIn(folder: string): string[] {
+    const below = this.#within(folder).map((path) => path.slice(folder.length + 1).split('/')[0]);
+    const names = [...(this.#folders.get(folder)?.files.keys() ?? []), ...below];
+    return [...new Set(names.flatMap((name) => name || []))];
+  }
+
+  #within(folder: string): string[] {
+    return [...this.#folders.keys()].filter((path) => isWithin(path, folder));
+  }
+
+  // The next three are durable at once. A crash that undoes one of them is like a crash before it.
+
+  /** @throws Error when the disk is full or fails */
+  replace(path: string, data: Uint8Array): void {
+    const file = new SimulatedFile();
+    const { failure } = this.folder(dirname(path)).admit(file, data.length, 0);
+    if (failure !== null) throw failure;
+    file.write(data, 0);
+    file.sync(file.writes);
+    this.#name(path, file);
+  }
+
+  /** Moves a file or a folder. */
+  rename(from: string, to: string): void {
+    const file = this.file(from);
+    if (file !== undefined) this.#name(to, file);
+    for (const path of this.#within(from))
+      this.#folders.set(to + path.slice(from.length), this.folder(path));
+    this.remove(from);
+  }
+
+  /** Removes a file or a folder. */
+  remove(path: string): void {
+    if (this.file(path) !== undefined) this.#name(path, null);
+    for (const folder of this.#within(path)) this.#folders.delete(folder);
+  }
+
+  #name(path: string, file: SimulatedFile | null): void {
+    const disk = this.folder(dirname(path));
+    disk.changeNames([basename(path), file]);
+    disk.syncNames(disk.nameChanges);
+  }
+
+  /** The process has ended. */
+  kill(isPowerCut: boolean): void {
+    this.hasFailedRead = false;
+    this.hasFailedWrite = false;
+    for (const disk of this.#folders.values()) {
+      // A file system reuses blocks only when their release is durable. Otherwise files would return and not fit.
+      if (this.isLimited) disk.syncNames(disk.nameChanges);
+      if (isPowerCut) disk.crash();
+      else disk.kill();
+    }
+  }
+
+  /** Ends the failures of writes and syncs. */
+  repair(): void {
+    for (const disk of this.#folders.values()) disk.faults = this.#options.faults;
+  }
+}

@@ -1,0 +1,218 @@
+/** A client's stream of watches. The judge of `test -w store` compares their events with those of the model. */
+
+import { codes } from '../../../rpc/grpc/status.ts';
+import {
+  type Event,
+  eventTypes,
+  type WatchCreateRequest,
+  type WatchResponse,
+  watchRequest,
+  watchResponse,
+} from '../../../store/api/watch.ts';
+import { judgeWatch } from '../../check/store/judge.ts';
+import { within } from '../../check/store/model.ts';
+import type { StoreEvent } from '../../check/store/timeline.ts';
+import type { Client } from './client.ts';
+import type { CallError, Sender } from './connection.ts';
+import type { Life } from './machine.ts';
+import type { Operation } from './operations.ts';
+import { isAllowed } from './users-model.ts';
+import { show } from './world.ts';
+
+interface Watch {
+  readonly name: string;
+  readonly request: WatchCreateRequest;
+  readonly from: number;
+  readonly seen: StoreEvent[];
+  /** The member has said that the watch has all events up to this revision. */
+  until: number;
+  /** Whether its last message was a fragment. */
+  isInMessage: boolean;
+  /** How things stood at its member when it was created. */
+  readonly atFirst: Life['counts'] & {
+    readonly ms: number;
+    readonly compactRevision: number;
+    readonly writtenBytes: number;
+  };
+}
+
+const watching = { method: 'Watch/Watch', text: 'Watch' };
+
+export class WatchStream {
+  readonly client: Client;
+  readonly #call: Sender;
+  /** The requests that have no answer yet, the oldest first. */
+  readonly #asked: WatchCreateRequest[];
+  readonly #watches = new Map<number, Watch>();
+  readonly #firstMoment: number;
+  isOpen = true;
+
+  constructor(client: Client, requests: readonly WatchCreateRequest[]) {
+    this.client = client;
+    this.#asked = [...requests];
+    this.#firstMoment = client.localMoment;
+    client.scene.world.tell(`${client.name}: Watch ${show(requests)}`);
+    this.#call = client.connection.call('/etcdserverpb.Watch/Watch', {
+      caller: client.caller,
+      timeoutMs: Number.POSITIVE_INFINITY,
+      onMessage: (message) => this.#receive(watchResponse.decode(message)),
+      onEnd: (error) => this.#end(error),
+    });
+    for (const createRequest of requests) this.#call.send(watchRequest.encode({ createRequest }));
+  }
+
+  /** Whether each watch is known to have all events up to a revision. */
+  #hasAllUntil(revision: number): boolean {
+    const watches = [...this.#watches.values()];
+    // A member says nothing of progress while one watch of the stream begins in the future.
+    if (!this.isOpen || watches.some(({ from }) => from > revision + 1)) return true;
+    return this.#asked.length === 0 && watches.every(({ until }) => until >= revision);
+  }
+
+  /** Whether each watch has got the events of a revision, or later ones. */
+  hasSeen(revision: number): boolean {
+    const isThere = ({ seen }: Watch): boolean => (seen.at(-1)?.revision ?? 0) >= revision;
+    return this.#asked.length === 0 && [...this.#watches.values()].every(isThere);
+  }
+
+  /** Resolves to true when the stream has all events, or has ended. */
+  async catchUp(): Promise<true> {
+    const { world, ledger } = this.client.scene;
+    for (;;) {
+      this.askProgress();
+      if (this.#hasAllUntil(ledger.model.state.revision)) return true;
+      await world.sleep(20);
+    }
+  }
+
+  askProgress(): void {
+    this.#call.send(watchRequest.encode({ progressRequest: {} }));
+  }
+
+  cancelOne(): void {
+    const [watchId] = this.#watches.keys();
+    if (watchId !== undefined) this.#call.send(watchRequest.encode({ cancelRequest: { watchId } }));
+  }
+
+  #receive(response: WatchResponse): void {
+    const { created, canceled, events, compactRevision } = response;
+    const [id, revision] = [Number(response.watchId), response.header?.revision ?? 0];
+    // Events may come from an earlier state. As in etcd, the end of a watch that was compacted has no revision.
+    const states = this.client.statesFrom(created || canceled ? this.#firstMoment : 0);
+    if (compactRevision === 0) this.client.judgeHeader(watching, response, states);
+    if (created) return this.#begin(id, revision, response);
+    const watch = this.#watches.get(id);
+    if (id === -1) for (const each of this.#watches.values()) this.#judge(each, revision);
+    else if (watch === undefined)
+      this.#break(`${this.client.name} hears of the unknown watch ${id}`);
+    else if (events.length > 0) this.#take(watch, response);
+    else if (!canceled) this.#judge(watch, revision);
+    else {
+      this.#judge(watch);
+      this.#watches.delete(id);
+      if (compactRevision > 0) this.#judgeEnd(watch, compactRevision);
+    }
+  }
+
+  #begin(id: number, revision: number, { canceled, cancelReason }: WatchResponse): void {
+    const { client } = this;
+    const request = this.#asked.shift() as WatchCreateRequest;
+    const states = client.statesFrom(this.#firstMoment);
+    const isPermitted: Operation['isPermitted'] = (_, { users }, user) =>
+      isAllowed(users, user, { ...request, isWrite: false });
+    if (canceled) {
+      const message = cancelReason.replace(/^rpc error: .* desc = /, '');
+      const code = /too many/.test(message) ? codes.resourceExhausted : codes.unknown;
+      const ended = { reply: { error: { code, message } }, local: states, hasWaited: false };
+      if (!client.isRefusedEarly({ isPermitted, request: new Uint8Array(0) }, ended))
+        this.#break(`${client.name} is refused the watch ${show(request)}: ${cancelReason}`);
+      return;
+    }
+    const name = `${id} of ${client.name}`;
+    if (!client.mayBePermitted({ isPermitted }, states))
+      this.#break(`the watch ${name} has no right to its keys`);
+    const { life, offer } = client.connection;
+    const { compactRevision, sizes } = offer.member.machine.keyspace;
+    const atFirst = {
+      ...life.counts,
+      ms: life.clock.now(),
+      compactRevision,
+      writtenBytes: sizes.writtenBytes,
+    };
+    const from = request.startRevision || revision + 1;
+    this.#watches.set(id, { name, request, from, seen: [], until: 0, isInMessage: false, atFirst });
+  }
+
+  #take(watch: Watch, { events, fragment, header }: WatchResponse): void {
+    const { name, request, seen, atFirst } = watch;
+    const revisions = events.map(({ kv }) => kv?.modRevision ?? 0);
+    const [first = 0] = revisions;
+    if (first <= watch.until)
+      this.#break(`the watch ${name} gets revision ${first} after a progress notice`);
+    if (first === seen.at(-1)?.revision && !watch.isInMessage)
+      this.#break(`the watch ${name} gets revision ${first} in two messages`);
+    if (revisions.some((revision) => revision > (header?.revision ?? 0)))
+      this.#break(`the watch ${name} gets events that are newer than their message`);
+    if (watch.from < atFirst.compactRevision)
+      this.#break(`the watch ${name} reads what was compacted`);
+    if (!request.prevKv && events.some(({ prevKv }) => prevKv))
+      this.#break(`the watch ${name} gets previous pairs that it has not asked for`);
+    if (fragment) this.client.scene.world.reach('events come in fragments');
+    watch.isInMessage = fragment;
+    for (const event of events) seen.push(this.#asSeen(event, request));
+  }
+
+  #asSeen({ type, kv: pair, prevKv }: Event, request: WatchCreateRequest): StoreEvent {
+    const [key, revision] = [pair?.key ?? '', pair?.modRevision ?? 0];
+    const isKept = revision > this.client.scene.ledger.model.state.compactRevision;
+    return {
+      key,
+      revision,
+      ...(type === eventTypes.put && pair ? { value: pair.value, pair } : { value: null }),
+      ...(request.prevKv && (isKept || prevKv) && { previous: prevKv ?? null }),
+    };
+  }
+
+  /** @param until the member says that the watch has all events up to this revision */
+  #judge(watch: Watch, until?: number): void {
+    const { events, timeline } = this.client.scene.ledger.model;
+    const { name, request, from, seen } = watch;
+    const watched = { name, request, from, seen, ...(until !== undefined && { until }) };
+    const fault = judgeWatch(watched, events, timeline);
+    if (fault !== null) this.#break(fault);
+    watch.until = Math.max(watch.until, until ?? 0);
+  }
+
+  /** A member may end a watch as compacted only if it cannot know, or cannot hold, the events that come next. */
+  #judgeEnd({ name, request, from, atFirst }: Watch, compactRevision: number): void {
+    const { world, ledger } = this.client.scene;
+    const { life, offer } = this.client.connection;
+    const { keptHistoryMs, revisionBytes } = life.thresholds;
+    world.reach('a watch ends as compacted');
+    world.tell(`  the watch ${name} ends as compacted at ${compactRevision}`);
+    const last = ledger.model.timeline.revisions.get(compactRevision - 1) ?? [];
+    if (life.counts.largeRevisions > atFirst.largeRevisions && within(last, request).length > 0)
+      return void world.excuse('largeRevision');
+    const isCompacted =
+      from < compactRevision && compactRevision <= ledger.model.state.compactRevision;
+    if (isCompacted && from < atFirst.compactRevision) return;
+    const isLost =
+      life.counts.snapshots > 0 ||
+      life.clock.now() - atFirst.ms >= keptHistoryMs ||
+      offer.member.machine.keyspace.sizes.writtenBytes - atFirst.writtenBytes > revisionBytes;
+    if (isCompacted && isLost) return void world.excuse('lostHistory');
+    const detail = `the watch ${name} from revision ${from} ends as compacted at ${compactRevision}`;
+    world.break('a watch that keeps up is not cancelled', detail);
+  }
+
+  #end(error: CallError | null): void {
+    this.isOpen = false;
+    for (const watch of this.#watches.values()) this.#judge(watch);
+    if (error?.code === codes.internal)
+      this.#break(`${this.client.name} ends with ${error.message}`);
+  }
+
+  #break(detail: string): void {
+    this.client.scene.world.break('a watch gets the events of the model', detail);
+  }
+}

@@ -1,0 +1,187 @@
+/** What all parts of a run share: its time, its story, and its verdict. */
+
+import { escapeControls } from '../../../common/escape-controls.ts';
+import { type Mode, modes } from '../../../store/tuning/modes.ts';
+import { VirtualClock } from '../../ground/time/virtual-clock.ts';
+import type { Exemption } from './exemptions.ts';
+
+/** What the simulator sees happen from outside. */
+const sights = [
+  'a member installs a snapshot',
+  'a member is added',
+  'a member replaces its previous incarnation',
+  'a lease expires',
+  'the leader compacts by itself',
+  'a write is refused for the quota',
+  'a request is refused for memory',
+  'a request is refused for its user',
+  'a user logs in',
+  'a lock is handed over',
+  'a leader is observed',
+  'a watch ends as compacted',
+  'events come in fragments',
+  'a damaged member is found',
+  'a leader is damaged',
+  'a member is damaged while it joins',
+  'a member writes a damaged file again',
+  'a running member heals',
+  'a member heals at its start',
+  'a member with other keys heals',
+  'a crash interrupts a healing',
+  'a member has healed too often',
+  'the files of earlier healings are deleted',
+  'all members have healed',
+  'a damaged majority keeps its files',
+  'a write is refused for a disk',
+  'another program fills a disk',
+  'a member starts and deletes on a disk without a free byte',
+  'files that were set aside make room',
+  'a member stays behind until keys are deleted',
+  'keys are deleted in parts',
+  'a write is weighed',
+  'a fault of one member passes',
+  'a fault of all members passes',
+  'all members are replaced',
+  'a packet is lost',
+  'a member catches up in time by entries',
+  'a member catches up in time by a snapshot',
+  'a member is added, promoted and removed in time',
+  'a leader is replaced in time',
+  'five members pass the trial',
+  'members with timer flags pass the trial',
+] as const;
+
+export type Reached = Mode | (typeof sights)[number];
+
+export const allModes: readonly Reached[] = [...modes, ...sights];
+
+export interface Violation {
+  readonly rule: string;
+  readonly detail: string;
+}
+
+export const dayMs: number = 24 * 3600_000;
+
+/** Longer lines are cut, because keys and values may be very long. */
+const longestLine = 1500;
+
+export class World {
+  readonly clock: VirtualClock = new VirtualClock();
+  /** What has happened, a line each. */
+  readonly story: string[] = [];
+  /** How often each mode was reached. */
+  readonly reached: Map<Reached, number> = new Map();
+  /** How often each exemption was used. */
+  readonly excused: Map<Exemption, number> = new Map();
+  /** The first rule that was broken. */
+  violation: Violation | null = null;
+  /** Whether the steps have ended. */
+  isCalm = false;
+
+  #firstDayMs = Date.UTC(2026, 0);
+  /** What waits for the next time that a mode is reached. */
+  readonly #lurking = new Map<Reached, () => void>();
+
+  /** In milliseconds since 1970. */
+  get timeOfDayMs(): number {
+    return this.#firstDayMs + this.clock.now();
+  }
+
+  /** Only the time of day changes. */
+  skipDay(): void {
+    this.tell('a day passes');
+    this.#firstDayMs += dayMs;
+  }
+
+  /** Calls `action` right after a mode is next reached. It replaces an earlier one for that mode. */
+  lurk(mode: Reached, action: () => void): void {
+    this.#lurking.set(mode, action);
+  }
+
+  /** Ends the steps. */
+  calmDown(): void {
+    this.isCalm = true;
+    this.#lurking.clear();
+  }
+
+  tell(line: string): void {
+    if (this.violation !== null) return;
+    // A stack trace depends on where the program is and how it was built, and a story only on its seed.
+    const text = line.replaceAll(/\n {4}at .*/g, '');
+    this.story.push(`${this.clock.now().toFixed(1).padStart(8)} ms  ${shown(text)}`);
+  }
+
+  reach(mode: Reached): void {
+    this.reached.set(mode, (this.reached.get(mode) ?? 0) + 1);
+    const action = this.#lurking.get(mode);
+    if (action === undefined) return;
+    this.#lurking.delete(mode);
+    this.clock.after(0, action);
+  }
+
+  /** Counts the use of an exemption. */
+  excuse(exemption: Exemption): true {
+    this.excused.set(exemption, (this.excused.get(exemption) ?? 0) + 1);
+    return true;
+  }
+
+  break(rule: string, detail: string): void {
+    this.tell(`broken: ${rule}`);
+    this.violation ??= { rule, detail: shown(detail) };
+  }
+
+  /** Lets time pass until `isOver` holds, but at most `ms`. Resolves to whether it holds, or a rule is broken. */
+  async until(isOver: () => boolean, ms: number): Promise<boolean> {
+    const endMs = this.clock.now() + ms;
+    for (;;) {
+      await reactions();
+      if (this.violation !== null || isOver()) return true;
+      try {
+        if (!this.clock.runNext(endMs)) return false;
+      } catch (error) {
+        this.noteThrown(error);
+      }
+    }
+  }
+
+  /** Resolves when `until` has let this much time pass. */
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.clock.after(ms, resolve));
+  }
+
+  /** Resolves soon after a condition holds. */
+  async when(isMet: () => boolean): Promise<void> {
+    while (!isMet()) await this.sleep(10);
+  }
+
+  /** Breaks the rule of progress unless a task ends within `ms`. */
+  within<Result>(what: string, ms: number, task: Promise<Result>): Promise<Result> {
+    const detail = `${what} takes more than ${Math.round(ms)} ms`;
+    const cancel = this.clock.after(ms, () => this.break('the cluster makes progress', detail));
+    return task.finally(cancel);
+  }
+
+  noteThrown(error: unknown): void {
+    this.break('nothing throws', error instanceof Error ? `${error.stack}` : String(error));
+  }
+}
+
+/**
+ * Resolves when all settled promises have run their reactions. It does not return to the event loop, so no real timer,
+ * file or garbage collection can have an effect on a run.
+ */
+const reactions = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve));
+
+const shown = (line: string): string =>
+  escapeControls(line.length > longestLine ? `${line.slice(0, longestLine)}…` : line);
+
+/** A request or an answer, without its empty fields, and with long texts cut. */
+export function show(value: unknown): string {
+  if (typeof value === 'string') {
+    return JSON.stringify(value.slice(0, 24)) + (value.length > 24 ? `…${value.length}` : '');
+  }
+  if (Array.isArray(value)) return `[${value.map(show).join(' ')}]`;
+  if (typeof value !== 'object' || value === null) return String(value);
+  const fields = Object.entries(value).filter(([, field]) => field && field.length !== 0);
+  return `{${fields.map(([name, field]) => `${name} ${show(field)}`).join(', ')}}`;
+}

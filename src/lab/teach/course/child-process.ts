@@ -1,0 +1,296 @@
+/** One process of the learner's program. Whatever it does, it costs bounded time and memory. */
+
+import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
+import { isWindows } from '../../../common/is-windows.ts';
+import { type Line, LineReader } from '../../../maelstrom/lines.ts';
+import type { Cancel, Clock } from '../../../replica/index.ts';
+import type { Message, NodeProcess } from './program.ts';
+import { Mistake } from './stage.ts';
+import { WireCheck } from './wire.ts';
+import { excerpt, mistakeIn } from './wire-line.ts';
+import * as rules from './wire-rules.ts';
+
+/** How to start a program. */
+export interface Command {
+  readonly file: string;
+  readonly args: readonly string[];
+  /** Whether `file` is a line for the system's shell. */
+  readonly shell?: boolean;
+}
+
+export interface ProcessOptions {
+  readonly command: Command;
+  readonly clock: Clock;
+  /** The node hangs if it needs this long for one message. */
+  readonly hangSeconds: number;
+  /** Called once if the node needs a few seconds for one message. */
+  readonly onSlow: (node: string) => void;
+  readonly onStderr: ((node: string, line: string) => void) | null;
+}
+
+const megabyte = 1024 * 1024;
+const maxLineBytes = 4 * megabyte;
+/** For one message of input. */
+const maxLines = 10_000;
+/** For the life of a process, because a stage may keep all that a node sends and saves. */
+const maxStdoutBytes = 128 * megabyte;
+/** For one delivery. */
+const maxStderrBytes = 32 * megabyte;
+const keptStderrBytes = 4096;
+const slowSeconds = 3;
+/** For the last output of a process that has ended, or whose input was closed. */
+const graceSeconds = 2;
+
+const env = {
+  ...process.env,
+  // Without a buffer, Python would hide a missing flush.
+  PYTHONUNBUFFERED: undefined,
+  // Python's sets keep their order.
+  PYTHONHASHSEED: '0',
+  // With this, Node.js takes more than twice as long to start. A node opens no connection.
+  NODE_EXTRA_CA_CERTS: undefined,
+};
+
+interface Delivery {
+  readonly messages: readonly Message[];
+  /** For each message that the node has finished. */
+  readonly outputs: Message[][];
+  readonly resolve: (outputs: Message[][]) => void;
+  readonly reject: (mistake: Mistake) => void;
+}
+
+export class ChildProcess implements NodeProcess {
+  readonly #options: ProcessOptions;
+  readonly #child: ChildProcessWithoutNullStreams;
+  readonly #wire = new WireCheck();
+  readonly #lines = new LineReader(maxLineBytes, (line) => this.#takeLine(line));
+  readonly #stopClock: Cancel;
+  /** Resolves when the process has exited. */
+  readonly #exited: Promise<void>;
+  #name = 'the node';
+  #delivery: Delivery | null = null;
+  /** What the node has written for the message that it handles. */
+  #output: Message[] = [];
+  /** The number of `sync`s that the node has answered, which is the `msg_id` of the last one. */
+  #synced = 0;
+  #stdoutBytes = 0;
+  #lineBytes = 0;
+  #stderrBytes = 0;
+  #lastStderr = '';
+  /** Counted by a timer, so that a suspended grader does not take its own pause for a hang. */
+  #waitedSeconds = 0;
+  /** Set when the node has not answered in time, with what it had written. */
+  #hang: { readonly unfinished: string; isFlushed: boolean } | null = null;
+  #exit: string | null = null;
+  #mistake: Mistake | null = null;
+  #isStopped = false;
+
+  constructor(options: ProcessOptions) {
+    this.#options = options;
+    const { file, args, shell = false } = options.command;
+    // In a process group of its own, its children can be killed with it. On Windows, it would get a window instead.
+    this.#child = spawn(file, args, { stdio: 'pipe', detached: !isWindows(), shell, env });
+    const { stdin, stdout, stderr } = this.#child;
+    stdin.on('error', () => {}); // the exit of the process is reported
+    stdout.on('data', (chunk: Buffer) => this.#takeStdout(chunk));
+    stderr.on('data', (chunk: Buffer) => this.#takeStderr(chunk));
+    const { onStderr } = options;
+    if (onStderr !== null) {
+      const lines = new LineReader(keptStderrBytes, ({ text }) => onStderr(this.#name, text));
+      stderr.on('data', (chunk: Buffer) => lines.push(chunk)).on('end', () => lines.end());
+    }
+    this.#exited = new Promise((resolve) => {
+      const onExit = (how: string): void => {
+        this.kill();
+        this.#exit = how;
+        this.#waitedSeconds = 0;
+        resolve();
+      };
+      this.#child.on('error', (error) => onExit(`could not be started (${error.message})`));
+      this.#child.on('exit', (status, signal) =>
+        onExit(signal === null ? `ended with status ${status}` : `was ended by ${signal}`),
+      );
+    });
+    this.#child.on('close', () => this.#failEnded());
+    this.#stopClock = options.clock.every(1000, () => this.#onSecond());
+  }
+
+  deliver(messages: readonly Message[]): Promise<Message[][]> {
+    if (this.#mistake !== null) return Promise.reject(this.#mistake);
+    if (this.#delivery !== null || this.#isStopped) throw new Error('the node is busy or stopped');
+    if (messages.length === 0) return Promise.resolve([]);
+    let text = '';
+    for (const [at, message] of messages.entries()) {
+      this.#wire.told(message);
+      if (message.body.type === 'init') this.#name = message.dest;
+      const body = { type: 'sync', msg_id: this.#synced + at + 1 };
+      const sync = { src: 'grader', dest: message.dest, body };
+      text += `${JSON.stringify(message)}\n${JSON.stringify(sync)}\n`;
+    }
+    this.#stderrBytes = 0;
+    this.#child.stdin.write(text);
+    return new Promise((resolve, reject) => {
+      this.#delivery = { messages, outputs: [], resolve, reject };
+    });
+  }
+
+  /** A delivery that is under way never ends. */
+  stop(): Promise<void> {
+    this.kill();
+    this.#isStopped = true;
+    this.#stopClock();
+    // A child that has left the group may hold the pipes open.
+    for (const pipe of this.#child.stdio) pipe?.destroy();
+    return this.#exited;
+  }
+
+  /** Kills the process and its children. */
+  kill(): void {
+    const { pid } = this.#child;
+    // After the exit, the number may be that of another process.
+    if (pid === undefined || this.#exit !== null) return;
+    if (isWindows()) return this.#killOnWindows(pid);
+    try {
+      process.kill(-pid, 'SIGKILL');
+    } catch {
+      // The group is empty.
+    }
+  }
+
+  /** Idle children end with their input. Only those of a busy node need `taskkill`, which is slow. */
+  #killOnWindows(pid: number): void {
+    if (this.#child.exitCode !== null || this.#child.killed) return;
+    if (this.#delivery !== null) spawnSync('taskkill', ['/pid', `${pid}`, '/t', '/f']);
+    this.#child.kill('SIGKILL');
+  }
+
+  #fail(mistake: Mistake): void {
+    if (this.#isStopped) return;
+    this.#mistake = mistake;
+    this.#delivery?.reject(mistake);
+    void this.stop();
+  }
+
+  /** The message that the node handles, as a line of an explanation. */
+  get #handling(): string {
+    const message = this.#delivery?.messages[this.#delivery.outputs.length];
+    return message === undefined ? '' : `\nIt had got:\n  ${excerpt(JSON.stringify(message))}`;
+  }
+
+  get #stderr(): string {
+    const lines = this.#lastStderr.trimEnd().split(/\r?\n/).slice(-20);
+    if (lines.join('') === '') return '\nIt wrote nothing to stderr.';
+    return `\nThe end of its stderr:\n${lines.map((line) => `  ${excerpt(line)}`).join('\n')}`;
+  }
+
+  #takeStdout(chunk: Buffer): void {
+    const end = chunk.lastIndexOf('\n');
+    this.#lineBytes = end < 0 ? this.#lineBytes + chunk.length : chunk.length - end;
+    this.#stdoutBytes += chunk.length;
+    this.#lines.push(chunk);
+    if (this.#lineBytes > maxLineBytes) this.#failLongLine(this.#lines.unfinished);
+    else if (this.#stdoutBytes > maxStdoutBytes) {
+      this.#failFlood(`${maxStdoutBytes / megabyte} MB on stdout since its start`);
+    }
+  }
+
+  #takeStderr(chunk: Buffer): void {
+    const text = chunk.subarray(-keptStderrBytes).toString();
+    this.#lastStderr = (this.#lastStderr + text).slice(-keptStderrBytes);
+    this.#stderrBytes += chunk.length;
+    if (this.#stderrBytes <= maxStderrBytes) return;
+    this.#failFlood(`${maxStderrBytes / megabyte} MB on stderr`, this.#stderr);
+  }
+
+  #takeLine(line: Line): void {
+    if (this.#isStopped) return;
+    if (this.#hang !== null) {
+      this.#hang.isFlushed ||= line.text.includes('sync_ok');
+    } else if (line.kind === 'text') {
+      try {
+        this.#takeMessage(this.#wire.read(line.text), line.text);
+      } catch (error) {
+        if (!(error instanceof Mistake)) throw error;
+        this.#fail(error);
+      }
+    } else if (line.fault === 'not UTF-8') {
+      this.#fail(
+        mistakeIn(line.text, rules.jsonLines, 'JSON in UTF-8', 'bytes that are not UTF-8'),
+      );
+    } else this.#failLongLine(line.text);
+  }
+
+  #takeMessage(message: Message, line: string): void {
+    const delivery = this.#delivery;
+    const isSync = message.body.type === 'sync_ok';
+    if (isSync && (delivery === null || message.body['in_reply_to'] !== this.#synced + 1)) {
+      const expected = `one sync_ok for each sync, in order; the next has "in_reply_to": ${this.#synced + 1}`;
+      throw mistakeIn(line, rules.answerSync, expected, 'another one');
+    }
+    if (delivery === null) {
+      const came = 'a message after it, as from a timer or another thread';
+      throw mistakeIn(line, rules.ticksOnly, 'sync_ok is the last line until the next input', came);
+    }
+    if (!isSync) {
+      if (this.#output.push(message) <= maxLines) return;
+      return this.#failFlood(`${maxLines} messages`, `\nThe last one:\n  ${excerpt(line)}`);
+    }
+    this.#synced++;
+    this.#waitedSeconds = 0;
+    delivery.outputs.push(this.#output);
+    this.#output = [];
+    if (delivery.outputs.length < delivery.messages.length) return;
+    this.#delivery = null;
+    delivery.resolve(delivery.outputs);
+  }
+
+  #failLongLine(text: string): void {
+    const expected = `a newline after at most ${maxLineBytes / megabyte} MB`;
+    this.#fail(mistakeIn(text, rules.noFlood, expected, 'a longer line'));
+  }
+
+  #failFlood(amount: string, sample = ''): void {
+    const came = `${this.#name} wrote more than ${amount}.${this.#handling}${sample}`;
+    this.#fail(new Mistake(rules.noFlood, 'a few lines, and then sync_ok', came));
+  }
+
+  #onSecond(): void {
+    if (this.#delivery === null && this.#exit === null) return;
+    const waited = ++this.#waitedSeconds;
+    if (this.#exit !== null || this.#hang !== null) {
+      if (waited > graceSeconds) this.#failEnded();
+    } else if (waited > this.#options.hangSeconds) {
+      // What the program does at the end of its input tells the causes of a hang apart.
+      this.#hang = { unfinished: this.#lines.unfinished, isFlushed: false };
+      this.#waitedSeconds = 0;
+      this.#child.stdin.end();
+    } else if (waited === slowSeconds + 1) this.#options.onSlow(this.#name);
+  }
+
+  #failEnded(): void {
+    if (this.#isStopped) return;
+    if (this.#hang !== null) return this.#fail(this.#explain(this.#hang));
+    const came = `${this.#name} ${this.#exit}.${this.#handling}${this.#stderr}`;
+    this.#fail(new Mistake(rules.keepRunning, 'the node goes on reading its input', came));
+  }
+
+  #explain(hang: { readonly unfinished: string; readonly isFlushed: boolean }): Mistake {
+    const silence = `no sync_ok from ${this.#name} for ${this.#options.hangSeconds} s`;
+    const expected = 'sync_ok as soon as the node has handled a message';
+    if (hang.isFlushed) {
+      const came = `${silence}. It came when the input was closed. So stdout is not flushed, or the program waits for more input than one line.`;
+      return new Mistake(rules.flushOutput, expected, came);
+    }
+    const unfinished = hang.unfinished || this.#lines.unfinished;
+    if (unfinished !== '') {
+      const came = 'text without a newline after it';
+      return mistakeIn(unfinished, rules.flushOutput, 'a newline after each message', came);
+    }
+    const cause =
+      this.#exit === null
+        ? 'It did not end when its input was closed: it is in an endless loop, or waits for something.'
+        : 'It ended when its input was closed, so it was waiting for input: it does not answer sync, does not flush stdout, or waits for an answer inside a handler.';
+    const came = `${silence}. ${cause}${this.#handling}${this.#stderr}`;
+    return new Mistake(rules.answerSync, expected, came);
+  }
+}

@@ -1,0 +1,158 @@
+/** The clients of a run, and the verdict on their answers. Each sends one request, and waits for ever. */
+
+import type { Json } from '../../../../machine/json.ts';
+import { isDefiniteCode } from '../../../../maelstrom/errors.ts';
+import {
+  checkHistory,
+  type EventValue,
+  type HistoryEvent,
+  minimize,
+  type Operation,
+  observationOf,
+  Pairing,
+  type Value,
+  whyNot,
+} from '../../../check/checker/index.ts';
+import { textOf } from '../../../check/workloads/value-text.ts';
+import type { Message } from '../program.ts';
+import { Mistake } from '../stage.ts';
+import { Breach, type Journal, type Line } from './journal.ts';
+import { isOfType, requestOf, showCommand } from './lines.ts';
+import type { Command } from './plan.ts';
+import { rules } from './rules.ts';
+
+export interface Call {
+  /** The client is named `c` and this number. */
+  readonly client: number;
+  readonly command: Command;
+  readonly request: Line;
+  answer: Line | null;
+}
+
+type Event = Pick<HistoryEvent, 'type'> & Partial<HistoryEvent>;
+
+export class Clients {
+  readonly #journal: Journal;
+  readonly #events: HistoryEvent[] = [];
+  readonly #calls = new Map<string, Call>();
+
+  constructor(journal: Journal) {
+    this.#journal = journal;
+  }
+
+  get count(): number {
+    return this.#calls.size;
+  }
+
+  ask(nowMs: number, node: string, command: Command): Call {
+    const client = this.#calls.size + 1;
+    // As in Maelstrom, each client counts its own requests.
+    const message = { src: `c${client}`, dest: node, body: { ...command, msg_id: 1 } };
+    const call = { client, command, request: this.#journal.line(nowMs, message), answer: null };
+    this.#calls.set(message.src, call);
+    this.#record(call, { type: 'invoke' });
+    return call;
+  }
+
+  /** @throws Breach when the line is no answer to the client's request */
+  answer(line: Line): void {
+    const { src, dest, body } = line.message;
+    const call = this.#calls.get(dest);
+    line.arrivesMs = line.atMs;
+    if (call === undefined) {
+      const came = `${src} sent ${body.type} to ${dest}, which has asked nothing`;
+      throw new Breach(new Mistake(rules.answer, 'answers only to requests', came), [line]);
+    }
+    // A client reads only the first answer.
+    if (call.answer !== null) return;
+    const type = `${call.command.type}_ok`;
+    if (body['in_reply_to'] !== 1 || ![type, 'error'].includes(body.type)) {
+      const expected = `${type} or error for ${dest}, with in_reply_to 1`;
+      const came = `${src} sent ${body.type} with in_reply_to ${Number(body['in_reply_to'])}`;
+      throw new Breach(new Mistake(rules.answer, expected, came), [...this.#wayOf(call), line]);
+    }
+    call.answer = line;
+    this.#record(call, endOf(body));
+  }
+
+  /** @throws Breach when the answers so far are not linearizable */
+  judge(): void {
+    if (this.count === 0) return;
+    const strictly = { strict: true };
+    const pairing = new Pairing();
+    for (const event of this.#events) pairing.add(event);
+    const { keys } = checkHistory(pairing.finish(), strictly);
+    const key = keys.find((it) => it.verdict === 'invalid');
+    if (key === undefined) return;
+    const { operation, possible, refused } = key.counterexample;
+    const { history } = minimize(key.history, key.counterexample, strictly);
+    const expected = `answers for key ${history.key} that one copy of the store could have given`;
+    const came = `the answer to the ${operation.f} of c${operation.process} fits no order of the requests. ${whyNot(operation, possible)}`;
+    const callsOf = (operations: readonly Operation[]): Call[] =>
+      operations.flatMap(({ process }) => this.#calls.get(`c${process}`) ?? []);
+    const seen = operation.f === 'read' && operation.outcome === 'ok' ? [operation.value] : [];
+    const held = possible.flatMap((it) => (it.kind === 'absent' ? [] : [it.value]));
+    const named = [...callsOf([operation]), ...this.#writersOf([...seen, ...held], history.key)];
+    const involved = [...named, ...callsOf([...refused, ...history.operations.toReversed()])];
+    const evidence = [
+      ...callsOf([operation]).flatMap(({ answer }) => answer ?? []),
+      ...named.map(({ request }) => request),
+      ...involved.flatMap((call) => this.#wayOf(call)),
+      ...this.#journal
+        .lines((it) => isOfType(it, 'InstallSnapshot') && it.arrivesMs !== null)
+        .slice(-1),
+    ];
+    throw new Breach(new Mistake(rules.linearizable, expected, came), evidence);
+  }
+
+  /** For each value the last request that writes it to this key, or else to another. */
+  #writersOf(values: readonly Value[], key: Value | undefined): Call[] {
+    return values.flatMap((value) => {
+      const writers = [...this.#calls.values()].filter(({ command }) => {
+        if (command.type === 'read') return false;
+        return textOf(command.type === 'write' ? command.value : command.to) === value;
+      });
+      return writers.findLast((it) => textOf(it.command.key) === key) ?? writers.slice(-1);
+    });
+  }
+
+  #record({ client, command }: Call, event: Event): void {
+    this.#events.push({
+      line: this.#events.length + 1,
+      index: undefined,
+      timeNs: undefined,
+      process: client,
+      f: command.type,
+      key: textOf(command.key),
+      value: valueIn(command),
+      observation: undefined,
+      ...event,
+    });
+  }
+
+  /** The request, the first message with its entry if it writes, and the answer. */
+  #wayOf({ command, request, answer }: Call): Line[] {
+    const text = showCommand(command);
+    const carries = (line: Line): boolean =>
+      isOfType(line, 'AppendEntries') &&
+      requestOf(line).entries.some((it) => showCommand(it.command) === text);
+    const spread = command.type === 'read' ? [] : this.#journal.lines(carries).slice(0, 1);
+    return [request, ...spread, ...(answer === null ? [] : [answer])];
+  }
+}
+
+/** As text, so that null is a value like any other, and not the lack of one. */
+const plain = (value: Json): EventValue => ({ value: textOf(value), pair: undefined });
+
+function valueIn(command: Command): EventValue | undefined {
+  if (command.type !== 'cas') return command.type === 'write' ? plain(command.value) : undefined;
+  const { from, to } = command;
+  return { value: textOf([from, to]), pair: [textOf(from), textOf(to)] };
+}
+
+function endOf(body: Message['body']): Event {
+  if (body.type === 'read_ok') return { type: 'ok', value: plain(body['value'] as Json) };
+  if (body.type !== 'error') return { type: 'ok' };
+  const code = Number(body['code']);
+  return { type: isDefiniteCode(code) ? 'fail' : 'info', observation: observationOf(code) };
+}

@@ -1,0 +1,281 @@
+/**
+ * The learner's nodes on the laboratory's network. Time passes in steps of one tick. In each step
+ * all nodes take their turns side by side, and then their output is handled in a fixed order. So
+ * the speed of the machine changes nothing.
+ */
+
+import { createRandom, nextInteger } from '../../../../raft/index.ts';
+import { describeGrudge } from '../../../ground/faults/nemesis.ts';
+import type { Latency } from '../../../ground/network/latency.ts';
+import {
+  type Disturbance,
+  type Grudge,
+  MaelstromNetwork,
+} from '../../../ground/network/maelstrom-network.ts';
+import { VirtualClock } from '../../../ground/time/virtual-clock.ts';
+import type { Message, Program } from '../program.ts';
+import { type Happening, Mistake } from '../stage.ts';
+import { excerpt } from '../wire-line.ts';
+import { answerSync, flushOutput, noFlood } from '../wire-rules.ts';
+import { CatchUp } from './catch-up.ts';
+import { type Call, Clients } from './clients.ts';
+import { Breach, Journal, type Line } from './journal.ts';
+import { Member, tickMs } from './member.ts';
+import type { Command, Weather } from './plan.ts';
+import { rules } from './rules.ts';
+import { Watch } from './watch.ts';
+
+/** A line in the network. It takes the link of the node that wrote it, even with a client as `src`. */
+interface Parcel {
+  readonly type: string;
+  readonly line: Line;
+}
+
+/** Duplicates never outweigh losses: they would multiply in a program that answers each result. */
+const mixed = { loss: 0.1, duplication: 0.1, isReordering: true, spikeChance: 0, spikeMs: 0 };
+
+const weathers: Readonly<Record<Weather, [text: string, meanMs: number, Disturbance | null]>> = {
+  calm: ['is reliable again', 5, null],
+  lossy: ['loses, duplicates and reorders messages', 20, { ...mixed, loss: 0.2, duplication: 0.2 }],
+  slow: ['is slow, and loses, duplicates and reorders messages', 70, mixed],
+  late: [
+    'delays some messages by 700 ms, and loses, duplicates and reorders others',
+    10,
+    { ...mixed, spikeChance: 0.25, spikeMs: 700 },
+  ],
+};
+
+/** Limits of the output of all nodes in one run. The short Raft needs a fiftieth of them. */
+const maxLines = 200_000;
+const maxCharacters = 100_000_000;
+
+/** Messages that multiply reach this limit long before those of the run. */
+const maxLinesPerTick = 2000;
+
+/** The start of a process takes about as long as this many lines. */
+const workPerStart = 300;
+
+export class Cluster {
+  readonly names: readonly string[];
+  readonly journal: Journal = new Journal();
+  readonly clients: Clients = new Clients(this.journal);
+  readonly watch: Watch;
+  readonly catchUp: CatchUp = new CatchUp();
+  /** When a node first wrote to another: about the program's election timeout. */
+  firstMessageMs: number | null = null;
+  /** The number of InstallSnapshot messages so far. */
+  snapshotsSent = 0;
+  /** The cost of the run so far, in lines that nodes have read. */
+  work = 0;
+  readonly #clock = new VirtualClock();
+  readonly #random = createRandom(0);
+  readonly #network: MaelstromNetwork<Parcel>;
+  readonly #members: readonly Member[];
+  readonly #inFlight = new Set<Line>();
+  #trap: { readonly line: string; readonly downMs: number } | null = null;
+  #weather: Weather = 'calm';
+  #lines = 0;
+  #linesInTick = 0;
+  #characters = 0;
+
+  constructor(program: Program, nodeCount: number, seed: number) {
+    this.names = Array.from({ length: nodeCount }, (_, position) => `n${position + 1}`);
+    const seeds = createRandom(~seed);
+    this.#members = this.names.map(
+      (name) => new Member(name, this.names, program, nextInteger(seeds, 0, 2 ** 31)),
+    );
+    this.watch = new Watch(nodeCount, this.journal);
+    this.#network = new MaelstromNetwork<Parcel>({
+      clock: this.#clock,
+      random: this.#random,
+      latency: latencyOf('calm'),
+      onEvent: (event, { message }) => {
+        if (event === 'send') this.#inFlight.add(message.body.line);
+        else this.#inFlight.delete(message.body.line);
+      },
+      // The course has no sessions, so a client's request must not arrive twice.
+      mayDuplicate: ({ type }) => /^(AppendEntries|RequestVote|PreVote|InstallSnapshot)/.test(type),
+    });
+    for (const member of this.#members) {
+      this.#network.add(member.name, 'server', ({ message }) => this.#arrive(message.body.line));
+    }
+  }
+
+  get nowMs(): number {
+    return this.#clock.now();
+  }
+
+  /**
+   * Lets time pass until the condition holds, but at most this long.
+   *
+   * @throws Breach
+   */
+  async pass(ms: number, isDone: () => boolean = () => false): Promise<void> {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs && !isDone(); ) await this.#step();
+  }
+
+  ask(node: string, command: Command): Call {
+    const call = this.clients.ask(this.nowMs, node, command);
+    this.#arrive(call.request);
+    return call;
+  }
+
+  partition(grudge: Grudge): void {
+    this.#network.partition(grudge);
+    this.remark(`partition: ${describeGrudge(grudge, this.names)}`);
+  }
+
+  heal(): void {
+    if (this.#network.isPartitioned) this.remark('the partition ends');
+    this.#network.heal();
+  }
+
+  setWeather(weather: Weather, seed: number): void {
+    const [text, , disturbance] = weathers[weather];
+    if (weather !== this.#weather) this.remark(`the network ${text}`);
+    this.#weather = weather;
+    this.#random.state = seed;
+    this.#network.disturb(latencyOf(weather), disturbance);
+  }
+
+  pause(node: string, ms: number): void {
+    const member = this.#member(node);
+    if (!member?.isUp) return;
+    member.asleepUntilMs = this.nowMs + ms;
+    this.remark(`${node} is paused for ${ms} ms`);
+  }
+
+  async crash(node: string, downMs: number): Promise<void> {
+    const member = this.#member(node);
+    if (!member?.isUp) return;
+    member.asleepUntilMs = this.nowMs + downMs;
+    this.journal.event({ kind: 'crash', atMs: this.nowMs, node });
+    this.watch.crashed(node);
+    await member.stop();
+  }
+
+  compact(node: string): void {
+    if (!this.#member(node)?.isUp) return;
+    const message = { src: 'disk', dest: node, body: { type: 'compact' } };
+    const line: Line = { kind: 'message', atMs: this.nowMs, message, arrivesMs: null };
+    this.journal.event(line);
+    this.#arrive(line);
+  }
+
+  /** The next node that writes a line of this type crashes right after it. */
+  setTrap(line: string, downMs: number): void {
+    this.#trap = { line, downMs };
+  }
+
+  endFaults(): void {
+    const isCalm = this.#weather === 'calm' && !this.#network.isPartitioned;
+    const isAwake = this.#members.every((member) => member.asleepUntilMs <= this.nowMs);
+    if (!isCalm || !isAwake) this.remark('all faults end');
+    this.#weather = 'calm';
+    // Messages keep their order, because a follower may take the chunks of a snapshot only in order.
+    this.#network.disturb({ ...latencyOf('calm'), distribution: 'constant' }, null);
+    this.#network.heal();
+    this.#trap = null;
+    for (const member of this.#members) member.asleepUntilMs = 0;
+  }
+
+  remark(text: string): void {
+    this.journal.event({ kind: 'remark', atMs: this.nowMs, text });
+  }
+
+  story({ evidence }: Breach): Happening[] {
+    // These were on their way when the run ended. They must look neither lost nor delivered.
+    const waiting = this.#members.flatMap(({ inbox }) => inbox);
+    for (const line of [...this.#inFlight, ...waiting]) line.arrivesMs ??= Number.POSITIVE_INFINITY;
+    return this.journal.story(evidence);
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#members.map((member) => member.stop()));
+  }
+
+  async #step(): Promise<void> {
+    const untilMs = this.nowMs + tickMs;
+    this.#linesInTick = 0;
+    while (this.#clock.runNext(untilMs));
+    const awake = this.#members.filter((member) => member.asleepUntilMs <= untilMs);
+    const turns = await Promise.allSettled(awake.map((member) => this.#turn(member)));
+    for (const turn of turns) {
+      if (turn.status === 'rejected') throw turn.reason;
+      const { member, output } = turn.value;
+      for (const message of output) {
+        this.#handle(member, message);
+        if (this.#trap?.line !== message.body.type) continue;
+        this.remark(`${member.name} has just written ${this.#trap.line}, and gets no further`);
+        await this.crash(member.name, this.#trap.downMs);
+        this.#trap = null;
+        break;
+      }
+    }
+  }
+
+  async #turn(member: Member): Promise<{ member: Member; output: Message[] }> {
+    const { name } = member;
+    if (!member.isUp) {
+      this.work += workPerStart;
+      if (this.nowMs > tickMs)
+        this.journal.event({ kind: 'restart', atMs: this.nowMs, node: name });
+    }
+    for (const line of member.inbox) this.journal.arrive(line, this.nowMs);
+    try {
+      const { output, read } = await member.turn(this.nowMs);
+      this.work += read;
+      return { member, output };
+    } catch (error) {
+      if (!(error instanceof Mistake)) throw error;
+      // A hang or a flood takes seconds of real time, so no run may follow it.
+      if ([answerSync, flushOutput, noFlood].includes(error.rule))
+        this.work = Number.POSITIVE_INFINITY;
+      this.remark(`${name} fails`);
+      const got = this.journal.arrivals(name);
+      const quoted = got.filter((it) => error.came.includes(excerpt(JSON.stringify(it.message))));
+      throw new Breach(error, [...quoted.slice(-1), ...got.slice(-5)]);
+    }
+  }
+
+  #handle(member: Member, message: Message): void {
+    const { dest, body } = message;
+    this.#count(message);
+    if (dest === 'disk') return member.save(body['state'] as object);
+    if (body.type === 'init_ok') return;
+    const line = this.journal.line(this.nowMs, message);
+    if (!this.names.includes(dest)) return this.clients.answer(line);
+    this.firstMessageMs ??= this.nowMs;
+    if (body.type === 'InstallSnapshot') this.snapshotsSent += 1;
+    this.#network.send({ src: member.name, dest, body: { type: body.type, line } });
+    this.catchUp.sent(line);
+    this.watch.sent(line);
+  }
+
+  #count(message: Message): void {
+    this.#lines += 1;
+    this.#characters += JSON.stringify(message).length;
+    const isCalm = ++this.#linesInTick <= maxLinesPerTick;
+    if (isCalm && this.#lines <= maxLines && this.#characters <= maxCharacters) return;
+    const expected = 'a few messages for each heartbeat and each request';
+    const came = `the nodes wrote ${this.#lines} lines with ${this.#characters} characters in ${this.nowMs} ms, ${this.#linesInTick} of them in the last tick`;
+    const evidence = this.journal.lines(() => true).slice(-10);
+    throw new Breach(new Mistake(rules.storm, expected, came), evidence);
+  }
+
+  #arrive(line: Line): void {
+    const member = this.#member(line.message.dest);
+    if (!member?.isUp) return;
+    member.inbox.push(line);
+    this.catchUp.arrived(line);
+    this.watch.arrived(line);
+  }
+
+  #member(name: string): Member | undefined {
+    return this.#members.find((member) => member.name === name);
+  }
+}
+
+function latencyOf(weather: Weather): Latency {
+  return { meanMs: weathers[weather][1], distribution: 'uniform' };
+}

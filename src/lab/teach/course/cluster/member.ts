@@ -1,0 +1,82 @@
+/** One node of the cluster: its process, its clock, its disk, and the messages that wait for it. */
+
+import { createRandom, nextInteger, type Random } from '../../../../raft/index.ts';
+import type { Message, NodeProcess, Program } from '../program.ts';
+import type { Line } from './journal.ts';
+
+export const tickMs = 10;
+
+export class Member {
+  readonly name: string;
+  /** The node does nothing before this time, because it is down or paused. */
+  asleepUntilMs = 0;
+  /** Messages that have arrived, and wait for the node's next turn. */
+  inbox: Line[] = [];
+  readonly #names: readonly string[];
+  readonly #program: Program;
+  readonly #random: Random;
+  #process: NodeProcess | null = null;
+  #saved: object = {};
+  #startedMs = 0;
+  #lastTickMs = 0;
+
+  constructor(name: string, names: readonly string[], program: Program, seed: number) {
+    this.name = name;
+    this.#names = names;
+    this.#program = program;
+    this.#random = createRandom(seed);
+  }
+
+  get isUp(): boolean {
+    return this.#process !== null;
+  }
+
+  /**
+   * Starts the process if there is none, and gives it the time and then its messages. After a
+   * pause it gets every tick that it has missed, because a program may count them.
+   *
+   * @returns the lines that it has written, and the number that it has read
+   * @throws Mistake as `deliver` does
+   */
+  async turn(nowMs: number): Promise<{ readonly output: Message[]; readonly read: number }> {
+    const input: Message[] = [];
+    if (this.#process === null) {
+      this.#process = this.#program.start();
+      this.#startedMs = nowMs;
+      this.#lastTickMs = nowMs;
+      input.push(this.#init());
+    }
+    while (this.#lastTickMs < nowMs) {
+      this.#lastTickMs += tickMs;
+      const body = { type: 'tick', now: this.#lastTickMs - this.#startedMs };
+      input.push({ src: 'clock', dest: this.name, body });
+    }
+    for (const { message } of this.inbox.splice(0)) input.push(message);
+    return { output: (await this.#process.deliver(input)).flat(), read: input.length };
+  }
+
+  save(state: object): void {
+    this.#saved = { ...this.#saved, ...state };
+  }
+
+  /** Kills the process. Only the disk remains. */
+  async stop(): Promise<void> {
+    const process = this.#process;
+    this.#process = null;
+    this.inbox = [];
+    await process?.stop();
+  }
+
+  #init(): Message {
+    const body = {
+      type: 'init',
+      msg_id: 1,
+      node_id: this.name,
+      node_ids: this.#names,
+      virtual_time: true,
+      seed: nextInteger(this.#random, 0, 2 ** 31),
+      saved: this.#saved,
+    };
+    return { src: 'c0', dest: this.name, body };
+  }
+}

@@ -1,0 +1,208 @@
+/** Runs a plan, then ends all faults and demands that the cluster serves its clients. */
+
+import type { Json } from '../../../../machine/json.ts';
+import { createRandom } from '../../../../raft/index.ts';
+import { drawPartition } from '../../../ground/faults/partitions.ts';
+import { isAnswerOfRegister } from '../../../ground/workload/observation.ts';
+import type { Program } from '../program.ts';
+import { type Happening, Mistake } from '../stage.ts';
+import type { Call } from './clients.ts';
+import { Cluster } from './cluster.ts';
+import { Breach } from './journal.ts';
+import { tickMs } from './member.ts';
+import type { Command, Plan, Step, Target } from './plan.ts';
+import { rules } from './rules.ts';
+
+export interface FailedRun {
+  /** Without the steps that the run did not reach. */
+  readonly plan: Plan;
+  readonly mistake: Mistake;
+  readonly story: readonly Happening[];
+}
+
+export interface Outcome {
+  readonly failure: FailedRun | null;
+  /** The cost of the run, in lines that nodes have read. */
+  readonly work: number;
+}
+
+/** The longest election timeout that the course allows, and the time to act on it. */
+const maxTimeoutMs = 2100;
+
+export async function runPlan(program: Program, plan: Plan): Promise<Outcome> {
+  const cluster = new Cluster(program, plan.nodeCount, plan.seed);
+  const steps: Step[] = [];
+  try {
+    await cluster.pass(maxTimeoutMs, () => cluster.firstMessageMs !== null);
+    for (const step of plan.steps) {
+      steps.push(step);
+      await perform(cluster, step, plan.keys);
+      if (step.kind === 'election') cluster.clients.judge();
+    }
+    cluster.clients.judge();
+    await recover(cluster, plan.keys);
+    return { failure: null, work: cluster.work };
+  } catch (error) {
+    if (!(error instanceof Breach)) throw error;
+    const failure = {
+      plan: { ...plan, steps },
+      mistake: error.mistake,
+      story: cluster.story(error),
+    };
+    return { failure, work: cluster.work };
+  } finally {
+    await cluster.stop();
+  }
+}
+
+async function perform(cluster: Cluster, step: Step, keys: readonly Json[]): Promise<void> {
+  const { names } = cluster;
+  switch (step.kind) {
+    case 'request':
+      return void cluster.ask(nodeOf(cluster, step.target), step.command);
+    case 'wait':
+      return cluster.pass(step.ms);
+    case 'election': {
+      const before = cluster.watch.leaders.length;
+      const timeoutMs = Math.max(200, cluster.firstMessageMs ?? 0);
+      return cluster.pass(3 * timeoutMs, () => cluster.watch.leaders.length > before);
+    }
+    case 'isolate':
+      return isolate(
+        cluster,
+        step.targets.map((target) => nodeOf(cluster, target)),
+      );
+    case 'partition':
+      return cluster.partition(drawPartition(step.shape, names, createRandom(step.seed)));
+    case 'heal':
+      return cluster.heal();
+    case 'weather':
+      return cluster.setWeather(step.weather, step.seed);
+    case 'pause':
+      return cluster.pause(nodeOf(cluster, step.target), step.ms);
+    case 'crash':
+      for (const target of step.targets) await cluster.crash(nodeOf(cluster, target), step.downMs);
+      return;
+    case 'trap':
+      return cluster.setTrap(step.line, step.downMs);
+    case 'compact':
+      for (const target of step.targets) cluster.compact(nodeOf(cluster, target));
+      return cluster.pass(tickMs);
+    case 'snapshot': {
+      const before = cluster.snapshotsSent;
+      return cluster.pass(500, () => cluster.snapshotsSent > before);
+    }
+    case 'inspect':
+      return inspect(cluster, step.position, keys);
+  }
+}
+
+function isolate(cluster: Cluster, nodes: readonly string[]): void {
+  const { names } = cluster;
+  const here = new Set(nodes);
+  const there = new Set(names.filter((name) => !here.has(name)));
+  cluster.partition(new Map(names.map((name) => [name, here.has(name) ? there : here])));
+}
+
+function nodeOf({ names, watch: { leaders } }: Cluster, target: Target): string {
+  const leader = leaders.at(-1) ?? 'n1';
+  if (target === 'leader') return leader;
+  if (target === 'former') return leaders.at(-2) ?? leader;
+  const others = names.filter((name) => name !== leader);
+  return others[target % others.length] ?? leader;
+}
+
+/**
+ * Only a leader shows its map. One half of the other nodes misses a write, and then the other half
+ * is cut off. Of the majority that is left, only this node can win an election.
+ */
+async function inspect(cluster: Cluster, position: number, keys: readonly Json[]): Promise<void> {
+  const node = cluster.names[position];
+  if (node === undefined) return;
+  cluster.endFaults();
+  const leader = nodeOf(cluster, 'leader');
+  if (node !== leader) {
+    const others = [leader, ...cluster.names.filter((name) => name !== node && name !== leader)];
+    isolate(cluster, others.slice(others.length / 2));
+    await serve(cluster, node, write);
+    isolate(cluster, others.slice(0, others.length / 2));
+  }
+  for (const key of keys) await serve(cluster, node, read(key));
+  cluster.heal();
+}
+
+/** Makes the command of a client. */
+type Ask = (client: number) => Command;
+
+const read =
+  (key: Json): Ask =>
+  () => ({ type: 'read', key });
+const write: Ask = (client) => ({ type: 'write', key: 0, value: 1000 + client });
+
+/**
+ * Each node must serve a request, and catch up. Then the leader goes for good, which shows what the
+ * followers have applied.
+ */
+async function recover(cluster: Cluster, keys: readonly Json[]): Promise<void> {
+  cluster.endFaults();
+  for (const [position, node] of cluster.names.entries()) {
+    const key = keys[position];
+    await serve(cluster, node, key === undefined ? write : read(key));
+  }
+  await expectCopies(cluster);
+  const heir = nodeOf(cluster, 0);
+  cluster.remark('as in every run, the last leader is stopped, and the others must go on');
+  await cluster.crash(nodeOf(cluster, 'leader'), Number.POSITIVE_INFINITY);
+  for (const ask of [write, ...keys.map(read)]) await serve(cluster, heir, ask);
+}
+
+/** Ten slow elections, and a log that is repaired entry by entry, one with each heartbeat. */
+function patienceMs(cluster: Cluster): number {
+  return 10 * 2000 + 500 * cluster.clients.count;
+}
+
+/** Asks a node until it gives a result. Returns the command that has got it. */
+async function serve(cluster: Cluster, node: string, ask: Ask): Promise<Command> {
+  const limitMs = patienceMs(cluster);
+  const endMs = cluster.nowMs + limitMs;
+  const calls: Call[] = [];
+  const isServed = (): boolean => calls.some(hasResult);
+  // Each request may lengthen the log, so they come ever more slowly.
+  for (let waitMs = 100; cluster.nowMs < endMs && !isServed(); waitMs *= 1.5) {
+    calls.push(cluster.ask(node, ask(cluster.clients.count + 1)));
+    await cluster.pass(Math.min(waitMs, 3000, endMs - cluster.nowMs), isServed);
+  }
+  cluster.clients.judge();
+  const served = calls.find(hasResult);
+  if (served !== undefined) return served.command;
+  const refused = calls.filter(({ answer }) => answer !== null).length;
+  const expected = `a result from ${node} within ${Math.floor(limitMs / 1000)} s, while a majority runs and the network between them is reliable`;
+  const came = `of ${calls.length} requests, ${refused} got an error and ${calls.length - refused} no answer. The steps show the last, of c${cluster.clients.count}`;
+  const latest = cluster.journal.lines(({ message }) => 'term' in message.body).slice(-8);
+  const evidence = calls.slice(-1).flatMap((it) => [it.request, it.answer ?? it.request]);
+  throw new Breach(new Mistake(rules.progress, expected, came), [...evidence, ...latest]);
+}
+
+/** A follower that stays behind harms no client, as long as the other nodes are a majority. */
+async function expectCopies(cluster: Cluster): Promise<void> {
+  const entry = cluster.watch.entryOf(await serve(cluster, nodeOf(cluster, 'leader'), write));
+  if (entry === undefined) return;
+  const behind = (): string | undefined =>
+    cluster.names.find((name) => !cluster.catchUp.has(name, entry));
+  const limitMs = patienceMs(cluster);
+  await cluster.pass(limitMs, () => behind() === undefined);
+  const node = behind();
+  if (node === undefined) return;
+  const expected = `that ${node} gets the entry of term ${entry.term} at index ${entry.index} within ${Math.floor(limitMs / 1000)} s, while all nodes run and the network is reliable`;
+  const came = 'it has accepted no AppendEntries that reaches this index';
+  const latest = cluster.journal.lines(
+    ({ message: { src, dest, body } }) => 'term' in body && [src, dest].includes(node),
+  );
+  throw new Breach(new Mistake(rules.catchUp, expected, came), [entry.line, ...latest.slice(-8)]);
+}
+
+function hasResult({ answer }: Call): boolean {
+  if (answer === null) return false;
+  const { body } = answer.message;
+  return body.type !== 'error' || isAnswerOfRegister(body['code']);
+}

@@ -1,0 +1,85 @@
+/**
+ * A failure as a sequence diagram. Each step has a row, with its arrow beside its words. Each label
+ * has a cell of a grid to itself, so none can cover another.
+ */
+
+import { escapeHtml } from '../../../observe/pages/html.ts';
+import { renderPage } from '../../../observe/pages/page.ts';
+import { type Arrow, lanesOf, type Row, rowsOf, type Standing } from './failure-rows.ts';
+import { failureStyle } from './failure-style.ts';
+import type { Failure, Stage } from './stage.ts';
+
+const legend = `<p class="soft">Time runs down, one row for each step. A lane has a role where a step
+shows it, and between two steps that show the same. Elsewhere the steps do not tell the role. × is a
+lost message. A dashed arrow is under way: it arrives in a later row, or not before the failure.</p>`;
+
+/** The page as HTML. */
+export function failureDiagram(stage: Stage, failure: Failure): string {
+  const { rule, expected, came } = failure.mistake;
+  const title = `Stage ${stage.number}: ${stage.title}`;
+  const lanes = lanesOf(failure);
+  const names = lanes.map((lane, at) => part('name', at, escapeHtml(lane)));
+  const body = [
+    `<h1>${escapeHtml(title)}</h1>`,
+    fact('Rule', rule.text),
+    fact('Situation', failure.situation),
+    fact('Expected', expected),
+    fact('Came', came),
+    fact('Harm', rule.harm),
+    '<h2>The steps</h2>',
+    legend,
+    `<div class="steps" style="--lanes:${lanes.length}">`,
+    `<div class="row head"><div class="lanes">${names.join('')}</div></div>`,
+    ...rowsOf(failure).map((row) => drawRow(row, lanes)),
+    `<p class="broken">The check fails here: ${escapeHtml(rule.name)}</p>`,
+    '</div>',
+  ];
+  return renderPage({ title, style: failureStyle, body: body.join('\n') });
+}
+
+function fact(name: string, text: string): string {
+  return `<p class="fact"><span>${name}</span>${escapeHtml(text)}</p>`;
+}
+
+/** A lane has two columns, and its line runs between them. */
+function part(classes: string, lane: number, html = ''): string {
+  return `<div class="${classes}" style="grid-column:${2 * lane + 1}/span 2">${html}</div>`;
+}
+
+function drawRow({ step, words, arrow, label, bars }: Row, lanes: readonly string[]): string {
+  const place = ({ lane }: Standing): number => lanes.indexOf(lane);
+  const picture = [
+    ...lanes.map((_, at) => part('line', at)),
+    ...bars.map((bar) => part(`bar ${bar.role ?? ''}`, place(bar))),
+    label === null ? '' : part(`label ${label.role ?? ''}`, place(label), sayStanding(label)),
+    arrow === null ? '' : drawArrow(arrow, lanes),
+  ];
+  const cells = [`${step ?? ''}`, ...words].map((text) => `<span>${escapeHtml(text)}</span>`);
+  const classes = step === null ? 'row soft' : arrow === null ? 'row event' : 'row';
+  return `<div class="${classes}"><div class="lanes">${picture.join('')}</div>${cells.join('')}</div>`;
+}
+
+function sayStanding({ role, term }: Standing): string {
+  const ofTerm = term === null ? [] : [`${role === 'pre-candidate' ? 'for ' : ''}term ${term}`];
+  return [...(role === null ? [] : [role]), ...ofTerm].join('<br>');
+}
+
+function drawArrow({ from, to, body, fate }: Arrow, lanes: readonly string[]): string {
+  const [start, end] = [lanes.indexOf(from), lanes.indexOf(to)];
+  const name = escapeHtml(nameOf(body));
+  if (start === end) return part('arrow', start, `↺ ${name}`);
+  const classes = `arrow ${start < end ? 'right' : 'left'} ${fate}`;
+  const draw = (columns: string, text: string): string =>
+    `<div class="${classes}" style="grid-column:${columns}">${text}</div>`;
+  // Only its tip, because the sender does nothing in this row. It may even be down.
+  if (fate === 'arrives') return draw(`${2 * end + (start < end ? 1 : 2)}`, '');
+  return draw(`${2 * Math.min(start, end) + 2}/${2 * Math.max(start, end) + 2}`, name);
+}
+
+/** Short enough for the room between two lanes. */
+function nameOf({ type, success, voteGranted }: Arrow['body']): string {
+  if (!type.endsWith('Result')) return type;
+  const yes = type === 'AppendEntriesResult' ? success : voteGranted;
+  if (type === 'InstallSnapshotResult') return 'result';
+  return yes === true ? 'yes' : 'no';
+}

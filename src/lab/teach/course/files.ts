@@ -1,0 +1,33 @@
+/** The files of the course in a clone or in the installed package. */
+
+import { basename, delimiter, dirname, relative, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { isWindows } from '../../../common/is-windows.ts';
+import { shellWord } from '../../../common/shell-word.ts';
+
+const root = new URL('../../../../../', import.meta.url);
+
+export const packageFile = (path: string): string => fileURLToPath(new URL(path, root));
+
+function shortest(path: string): string {
+  const near = relative('.', path);
+  if (near.startsWith('..')) return path;
+  return near.includes(sep) ? near : `./${near}`;
+}
+
+/** The path of a page below docs/learn, as it can be opened from the working directory. */
+export function pagePath(page: string): string {
+  const [file, ...section] = page.split('#');
+  return [shortest(packageFile(`docs/learn/${file}`)), ...section].join('#');
+}
+
+/** How to run this program again: by its name if PATH has it, or else by its path. */
+export function ownCommand(): string {
+  const path = process.argv[1] ?? 'raftwright';
+  // Windows does not read the first line of a script.
+  if (isWindows()) return `node ${shellWord(shortest(path))}`;
+  const isInPath = (process.env['PATH'] ?? '').split(delimiter).includes(dirname(path));
+  // npm puts this directory into PATH only for its own commands.
+  if (dirname(path).endsWith('node_modules/.bin')) return 'npx raftwright';
+  return isInPath ? basename(path) : shellWord(shortest(path));
+}

@@ -1,0 +1,168 @@
+/** Turns what the learner names into a command, and compiles it if it needs that. */
+
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { basename, dirname, extname, join, resolve } from 'node:path';
+import { isWindows } from '../../../common/is-windows.ts';
+import { shellWord } from '../../../common/shell-word.ts';
+import { startFaultOf } from '../../run/bench/start-fault.ts';
+import type { Command } from './child-process.ts';
+import { packageFile, pagePath } from './files.ts';
+import {
+  commandOf,
+  executableAt,
+  executableEndings,
+  findInPath,
+  isBatchFile,
+  isFile,
+  LaunchFault,
+  pythonFor,
+  runTool,
+  toolFor,
+} from './tools.ts';
+
+export interface Launch extends Command {
+  /** The executable for the bench and Maelstrom, as a word of a command. */
+  readonly bin: string;
+  /** What to do before they can run it, if anything. */
+  readonly beforeBench: string | null;
+}
+
+/** In a directory, the first of these is the program. `node.mjs` may be compiled from `node.ts`. */
+const mainFiles = (): string[] =>
+  ['node', 'main', 'raft'].flatMap((name) =>
+    ['.py', '.ts', '.mts', '.mjs', '.js', '.cjs', '.go', '.jar', '.sh', ...executableEndings()].map(
+      (end) => name + end,
+    ),
+  );
+
+/** Sources that the learner must compile. */
+const otherSources = /^\.(rs|java|class|kt|scala|c|cc|cpp|cs|fs|hs|ml|zig|swift|toml)$/;
+
+const seeOtherLanguages = (): string => `See ${pagePath('course/other-languages.md')}`;
+
+const byScript = (): Pick<Launch, 'bin' | 'beforeBench'> => ({
+  bin: './run',
+  beforeBench: `They take one executable, so write a script "run" that starts your program. ${seeOtherLanguages()}`,
+});
+
+/**
+ * @param words a file, a directory or a command, and then arguments
+ * @param scratch a directory for what is compiled
+ * @throws LaunchFault
+ */
+export function launchOf(words: readonly string[], scratch: string): Launch {
+  const [word = '.', ...args] = words;
+  const first = existsSync(word) ? word : (executableAt(word) ?? word);
+  const inPath = findInPath(first);
+  // `node` may be a command, and a file or directory here, too.
+  if (existsSync(first) && (inPath === null || args.length === 0)) {
+    const launch = launchFile(statSync(first).isDirectory() ? mainFileOf(first) : first, scratch);
+    if (args.length === 0) return { ...launch, ...commandOf(launch.file, launch.args) };
+    return { ...commandOf(launch.file, [...launch.args, ...args]), ...byScript() };
+  }
+  if (inPath !== null) return { ...commandOf(inPath, args), ...byScript() };
+  const [head = ''] = first.split(/\s/);
+  const isCommandLine = args.length === 0 && (findInPath(head) !== null || isFile(head));
+  if (isCommandLine) return { file: first, args: [], shell: true, ...byScript() };
+  const what =
+    basename(first) === first ? 'is no file here, and no command in PATH' : 'does not exist';
+  throw new LaunchFault(`${shellWord(first)} ${what}`);
+}
+
+function mainFileOf(directory: string): string {
+  const main = mainFiles()
+    .map((name) => join(directory, name))
+    .find(isFile);
+  if (main !== undefined) return main;
+  throw new LaunchFault(
+    `${resolve(directory)} has no node.py, node.mjs, node.ts or node.go. Name your program's file or command, or begin with "raftwright course start". ${seeOtherLanguages()}`,
+  );
+}
+
+function launchFile(path: string, scratch: string): Launch {
+  const file = resolve(path);
+  const extension = extname(path).toLowerCase();
+  if (extension === '.go') return compileGo(path, scratch);
+  if (extension === '.ts' || extension === '.mts') return compileTypeScript(path, scratch);
+  if (extension === '.jar') {
+    return { file: toolFor(path, 'java'), args: ['-jar', file], ...byScript() };
+  }
+  const fault = startFaultOf(path);
+  const own = { bin: shellWord(path), beforeBench: fault && `They cannot start it yet: ${fault}` };
+  if (/^\.[cm]?js$/.test(extension)) return { file: process.execPath, args: [file], ...own };
+  // Another first line may name the Python of a virtual environment.
+  if (extension === '.py' && (fault !== null || hasPlainPython(path))) {
+    return { file: pythonFor(path), args: [file], ...own };
+  }
+  if (fault === null || isBatchFile(path)) return { file, args: [], ...own };
+  if (!otherSources.test(extension)) throw new LaunchFault(fault);
+  throw new LaunchFault(
+    `${path} is not a program yet. Compile it, and name the executable or the command that runs it. ${seeOtherLanguages()}`,
+  );
+}
+
+const hasPlainPython = (path: string): boolean =>
+  readFileSync(path, 'latin1').startsWith('#!/usr/bin/env python3\n');
+
+function compileGo(path: string, scratch: string): Launch {
+  const directory = dirname(path);
+  const sources = existsSync(join(directory, 'go.mod'))
+    ? ['.']
+    : readdirSync(directory).filter((name) => /(?<!_test)\.go$/.test(name));
+  const file = join(scratch, isWindows() ? 'node.exe' : 'node');
+  const args = ['build', '-buildvcs=false', '-o', file, ...sources];
+  runTool(commandOf(toolFor(path, 'go'), args), directory, `${path} does not compile`);
+  const build = `go build -C ${shellWord(directory)} -o node ${sources.map(shellWord).join(' ')}`;
+  const bin = shellWord(`${directory}/node`);
+  return { file, args: [], bin, beforeBench: `First compile it: ${build}` };
+}
+
+function compileTypeScript(path: string, scratch: string): Launch {
+  const directory = shellWord(dirname(path));
+  const own = {
+    bin: shellWord(join(dirname(path), `${basename(path, extname(path))}.mjs`)),
+    beforeBench: existsSync(join(dirname(path), 'package.json'))
+      ? `First compile it: (cd ${directory} && npm install && npm run build)`
+      : 'First compile it to one executable file, as the package.json of the skeleton does.',
+  };
+  const esbuild = esbuildFor(path);
+  if (esbuild === null) {
+    if (runsTypeScript()) return { file: process.execPath, args: [resolve(path)], ...own };
+    throw new LaunchFault(compilerAdvice(path));
+  }
+  const output = join(scratch, 'node.mjs');
+  const flags = ['--bundle', '--platform=node', '--format=esm', '--sourcemap', '--log-level=error'];
+  const args = [resolve(path), ...flags, `--outfile=${output}`];
+  // On Windows, this file is always a script. Elsewhere, npm may have replaced it with the binary.
+  const tool = isWindows()
+    ? { file: process.execPath, args: [esbuild, ...args] }
+    : { file: esbuild, args };
+  runTool(tool, '.', `${path} does not compile`);
+  return { file: process.execPath, args: ['--enable-source-maps', output], ...own };
+}
+
+const runsTypeScript = (): boolean => Boolean(Reflect.get(process.features, 'typescript'));
+
+/** The learner's own esbuild, or that of a clone. */
+function esbuildFor(path: string): string | null {
+  for (const from of [resolve(path), packageFile('package.json')]) {
+    try {
+      return createRequire(from).resolve('esbuild/bin/esbuild');
+    } catch {
+      // esbuild is not installed there.
+    }
+  }
+  return null;
+}
+
+function compilerAdvice(path: string): string {
+  const install = `(cd ${shellWord(dirname(path))} && npm install --save-dev esbuild)`;
+  return `Node.js ${process.versions.node} cannot run TypeScript. Install a compiler first: ${install}`;
+}
+
+/** What the learner must do before a file of a skeleton can be checked, if anything. */
+export function preparationOf(path: string): string | null {
+  const isStuck = extname(path) === '.ts' && esbuildFor(path) === null && !runsTypeScript();
+  return isStuck ? compilerAdvice(path) : null;
+}

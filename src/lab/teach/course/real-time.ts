@@ -1,0 +1,48 @@
+/**
+ * Finds out whether a node has failed because it waits for real time. The grader's seconds pass in
+ * milliseconds, so such a node only seems to do nothing.
+ */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { Message, Program } from './program.ts';
+import { Mistake } from './stage.ts';
+import { ticksOnly } from './wire-rules.ts';
+
+/** The longest election timeout that the grader accepts. */
+const pauseMs = 2000;
+
+/**
+ * Gives new processes the input of the one that has failed, and then one more tick: two after a
+ * real pause, and one at once. A node that takes its time from ticks cannot tell the difference.
+ *
+ * @returns null if the pause makes no difference
+ */
+export async function realTimeMistake(
+  program: Program,
+  input: readonly Message[],
+  clock: Clock,
+): Promise<Mistake | null> {
+  const last = input.at(-1);
+  if (last?.body.type !== 'tick') return null;
+  const tick = { ...last, body: { type: 'tick', now: Number(last.body['now']) + 10 } };
+  const actsAfter = async (ms: number): Promise<boolean> => {
+    const node = program.start();
+    try {
+      await node.deliver(input);
+      await new Promise<void>((resolve) => clock.after(ms, resolve));
+      return (await node.deliver([tick])).flat().some(({ dest }) => dest !== 'disk');
+    } catch (error) {
+      if (!(error instanceof Mistake)) throw error;
+      return error.rule === ticksOnly;
+    } finally {
+      await node.stop();
+    }
+  };
+  const [atOnce, ...later] = await Promise.all([0, pauseMs, pauseMs].map(actsAfter));
+  if (atOnce === true || later.includes(false)) return null;
+  return new Mistake(
+    ticksOnly,
+    'the node acts when the `now` of a tick has reached its deadline',
+    'it acts when real time has passed: it uses a timer, a thread or the system clock',
+  );
+}

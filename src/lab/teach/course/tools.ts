@@ -1,0 +1,75 @@
+/** Finds and runs the interpreters and compilers of the learner's system. */
+
+import { spawnSync } from 'node:child_process';
+import { existsSync, statSync } from 'node:fs';
+import { basename, delimiter, resolve } from 'node:path';
+import { isWindows } from '../../../common/is-windows.ts';
+import { shellWord } from '../../../common/shell-word.ts';
+import type { Command } from './child-process.ts';
+
+/** The program cannot be started. The message says why, and what to do. */
+export class LaunchFault extends Error {
+  override readonly name: string = 'LaunchFault';
+}
+
+export const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
+
+/** The endings of executables. A command may leave them out. */
+export const executableEndings = (): readonly string[] =>
+  isWindows() ? ['.exe', '.cmd', '.bat'] : [''];
+
+/** The executable that a path stands for. */
+export function executableAt(path: string): string | null {
+  const endings = executableEndings();
+  const hasEnding = endings.some((ending) => path.toLowerCase().endsWith(ending));
+  return (hasEnding ? [path] : endings.map((ending) => path + ending)).find(isFile) ?? null;
+}
+
+export function findInPath(name: string): string | null {
+  if (basename(name) !== name) return null;
+  const directories = (process.env['PATH'] ?? '').split(delimiter);
+  return (
+    directories.flatMap((directory) => executableAt(resolve(directory, name)) ?? [])[0] ?? null
+  );
+}
+
+export const isBatchFile = (file: string): boolean => isWindows() && /\.(cmd|bat)$/i.test(file);
+
+/** Only a shell can start a batch file. */
+export function commandOf(file: string, args: readonly string[]): Command {
+  if (!isBatchFile(file)) return { file, args };
+  return { file: [file, ...args].map(shellWord).join(' '), args: [], shell: true };
+}
+
+/** @param path the learner's file, which needs this tool */
+export function toolFor(path: string, name: string): string {
+  const tool = findInPath(name);
+  if (tool !== null) return tool;
+  throw new LaunchFault(`${path} needs ${name}, which is not in PATH. Install it`);
+}
+
+/** Looks behind the script of a version manager, which would delay each of many starts. */
+export function pythonFor(path: string): string {
+  const args = ['-X', 'utf8', '-c', 'import sys; print(sys.executable)'];
+  if (!isWindows()) {
+    const python = toolFor(path, 'python3');
+    const real = runTool({ file: python, args }, '.', 'python3 fails');
+    return isFile(real) ? real : python;
+  }
+  // Each installer has its own name, and Windows has placeholders that only point to its store.
+  for (const name of ['python', 'py', 'python3']) {
+    const line = [name, ...args].map(shellWord).join(' ');
+    const { status, stdout } = spawnSync(line, { shell: true, encoding: 'utf8' });
+    if (status === 0) return stdout.trim();
+  }
+  throw new LaunchFault(`${path} needs Python 3, but neither python nor py runs it. Install it`);
+}
+
+/** Returns what the tool has printed. */
+export function runTool(tool: Command, cwd: string, failure: string): string {
+  const { file, args, shell = false } = tool;
+  const { status, stdout, stderr, error } = spawnSync(file, args, { cwd, shell, encoding: 'utf8' });
+  if (status === 0) return stdout.trim();
+  const lines = (error?.message ?? stderr).trimEnd().split('\n');
+  throw new LaunchFault(`${failure}:\n${lines.slice(0, 40).join('\n')}`);
+}

@@ -1,0 +1,82 @@
+/** Reads a line of a node's stdout as JSON, or says what it is instead. */
+
+import { isJsonObject, type Json } from '../../../machine/json.ts';
+import { Mistake, type Rule } from './stage.ts';
+import { jsonLines } from './wire-rules.ts';
+
+export type JsonObject = { readonly [field: string]: Json };
+
+/** `JSON.stringify` overflows the stack some way beyond this. */
+const maxDepth = 500;
+
+/** The beginning of a text that may be long. */
+export function excerpt(text: string, length = 300): string {
+  return text.length <= length ? text : `${text.slice(0, length)}…`;
+}
+
+/** A mistake that quotes the line which has it. */
+export function mistakeIn(line: string, rule: Rule, expected: string, came: string): Mistake {
+  return new Mistake(rule, expected, `${came}:\n  ${excerpt(line)}`);
+}
+
+/** @throws Mistake unless the line is one JSON object */
+export function parseLine(line: string): JsonObject {
+  const value = tryParse(line);
+  const expected = 'one JSON object on each line of stdout';
+  if (line.trim() === '') {
+    throw new Mistake(jsonLines, expected, 'an empty line: is a newline written twice?');
+  }
+  if (value === undefined || !isJsonObject(value)) {
+    throw mistakeIn(line, jsonLines, expected, describe(line, value));
+  }
+  if (line.length > 2 * maxDepth && isDeeper(value, maxDepth)) {
+    throw mistakeIn(line, jsonLines, expected, `JSON that is nested over ${maxDepth} deep`);
+  }
+  return value;
+}
+
+function tryParse(text: string): Json | undefined {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+function isDeeper(value: unknown, depth: number): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  return depth === 0 || Object.values(value).some((part) => isDeeper(part, depth - 1));
+}
+
+/** The first that fits counts. */
+const lookalikes: readonly (readonly [RegExp, string])[] = [
+  [/^\uFEFF/, 'a byte order mark before the message; write UTF-8 without one'],
+  [/\0/, 'text with zero bytes, as in UTF-16; write UTF-8'],
+  [/^\{'src'|^\{'dest'|^\{'body'/, 'a dict as Python prints it; use json.dumps, not print or str'],
+  [/^b['"]\{/, 'bytes as Python prints them; print the text, without encode'],
+  [
+    /^(\[object Object\]|\{\s+(src|dest|body):)/,
+    'an object as JavaScript prints it; use JSON.stringify',
+  ],
+  [/^(map\[|\[123 34 )/, 'a value as Go prints it; write the bytes of json.Marshal'],
+  [/^\{\s*$/, 'the beginning of JSON over several lines; turn indentation off'],
+  [/^\{.*\}\s*\{"(src|dest|body)"/, 'several messages on one line; end each with a newline'],
+  [
+    /^[^{].*\{"(src|dest|body)".*\}\s*$/,
+    'text before the message; debugging text belongs on stderr',
+  ],
+  [/^\{".*:\s*(True|False|None)\b/, "Python's True, False or None in JSON; use json.dumps"],
+  [
+    /^\{".*:\s*(NaN|-?Infinity|undefined)\b/,
+    'NaN, Infinity or undefined, which JSON does not have',
+  ],
+  [/^\{\s*"/, 'JSON with an error, or over several lines; let a JSON library write it'],
+];
+
+function describe(line: string, value: Json | undefined): string {
+  if (typeof value === 'string' && value.startsWith('{')) return 'JSON that was encoded twice';
+  // The patterns take more than linear time.
+  const start = line.slice(0, 2000);
+  const known = lookalikes.find(([pattern]) => pattern.test(start));
+  return known?.[1] ?? 'text that is no message; debugging text belongs on stderr';
+}

@@ -1,0 +1,309 @@
+/** Checks the form of what a node writes, as docs/learn/course/wire.md describes it. */
+
+import { nearest } from '../../../common/options.ts';
+import { isJsonObject, type Json } from '../../../machine/json.ts';
+import type { Message } from './program.ts';
+import type { Rule } from './stage.ts';
+import { excerpt, type JsonObject, mistakeIn, parseLine } from './wire-line.ts';
+import { addresses, indexFromOne, inReplyTo, messageForm } from './wire-rules.ts';
+
+/** The JSON types of fields. An `index` is not negative, and `self` is the name of the sender. */
+const kinds = {
+  integer: 'a whole number',
+  index: 'a whole number',
+  boolean: 'true or false',
+  string: 'a string',
+  self: 'a string',
+  object: 'an object',
+  entries: 'a list',
+  command: "a client's request as an object, or null",
+  any: 'any value',
+} as const;
+
+type Fields = { readonly [name: string]: keyof typeof kinds };
+
+interface Form {
+  readonly to: 'node' | 'client' | 'node or client' | 'grader' | 'disk';
+  readonly fields: Fields;
+  /** These may be missing or null. */
+  readonly optional?: Fields;
+  /** An answer has `in_reply_to`. Maelstrom refuses further fields in a closed one. */
+  readonly answer?: 'open' | 'closed';
+}
+
+const commands: ReadonlyMap<string, Fields> = new Map<string, Fields>([
+  ['read', { key: 'any' }],
+  ['write', { key: 'any', value: 'any' }],
+  ['cas', { key: 'any', from: 'any', to: 'any' }],
+]);
+
+const voteRequest: Form = {
+  to: 'node',
+  fields: { term: 'index', candidateId: 'self', lastLogIndex: 'index', lastLogTerm: 'index' },
+};
+
+const voteResult: Form = {
+  to: 'node',
+  fields: { term: 'index', voteGranted: 'boolean' },
+  answer: 'open',
+};
+
+/** All that a node may write, by type. */
+export const forms: ReadonlyMap<string, Form> = new Map<string, Form>([
+  ['init_ok', { to: 'client', fields: {}, answer: 'closed' }],
+  ['sync_ok', { to: 'grader', fields: {}, answer: 'open' }],
+  ['save', { to: 'disk', fields: { state: 'object' } }],
+  ['RequestVote', voteRequest],
+  ['RequestVoteResult', voteResult],
+  [
+    'AppendEntries',
+    {
+      to: 'node',
+      fields: {
+        term: 'index',
+        leaderId: 'self',
+        prevLogIndex: 'index',
+        prevLogTerm: 'index',
+        entries: 'entries',
+        leaderCommit: 'index',
+      },
+    },
+  ],
+  [
+    'AppendEntriesResult',
+    {
+      to: 'node',
+      fields: { term: 'index', success: 'boolean' },
+      optional: { matchIndex: 'integer', conflictTerm: 'integer', conflictIndex: 'integer' },
+      answer: 'open',
+    },
+  ],
+  ...[...commands].map(([type, fields]) => [type, { to: 'node', fields }] as const),
+  ['read_ok', { to: 'node or client', fields: { value: 'any' }, answer: 'closed' }],
+  ['write_ok', { to: 'node or client', fields: {}, answer: 'closed' }],
+  ['cas_ok', { to: 'node or client', fields: {}, answer: 'closed' }],
+  ['error', { to: 'node or client', fields: { code: 'integer' }, answer: 'open' }],
+  ['PreVote', voteRequest],
+  ['PreVoteResult', voteResult],
+  [
+    'InstallSnapshot',
+    {
+      to: 'node',
+      fields: {
+        term: 'index',
+        leaderId: 'self',
+        lastIncludedIndex: 'index',
+        lastIncludedTerm: 'index',
+        offset: 'index',
+        data: 'any',
+        done: 'boolean',
+      },
+    },
+  ],
+  ['InstallSnapshotResult', { to: 'node', fields: { term: 'index' }, answer: 'open' }],
+]);
+
+const envelope: Fields = { src: 'string', dest: 'string', body: 'object' };
+
+/** The type of the request that a result answers: `RequestVote` of `RequestVoteResult`. */
+const requestOf = (type: string): string => type.replace(/(Result|_ok)$/, '');
+
+const isClient = (name: string): boolean => /^c\d+$/.test(name);
+
+const show = (value: Json | undefined): string => excerpt(JSON.stringify(value ?? null), 60);
+
+/** Follows one process: what it is told decides what it may write. */
+export class WireCheck {
+  #id = '';
+  #nodes: readonly unknown[] = [];
+  /** True in a new cluster of one, where every answer is for a request to this process. */
+  #isAlone = false;
+  /** The `msg_id`s of the requests so far, by sender. Null stands for a request without one. */
+  readonly #asked = new Map<string, Set<unknown>>();
+  #line = '';
+
+  /** Notes a message that the node gets. */
+  told({ src, body }: Message): void {
+    if (body.type === 'init') {
+      this.#id = String(body['node_id']);
+      this.#nodes = Array.isArray(body['node_ids']) ? body['node_ids'] : [];
+      this.#isAlone = this.#nodes.length === 1 && Object.keys(body['saved'] ?? {}).length === 0;
+    }
+    if (forms.get(body.type)?.answer !== undefined) return;
+    this.#asked.set(src, (this.#asked.get(src) ?? new Set()).add(body['msg_id'] ?? null));
+  }
+
+  /**
+   * Reads a line that the node has written.
+   *
+   * @throws Mistake if it is not a message of the wire
+   */
+  read(line: string): Message {
+    this.#line = line;
+    const value = parseLine(line);
+    this.#checkFields('the message', value, envelope);
+    this.#checkClosed('the message', value, ['id', ...Object.keys(envelope)]);
+    const body = value['body'] as JsonObject;
+    this.#checkFields('the body', body, { type: 'string' });
+    const message = value as unknown as Message;
+    const { type } = message.body;
+    const form = forms.get(type) ?? this.#failType(type);
+    this.#checkAddresses(message, form);
+    this.#checkFields(type, body, form.fields);
+    this.#checkFields(type, body, { msg_id: 'integer', ...form.optional }, true);
+    if (form.answer !== undefined) this.#checkAnswer(message, body, form);
+    return message;
+  }
+
+  #fail(rule: Rule, expected: string, came: string): never {
+    throw mistakeIn(this.#line, rule, expected, came);
+  }
+
+  #failType(type: string): never {
+    const types = [...forms.keys()];
+    const plain = type.slice(0, 100).replace(/_?(res|resp|response|reply|ok)$/i, 'Result');
+    const meant = nearest(type.slice(0, 100), types) ?? nearest(plain, types);
+    const expected =
+      meant === null ? `one of the types ${types.join(', ')}` : `the type "${meant}"`;
+    return this.#fail(messageForm, expected, `the type ${show(type)}`);
+  }
+
+  #checkAddresses({ src, dest, body: { type } }: Message, { to }: Form): void {
+    // A node may pass a request on as it came.
+    if (src !== this.#id && !(commands.has(type) && (isClient(src) || this.#nodes.includes(src)))) {
+      this.#fail(addresses, `"src": "${this.#id}", the node_id of init`, `"src": ${show(src)}`);
+    }
+    const kind = this.#nodes.includes(dest) ? 'node' : isClient(dest) ? 'client' : null;
+    if (kind === null ? dest === to && !/node|client/.test(to) : to.includes(kind)) return;
+    const wanted = to
+      .replace(/grader|disk/, '"$&"')
+      .replace('node', `one of ${this.#nodes.join(', ')}`)
+      .replace('client', 'the client that has asked');
+    const why = dest === 'clock' ? '; a tick gets no answer' : '';
+    this.#fail(addresses, `${type} goes to ${wanted}`, `"dest": ${show(dest)}${why}`);
+  }
+
+  #checkAnswer({ dest, body: { type } }: Message, body: JsonObject, form: Form): void {
+    const asked = this.#asked.get(dest);
+    const isToNode = this.#nodes.includes(dest);
+    if (isToNode && asked?.has(null) === true) return;
+    if ((body['in_reply_to'] ?? null) === null) {
+      const expected = `"in_reply_to" in ${type}, with the msg_id of the request`;
+      this.#fail(inReplyTo, expected, missing(body, 'in_reply_to'));
+    }
+    this.#checkFields(type, body, { in_reply_to: 'integer' });
+    // A log can carry a client's request to another node, or beyond a restart.
+    const mustBeAsked = form.to !== 'grader' && (form.to !== 'node or client' || this.#isAlone);
+    if (mustBeAsked && asked?.has(body['in_reply_to']) !== true) {
+      const came = `${excerpt(dest)} has sent no request with the msg_id ${body['in_reply_to']}`;
+      this.#fail(
+        inReplyTo,
+        `src and msg_id of the ${requestOf(type)} as dest and in_reply_to`,
+        came,
+      );
+    }
+    if (isToNode || form.answer !== 'closed') return;
+    this.#checkClosed(type, body, ['type', 'in_reply_to', 'msg_id', ...Object.keys(form.fields)]);
+    if (body['msg_id'] === null) this.#checkFields(type, body, { msg_id: 'integer' });
+  }
+
+  #checkClosed(owner: string, object: JsonObject, names: readonly string[]): void {
+    const further = Object.keys(object).find((name) => !names.includes(name));
+    if (further === undefined) return;
+    const expected = `only ${names.join(', ')} in ${owner}, because Maelstrom refuses other fields there`;
+    this.#fail(messageForm, expected, `the field ${show(further)}`);
+  }
+
+  #checkFields(owner: string, object: JsonObject, fields: Fields, isOptional = false): void {
+    for (const [name, kind] of Object.entries(fields)) {
+      const value = object[name];
+      if (isOptional && (value ?? null) === null) continue;
+      if (value === undefined) {
+        this.#fail(messageForm, `"${name}" in ${owner}: ${kinds[kind]}`, missing(object, name));
+      }
+      if (!isOfKind(value, kind)) {
+        this.#fail(messageForm, `"${name}" of ${owner} is ${kinds[kind]}`, misfit(value, kind));
+      }
+      if (kind === 'index' && Number(value) < 0) {
+        this.#fail(indexFromOne, `"${name}" of ${owner} is 0 or more`, `"${name}": ${value}`);
+      } else if (kind === 'self' && value !== this.#id) {
+        this.#fail(addresses, `"${name}": "${this.#id}", the sender`, `"${name}": ${show(value)}`);
+      } else if (kind === 'entries' && Array.isArray(value)) {
+        for (const entry of value) this.#checkEntry(entry);
+      }
+    }
+  }
+
+  #checkEntry(entry: Json): void {
+    if (!isJsonObject(entry)) {
+      this.#fail(messageForm, 'each entry is an object with term and command', show(entry));
+    }
+    this.#checkFields('an entry', entry, { term: 'index', command: 'command' });
+    const command = entry['command'] ?? null;
+    if (!isJsonObject(command)) return;
+    const fields = commands.get(command['type'] as string);
+    if (fields === undefined) {
+      const expected = 'a command with the "type" read, write or cas, or null for a no-op';
+      this.#fail(messageForm, expected, `the command ${show(command)}`);
+    }
+    this.#checkFields(`the command ${command['type']}`, command, fields);
+  }
+}
+
+function isOfKind(value: Json, kind: keyof typeof kinds): boolean {
+  switch (kind) {
+    case 'integer':
+    case 'index':
+      return Number.isSafeInteger(value);
+    case 'boolean':
+      return typeof value === 'boolean';
+    case 'string':
+    case 'self':
+      return typeof value === 'string';
+    case 'object':
+      return isJsonObject(value);
+    case 'entries':
+      return Array.isArray(value);
+    case 'command':
+      return value === null || isJsonObject(value);
+    case 'any':
+      return true;
+  }
+}
+
+/** Names that people use instead, in lower case and without underscores. */
+const synonyms: { readonly [name: string]: RegExp } = {
+  src: /^(source|from|sender)$/,
+  dest: /^(dst|destination|to)$/,
+  term: /^currentterm$/,
+  voteGranted: /^(granted|vote)$/,
+  success: /^ok$/,
+  command: /^(cmd|op|operation)$/,
+  leaderCommit: /^(leader)?commit(index)?$/,
+  in_reply_to: /^replyto$/,
+};
+
+/** Says what an object has instead of a field. */
+function missing(object: JsonObject, name: string): string {
+  const known = [...forms.values()].flatMap(({ fields }) => Object.keys(fields));
+  const instead = Object.keys(object).find((other) => {
+    if (other.length > 100 || other === name || known.includes(other)) return false;
+    const plain = other.toLowerCase().replaceAll('_', '');
+    return nearest(other, [name]) !== null || synonyms[name]?.test(plain) === true;
+  });
+  if (instead !== undefined) return `${show(instead)}; rename it to "${name}"`;
+  if (name in envelope || name === 'type' || name === 'in_reply_to') return `no "${name}"`;
+  return `no "${name}"; it must also be there when it is false, 0, empty or null`;
+}
+
+/** Says what a value of the wrong type is. */
+function misfit(value: Json, kind: keyof typeof kinds): string {
+  if (value === null && kind === 'entries') {
+    return 'null; an empty list is [], but Go writes a nil slice as null';
+  }
+  if (typeof value === 'string') return `the string ${show(value)}; write it without quotes`;
+  if (Number.isInteger(value) && kinds[kind] === kinds.integer) {
+    return `${value}, which not every JSON library reads exactly; stay below 2^53`;
+  }
+  return show(value);
+}

@@ -1,0 +1,118 @@
+/** When a grow-only set is linearizable: each kind of error, and a comparison with brute force. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  checkGrowOnlySet,
+  findSetDisorder,
+  type SetAdd,
+  type SetHistory,
+  type SetRead,
+} from '../../../../src/lab/check/checker/index.ts';
+import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
+import { canBeOrdered, overlappingCalls, stepOf } from './all-orders.ts';
+import { drawnSet } from './drawn-calls.ts';
+
+const stories: readonly (readonly [shows: string, kind: string | null, ...drawing: string[]])[] = [
+  ['a read finds what was acknowledged', null, '|-add 1-|  |-read 1-|'],
+  [
+    'a read during an add may find it or not',
+    null,
+    '|---add 1----|',
+    '   |-read 1-|',
+    '  |-read-|',
+  ],
+  ['a read does not find what was acknowledged', 'stale', '|-add 1-|  |-read-|'],
+  [
+    'a read goes back behind another',
+    'back',
+    '|---------add 1------------|',
+    ' |-read 1-|  |-read-|',
+  ],
+  [
+    'an add whose end is unknown may happen late, but not twice',
+    'back',
+    '|-add 1-?   |-read 1-|  |-read-|',
+  ],
+  [
+    'two reads at one time each miss what the other has',
+    'apart',
+    '|---add 1----|   ',
+    ' |---add 2----|  ',
+    '  |-read 1-|',
+    '   |-read 2-|',
+  ],
+  [
+    'an add is overtaken by one that began when it was acknowledged',
+    'overtaken',
+    '|-add 1-|',
+    '            |--add 2--------|',
+    '     |--------read 2-------|',
+  ],
+  ['a read has what is only asked for later', 'early', '|-read 1-|  |-add 1-|'],
+  ['an element may be added again', null, '|-add 1-|  |-read 1-|  |-add 1-|  |-read 1-|'],
+  [
+    'an acknowledged element that nobody reads afterwards is no contradiction',
+    null,
+    '|-read-| |-add 1-| |-add 2-|',
+  ],
+];
+
+for (const [shows, kind, ...drawing] of stories) {
+  test(`${shows}: ${kind ?? 'linearizable'}`, () => {
+    const history = drawnSet(...drawing);
+    assert.equal(findSetDisorder(history)?.kind ?? null, kind);
+    assert.equal(isLinearizable(history), kind === null, 'by trying all orders');
+  });
+}
+
+test('the verdict is that of trying all orders, on thousands of small histories', () => {
+  const counts = { linearizable: 0, not: 0 };
+  for (let seed = 0; seed < 6000; seed++) {
+    const history = randomHistory(createRandom(seed));
+    const expected = isLinearizable(history);
+    assert.equal(findSetDisorder(history) === null, expected, `seed ${seed}`);
+    counts[expected ? 'linearizable' : 'not']++;
+  }
+  assert.ok(counts.linearizable > 500 && counts.not > 500, JSON.stringify(counts));
+});
+
+test('a linearizable set is found well by the weaker checks, too', () => {
+  for (let seed = 0; seed < 2000; seed++) {
+    const history = randomHistory(createRandom(seed));
+    if (findSetDisorder(history) !== null) continue;
+    const { lost, stale, duplicated, unexpected } = checkGrowOnlySet(history);
+    assert.deepEqual([lost, stale, duplicated, unexpected], [[], [], [], []], `seed ${seed}`);
+  }
+});
+
+/** At most three elements, which may be added again. Reads return whatever they like. */
+function randomHistory(random: Random): SetHistory {
+  const adds: SetAdd[] = [];
+  const reads: SetRead[] = [];
+  for (const call of overlappingCalls(random)) {
+    if (adds.length < 3 && nextInteger(random, 0, 2) === 0) {
+      const outcome = nextInteger(random, 0, 4) > 0 ? 'ok' : 'info';
+      const element = String(nextInteger(random, 0, 3) > 0 ? adds.length : 0);
+      adds.push({ ...call, outcome, element });
+    } else reads.push({ ...call, elements: [] });
+  }
+  const added = [...new Set(adds.map(({ element }) => element))];
+  const some = (): string[] => added.filter(() => nextInteger(random, 0, 2) === 0);
+  return { adds, reads: reads.map((read) => ({ ...read, elements: some() })) };
+}
+
+function isLinearizable({ adds, reads }: SetHistory): boolean {
+  type Held = ReadonlySet<string>;
+  return canBeOrdered<Held>(new Set(), [
+    ...adds
+      .filter(({ outcome }) => outcome !== 'fail')
+      .map((add) => stepOf<Held>(add, (held) => new Set([...held, add.element]))),
+    ...reads.map(({ elements, ...read }) =>
+      stepOf<Held>(read, (held) => {
+        const isSame = elements.length === held.size && elements.every((it) => held.has(it));
+        return isSame ? held : undefined;
+      }),
+    ),
+  ]);
+}

@@ -1,0 +1,70 @@
+/**
+ * Small drawn histories under each model, judged by the checker and by trying every order of the
+ * versions: what has such an order is never condemned, and what has none is, nearly always.
+ */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  checkListAppend,
+  checkRwRegister,
+} from '../../../../../src/lab/check/checker/transactions/check.ts';
+import { describeTransactions } from '../../../../../src/lab/check/checker/transactions/describe.ts';
+import type {
+  AnomalyName,
+  ModelName,
+} from '../../../../../src/lab/check/checker/transactions/models.ts';
+import { isDeep } from '../../../../tiers.ts';
+import { seeded } from '../random.ts';
+import { drawnHistory } from './drawn-histories.ts';
+import { hasOrderOfVersions, type Order, type Rule } from './version-orders.ts';
+
+const seeds = Number(process.env['CHECKER_SEEDS'] ?? (isDeep ? 1000 : 400));
+
+const models: { readonly [model in ModelName]?: readonly [Rule, Order] } = {
+  'read-uncommitted': ['writes', 'none'],
+  'read-committed': ['reads', 'none'],
+  'consistent-view': ['one-missed', 'none'],
+  'snapshot-isolation': ['none-missed-in-a-row', 'none'],
+  'repeatable-read': ['any', 'none'],
+  serializable: ['any', 'none'],
+  'strong-session-read-uncommitted': ['writes', 'process'],
+  'strong-session-read-committed': ['reads', 'process'],
+  'strong-session-snapshot-isolation': ['none-missed-in-a-row', 'process'],
+  'strong-session-serializable': ['any', 'process'],
+  'strong-read-uncommitted': ['writes', 'realtime'],
+  'strong-read-committed': ['reads', 'realtime'],
+  'strong-snapshot-isolation': ['none-missed-in-a-row', 'realtime'],
+  'strict-serializable': ['any', 'realtime'],
+};
+
+/** What single reads give away is judged elsewhere, and no matter of order. */
+const ofReads: readonly AnomalyName[] = [
+  'garbage-read',
+  'incompatible-order',
+  'internal',
+  'future-read',
+  'G1b',
+];
+
+for (const kind of ['list', 'register'] as const) {
+  for (const [name, [rule, order]] of Object.entries(models)) {
+    const model = name as ModelName;
+    test(`${kind}s under ${model}: condemned exactly when no order of versions is left`, () => {
+      let without = 0;
+      let missed = 0;
+      for (let seed = 0; seed < seeds; seed++) {
+        const history = drawnHistory(kind, seeded(seed));
+        const result = (kind === 'list' ? checkListAppend : checkRwRegister)(history, [model]);
+        if (ofReads.some((it) => it in result.counts)) continue;
+        const isOrdered = hasOrderOfVersions(kind, history, rule, order);
+        const told = `seed ${seed}\n${describeTransactions(result)}`;
+        if (isOrdered) assert.equal(result.verdict, 'valid', told);
+        else without++;
+        if (!isOrdered && result.verdict === 'valid') missed++;
+      }
+      assert.ok(without > 0);
+      assert.ok(missed <= without / 200, `${missed} of ${without} are not condemned`);
+    });
+  }
+}

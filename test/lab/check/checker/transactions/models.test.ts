@@ -1,0 +1,102 @@
+/**
+ * Which anomalies each model rules out, as Elle has it (`elle.consistency-model`, version 0.2.8): its
+ * names of models, and its anomalies by ours. Predicates are not judged, here or there.
+ */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  type AnomalyName,
+  anomalyNames,
+  type ModelName,
+  modelNamed,
+  modelNames,
+  ruledOutBy,
+} from '../../../../../src/lab/check/checker/transactions/models.ts';
+
+const cycles = ['G0', 'G1c', 'G-single', 'G-nonadjacent', 'G2-item'] as const;
+
+/** The first cycles of the list above, with the order of processes, or in real time, if asked for. */
+function first(count: number, ...orders: readonly ('' | '-process' | '-realtime')[]) {
+  return orders.flatMap((order) =>
+    cycles.slice(0, count).map((it): AnomalyName => `${it}${order}`),
+  );
+}
+
+const uncommitted: readonly AnomalyName[] = ['duplicate-elements', 'cyclic-versions'];
+const committed: readonly AnomalyName[] = [
+  ...uncommitted,
+  'G1a',
+  'G1b',
+  'dirty-update',
+  'incompatible-order',
+  'future-read',
+];
+const isolated: readonly AnomalyName[] = [...committed, 'internal', 'lost-update'];
+
+const elle: { readonly [model in ModelName]: readonly AnomalyName[] } = {
+  'read-uncommitted': [...uncommitted, ...first(1, '')],
+  'read-committed': [...committed, ...first(2, '')],
+  'monotonic-view': [...committed, ...first(2, '')],
+  'monotonic-snapshot-read': [...committed, ...first(2, '')],
+  'monotonic-atomic-view': [...committed, ...first(2, '')],
+  'read-atomic': [...committed, 'internal', ...first(2, '')],
+  'causal-cerone': [...committed, 'internal', ...first(2, '')],
+  prefix: [...committed, 'internal', ...first(2, '')],
+  'update-atomic': [...isolated, ...first(2, '')],
+  'parallel-snapshot-isolation': [...isolated, ...first(2, '')],
+  'cursor-stability': [...committed, 'lost-update', ...first(2, '')],
+  'consistent-view': [...committed, 'lost-update', ...first(3, '')],
+  'forward-consistent-view': [...committed, 'lost-update', ...first(3, '')],
+  'update-serializable': [...committed, 'lost-update', ...first(3, '')],
+  'repeatable-read': [...committed, 'lost-update', ...first(5, '')],
+  'snapshot-isolation': [...isolated, ...first(4, '')],
+  serializable: [...isolated, ...first(5, '')],
+  'strong-session-read-uncommitted': [...uncommitted, ...first(1, '', '-process')],
+  'strong-session-read-committed': [...committed, ...first(2, '', '-process')],
+  'strong-session-snapshot-isolation': [...isolated, ...first(4, '', '-process')],
+  'strong-session-serializable': [...isolated, ...first(5, '', '-process')],
+  'strong-read-uncommitted': [...uncommitted, ...first(1, '', '-process', '-realtime')],
+  'strong-read-committed': [...committed, ...first(2, '', '-process', '-realtime')],
+  'strong-snapshot-isolation': [...isolated, ...first(4, '', '-process', '-realtime')],
+  'strict-serializable': [...isolated, ...first(5, '', '-process', '-realtime')],
+};
+
+/** Elle knows no such thing, or finds it by other means. */
+const ours: readonly AnomalyName[] = [
+  'garbage-read',
+  'cyclic-versions-serial',
+  'cyclic-versions-realtime',
+];
+
+for (const model of modelNames) {
+  test(`${model} rules out what Elle says`, () => {
+    const ruledOut = ruledOutBy(model);
+    const shared = anomalyNames.filter((it) => ruledOut.has(it) && !ours.includes(it));
+    assert.deepEqual(shared.toSorted(), elle[model].toSorted());
+  });
+}
+
+test('Adya’s names, and Elle’s', () => {
+  const names = {
+    'PL-1': 'read-uncommitted',
+    'PL-2': 'read-committed',
+    'PL-2L': 'monotonic-view',
+    'PL-MSR': 'monotonic-snapshot-read',
+    'PL-CS': 'cursor-stability',
+    'PL-2+': 'consistent-view',
+    'PL-FCV': 'forward-consistent-view',
+    'PL-3U': 'update-serializable',
+    'PL-2.99': 'repeatable-read',
+    'PL-SI': 'snapshot-isolation',
+    'PL-3': 'serializable',
+    'conflict-serializable': 'serializable',
+    'PL-SS': 'strict-serializable',
+    'strong-serializable': 'strict-serializable',
+    'strong-session-PL-1': 'strong-session-read-uncommitted',
+    'strong-session-PL-2': 'strong-session-read-committed',
+    'strong-PL-1': 'strong-read-uncommitted',
+    'strong-PL-2': 'strong-read-committed',
+  };
+  for (const [name, model] of Object.entries(names)) assert.equal(modelNamed(name), model);
+});

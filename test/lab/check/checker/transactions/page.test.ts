@@ -1,0 +1,61 @@
+/** docs/testing/transactions.md and reports.md beside this file show reports as they are. */
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import {
+  anomalyNames,
+  modelNames,
+  ruledOutBy,
+} from '../../../../../src/lab/check/checker/transactions/models.ts';
+import { repositoryFile } from '../../../../process.ts';
+import { everyOrderReport, exampleReports } from './page-examples.ts';
+
+const page = readFileSync(repositoryFile('docs/testing/transactions.md'), 'utf8');
+const examples = readFileSync(
+  repositoryFile('test/lab/check/checker/transactions/reports.md'),
+  'utf8',
+);
+
+const fenced = (report: string | undefined): string => `\`\`\`\n${report}\n\`\`\`\n`;
+
+test('the examples have a report of every anomaly, word for word', () => {
+  const reports = exampleReports();
+  // Of those with the order of processes one shows the form of all.
+  const isShown = (name: string): boolean =>
+    !name.endsWith('-process') || name === 'G-single-process';
+  for (const name of anomalyNames.filter(isShown)) {
+    const report = reports.get(name);
+    assert.ok(report !== undefined, `there is no example of ${name}`);
+    assert.ok(examples.includes(fenced(report)), `reports.md lacks:\n${report}`);
+  }
+});
+
+test('the examples have a report of a cycle that there is in every order of the writes', () => {
+  assert.ok(examples.includes(fenced(everyOrderReport())), everyOrderReport());
+});
+
+test('the page explains every anomaly, and shows one report word for word', () => {
+  for (const name of anomalyNames) {
+    assert.ok(page.includes(`\n| ${name.replace(/-(process|realtime)$/, '')} | `), name);
+  }
+  assert.ok(page.includes(fenced(exampleReports().get('G-single-realtime'))));
+});
+
+test('the page says of every consistency model what it rules out', () => {
+  const rows = new Map<string, readonly [ruledOut: string, includes: string]>();
+  for (const [, name = '', ruledOut = '', includes = ''] of page.matchAll(
+    /^\| `([\w-]+)` \|([^|]*)\|([^|]*)\|$/gm,
+  )) {
+    rows.set(name, [ruledOut, includes]);
+  }
+  const told = (name: string): readonly string[] => {
+    const [ruledOut = '', includes = ''] = rows.get(name) ?? [];
+    const own = ruledOut.split(',').map((it) => it.trim());
+    const others = Array.from(includes.matchAll(/`([^`]+)`/g), ([, it = '']) => it);
+    return [...own.filter((it) => it !== ''), ...others.flatMap(told)];
+  };
+  for (const name of modelNames) {
+    assert.deepEqual([...new Set(told(name))].toSorted(), [...ruledOutBy(name)].toSorted(), name);
+  }
+});

@@ -1,0 +1,18 @@
+/** What the checks of the cluster know of a node's log. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { NodeWatch } from '../../../../src/lab/check/invariants/node-watch.ts';
+import type { RaftView } from '../../../../src/raft/index.ts';
+
+test('a proposal is the command of its step, whatever else the step appends', () => {
+  const entry = (index: number, kind: string): unknown => ({ kind, index, term: 1 });
+  const viewOf = (...entries: unknown[]): RaftView =>
+    ({ log: { baseIndex: 3, entries } }) as unknown as RaftView;
+  const watch = new NodeWatch('n1');
+  const proposed = entry(5, 'command');
+  watch.lookAtLog(viewOf(entry(4, 'command'), proposed, entry(6, 'membership')));
+  assert.equal(watch.lastCommandAfter(4), proposed);
+  // The leader refused a command in a step that also appended a membership.
+  assert.equal(watch.lastCommandAfter(5), undefined);
+});

@@ -1,0 +1,136 @@
+/**
+ * Typical nodes for Maelstrom's kafka workload. Maelstrom accepts them all, and so does the
+ * bench, unless stricter models are chosen.
+ */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { defaultWorkloadOptions } from '../../../../src/lab/check/workloads/bench-workload.ts';
+import { kafka } from '../../../../src/lab/check/workloads/kafka.ts';
+import type { ClientEvent } from '../../../../src/lab/ground/history/history.ts';
+import type { ClientOperation } from '../../../../src/lab/ground/workload/client-operation.ts';
+import type { Json } from '../../../../src/machine/json.ts';
+import type { Body } from '../../../../src/maelstrom/message.ts';
+import { createRandom } from '../../../../src/raft/index.ts';
+
+type Offsets = { readonly [key: string]: number };
+
+interface Manner {
+  /** What is said of a key of which nothing was committed; left out when it is left out. */
+  readonly uncommitted?: number;
+  /** An empty list is null, as Go writes it. */
+  readonly hasNull?: true;
+  /** The last commit counts, and not the highest. */
+  readonly goesBack?: true;
+  /** A poll from 0 shows what comes after the committed offset. */
+  readonly skipsCommitted?: true;
+  /** Offsets begin at 1000, and have gaps. */
+  readonly isSparse?: true;
+  /** The number of further requests after which a message can be polled. */
+  readonly lag?: number;
+}
+
+/** One node with all logs in memory. */
+function nodeOf(manner: Manner): (request: Body) => Body {
+  const logs = new Map<string, [offset: number, message: Json][]>();
+  const visibleFrom = new Map<Json, number>();
+  let requests = 0;
+  const committed = new Map<string, number>();
+  const send = (key: string, message: Json): number => {
+    const log = logs.get(key) ?? [];
+    logs.set(key, log);
+    const offset = manner.isSparse ? 1000 + 7 * log.length : log.length;
+    const placed: [number, Json] = [offset, message];
+    log.push(placed);
+    visibleFrom.set(placed, requests + (manner.lag ?? 0));
+    return offset;
+  };
+  const poll = (key: string, asked: number): Json => {
+    const isNew = manner.skipsCommitted && asked === 0;
+    const from = isNew ? (committed.get(key) ?? -1) + 1 : asked;
+    const found = (logs.get(key) ?? [])
+      .filter((it) => it[0] >= from && (visibleFrom.get(it) ?? 0) <= requests)
+      .slice(0, 5);
+    return manner.hasNull && found.length === 0 ? null : found;
+  };
+  return (request) => {
+    requests++;
+    const offsets = Object.entries((request['offsets'] ?? {}) as Offsets);
+    switch (request.type) {
+      case 'send':
+        return { type: 'send_ok', offset: send(String(request['key']), request['msg'] ?? null) };
+      case 'poll':
+        return {
+          type: 'poll_ok',
+          msgs: Object.fromEntries(offsets.map(([key, from]) => [key, poll(key, from)])),
+        };
+      case 'commit_offsets':
+        for (const [key, offset] of offsets) {
+          const least = manner.goesBack ? 0 : (committed.get(key) ?? 0);
+          committed.set(key, Math.max(offset, least));
+        }
+        return { type: 'commit_offsets_ok' };
+      default: {
+        const listed = (request['keys'] as readonly string[]).flatMap((key) => {
+          const offset = committed.get(key) ?? manner.uncommitted;
+          return offset === undefined ? [] : [[key, offset] as const];
+        });
+        return { type: 'list_committed_offsets_ok', offsets: Object.fromEntries(listed) };
+      }
+    }
+  };
+}
+
+/** What six clients see of it, one request after the other, and then all that there is in the end. */
+function historyOf(answer: (request: Body) => Body): ClientEvent[] {
+  const options = { ...defaultWorkloadOptions, keyCount: 4 };
+  const setup = { nodes: ['n0'], concurrency: 6, random: createRandom(5), options };
+  const load = kafka.create(setup);
+  const events: ClientEvent[] = [];
+  const ask = (client: number, operation: ClientOperation): void => {
+    const { f, key, value } = operation;
+    const event = { process: client, f, key, ...(operation.final ? { final: true as const } : {}) };
+    events.push({ ...event, time: events.length, type: 'invoke', value });
+    const reply = { ...answer(kafka.protocol.toRequest(operation)), in_reply_to: 1 };
+    const completion = kafka.protocol.toCompletion(operation, reply);
+    assert.equal(completion.type, 'ok');
+    events.push({ ...event, time: events.length, type: 'ok', value: completion.value ?? null });
+    load.completed?.(client, operation, completion);
+  };
+  for (let count = 0; count < 1200; count++) ask(count % 6, load.next(count % 6));
+  // The quiet time before the last questions.
+  for (let count = 0; count < 20; count++) answer({ type: 'poll', offsets: {} });
+  for (const question of kafka.final?.(setup, load)(0) ?? []) ask(0, { ...question, final: true });
+  return events;
+}
+
+function judge(events: readonly ClientEvent[], ...consistencyModels: readonly string[]) {
+  const lineOf = ({ time }: ClientEvent): number => time + 1;
+  const context = { nodes: ['n0'], concurrency: 6, strict: false, consistencyModels, lineOf };
+  return kafka.judge(events, context);
+}
+
+const manners: readonly (readonly [what: string, manner: Manner, strictly: readonly string[]])[] = [
+  ['nothing special', {}, []],
+  ['0 where nothing was committed', { uncommitted: 0 }, ['committed-unknown']],
+  ['-1 where nothing was committed', { uncommitted: -1 }, []],
+  ['null for an empty list', { hasNull: true }, []],
+  ['the last commit counts', { goesBack: true }, ['committed-backwards']],
+  ['offsets have gaps', { isSparse: true }, []],
+  ['polls lag', { lag: 10 }, ['stale-poll']],
+  [
+    'a poll from 0 begins after the committed offset',
+    { skipsCommitted: true },
+    ['poll-skip-external', 'stale-poll'],
+  ],
+];
+
+for (const [what, manner, strictly] of manners) {
+  test(`what Maelstrom accepts is valid: ${what}`, () => {
+    const events = historyOf(nodeOf(manner));
+    const lax = judge(events);
+    assert.equal(lax.verdict, 'valid', lax.reasons.join('\n'));
+    const strict = judge(events, 'linearizable');
+    assert.deepEqual(Object.keys(strict.figures['anomalies'] as object).sort(), strictly);
+  });
+}

@@ -1,0 +1,27 @@
+/** The nodes that a partition isolates. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { isolatedBy } from '../../../../src/lab/ground/network/reach.ts';
+
+const nodes = ['n0', 'n1', 'n2'];
+
+/** @param ignored for each receiver, the senders that it does not hear */
+const isolated = (ignored: { readonly [receiver: string]: readonly string[] }): string[] =>
+  isolatedBy(
+    new Map(Object.entries(ignored).map(([node, senders]) => [node, new Set(senders)])),
+    nodes,
+  );
+
+test('without a partition nobody is cut off', () => {
+  assert.deepEqual(isolated({}), []);
+});
+
+test('a node that hears nobody is cut off, and so is one that nobody hears', () => {
+  assert.deepEqual(isolated({ n0: ['n1', 'n2'] }), ['n0']);
+  assert.deepEqual(isolated({ n1: ['n0'], n2: ['n0'] }), ['n0']);
+});
+
+test('one that reaches a majority through another node is not', () => {
+  assert.deepEqual(isolated({ n0: ['n1'], n1: ['n0'] }), []);
+});

@@ -1,0 +1,78 @@
+/** Runs of the bench from outside, with a store of the test file's own. */
+
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { type Ended, repositoryFile, run } from '../../../process.ts';
+
+export const raftwright: string = programBeside('patient-raftwright');
+export const linKv: string = repositoryFile('bin/lin-kv');
+export const store: string = mkdtempSync(join(tmpdir(), 'raftwright-test-'));
+
+after(() => rmSync(store, { recursive: true }));
+
+function programBeside(name: string): string {
+  const path = fileURLToPath(new URL(`${name}.js`, import.meta.url));
+  chmodSync(path, 0o755);
+  return path;
+}
+
+/** One of the node programs in test/lab/nodes. */
+export function nodeProgram(name: string): string {
+  return programBeside(`../nodes/${name}`);
+}
+
+/** Whether a run has shown what a test wants to see. */
+export type Shows = (ended: Ended) => boolean;
+
+/** There was enough to judge by. */
+const aVerdict: Shows = ({ status }) => status !== 2;
+
+/** That nodes are right though this happens to them. No run is repeated that says they are not. */
+export function sound(happened: RegExp): Shows {
+  return ({ status, stdout }) => status === 1 || (status !== 2 && happened.test(stdout));
+}
+
+/** That the fault was found. */
+export function found(fault: RegExp): Shows {
+  return ({ status, stdout }) => status === 1 && fault.test(stdout);
+}
+
+/** No machine is slower by this factor than the times in the flags of tests are meant for. */
+const mostTimes = 32;
+
+/**
+ * Runs the bench until it has shown something. What happens within a second depends on the machine,
+ * so each run is given twice the time of the last, and as much more quiet at its end.
+ */
+export async function bench(
+  bin: string,
+  flags: readonly string[],
+  args: readonly string[] = [],
+  shows: Shows = aVerdict,
+): Promise<Ended> {
+  for (let times = 1; ; times *= 2) {
+    const ended = await run(raftwright, [
+      'test',
+      ...['-w', 'lin-kv', '--bin', bin, '--store', store],
+      ...prolonged(flags, times),
+      ...(args.length > 0 ? ['--', ...args] : []),
+    ]);
+    if (shows(ended) || times === mostTimes) return ended;
+  }
+}
+
+function prolonged(flags: readonly string[], times: number): string[] {
+  return flags.map((word, at) => {
+    const isTime = ['--time-limit', '--quiet-time'].includes(flags[at - 1] ?? '');
+    return isTime ? `${Number(word) * times}` : word;
+  });
+}
+
+/** The directory of a run, from what it printed. */
+export function resultsOf({ stdout }: Ended): string {
+  const report = /report: (\S+)/.exec(stdout)?.[1] ?? '';
+  return join(process.cwd(), report, '..');
+}

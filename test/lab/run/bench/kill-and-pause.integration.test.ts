@@ -1,0 +1,163 @@
+/**
+ * The bench with killed and paused nodes: the errors that it finds, and the files that it leaves.
+ */
+
+import assert from 'node:assert/strict';
+import { existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { readTrace } from '../../../../src/observe/trace/index.ts';
+import { Child, hangMs, run } from '../../../process.ts';
+import { deepTest, deepUnless } from '../../../tiers.ts';
+import {
+  bench,
+  found,
+  linKv,
+  nodeProgram,
+  raftwright,
+  resultsOf,
+  type Shows,
+  sound,
+  store,
+} from './benching.ts';
+
+/** Ten keys are worked on at a time: one alone may happen to have the value again that was lost. */
+const kills: readonly string[] = [
+  ...['--node-count', '1', '--rate', '300', '--seed', '686', '--time-limit', '3'],
+  ...['--concurrency', '20n'],
+  ...['--nemesis', 'kill', '--nemesis-interval', '0.6'],
+];
+
+deepTest(
+  'who syncs before it answers may be killed, and finds nothing of an earlier run',
+  async () => {
+    const data = mkdtempSync(join(store, 'data-'));
+    let runs = 0;
+    const isKilledTwice: Shows = (ended) => {
+      runs++;
+      return sound(/nodes started again: ([2-9]|\d\d)/)(ended);
+    };
+    for (let times = 0; times < 2; times++) {
+      const ended = await bench(nodeProgram('keeper'), kills, ['durable', data], isKilledTwice);
+      assert.equal(ended.status, 0, ended.stdout);
+      assert.match(ended.stdout, /; kills every 0.6 s;/);
+      assert.match(ended.stdout, / {2}kill n0/, 'progress');
+      assert.match(ended.stdout, /nodes killed: \d+, paused: 0/);
+      assert.match(
+        ended.stdout,
+        /nodes started again: \d+; until init was answered: median \d+ ms/,
+      );
+    }
+    assert.equal(readdirSync(data).length, runs, 'each run has a name of its own');
+  },
+);
+
+for (const [what, manner] of [
+  ['what it writes only later', 'lazy'],
+  ['everything', 'forgetful'],
+] as const) {
+  const name = `a broken node is caught: it loses ${what} when it is killed`;
+  deepUnless(manner === 'lazy')(name, async () => {
+    const data = mkdtempSync(join(store, 'data-'));
+    const ended = await bench(nodeProgram('keeper'), kills, [manner, data], found(/INVALID/));
+    assert.equal(ended.status, 1, ended.stdout);
+    const history = join(resultsOf(ended), 'history.jsonl');
+    const checked = await run(raftwright, ['check', '--strict', history]);
+    assert.equal(checked.status, 1, 'the recorded history gets the same verdict');
+  });
+}
+
+test('a node that cannot start again breaks off the run', async () => {
+  const data = mkdtempSync(join(store, 'data-'));
+  const breaksOff: Shows = ({ status }) => status === 255;
+  const ended = await bench(nodeProgram('keeper'), kills, ['locked', data], breaksOff);
+  assert.equal(ended.status, 255, ended.stdout);
+  assert.match(ended.stdout, /node n0 answered init with .*EEXIST: file already exists/);
+});
+
+deepTest('a lease that is measured in ticks outlives a pause, and is caught', async () => {
+  const flags = ['--node-count', '3', '--time-limit', '4', '--rate', '300', '--seed', '4'];
+  // Writes wait for leases to end. It takes many clients for some compare-and-set to succeed.
+  const many = [...flags, '--concurrency', '16n'];
+  const pauses = [...many, '--nemesis', 'pause', '--nemesis-interval', '0.3'];
+  const right = await bench(nodeProgram('leases'), pauses, ['clock'], sound(/paused: [1-9]/));
+  assert.equal(right.status, 0, right.stdout);
+  const wrong = await bench(nodeProgram('leases'), pauses, ['ticks'], found(/INVALID/));
+  assert.equal(wrong.status, 1, wrong.stdout);
+});
+
+test('three nodes of ours, without flags, that are killed, paused and cut off', async () => {
+  const flags = [
+    ...['--node-count', '3', '--time-limit', '4', '--rate', '200', '--seed', '2'],
+    ...['--nemesis', 'pause,partition,kill', '--nemesis-interval', '1'],
+  ];
+  const isHit = /paused: [1-9].*nodes started again: [1-9]/s;
+  const ended = await bench(linKv, flags, [], sound(isHit));
+  assert.equal(ended.status, 0, ended.stdout);
+  const log = readFileSync(join(resultsOf(ended), 'node-logs', 'n0.log'), 'utf8');
+  const [, data] = /data in (.*)\/n0\//.exec(log) ?? [];
+  assert.ok(data !== undefined && !existsSync(data), `the bench removes the data: ${log}`);
+  const results = JSON.parse(readFileSync(join(resultsOf(ended), 'results.json'), 'utf8'));
+  assert.deepEqual(results.options.faults, ['partition', 'kill', 'pause']);
+  const { faults } = results.statistics;
+  assert.ok(faults.pauses > 0 && faults.restarts > 0, JSON.stringify(faults));
+  const events = [...readTrace(join(resultsOf(ended), 'trace.jsonl')).events];
+  const lost = events.filter(({ kind }) => kind === 'lose').length;
+  assert.equal(lost, results.statistics.messages.lost);
+  const bundles = events.flatMap((event) =>
+    event.kind === 'send' && event.body.type === 'bundle' ? [event.body] : [],
+  );
+  assert.ok(bundles.length > 0);
+  for (const { parts } of bundles) assert.ok(Array.isArray(parts), 'the parts can be read');
+});
+
+test('a run that is broken off twice in the middle of a pause leaves nobody behind', async () => {
+  const data = mkdtempSync(join(store, 'data-'));
+  const child = new Child(raftwright, [
+    ...['test', '--bin', nodeProgram('keeper'), '--store', store, '--rate', '50', '--seed', '4'],
+    ...['--node-count', '3', '--nemesis', 'pause', '--nemesis-interval', '1', '--log-stderr'],
+    ...['--', 'durable', data],
+  ]);
+  await child.until(({ stdout }) => stdout.includes('  pause n'));
+  child.process.kill('SIGINT');
+  child.process.kill('SIGTERM');
+  const { stdout } = await child.ended;
+  const pids = [...stdout.matchAll(/: pid (\d+)/g)].map(([, pid]) => Number(pid));
+  assert.equal(pids.length, 3, stdout);
+  for (const pid of pids) await ended(pid);
+});
+
+test('a signal that is sent twice at once, as by timeout, ends the run with its results', async () => {
+  const flags = ['test', '--bin', linKv, '--store', store, '--rate', '50', '--node-count', '1'];
+  const child = new Child(raftwright, flags);
+  await child.until(({ stdout }) => stdout.includes(' op/s'));
+  child.process.kill('SIGTERM');
+  child.process.kill('SIGTERM');
+  assert.match((await child.ended).stdout, /interrupted.*report: /s);
+});
+
+test('a run that is interrupted before its nodes have started ends at once, and says so', async () => {
+  const flags = ['test', '-w', 'echo', '--bin', '/bin/cat', '--store', store, '--node-count', '1'];
+  const child = new Child(raftwright, flags);
+  await child.until(({ stdout }) => stdout.includes('1 node'));
+  child.process.kill('SIGINT');
+  const { status, stdout } = await child.ended;
+  assert.equal(status, 255);
+  assert.match(stdout, /aborted: it was interrupted before each node had answered init/);
+});
+
+/** Resolves when there is no such process; it may take a moment to go. */
+async function ended(pid: number): Promise<void> {
+  for (let waitedMs = 0; isThere(pid); waitedMs += 20) {
+    assert.ok(waitedMs < hangMs, `process ${pid} has been left behind`);
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+}
+
+function isThere(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}

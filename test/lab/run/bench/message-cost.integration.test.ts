@@ -1,0 +1,95 @@
+/** The processor time for messages is really spent, and nodes and clients wait for it. */
+
+import assert from 'node:assert/strict';
+import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { MaelstromNetwork } from '../../../../src/lab/ground/network/maelstrom-network.ts';
+import { Cluster } from '../../../../src/lab/run/bench/cluster.ts';
+import { MessageCost } from '../../../../src/lab/run/bench/message-cost.ts';
+import { createRandom } from '../../../../src/raft/index.ts';
+import { realClock } from '../../../../src/replica/index.ts';
+import { bench, linKv, nodeProgram, resultsOf, store } from './benching.ts';
+
+test('what a node prints waits in its pipe until what came before is paid for, and outlives the node', async () => {
+  const directory = mkdtempSync(join(store, 'logs-'));
+  const network = new MaelstromNetwork({
+    clock: realClock,
+    random: createRandom(1),
+    latency: { meanMs: 0, distribution: 'constant' },
+    onEvent: () => {},
+  });
+  let pay: (() => void) | null = null;
+  let isFree = true;
+  const cluster = new Cluster({
+    nodes: ['n1'],
+    bin: nodeProgram('puppet'),
+    args: [],
+    env: {},
+    network,
+    clock: realClock,
+    logDirectory: directory,
+    onBadLine: ({ fault }) => assert.fail(fault),
+    onStderrLine: () => {},
+    onRestarted: () => {},
+    onOverflow: () => {},
+    onRead: (_lines, done) => {
+      if (isFree) done();
+      else pay = done;
+    },
+  });
+  const said: string[] = [];
+  network.add('c8', 'client', ({ message }) => said.push(String(message.body['text'])));
+  network.add('c9', 'client', () => {});
+  const until = async (isSo: () => boolean): Promise<void> => {
+    while (!isSo()) await new Promise((resolve) => setTimeout(resolve, 1));
+  };
+  const letSay = async (text: string): Promise<void> => {
+    const file = join(directory, text);
+    const line = JSON.stringify({ src: 'n1', dest: 'c8', body: { type: 'say', text } });
+    network.send({ src: 'c9', dest: 'n1', body: { type: 'print', text: `${line}\n`, file } });
+    await until(() => existsSync(file));
+  };
+  try {
+    await cluster.start();
+    isFree = false;
+    await letSay('first');
+    await until(() => pay !== null);
+    await letSay('second');
+    cluster.kill(['n1']);
+    assert.deepEqual(said, ['first']);
+    isFree = true;
+    (pay as (() => void) | null)?.();
+    await until(() => said.length === 2);
+    assert.deepEqual(said, ['first', 'second']);
+  } finally {
+    await cluster.stop();
+  }
+});
+
+test('the processor time is spent', async () => {
+  const messages = 50;
+  const cost = new MessageCost(4, 1, realClock);
+  const before = process.cpuUsage();
+  const line = Buffer.from('{"src":"n1","dest":"n2","body":{"type":"note"}}\n');
+  for (let times = 0; times < messages; times++) {
+    await new Promise<void>((done) => cost.onRead(line, done));
+  }
+  const { user, system } = process.cpuUsage(before);
+  await cost.end();
+  // 200 ms in all. How fast a processor works changes with what else runs on it.
+  assert.ok((user + system) / 1000 > 100, `${user + system} µs`);
+});
+
+test('a run starts no more operations than its threads can pay for', async () => {
+  const flags = ['--node-count', '1', '--concurrency', '20', '--rate', '2000'];
+  const costly = [...flags, '--time-limit', '2', '--message-cost', '10'];
+  // On a slow machine there may be too little to judge by.
+  const ended = await bench(linKv, costly, [], () => true);
+  assert.match(ended.stdout, /10 ms of processor time for each message/);
+  const results = readFileSync(join(resultsOf(ended), 'results.json'), 'utf8');
+  const { options, statistics } = JSON.parse(results);
+  // Two threads, and 50 ms for each: 40 a second, or more when a processor becomes faster meanwhile.
+  const perSecond = statistics.all.invoked / options.timeLimitSeconds;
+  assert.ok(perSecond < 200, `${perSecond} operations a second`);
+});

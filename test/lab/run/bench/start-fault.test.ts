@@ -1,0 +1,72 @@
+/** Explanations for node programs that the system cannot start. */
+
+import assert from 'node:assert/strict';
+import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { startFaultOf } from '../../../../src/lab/run/bench/start-fault.ts';
+import { store } from './benching.ts';
+
+let count = 0;
+
+function program(content: string | Buffer, mode = 0o755): string {
+  const path = join(store, `program-${count++}`);
+  writeFileSync(path, content);
+  chmodSync(path, mode);
+  return path;
+}
+
+test('the first line of a script, and what is wrong with it', () => {
+  const table: [content: string, fault: RegExp | null][] = [
+    ['#!/bin/sh\nexit 0\n', null],
+    ['#!/usr/bin/env node\n', null],
+    ['#! /usr/bin/env node\n', null],
+    ['#!/usr/bin/env -S node --no-warnings\n', null],
+    ['#!/usr/bin/env -S A=1 node\n', null],
+    ['#!/opt/nowhere/bin/node\n', /\/opt\/nowhere\/bin\/node does not exist/],
+    ['#!/usr\n', /\/usr is not a file/],
+    ['#!/usr/bin/env node18\n', /node18 is not in PATH/],
+    ['#!/usr/bin/env /opt/nowhere/node\n', /\/opt\/nowhere\/node does not exist/],
+    ['#!/usr/bin/env node --no-warnings\n', /"node --no-warnings".*env -S/],
+    ['#!/usr/bin/env node\r\nlet a;\r\n', /lines end as on Windows/],
+    ['#!/bin/sh\r\nexit 0\r\n', /lines end as on Windows/],
+    ['#!node\n', /is not the path of an interpreter/],
+    ['\uFEFF#!/bin/sh\n', /something before its "#!"/],
+    ['\n#!/bin/sh\n', /something before its "#!"/],
+    ['console.log(1);\n', /does not begin with "#!"/],
+    ['', /is empty/],
+  ];
+  for (const [content, fault] of table) {
+    const said = startFaultOf(program(content));
+    if (fault === null) assert.equal(said, null, content);
+    else assert.match(said ?? 'nothing', fault, content);
+  }
+});
+
+test('files that are no programs here', () => {
+  const directory = join(store, 'a-directory');
+  mkdirSync(directory);
+  assert.match(startFaultOf(directory) ?? '', /is not a file/);
+  assert.match(startFaultOf(join(store, 'nowhere')) ?? '', /does not exist/);
+  assert.match(startFaultOf(program('#!/bin/sh\n', 0o644)) ?? '', /may not be executed/);
+  const interpreter = program('#!/bin/sh\n', 0o644);
+  assert.match(startFaultOf(program(`#!${interpreter}\n`)) ?? '', /may not be executed/);
+  assert.match(startFaultOf(program('MZ\x90\x00')) ?? '', /a program for Windows/);
+});
+
+test('a binary for another processor, and one whose loader is missing', {
+  skip: process.platform !== 'linux',
+}, () => {
+  const copy = join(store, 'node');
+  copyFileSync(process.execPath, copy);
+  assert.equal(startFaultOf(copy), null);
+  const head = readFileSync(copy).subarray(0, 4096);
+  const other = Buffer.from(head);
+  other.writeUInt16LE(process.arch === 's390x' ? 62 : 22, 18);
+  assert.match(startFaultOf(program(other)) ?? '', /is a program for .*, and this machine is/);
+  const loader = /\/lib[^\0]*ld[^\0]*/.exec(head.toString('latin1'))?.[0];
+  if (loader === undefined) return; // a program that needs none
+  const strange = Buffer.from(head);
+  strange.write('/bil', strange.indexOf(loader), 'latin1');
+  assert.match(startFaultOf(program(strange)) ?? '', /needs \/bil.*, which does not exist/);
+});

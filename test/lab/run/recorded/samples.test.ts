@@ -1,0 +1,193 @@
+/** `raftwright report` on the samples of a run. */
+
+import assert from 'node:assert/strict';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { reportCommand } from '../../../../src/lab/cli/report-command.ts';
+import { sampleFamilies } from '../../../../src/lab/run/recorded/sample-families.ts';
+import { clusterOfRun } from '../../../../src/lab/show/runs/cluster-of-run.ts';
+import { readSamples } from '../../../../src/lab/show/runs/read-samples.ts';
+import { registerNodeMetrics } from '../../../../src/maelstrom/node-metrics.ts';
+import { linKv } from '../../../../src/maelstrom/workloads/lin-kv.ts';
+import { Registry } from '../../../../src/observe/metrics/registry.ts';
+import { clusterAt } from '../../../../src/observe/pages/cluster/moment.ts';
+import { bucketEndMs } from '../../../../src/observe/samples/sample.ts';
+import { Chromium, withoutChromium } from '../../../browser/chromium.ts';
+import { runHere } from '../../../cli/run-here.ts';
+import { expressions } from '../../../monitoring/dashboard.ts';
+import { familyOf, metricNamesOf } from '../../../monitoring/families.ts';
+import { Prometheus } from '../../../monitoring/prometheus.ts';
+import { promtool, withoutPrometheus } from '../../../monitoring/tools.ts';
+import {
+  recordedDirectory,
+  recordedRun,
+  recordedSamples,
+  recordedZeroMs,
+} from '../../../observe/samples/recorded.ts';
+import { integrationTest } from '../../../tiers.ts';
+import { bench, linKv as linKvProgram, resultsOf, type Shows } from '../bench/benching.ts';
+
+function copyOfRun(t: TestContext): string {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-samples-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  cpSync(recordedDirectory, join(directory, 'run'), { recursive: true });
+  return join(directory, 'run');
+}
+
+function edit(run: string, node: string, change: (text: string) => string | Buffer): void {
+  const file = join(run, 'node-metrics', `${node}.jsonl`);
+  writeFileSync(file, change(readFileSync(file, 'utf8')));
+}
+
+test('the report cuts links exactly when the nemesis did', () => {
+  const history = clusterOfRun(recordedRun) ?? assert.fail();
+  const links = [8000, 8100, 9800, 9900].map((ms) => clusterAt(history, [], ms)[2]?.links);
+  assert.deepEqual(links, ['>>.', 'xx.', 'xx.', '>>.']);
+});
+
+test('samples are read with other line ends and encodings', (t) => {
+  const run = copyOfRun(t);
+  edit(run, 'n0', (text) => `\ufeff${text.replaceAll('\n', '\r\n')}`);
+  edit(run, 'n1', (text) => Buffer.from(`\ufeff${text}`, 'utf16le'));
+  const expected = { byNode: recordedSamples, zeroMs: 0, problems: [] };
+  assert.deepEqual(readSamples(run, recordedRun.nodes, 0), expected);
+});
+
+test('a torn, empty or missing file is named, and the rest is shown', (t) => {
+  const run = copyOfRun(t);
+  edit(run, 'n0', (text) => text.slice(0, -20));
+  edit(run, 'n1', () => '');
+  rmSync(join(run, 'node-metrics/n2.jsonl'));
+  const { said } = runHere(reportCommand, run);
+  assert.match(
+    said,
+    /Skipped 1 line of node-metrics\/n0.jsonl.*\n.*n1.jsonl is empty\n.*of n2 are missing/,
+  );
+  assert.match(readFileSync(join(run, 'report.html'), 'utf8'), /moment by moment/);
+});
+
+test('--openmetrics says why it cannot write', (t) => {
+  const run = copyOfRun(t);
+  assert.match(runHere(reportCommand, run, '--openmetrics', run).said, /^--openmetrics: EISDIR/);
+  rmSync(join(run, 'node-metrics'), { recursive: true });
+  const { status, said } = runHere(reportCommand, run, '--openmetrics', join(run, 'out'));
+  assert.equal(status, 254);
+  assert.match(said, /node-metrics has no samples/);
+});
+
+test('exported families have the types, labels and buckets of /metrics', () => {
+  const registry = new Registry();
+  registerNodeMetrics(registry, linKv, '', () => 0);
+  for (const family of sampleFamilies) {
+    const [live] = registry.collect(new Set([family.name]));
+    assert.deepEqual([family.type, family.labels], [live?.type, live?.labels], family.name);
+    if (family.type !== 'histogram' || live?.type !== 'histogram') continue;
+    const bounds = Array.from({ length: family.bounds }, (_, bucket) => bucketEndMs(bucket) / 1000);
+    assert.deepEqual(bounds, live.upperBounds);
+  }
+});
+
+integrationTest(
+  'Prometheus takes the export, and the dashboard finds it',
+  { skip: withoutPrometheus },
+  async (t) => {
+    const run = copyOfRun(t);
+    const file = join(run, 'metrics.txt');
+    runHere(reportCommand, run, '--openmetrics', file);
+    const prometheus = await Prometheus.start((data) => {
+      const { isGood, said } = promtool('tsdb', 'create-blocks-from', 'openmetrics', file, data);
+      assert.ok(isGood, said);
+    });
+    t.after(() => prometheus.stop());
+    const at = (ms: number, expression: string) =>
+      prometheus.query(expression, (recordedZeroMs + ms) / 1000);
+    const leaders = async (ms: number) =>
+      (await at(ms, 'raft_is_leader == 1'))
+        .map(({ metric }) => metric['node'])
+        .sort()
+        .join();
+    assert.deepEqual(await Promise.all([5000, 8400, 9000, 20_000].map(leaders)), [
+      'n2',
+      'n1,n2',
+      'n1',
+      '',
+    ]);
+
+    const exported = new Set(sampleFamilies.map(({ name }) => name));
+    const isExported = (name: string): boolean =>
+      name === 'up' || exported.has(familyOf(name)?.name ?? '');
+    const shown = expressions().filter((expression) => metricNamesOf(expression).every(isExported));
+    assert.ok(shown.length >= 25, `${shown.length} expressions`);
+    for (const expression of shown) {
+      const series = await at(10_000, expression.replaceAll('"raftwright"', '"raftwright-run"'));
+      assert.ok(
+        series.some(({ value }) => Number.isFinite(value)),
+        expression,
+      );
+    }
+  },
+);
+
+integrationTest(
+  'the report shows who led, what was cut, and what was replaced',
+  { skip: withoutChromium },
+  async (t) => {
+    const run = copyOfRun(t);
+    runHere(reportCommand, run);
+    const browser = Chromium.launch();
+    t.after(() => browser.close());
+    const url = pathToFileURL(join(run, 'report.html')).href;
+    const page = await browser.open(url, { width: 390, height: 900, scheme: 'dark' });
+    const count = (selector: string) =>
+      page.evaluate(`document.querySelectorAll('${selector}').length`);
+    const sentence = (words: string): string =>
+      `[...document.querySelectorAll('#story li')].find((it) => it.textContent.includes('${words}'))`;
+    assert.equal(await count('#picture .cut'), 4);
+    assert.equal(await count('#graphs canvas[width]'), 7);
+    await page.evaluate(`${sentence('n1 was elected in term 2, after 196 ms')}.firstChild.click()`);
+    assert.equal(await count('[data-tip^="n2: deposed leader"]'), 1);
+    await page.evaluate(
+      `${sentence('2 uncommitted entries of n2 were replaced')}.firstChild.click()`,
+    );
+    assert.notEqual(await count('#logs [data-node=n2] .replaced'), 0);
+    assert.equal(await page.overflow(), 0);
+    assert.deepEqual(page.errors, []);
+    const guide = await browser.open(
+      await page.evaluate(`${sentence('replaced')}.querySelector('a').href`),
+    );
+    assert.match(
+      await guide.evaluate(`document.querySelector(':target').textContent`),
+      /every append/,
+    );
+  },
+);
+
+integrationTest(
+  'under the bench, a node leaves samples of each life, and none in its log',
+  {},
+  async () => {
+    const flags = [
+      '--node-count',
+      '3',
+      '--time-limit',
+      '4',
+      '--rate',
+      '50',
+      '--nemesis',
+      'kill',
+      '--nemesis-interval',
+      '1',
+    ];
+    const hasRestart: Shows = (ended) =>
+      / restarted in term \d/.test(readFileSync(join(resultsOf(ended), 'report.html'), 'utf8'));
+    const ended = await bench(linKvProgram, flags, [], hasRestart);
+    assert.ok(hasRestart(ended));
+    assert.doesNotMatch(
+      readFileSync(join(resultsOf(ended), 'node-logs/n0.log'), 'utf8'),
+      /commitIndex/,
+    );
+  },
+);

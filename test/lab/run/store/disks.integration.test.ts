@@ -1,0 +1,34 @@
+/** The faults `corrupt` and `space` really strike, and their record says how the store has recovered. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { damageAndWait } from '../../../../src/lab/run/store/corruption.ts';
+import { compact } from '../../../../src/lab/run/store/gateway.ts';
+import { SmallDisks } from '../../../../src/lab/run/store/small-disks.ts';
+import { start, withFaults } from './small-cluster.ts';
+
+test('a member whose log is damaged heals itself, and the record names the file', () =>
+  withFaults(1, async (context, recover) => {
+    await recover(start(context));
+    const choose = (): string => '0000000001.wal';
+    await recover(damageAndWait(context, { name: 'n2', harm: 'bit', isStopped: true, choose }));
+    assert.match(
+      context.injected[0]?.text ?? '',
+      /^0+1\.wal gets a changed bit at byte \d+, while n2 is stopped; n2 has set its files aside and rejoined$/,
+    );
+  }));
+
+test('clients fill small disks until NOSPACE, and a deletion and a compaction free them', () =>
+  // With this seed, all three disks are small, and another program takes their last byte.
+  withFaults(17, async (context, recover) => {
+    const disks = new SmallDisks(context);
+    await recover(start(context));
+    const compactUpTo = (revision: number): Promise<boolean> =>
+      compact(context.one(context.members.endpoints), revision).then(
+        () => true,
+        (error) => /compacted/.test(error),
+      );
+    const span = { pause: async () => {}, isOver: context.isStopped };
+    await recover(disks.fill(compactUpTo, span));
+    assert.match(context.injected[0]?.text ?? '', /last byte; NOSPACE has come .* writes go on/);
+  }));

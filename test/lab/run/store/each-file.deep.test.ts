@@ -1,0 +1,53 @@
+/** Each kind of file of a running cluster is damaged in turn, and the test only waits. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { damageAndWait } from '../../../../src/lab/run/store/corruption.ts';
+import { filesIn, harms, kindOf } from '../../../../src/lab/run/store/file-harm.ts';
+import { putOnce } from '../../../../src/lab/run/store/gateway.ts';
+import { tellsDamage } from '../../../../src/lab/run/store/member-logs.ts';
+import { until } from '../../../../src/lab/run/store/sleep.ts';
+import { start, withFaults } from './small-cluster.ts';
+
+const kinds = [
+  'N.snapshot',
+  'N.wal',
+  'cluster.json',
+  'lock',
+  'members.json',
+  'reserve/N-N',
+  'state/N.table',
+  'state/lock',
+  'state/manifest',
+  'store.json',
+];
+
+for (const harm of harms) {
+  test(`a running cluster heals each kind of file: ${harm}`, (t) =>
+    withFaults(1, async (context, recover) => {
+      const { members, clock, injected } = context;
+      /** Writes until a member has all kinds. It gets tables with its first snapshot. */
+      const fill = async (name: string): Promise<void> => {
+        const hasAll = async (): Promise<boolean> => {
+          await putOnce(members.endpointOf(name), 'key').catch(() => {});
+          const present = filesIn(members.dataOf(name)).map(kindOf);
+          return kinds.every((kind) => present.includes(kind));
+        };
+        await until(clock, hasAll, context.isStopped, 0);
+      };
+      await recover(start(context));
+      for (const [at, kind] of kinds.entries()) {
+        const name = members.names[(at + harms.indexOf(harm)) % 3] ?? '';
+        await recover(fill(name));
+        const choose = (files: readonly string[]) =>
+          [...files].sort().find((file) => kindOf(file) === kind);
+        const logStart = members.logs.endOf(name);
+        await recover(damageAndWait(context, { name, harm, isStopped: false, choose }));
+        const { text, fromMs, toMs } = injected[at] ?? assert.fail(`${name} has no ${kind}`);
+        const claims = members.logs.linesOf(name, logStart).filter(tellsDamage);
+        for (const claim of claims)
+          assert.ok(claim.includes(text.split(/,? /)[0] ?? ''), `${text}: ${claim}`);
+        t.diagnostic(`${((toMs - fromMs) / 1000).toFixed(1)} s: ${text}`);
+      }
+    }));
+}

@@ -1,0 +1,36 @@
+/** Faults wait for each other, so that a majority keeps its data and no fault waits for ever. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { MemberLocks, Permits } from '../../../../src/lab/run/store/fault-locks.ts';
+import { realClock } from '../../../../src/replica/index.ts';
+
+const never = (): boolean => false;
+
+test('while a fault waits for members, no other one finds them free', async () => {
+  const memberLocks = new MemberLocks(['n1', 'n2', 'n3'], realClock);
+  const releaseFirst = memberLocks.take(['n1']);
+  const waiting = memberLocks.wait(['n1', 'n2'], never);
+  releaseFirst();
+  assert.deepEqual(memberLocks.free, ['n3']);
+  (await waiting)?.();
+  assert.deepEqual(memberLocks.free, ['n1', 'n2', 'n3']);
+});
+
+test('permits go in the order of asking, and one that gives up blocks nobody', async () => {
+  const permits = new Permits(1, realClock);
+  const releaseFirst = await permits.wait(never);
+  let looks = 0;
+  const impatient = permits.wait(() => looks++ > 0);
+  const order: string[] = [];
+  const others = ['second', 'third'].map(async (name) => {
+    const release = await permits.wait(never);
+    order.push(name);
+    release?.();
+  });
+  assert.equal(await impatient, null);
+  assert.equal(order.length, 0);
+  releaseFirst?.();
+  await Promise.all(others);
+  assert.deepEqual(order, ['second', 'third']);
+});

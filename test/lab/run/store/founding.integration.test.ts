@@ -1,0 +1,48 @@
+/** Each fault of identity really strikes, and the store stands it while it is founded. */
+
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { isRefusal } from '../../../../src/lab/run/store/exits.ts';
+import { Ledger } from '../../../../src/lab/run/store/ledger.ts';
+import { StoreMembers } from '../../../../src/lab/run/store/members.ts';
+import { Nemesis } from '../../../../src/lab/run/store/nemesis.ts';
+import { happens } from '../../../../src/lab/run/store/sleep.ts';
+import { realClock as clock } from '../../../../src/replica/index.ts';
+
+for (const fault of ['wipe', 'rollback', 'clone', 'stranger'] as const) {
+  test(`a cluster is founded in spite of the fault ${fault}`, async (t) => {
+    const directory = mkdtempSync(join(tmpdir(), 'raftwright-founding-'));
+    mkdirSync(join(directory, 'data'));
+    const names = ['n1', 'n2', 'n3'];
+    const members = await StoreMembers.prepare({ names, bin: null, directory, clock });
+    const ledger = new Ledger(members, 'own');
+    const options = { clock, names, faults: [fault], nemesisIntervalSeconds: 1, seed: 2 };
+    const nemesis = new Nemesis({ ...options, print: () => {} }, members, ledger);
+    t.after(async () => {
+      nemesis.stop();
+      await members.close();
+    });
+
+    const recovery = nemesis.found().then(() => nemesis.untilHealthy());
+    assert.ok(await happens(clock, recovery), `see the logs in ${directory}`);
+
+    assert.deepEqual(
+      nemesis.injected.map(({ kind }) => kind),
+      [fault],
+    );
+    const faults = [...(await ledger.judge()), ...(await nemesis.judge()), ...members.faults];
+    assert.deepEqual(faults, [], `see the logs in ${directory}`);
+    await members.close();
+    rmSync(directory, { recursive: true });
+  });
+}
+
+test('only a fatal line that names the cause is a refusal', () => {
+  const refuses = (level: string, reason: string) => isRefusal(JSON.stringify({ level, reason }));
+  assert.ok(refuses('fatal', 'n1 runs on an older copy of its directory: it has acknowledged'));
+  assert.ok(!refuses('warn', 'n1 runs on an older copy of its directory: it has acknowledged'));
+  assert.ok(!refuses('fatal', 'a committed entry is overwritten'));
+});

@@ -1,0 +1,51 @@
+/** A disk of limited size says the same through `statfs` and through each way of writing. */
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { limitVariable } from '../../../../src/lab/run/store/disk-limit.ts';
+import { repositoryFile } from '../../../process.ts';
+
+/** For each way of writing: whether one byte too many fits, whether all that is free fits, and what is left. */
+const program = `
+  import { closeSync, openSync, rmSync, write, writeFileSync, writeSync } from 'node:fs';
+  import { open, statfs, writeFile } from 'node:fs/promises';
+  import { promisify } from 'node:util';
+  const free = async () => (await statfs('.')).bavail * 4096;
+  const withFile = (use) => async (data) => {
+    const file = await open('file', 'w');
+    try { await use(file, data); } finally { await file.close(); }
+  };
+  for (const way of [
+    async (data) => writeFileSync('file', data.toString()),
+    (data) => writeFile('file', data),
+    withFile((file, data) => file.write(data, 0, data.length, 0)),
+    withFile((file, data) => file.appendFile(data)),
+    withFile(({ fd }, data) => writeSync(fd, data)),
+    withFile(({ fd }, data) => promisify(write)(fd, data, 0, data.length, 0)),
+  ]) {
+    const attempt = (bytes) => way(Buffer.alloc(bytes)).then(() => 'ok', (error) => error.code);
+    const bytes = await free();
+    console.log(bytes, await attempt(bytes + 1), await attempt(bytes), await free());
+    const reader = openSync('file');
+    rmSync('file');
+    console.log('deleted, and open:', await free());
+    closeSync(reader);
+  }
+`;
+
+test('exactly what statfs calls free can be written', (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-limited-disk-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const limit = { directory, sizeBytes: 65_536, takenBytes: 4096 };
+  const disk = repositoryFile('dist/programs/failing-disk.js');
+  const { stdout, stderr } = spawnSync(
+    process.execPath,
+    ['--import', disk, '--input-type=module', '--eval', program],
+    { cwd: directory, encoding: 'utf8', env: { [limitVariable]: JSON.stringify(limit) } },
+  );
+  assert.equal(stdout, '61440 ENOSPC ok 0\ndeleted, and open: 0\n'.repeat(6), stderr);
+});

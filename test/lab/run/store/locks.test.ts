@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { judgeLocks } from '../../../../src/lab/run/store/locks.ts';
+
+/** The second client waits for the first one, and the third gives up. */
+const events = [
+  { revision: 2, key: 'lock/a', value: '' },
+  { revision: 3, key: 'lock/b', value: '' },
+  { revision: 4, key: 'lock/c', value: '' },
+  { revision: 5, key: 'lock/c', value: null },
+  { revision: 6, key: 'lock/a', value: null },
+];
+const first = { key: 'lock/a', revision: 2, fromMs: 10, untilMs: 30 };
+const second = { key: 'lock/b', revision: 6, fromMs: 40, untilMs: 50 };
+
+test('a lock belongs to one client at a time, the first that has asked', () => {
+  assert.deepEqual(judgeLocks([second, first], events), []);
+  assert.match(
+    judgeLocks([first, { ...second, fromMs: 25 }], events).join(),
+    /lock\/a and lock\/b both had the lock for 5 ms/,
+  );
+  for (const early of [
+    { ...second, revision: 5 },
+    { ...second, key: 'lock/c' },
+  ]) {
+    assert.match(judgeLocks([first, early], events).join(), /was not the first/);
+  }
+});
+
+test('a client whose lease was over when it got the lock had it for no time', () => {
+  assert.deepEqual(judgeLocks([first, { ...second, fromMs: 25, untilMs: 20 }], events), []);
+});

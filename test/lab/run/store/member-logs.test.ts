@@ -1,0 +1,33 @@
+/** What a member's log must not say. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { judgeLog, marks } from '../../../../src/lab/run/store/member-logs.ts';
+
+const line = (msg: string, fields: object): string => JSON.stringify({ msg, ...fields });
+const damaged = `${marks.damaged} lock`;
+const cause = 'data/n1/store.json is damaged: its checksum is wrong';
+
+test('a member may call itself damaged only while it is', () => {
+  for (const claim of [
+    line('this member is damaged, and is not ready', { cause: 'the keys in data/n1 differ' }),
+    line('the member has stopped', { reason: cause }),
+    line('a damaged file is written again', { cause }),
+  ]) {
+    assert.deepEqual(judgeLog('n1', [damaged, claim, marks.whole]), []);
+    assert.deepEqual(judgeLog('n1', [damaged, marks.whole, claim]), [
+      'n1 calls itself damaged, and was not: see line 3 of n1.log',
+    ]);
+  }
+});
+
+test('a member may report the repair of a damaged file later', () => {
+  const repair = line('a damaged file is written again', { cause: 'data/n1/lock is damaged: cut' });
+  assert.deepEqual(judgeLog('n1', [damaged, marks.whole, repair]), []);
+});
+
+test('a write without space is a fault, even if the member goes on', () => {
+  assert.deepEqual(judgeLog('n2', [`${marks.noSpace} for 4096 bytes`, line('ready', {})]), [
+    'n2 has filled its own disk: see line 1 of n2.log',
+  ]);
+});

@@ -1,0 +1,105 @@
+/** A member whose disk fails stops, and says why. One whose clock is set goes on. */
+
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { blamesDisk } from '../../../../src/lab/run/store/exits.ts';
+import { StoreMembers } from '../../../../src/lab/run/store/members.ts';
+import { sleep } from '../../../../src/lab/run/store/sleep.ts';
+import { realClock } from '../../../../src/replica/index.ts';
+import { connect } from '../../../../src/store/client/index.ts';
+
+/** Resolves when this member has answered a linearizable read. */
+async function untilServing(members: StoreMembers, name: string): Promise<void> {
+  const store = connect({ endpoints: [members.endpointOf(name)] });
+  while (
+    !(await store.get('count').then(
+      () => true,
+      () => false,
+    ))
+  );
+  store.close();
+}
+
+test('a member waits on a full disk, stops on a failing one, and comes back', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-disks-'));
+  mkdirSync(join(directory, 'data'));
+  const names = ['n1', 'n2', 'n3'];
+  const members = await StoreMembers.start({ names, bin: null, directory, clock: realClock });
+  const store = connect({ endpoints: members.endpoints });
+  t.after(async () => {
+    store.close();
+    await members.close();
+    rmSync(directory, { recursive: true });
+  });
+  let count = 0;
+  const put = async (): Promise<void> => {
+    while (!(await store.put('count', `${count + 1}`).then(Boolean, () => false)));
+    count++;
+  };
+  for (const [name, state, reason] of [
+    ['n1', 'full', /this member waits for space/],
+    ['n2', 'failing', /the member has stopped.*EIO: i\/o error, (write|fdatasync)/],
+  ] as const) {
+    await put();
+    // A member that has not joined yet writes no entries, so it would not stop.
+    await untilServing(members, name);
+    members.breakDisk(name, state);
+    while (!reason.test(readFileSync(join(directory, `${name}.log`), 'utf8'))) await put();
+    await members.mendDisk(name);
+  }
+  const others = connect({ endpoints: members.endpoints.slice(0, 2) });
+  t.after(() => others.close());
+  await members.kill('n3');
+  await put();
+  assert.equal(await others.get('count'), `${count}`);
+  assert.deepEqual(members.faults, []);
+});
+
+test('only a failure of the disk excuses an exit after the disk was mended', () => {
+  const blames = (level: string, reason: string) => blamesDisk(JSON.stringify({ level, reason }));
+  assert.ok(blames('fatal', 'EIO: i/o error, fsync'));
+  assert.ok(!blames('fatal', 'EngineFault: data/state: ENOSPC: no space left on device, write'));
+  assert.ok(!blames('fatal', 'EngineFault: data/state: the file has not arrived as it was sent'));
+  assert.ok(!blames('warn', 'EIO: i/o error, fsync'));
+});
+
+test('a lease keeps its time when the clock is set ten years back', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-clocks-'));
+  mkdirSync(join(directory, 'data'));
+  const members = await StoreMembers.start({
+    names: ['n1'],
+    bin: null,
+    directory,
+    clock: realClock,
+  });
+  t.after(async () => {
+    await members.close();
+    rmSync(directory, { recursive: true });
+  });
+  const post = (path: string, body: object): Promise<Response> =>
+    fetch(`http://${members.endpoints[0]}/v3/lease/${path}`, {
+      method: 'POST',
+      body: JSON.stringify(body),
+    });
+  while (
+    !(await post('grant', { ID: 7, TTL: 86_400 }).then(
+      ({ status }) => status < 500,
+      () => false,
+    ))
+  );
+  members.setClock('n1', -3653 * 86_400_000);
+  // The member answers this after it has set its clock.
+  await members.mendDisk('n1');
+  const { TTL } = (await (await post('timetolive', { ID: 7 })).json()) as { TTL: string };
+  assert.ok(Math.abs(Number(TTL) - 86_400) < 3600, TTL);
+  members.letEnd('n1');
+  members.signal('n1', 'SIGTERM');
+  const lastWords = (): string | undefined =>
+    /.*received signal.*\n/.exec(readFileSync(join(directory, 'n1.log'), 'utf8'))?.[0];
+  while (lastWords() === undefined) await sleep(realClock, 10);
+  const loggedAt = new Date(JSON.parse(lastWords() ?? '').ts);
+  assert.ok(loggedAt.getFullYear() <= new Date().getFullYear() - 9, `${loggedAt}`);
+});

@@ -1,0 +1,80 @@
+/** When a store test finds a fault, it shows the smallest history that is wrong. */
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { checkHistory, readHistory } from '../../../../src/lab/check/checker/index.ts';
+import type { Call } from '../../../../src/lab/check/store/judge.ts';
+import { RunDirectory } from '../../../../src/lab/run/bench/run-directory.ts';
+import { writeReport } from '../../../../src/lab/run/store/report.ts';
+
+/** Fifty transactions that each read both keys and write one, as they must be. */
+function rightCalls(): Call[] {
+  const values = new Map<string, string | null>([
+    ['a', null],
+    ['b', null],
+  ]);
+  return Array.from({ length: 50 }, (_, at): Call => {
+    const key = at % 2 === 0 ? 'a' : 'b';
+    const found = [values.get('a') ?? null, values.get('b') ?? null];
+    const value = at % 10 === 9 ? null : `${at}.0`;
+    values.set(key, value);
+    return {
+      id: at,
+      startMs: 10 * at,
+      endMs: 10 * at + 15,
+      condition: null,
+      reads: ['a', 'b'],
+      writes: [{ key, value }],
+      answer: { kind: 'ok', revision: at + 2, succeeded: true, values: found },
+    };
+  });
+}
+
+function report(calls: readonly Call[], faults: readonly string[]) {
+  const store = mkdtempSync(join(tmpdir(), 'raftwright-report-'));
+  try {
+    const directory = new RunDirectory(store, 'store', new Date(0));
+    const lines = writeReport({
+      directory,
+      names: ['n1', 'n2', 'n3'],
+      facts: [],
+      calls,
+      faults,
+      injected: [],
+      startMs: 0,
+      endMs: 1000,
+    });
+    const read = (name: string): string => readFileSync(directory.file(name), 'utf8');
+    const { verdict } = checkHistory(readHistory(read('history.jsonl')));
+    const page = faults.length === 0 ? read('report.html') : read('counterexample.html');
+    return { text: lines.join('\n'), verdict, page };
+  } finally {
+    rmSync(store, { recursive: true });
+  }
+}
+
+test('what is right has a report, and a history that other tools find right, too', () => {
+  const { text, verdict, page } = report(rightCalls(), []);
+  assert.deepEqual([text, verdict], ['', 'valid']);
+  assert.match(page, /store: 3 members/);
+});
+
+test('the smallest part of a history that is wrong has few operations', () => {
+  const late: Call = {
+    id: 50,
+    startMs: 600,
+    endMs: 601,
+    condition: null,
+    reads: ['a'],
+    writes: [],
+    answer: { kind: 'ok', revision: 51, succeeded: true, values: ['40.0'] },
+  };
+  const { text, verdict, page } = report([...rightCalls(), late], ['a read is old']);
+  assert.equal(verdict, 'invalid');
+  assert.match(text, /1 of 1 key, [2-5] operations/);
+  assert.match(text, /It returned "40.0"; .* can only have held "48.0"/);
+  assert.match(page, /a read is old|40\.0/);
+});

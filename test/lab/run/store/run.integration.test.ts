@@ -1,0 +1,129 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { runStoreTest } from '../../../../src/lab/run/store/run.ts';
+import { happens, sleep } from '../../../../src/lab/run/store/sleep.ts';
+import { Upkeep } from '../../../../src/lab/run/store/upkeep.ts';
+import { type Clock, realClock } from '../../../../src/replica/index.ts';
+import { repositoryFile, run } from '../../../process.ts';
+import { isDeep } from '../../../tiers.ts';
+
+test('the store stands all faults together', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-test-'));
+  const flags = ['--time-limit', isDeep ? '120' : '20'];
+  const { status, stdout } = await run(repositoryFile('bin/raftwright'), [
+    ...['test', '-w', 'store', '--store', directory, ...flags],
+  ]);
+  assert.equal(status, 0, stdout);
+  assert.match(stdout, /[1-9]\d* ok.*[1-9]\d* leases.*VALID/s);
+  // After a failure, the logs and the report stay, because the run cannot be repeated.
+  rmSync(directory, { recursive: true });
+});
+
+test('a program that cannot run the store ends the test at once, and says why', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-test-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const program = '#!/bin/sh\necho "no such cluster" >&2\nexit 3\n';
+  writeFileSync(join(directory, 'program'), program, { mode: 0o755 });
+  const command = 'cd "$1" && exec "$0" test -w store --bin program';
+  const args = ['-c', command, repositoryFile('bin/raftwright'), directory];
+  const { status, stderr } = await run('sh', args);
+  assert.equal(status, 254, stderr);
+  assert.match(
+    stderr,
+    /n\d has ended by itself \(3\): see n\d\.log in store.*\n.*: no such cluster/,
+  );
+});
+
+test('members that never list their addresses are a fault, and the test stops asking them', async (t) => {
+  const store = mkdtempSync(join(tmpdir(), 'raftwright-store-test-'));
+  t.after(() => rmSync(store, { recursive: true }));
+  const bin = join(store, 'program');
+  const serve = `"${repositoryFile('bin/raftwright')}" serve "$@"`;
+  writeFileSync(bin, `#!/bin/sh\nexec ${serve} --advertise-client-urls http://wrong:1\n`, {
+    mode: 0o755,
+  });
+  // The patience is counted in timers of a second. They run fast while the members are asked for their lists.
+  const asking = t.mock.method(Upkeep.prototype, 'areListed');
+  let hurried = 0;
+  const after: Clock['after'] = (ms, action) => {
+    const isHurried = ms === 1000 && asking.mock.callCount() > 0 && hurried++ < 120;
+    return realClock.after(isHurried ? 1 : ms, action);
+  };
+  const { faults } = await runStoreTest({
+    names: ['n1'],
+    bin,
+    clients: 1,
+    rate: 10,
+    timeLimitSeconds: 0.1,
+    faults: [],
+    nemesisIntervalSeconds: 1,
+    seed: 1,
+    store,
+    startedAt: new Date(),
+    clock: { ...realClock, after },
+    print: () => {},
+    interrupt: new AbortController().signal,
+  });
+  assert.deepEqual(faults, ['a member does not list all members, although all faults are over']);
+  const asked = asking.mock.callCount();
+  await sleep(realClock, 300);
+  assert.equal(asking.mock.callCount(), asked);
+});
+
+test('minutes in which the machine stands still are not counted', async () => {
+  const timers: (() => void)[] = [];
+  const after = (_: number, action: () => void): (() => void) => {
+    timers.push(action);
+    return () => {};
+  };
+  let happen = (): void => {};
+  const something = new Promise<void>((resolve) => {
+    happen = resolve;
+  });
+  const hasHappened = happens({ ...realClock, after }, something);
+  // The machine goes on, and all timers are due.
+  for (const fire of timers.splice(0)) fire();
+  setImmediate(happen);
+  assert.equal(await hasHappened, true);
+});
+
+test('an interrupted test judges what it has, and leaves no process and no data', async (t) => {
+  if (!existsSync('/proc/self/cmdline')) return t.skip('needs /proc');
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-test-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const left = (): string[] =>
+    readdirSync('/proc').filter((name) => {
+      try {
+        return readFileSync(`/proc/${name}/cmdline`, 'latin1').includes(join(directory, 'store'));
+      } catch {
+        return false; // no process, or one that has just ended
+      }
+    });
+  const child = spawn(
+    process.execPath,
+    [
+      ...[repositoryFile('bin/raftwright'), 'test', '-w', 'store', '--store', directory],
+      ...['--nemesis', 'pause', '--nemesis-interval', '0.1'],
+    ],
+    { stdio: ['ignore', 'pipe', 'inherit'], detached: true },
+  );
+  const ended = new Promise((resolve) => child.once('close', resolve));
+  let text = '';
+  await new Promise<void>((resolve) => {
+    child.stdout.on('data', (chunk) => {
+      text += chunk;
+      if (text.includes('pause: ')) resolve();
+    });
+  });
+  assert.ok(left().length > 0);
+  // As a terminal does it: to the whole group.
+  process.kill(-(child.pid ?? 0), 'SIGINT');
+  assert.equal(await ended, 0, text);
+  assert.match(text, /interrupted: checking the history so far\n.*\nVALID\n$/s);
+  assert.deepEqual(left(), []);
+  assert.equal(existsSync(join(directory, 'store', 'latest', 'data')), false);
+});

@@ -1,0 +1,55 @@
+/** Three members with --rejoin, for tests that cause one fault at a time. */
+
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { FaultContext } from '../../../../src/lab/run/store/fault-context.ts';
+import { Ledger } from '../../../../src/lab/run/store/ledger.ts';
+import { StoreMembers } from '../../../../src/lab/run/store/members.ts';
+import { happens, sleep } from '../../../../src/lab/run/store/sleep.ts';
+import { realClock as clock } from '../../../../src/replica/index.ts';
+
+/** Resolves when a fault is over, and fails if the store does not recover from it. */
+export type Recover = (fault: Promise<void>) => Promise<void>;
+
+/** Resolves when all members run and vote. */
+export function start(context: FaultContext): Promise<void> {
+  context.members.startAll();
+  return context.untilHealthy(context.members.names);
+}
+
+/** Causes faults under a light load. Then no write may be lost, and all files must be intact. */
+export async function withFaults(
+  seed: number,
+  cause: (context: FaultContext, recover: Recover) => Promise<void>,
+): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-faults-'));
+  mkdirSync(join(directory, 'data'));
+  const names = ['n1', 'n2', 'n3'];
+  const members = await StoreMembers.prepare({ names, bin: null, directory, clock });
+  const ledger = new Ledger(members, 'own');
+  const context = new FaultContext({ clock, seed, faults: [], print: () => {} }, members, ledger);
+  const hint = (): string => `${context.injected.at(-1)?.text}: see the logs in ${directory}`;
+  const recover: Recover = async (fault) => assert.ok(await happens(clock, fault), hint());
+  const time = { leftMs: 1, sleep: (ms: number) => sleep(clock, ms) };
+  try {
+    members.letHeal();
+    const writing = ledger.run(time);
+    await cause(context, recover);
+    time.leftMs = 0;
+    await writing;
+    await recover(context.untilHealthy(names));
+    const lost = await ledger.judge();
+    await members.verify();
+    assert.deepEqual(
+      [...lost, ...members.faults].map((fault) => `${fault}; ${hint()}`),
+      [],
+    );
+  } finally {
+    time.leftMs = 0;
+    context.stop();
+    await members.close();
+  }
+  rmSync(directory, { recursive: true });
+}

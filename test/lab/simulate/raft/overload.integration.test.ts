@@ -1,0 +1,160 @@
+/** Overloads and large clusters: the product recovers, and nodes that do not are noticed. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { NetworkMessage } from '../../../../src/lab/ground/network/maelstrom-network.ts';
+import { type Faults, noFaults } from '../../../../src/lab/simulate/raft/faults.ts';
+import { linKvSystem } from '../../../../src/lab/simulate/raft/lin-kv-system.ts';
+import { drawPlan, type Plan } from '../../../../src/lab/simulate/raft/plan.ts';
+import { listChanges, parseChanges } from '../../../../src/lab/simulate/raft/plan-changes.ts';
+import { runPlan, simulate } from '../../../../src/lab/simulate/raft/simulate.ts';
+import {
+  Simulation,
+  type SimulationOptions,
+} from '../../../../src/lab/simulate/raft/simulation.ts';
+import { shrinkPlan } from '../../../../src/lab/simulate/shrinking/shrink-plan.ts';
+import type { Body } from '../../../../src/maelstrom/message.ts';
+import { defaultSettings, settingsForSize } from '../../../../src/raft/index.ts';
+
+type System = typeof linKvSystem;
+
+const overloads = { ...noFaults, capacity: 2000, overloadMs: 1500, overloadCapacity: 20 };
+
+function planWith(faults: Faults): Plan {
+  const changes = { nodes: 3, rate: 20, faultyMs: 3000, tickMs: 10, preferredNodes: 0 };
+  return drawPlan(1, { ...changes, settings: defaultSettings, faults });
+}
+
+const run = (system: System, plan: Plan, options?: SimulationOptions) =>
+  new Simulation(plan, system, options).run();
+
+const sentAtMs = new WeakMap<Body, number>();
+
+/** Nodes that repeat their last message to a peer when `times` says so. */
+function repeating(times: (event: { readonly delayMs: number } | 'tick') => number): System {
+  return {
+    ...linKvSystem,
+    start(context) {
+      const { clock, nodes } = context;
+      let last: NetworkMessage<Body> | null = null;
+      const send = (message: NetworkMessage<Body>): void => {
+        const body = { ...message.body };
+        sentAtMs.set(body, clock.now());
+        if (nodes.includes(message.dest) && linKvSystem.mayDuplicate(body)) last = message;
+        context.send({ ...message, body });
+      };
+      const repeat = (count: number): void => {
+        for (let done = 0; done < count && last !== null; done++) send(last);
+      };
+      clock.every(10, () => repeat(times('tick')));
+      const node = linKvSystem.start({ ...context, send });
+      const receive = node.receive.bind(node);
+      node.receive = (message) => {
+        receive(message);
+        repeat(times({ delayMs: clock.now() - (sentAtMs.get(message.body) ?? clock.now()) }));
+      };
+      return node;
+    },
+  };
+}
+
+/** They answer each late message with ten more. */
+const impatient = repeating((event) => (event !== 'tick' && event.delayMs > 100 ? 10 : 0));
+
+test('some seeds have overloads, and few have large clusters of up to 25 nodes', () => {
+  const plans = Array.from({ length: 1000 }, (_, at) => drawPlan(at + 1));
+  const limited = plans.filter(({ faults }) => faults.capacity !== 0);
+  const large = plans.filter(({ nodes }) => nodes > 7);
+  assert.ok(limited.length > 100 && limited.length < 200, `${limited.length}`);
+  assert.ok(large.length > 10 && large.length < 40, `${large.length}`);
+  assert.ok(large.every((plan) => limited.includes(plan)));
+  assert.equal(Math.max(...large.map(({ nodes }) => nodes)), 25);
+});
+
+test('25 nodes recover from an overload, with lin-kv and with another machine', async () => {
+  const faults = { ...overloads, capacity: 4000 };
+  const options = { seed: 1, faults, plan: { nodes: 25, faultyMs: 3000 } };
+  assert.equal((await simulate(options)).violation?.rule, undefined);
+  const machine = () => ({ apply: () => 0, query: () => 0, snapshot: () => 0, restore() {} });
+  const workload = () => ({ kind: 'command', command: 0 }) as const;
+  assert.equal((await simulate({ ...options, machine, workload })).violation?.rule, undefined);
+});
+
+test('overloads take turns with normal periods, and the last ends with the faults', async () => {
+  const seen: string[] = [];
+  await runPlan(planWith({ ...overloads, overloadMs: 1200 }), {
+    onEvent(event) {
+      if (event.kind === 'fault') seen.push(`${event.timeMs} ${event.fault} ${event.phase}`);
+    },
+  });
+  const expected = ['0 overload begin', '600 overload end', '1800 overload begin'];
+  assert.deepEqual(seen, [...expected, '3000 overload end']);
+});
+
+test('nodes that answer delay with messages pass without an overload, and fail with one', async () => {
+  assert.equal((await run(impatient, planWith({ ...overloads, overloadMs: 0 }))).violation, null);
+  const { violation } = await run(impatient, planWith(overloads));
+  assert.equal(violation?.rule, 'delay causes no storm of messages');
+});
+
+test('a storm ends its run also when liveness is not checked', async () => {
+  const { violation, counts } = await run(impatient, planWith(overloads), { nets: ['machine'] });
+  assert.equal(violation, null);
+  assert.ok(counts.messages < 20_000, `${counts.messages}`);
+});
+
+test('a storm is shrunk to a plan that keeps its overload', async () => {
+  const failure = await run(impatient, planWith({ ...overloads, loss: 0.01 }));
+  const { plan } = await shrinkPlan(failure, (smaller) => run(impatient, smaller), { maxRuns: 15 });
+  assert.deepEqual(plan.faults, overloads);
+});
+
+test('a cluster that needs more than some seconds to recover is noticed', async () => {
+  const late: System = {
+    ...linKvSystem,
+    start: (context) =>
+      linKvSystem.start({
+        ...context,
+        send(message) {
+          if (context.clock.now() > 16_000 || message.dest[0] !== 'n') context.send(message);
+        },
+      }),
+  };
+  assert.equal((await run(late, planWith(noFaults))).violation, null);
+  const { violation } = await run(late, planWith(overloads));
+  assert.equal(violation?.rule, 'a cluster recovers from an overload within seconds');
+});
+
+test('a cluster that does not become calm is noticed', async () => {
+  const restless = repeating((event) => (event === 'tick' ? 1 : 0));
+  const { violation } = await run(restless, planWith(overloads));
+  assert.equal(violation?.rule, 'a cluster at rest sends only heartbeats and their answers');
+});
+
+test('25 nodes recover from a stall of 8 s on a network of 250 messages a second', async () => {
+  const faults = { ...noFaults, capacity: 4000, stallMs: 8000, capacityAfterStall: 250 };
+  const settings = settingsForSize(defaultSettings, 25);
+  const plan = { nodes: 25, faultyMs: 500, tickMs: 10, settings };
+  assert.equal((await simulate({ seed: 1, faults, plan })).violation?.rule, undefined);
+});
+
+test('nodes that react only to long delays pass an overload, and fail after a stall', async () => {
+  const stubborn = repeating((event) => (event !== 'tick' && event.delayMs > 2000 ? 2 : 0));
+  const stall = { ...overloads, stallMs: 8000, capacityAfterStall: 120 };
+  assert.equal((await run(linKvSystem, planWith(stall))).violation, null);
+  assert.equal((await run(stubborn, planWith(overloads))).violation, null);
+  const { violation } = await run(stubborn, planWith(stall));
+  assert.equal(violation?.rule, 'retries back off until a stalled network has drained');
+});
+
+test('a plan that was saved without the fields of overloads runs without them', async () => {
+  const seed = 35;
+  const plan = drawPlan(seed, { faultyMs: 500 });
+  const { capacity, overloadMs: _ms, overloadCapacity: _capacity, ...faults } = plan.faults;
+  assert.notEqual(capacity, 0);
+  const saved = { ...plan, faults };
+  const { traceHash } = await runPlan({ ...plan, faults: { ...faults, capacity: 0 } });
+  assert.equal((await runPlan(saved)).traceHash, traceHash);
+  assert.equal((await simulate({ seed, plan: saved, faults })).traceHash, traceHash);
+  assert.equal(drawPlan(seed, parseChanges(listChanges(saved))).faults.capacity, 0);
+});

@@ -1,0 +1,26 @@
+/** Each state machine of raftwright in clusters with faults, compared with a simple model. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { simulate } from '../../../../src/lab/simulator.ts';
+import { drawnMachines } from '../../../machine/drawn-operations.ts';
+import { isDeep } from '../../../tiers.ts';
+
+for (const { name, kit, draw } of drawnMachines) {
+  test(`${name}: keeps its promises through faults, on every node`, async () => {
+    let ok = 0;
+    for (let seed = 1; seed <= (isDeep ? 6 : 2); seed++) {
+      const { violation, counts } = await simulate({
+        seed,
+        machine: () => kit.create(),
+        workload: draw,
+        snapshotFormat: kit.snapshots,
+        // Nodes that were away get snapshots, not only entries.
+        plan: { faultyMs: 2500, settings: { snapshotEntries: 6, trailingEntries: 2 } },
+      });
+      assert.equal(violation, null, `seed ${seed}: ${JSON.stringify(violation)}`);
+      ok += counts.ok;
+    }
+    assert.ok(ok > 15, `${ok} operations were answered`);
+  });
+}

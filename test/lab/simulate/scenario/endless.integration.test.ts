@@ -1,0 +1,32 @@
+/** A core in an endless loop ends its script with a message instead of hanging it. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runScenario } from '../../../../src/lab/simulate/scenario/run.ts';
+import { parseScript } from '../../../../src/lab/simulate/scenario/script.ts';
+import { type Effect, Raft } from '../../../../src/raft/index.ts';
+
+const play = (script: string) => () => runScenario(parseScript('endless.txt', script));
+
+test('effects without end', (t) => {
+  const { drain } = Raft.prototype;
+  t.mock.method(Raft.prototype, 'drain', function (this: Raft<unknown>): Effect<unknown>[] {
+    const { id } = this.view;
+    return [
+      ...drain.call(this),
+      { kind: 'drop', from: id, message: 'voteRequest', reason: 'stale' },
+    ];
+  });
+  assert.throws(play('cluster n1 n2 n3\ntick n1\n'), /n1 never comes to rest/);
+});
+
+test('time that leads to nothing', (t) => {
+  const { step } = Raft.prototype;
+  t.mock.method(Raft.prototype, 'step', function (this: Raft<unknown>, input: never) {
+    const isIgnored =
+      (input as { kind: string }).kind === 'tick' && this.view.role.kind === 'leader';
+    if (!isIgnored) step.call(this, input);
+  });
+  const script = 'cluster n1 n2 n3\ntimeout n1\nsettle\nheartbeat n1\n';
+  assert.throws(play(script), /n1 never sends a heartbeat/);
+});

@@ -1,0 +1,47 @@
+/** The last events of a run that cannot be told as a scenario, without repetitions. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { TraceEvent } from '../../../../src/lab/simulate/raft/trace.ts';
+import { formatEvents } from '../../../../src/lab/simulate/shrinking/format-events.ts';
+
+function said(...texts: readonly string[]): TraceEvent[] {
+  return texts.map((text, at) => ({
+    timeMs: 100 * at,
+    kind: 'fault',
+    fault: 'note',
+    phase: 'moment',
+    nodes: [],
+    text,
+  }));
+}
+
+function told(events: readonly TraceEvent[], count = 100): string[] {
+  const lines = formatEvents(events, count).trimEnd().split('\n');
+  return lines.map((line) => line.replace('fault: note: ', ''));
+}
+
+test('what is asked and refused again and again is told once, with how often it was', () => {
+  const tries = [1, 2, 3, 4].flatMap((n) => [`asked (request ${n})`, `no request ${n}`]);
+  assert.deepEqual(told(said('begins', ...tries, 'ends')), [
+    '0.0000 begins',
+    '(before that the same 3 times)',
+    '0.7000 asked (request 4)',
+    '0.8000 no request 4',
+    '0.9000 ends',
+  ]);
+  assert.deepEqual(told(said(...tries)).slice(0, 1), ['(before that the same 3 times)']);
+});
+
+test('partly matching events are not merged', () => {
+  const texts = ['a', 'b', 'a', 'c', 'b', 'c', 'd'];
+  const lines = told(said(...texts));
+  assert.deepEqual(
+    lines.map((line) => line.slice(-1)),
+    texts,
+  );
+});
+
+test('no more lines are told than were asked for, and they are the last', () => {
+  assert.deepEqual(told(said('a', 'b', 'c', 'd'), 2), ['0.2000 c', '0.3000 d']);
+});

@@ -1,0 +1,85 @@
+/** Plans that lead to one situation. They do not depend on what any seed draws. */
+
+import { Dice } from '../../../../src/lab/simulate/store/dice.ts';
+import { perfectNetwork } from '../../../../src/lab/simulate/store/network.ts';
+import type { Plan, StepKind } from '../../../../src/lab/simulate/store/plan.ts';
+import { simulatePlan } from '../../../../src/lab/simulate/store/run.ts';
+import type { DrawnThresholds } from '../../../../src/lab/simulate/store/thresholds.ts';
+import { ownLevel } from '../../../../src/store/server/config/version.ts';
+
+/** How a plan differs from three members without steps and faults. */
+export interface Direction extends Partial<Omit<Plan, 'seed' | 'steps' | 'thresholds'>> {
+  readonly steps?: readonly StepKind[];
+  /** The time between two steps. */
+  readonly gapMs?: number;
+  /** Of all members. */
+  readonly thresholds?: DrawnThresholds;
+}
+
+export const repeat = (times: number, ...kinds: readonly StepKind[]): StepKind[] =>
+  Array.from({ length: times }, () => kinds).flat();
+
+const smallFiles: DrawnThresholds = {
+  segmentBytes: 20_000,
+  memtableBytes: 20_000,
+  reserveBytes: 40_000,
+  leastFileBytes: 1000,
+};
+
+/** @param variant decides the timing, and the details of each step */
+export function directedPlan(direction: Direction, variant = 1): Plan {
+  const { steps = [], gapMs = 20, thresholds, flags = [], founders = 3, ...rest } = direction;
+  const dice = new Dice(variant);
+  return {
+    seed: dice.seed(),
+    founders,
+    firstLevel: ownLevel,
+    thresholds: Array(founders + 1).fill({ ...smallFiles, ...thresholds }),
+    flags: ['--strict-reconfig-check=false', ...flags],
+    quotaBytes: 2 ** 31,
+    maxRequestBytes: 1_500_000,
+    comparesHashes: false,
+    victims: 'none',
+    hasUsers: false,
+    keyCount: 100,
+    longChance: 0,
+    latencyMs: 1,
+    network: perfectNetwork,
+    largeValueBytes: 0,
+    diskMs: 0.5,
+    capacities: null,
+    spreadMs: 10,
+    steps: steps.map((kind, at) => ({ number: at + 1, atMs: at * gapMs, kind, seed: dice.seed() })),
+    weighedWrites: 0,
+    strandsWatches: false,
+    passingFaults: [],
+    ...rest,
+  };
+}
+
+/** The first rule that a variant of a plan breaks, with its detail, or "nothing". */
+export async function brokenBy(direction: Direction, variants = 100): Promise<string> {
+  for (let variant = 1; variant <= variants; variant++) {
+    const { violation } = await simulatePlan(directedPlan(direction, variant));
+    if (violation !== null) return `${violation.rule}: ${violation.detail}, in variant ${variant}`;
+  }
+  return 'nothing';
+}
+
+/** Members that find damage soon, and heal. */
+export const healing: Direction = {
+  flags: ['--rejoin', '--snapshot-count=10'],
+  thresholds: { scrubPauseMs: 300, scrubBytesPerSecond: 1e7 },
+};
+
+/** Three members that fill disks of the promised size. The scale is small, so that this is quick. */
+export const filling: Direction = {
+  capacities: [2_050_000, 2_050_000, 2_050_000],
+  thresholds: { leastFileBytes: 500, reserveBytes: 512_000, stepBytes: 4000, apartBytes: 100 },
+  maxRequestBytes: 12_000,
+  flags: ['--max-request-bytes=12000'],
+  steps: ['flood'],
+};
+
+/** One of them has half the space of the others. */
+export const oneSmaller: Direction = { ...filling, capacities: [2_050_000, 4_100_000, 4_100_000] };

@@ -1,0 +1,93 @@
+/** The rules for headers, locks and elections. Each must notice a defect that breaks it. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { StepKind } from '../../../../src/lab/simulate/store/plan.ts';
+import { LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
+import { Locks } from '../../../../src/store/server/locks/locks.ts';
+import { type Watch, WatchHub } from '../../../../src/store/server/watches/watch-hub.ts';
+import { brokenBy, repeat } from './directed.ts';
+
+/** The first rule that three members break, if all steps are of these kinds. */
+const brokenWith = (...kinds: readonly StepKind[]): Promise<string> =>
+  brokenBy({ steps: repeat(40, ...kinds) });
+
+const ofLocks = (method: string): RegExp =>
+  RegExp(`^locks and elections .* v3\\w+pb.\\w+/${method} `);
+
+for (const [write, kind, method] of [
+  ['delete', 'lock', 'Unlock'],
+  ['proclaim', 'lead', '(Proclaim|Campaign)'],
+  ['resign', 'lead', 'Resign'],
+] as const) {
+  test(`a revision from before the write is found: ${write}`, async (t) => {
+    const real = Locks.prototype[write] as (...all: unknown[]) => Promise<number>;
+    t.mock.method(Locks.prototype, write, async function (this: Locks, ...all: unknown[]) {
+      return (await real.apply(this, all)) - 1;
+    });
+    assert.match(await brokenWith(kind), ofLocks(method));
+  });
+}
+
+test('a leader with the revision of another state is found', async (t) => {
+  const { first } = Locks.prototype;
+  t.mock.method(Locks.prototype, 'first', async function (this: Locks, name: string) {
+    const { kv, revision } = await first.call(this, name);
+    return { kv, revision: kv ? kv.modRevision - 1 : revision };
+  });
+  assert.match(await brokenWith('lead', 'askLeader'), /^(locks|each header).*Election\/Leader /);
+  assert.match(await brokenWith('lead', 'observe'), /^locks and elections.* Observe /);
+});
+
+test('a lock that two clients hold is found', async (t) => {
+  const { win } = Locks.prototype;
+  const hasty: typeof win = async function (this: Locks, name, lease, value, signal) {
+    const owner = (await this.first(name)).kv;
+    if (owner === undefined || lease === 0n) return win.call(this, name, lease, value, signal);
+    const revision = owner.modRevision;
+    return {
+      key: owner.key,
+      lease,
+      revision,
+      enteredAt: revision,
+      wonAt: (await this.first(name)).revision,
+    };
+  };
+  t.mock.method(Locks.prototype, 'win', hasty);
+  assert.match(await brokenWith('lock'), ofLocks('Lock'));
+});
+
+test('a lock that is granted without its key is found', async (t) => {
+  const { win } = Locks.prototype;
+  const careless: typeof win = async function (this: Locks, name, lease, value, signal) {
+    try {
+      return await win.call(this, name, lease, value, signal);
+    } catch (error) {
+      if (!/session is expired/.test(`${error}`)) throw error;
+      // Nobody else holds the lock, so only the missing key makes the answer wrong.
+      const { kv, revision } = await this.first(name);
+      if (kv !== undefined) throw error;
+      const key = `${name}/${BigInt.asUintN(64, lease).toString(16)}`;
+      return { key, lease, revision, enteredAt: revision, wonAt: revision };
+    }
+  };
+  t.mock.method(Locks.prototype, 'win', careless);
+  assert.match(await brokenWith('grant', 'lock', 'lock', 'delete'), ofLocks('Lock'));
+});
+
+test('a waiter that is not woken is found', async (t) => {
+  const { add } = WatchHub.prototype;
+  t.mock.method(WatchHub.prototype, 'add', function (this: WatchHub, watch: Watch) {
+    if (!watch.from.includes('/lock/')) add.call(this, watch);
+  });
+  assert.match(await brokenWith('lock'), /^the cluster comes to rest: no answer to .*Lock\/Lock/);
+});
+
+test("a lease's time with an earlier revision is found", async (t) => {
+  const { ask } = LeaseTimes.prototype;
+  const behind: typeof ask = function (this: LeaseTimes, isRenewal, id, answer, fail) {
+    ask.call(this, isRenewal, id, (time) => answer({ ...time, revision: time.revision - 1 }), fail);
+  };
+  t.mock.method(LeaseTimes.prototype, 'ask', behind);
+  assert.match(await brokenWith('inspect'), /^(leases are those|each header is true).* Lease\//);
+});

@@ -1,0 +1,161 @@
+/** The simulator reaches every mode. Any few seeds reach most, and each rare one has a directed plan. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/run.ts';
+import { allModes, type Reached } from '../../../../src/lab/simulate/store/world.ts';
+import { isDeep } from '../../../tiers.ts';
+import { type Direction, directedPlan, filling, healing, oneSmaller, repeat } from './directed.ts';
+
+/** If the last test misses a mode, add a plan that leads to it. */
+const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
+  [
+    ['a read waits for a long slot', 'a read waits for a streaming slot'],
+    {
+      founders: 1,
+      keyCount: 300,
+      gapMs: 1,
+      thresholds: {
+        answersBytes: 20_000,
+        stepBytes: 500,
+        firstPairs: 1,
+        stepPairs: 2,
+        quickSteps: 0,
+        unreadBytes: 100,
+        freeReadBytes: 0,
+        smallAnswerBytes: 0,
+        streamPartBytes: 100,
+      },
+      steps: [...repeat(10, 'fill'), ...repeat(100, 'stall', 'range', 'streamRange')],
+    },
+  ],
+  [
+    ['events come in fragments', 'a group of watches is postponed'],
+    {
+      founders: 1,
+      maxRequestBytes: 3000,
+      flags: ['--max-request-bytes=3000'],
+      thresholds: { messageOverheadBytes: 0, revisionBytes: 20_000, liveBytes: 200 },
+      steps: repeat(15, 'fill', 'fill', 'watch', 'delete'),
+    },
+  ],
+  [
+    ['a write tries its ranges first', 'a result is left out'],
+    {
+      gapMs: 1,
+      maxRequestBytes: 3000,
+      flags: ['--max-request-bytes=3000'],
+      thresholds: {
+        messageOverheadBytes: 0,
+        resultBytes: 300,
+        answersBytes: 3000,
+        smallAnswerBytes: 0,
+      },
+      steps: [...repeat(10, 'fill'), ...repeat(60, 'transact')],
+    },
+  ],
+  [
+    ['a write is refused for the quota', 'the leader compacts by itself'],
+    {
+      founders: 1,
+      gapMs: 200,
+      quotaBytes: 10_000,
+      flags: ['--quota-backend-bytes=10000', '--auto-compaction-retention=1s'],
+      steps: repeat(20, 'fill'),
+    },
+  ],
+  [
+    [
+      'a full follower gets a snapshot',
+      'a member stays behind until keys are deleted',
+      'a full leader hands over',
+    ],
+    oneSmaller,
+  ],
+  [['keys are deleted in parts'], { ...filling, firstLevel: 0 }],
+  [
+    ['little space causes a compaction'],
+    { ...filling, founders: 1, flags: ['--auto-compaction-mode=space'] },
+  ],
+  [
+    ['a deletion has no space for its copies'],
+    { ...filling, founders: 1, thresholds: { ...filling.thresholds, deferredDeletions: 0 } },
+  ],
+  [
+    ['the member waits for space', 'a file system has a hidden limit', 'a merge loses its space'],
+    {
+      founders: 1,
+      capacities: [300_000],
+      gapMs: 100,
+      keyCount: 1000,
+      thresholds: { memtableBytes: 4000 },
+      steps: repeat(20, 'fill', 'fill', 'breakDisk'),
+    },
+  ],
+  [
+    ['results beyond the reserve fail a snapshot'],
+    {
+      founders: 1,
+      capacities: [200_000],
+      // Values that can be compressed are much larger in a result than in a table.
+      longChance: 0.3,
+      keyCount: 6,
+      flags: ['--snapshot-count=1'],
+      steps: repeat(30, 'put', 'transact', 'transact', 'breakDisk'),
+    },
+  ],
+  [['a user logs in'], { hasUsers: true, steps: ['setUpUsers', ...repeat(20, 'logIn')] }],
+  [
+    ['all members have healed', 'a crash interrupts a healing'],
+    { ...healing, victims: 'inTurn', steps: repeat(9, 'fill', 'corrupt') },
+  ],
+  [
+    ['a member has healed too often', 'the files of earlier healings are deleted'],
+    { ...healing, victims: 'same', steps: repeat(12, 'fill', 'corrupt') },
+  ],
+  [
+    ['a member is damaged while it joins'],
+    { ...healing, victims: 'any', gapMs: 100, steps: ['addMember', ...repeat(8, 'corrupt')] },
+  ],
+  [
+    ['a damaged majority keeps its files'],
+    { ...healing, victims: 'majority', steps: repeat(3, 'corrupt') },
+  ],
+  [
+    [
+      'five members pass the trial',
+      'members with timer flags pass the trial',
+      'a member catches up in time by entries',
+      'a member is added, promoted and removed in time',
+    ],
+    {
+      founders: 5,
+      largeValueBytes: 30_000,
+      network: { links: new Map(), electionMs: 1000 },
+      flags: ['--heartbeat-interval=100', '--election-timeout=1000'],
+    },
+  ],
+];
+
+for (const [modes, direction] of rareModes)
+  test(`a directed plan leads to: ${modes.join('; ')}`, async () => {
+    let missed = modes;
+    for (let variant = 1; missed.length > 0 && variant <= 30; variant++) {
+      const { violation, reached } = await simulatePlan(directedPlan(direction, variant));
+      assert.equal(violation, null, `variant ${variant}: ${JSON.stringify(violation)}`);
+      missed = missed.filter((mode) => !reached.has(mode));
+    }
+    assert.deepEqual(missed, []);
+  });
+
+test('every answer is that of the model, and the first seeds reach all other modes', async () => {
+  let missed = allModes.filter((mode) => !rareModes.some(([modes]) => modes.includes(mode)));
+  const usual = isDeep ? 300 : 20;
+  // A longer search would look like a hang.
+  for (let seed = 1; seed <= usual || (missed.length > 0 && seed <= 120); seed++) {
+    const { violation, reached } = await simulateStore(seed);
+    assert.equal(violation, null, `seed ${seed}: ${JSON.stringify(violation)}`);
+    missed = missed.filter((mode) => !reached.has(mode));
+  }
+  assert.deepEqual(missed, []);
+});

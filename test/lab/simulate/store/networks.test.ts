@@ -1,0 +1,114 @@
+/** The rules for far, thin and lossy links. Each must notice a defect that breaks it. */
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { Connection } from '../../../../src/lab/ground/network/host-connection.ts';
+import { type Link, perfectLink, Wire } from '../../../../src/lab/ground/network/wire.ts';
+import { Copies } from '../../../../src/lab/simulate/store/copies.ts';
+import { drawPlan } from '../../../../src/lab/simulate/store/plan.ts';
+import { reduce } from '../../../../src/lab/simulate/store/reduce.ts';
+import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/run.ts';
+import { SteadyClients } from '../../../../src/lab/simulate/store/steady-clients.ts';
+import { World } from '../../../../src/lab/simulate/store/world.ts';
+import { RelayingTransport } from '../../../../src/replica/index.ts';
+import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
+import { integrationTest } from '../../../tiers.ts';
+import { brokenBy, type Direction, directedPlan } from './directed.ts';
+
+/** Three members without faults, whose links are alike. */
+function planWith(link: Partial<Link>, largeValueBytes = 30_000): Direction {
+  const whole = { roundTripMs: 0, bitsPerSecond: 1e8, loss: 0, ...link };
+  const links = new Map(['n1-n2', 'n1-n3', 'n2-n3'].map((name) => [name, whole]));
+  return {
+    thresholds: { segmentBytes: 100_000, memtableBytes: 60_000 },
+    network: { links, electionMs: 0 },
+    largeValueBytes,
+  };
+}
+
+integrationTest(
+  'the store passes the trial at 600 ms of round trip, 1 Mbit/s and 2 % of lost packets',
+  async () => {
+    const plan = planWith({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 }, 300_000);
+    const { violation, story, reached } = await simulatePlan(directedPlan(plan));
+    assert.equal(violation, null);
+    assert.match(story[0] ?? '', /n1-n2, n1-n3, n2-n3: 600 ms of round trip, 1 Mbit\/s, 2 % lost/);
+    assert.ok(reached.has('a packet is lost') && reached.has('a leader is replaced in time'));
+  },
+);
+
+test('renewals that wait behind large values are found', async (t) => {
+  const { send } = Connection.prototype;
+  t.mock.method(Connection.prototype, 'send', function (this: Connection, message: Uint8Array) {
+    return send.call(this, message, 'main');
+  });
+  const plan = planWith({ bitsPerSecond: 1e6 }, 300_000);
+  assert.match(await brokenBy(plan), /^the cluster makes progress: a (renewal|read) at n\d takes/);
+});
+
+test('a lease that expires although it is renewed is found', async (t) => {
+  t.mock.method(LeaseClock.prototype, 'hold', () => () => {});
+  // The leader promises the time that was granted, and counts on.
+  t.mock.method(LeaseClock.prototype, 'renew', function (this: LeaseClock, id: bigint) {
+    return this.remaining(id) > 2 ? 600 : 2;
+  });
+  const plan = planWith({ bitsPerSecond: 1e6 }, 100_000);
+  assert.match(await brokenBy(plan), /^no lease ends early/);
+});
+
+test('an election without a reason is found', async (t) => {
+  t.mock.method(SteadyClients.prototype, 'keepWorking', function (this: SteadyClients) {
+    void this.root.connection.offer.member.replica.transferLeadership();
+  });
+  assert.match(await brokenBy(planWith({})), /^no needless election: n\d begins term/);
+});
+
+function sendAppendsTwice(t: TestContext): void {
+  const { send } = RelayingTransport.prototype;
+  const twice: typeof send = function (this: typeof RelayingTransport.prototype, message) {
+    send.call(this, message);
+    if (message.kind === 'appendRequest') send.call(this, message);
+  };
+  t.mock.method(RelayingTransport.prototype, 'send', twice);
+}
+
+test('an entry that is sent twice is found', async (t) => {
+  sendAppendsTwice(t);
+  assert.match(await brokenBy(planWith({})), /^nothing large is sent twice: .* entry \d+/);
+});
+
+test('catching up that sends too much is found', async (t) => {
+  sendAppendsTwice(t);
+  t.mock.method(Copies.prototype, 'follow', () => {});
+  assert.match(await brokenBy(planWith({}, 100_000)), /^catching up sends little more than/);
+});
+
+test('seeds draw three and five members, timer flags, a remote member, and the worst links', () => {
+  const plans = Array.from({ length: 200 }, (_, at) => drawPlan(at + 1));
+  const slow = plans.filter(({ network }) => network.links.size > 0);
+  const links = slow.flatMap(({ network }) => [...network.links.values()]);
+  assert.equal(slow.length, 40);
+  assert.deepEqual(new Set(slow.map(({ founders }) => founders)), new Set([3, 5]));
+  assert.ok(slow.some(({ flags }) => flags.includes('--election-timeout=5000')));
+  assert.ok(slow.some(({ network, founders }) => network.links.size === founders));
+  assert.ok(
+    links.some(
+      (link) => link.roundTripMs === 600 && link.bitsPerSecond === 1e6 && link.loss === 0.02,
+    ),
+  );
+});
+
+integrationTest('a failure is reduced to the links that it needs', async (t) => {
+  const { open } = Wire.prototype;
+  const until = t.mock.method(World.prototype, 'until');
+  const defective: typeof open = function (this: Wire, ...rest) {
+    // A member might catch an exception, and then break another rule.
+    const world = until.mock.calls.at(-1)?.this as World;
+    if (this.link !== perfectLink) world.break('a rule', 'a defect');
+    return open.apply(this, rest);
+  };
+  t.mock.method(Wire.prototype, 'open', defective);
+  const { selection, result } = await reduce(await simulateStore(5));
+  assert.equal(selection.links.length, 1);
+  assert.deepEqual(result.story.join().match(/n\d-n\d/g), selection.links);
+});

@@ -1,0 +1,116 @@
+/** Whole clusters of the store on virtual time. `raftwright simulate --store --seed N` repeats a seed. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Cluster } from '../../../../src/lab/simulate/store/cluster.ts';
+import { Dice } from '../../../../src/lab/simulate/store/dice.ts';
+import { type Exemption, exemptions } from '../../../../src/lab/simulate/store/exemptions.ts';
+import { reduce } from '../../../../src/lab/simulate/store/reduce.ts';
+import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/run.ts';
+import { drawThresholds } from '../../../../src/lab/simulate/store/thresholds.ts';
+import { allModes } from '../../../../src/lab/simulate/store/world.ts';
+import { Sizes } from '../../../../src/store/mvcc/sizes.ts';
+import { repositoryFile, run } from '../../../process.ts';
+import { integrationTest } from '../../../tiers.ts';
+import { type Direction, directedPlan, healing, repeat } from './directed.ts';
+
+const simulate = (...flags: string[]) =>
+  run(repositoryFile('bin/raftwright'), ['simulate', '--store', ...flags]);
+
+test('the store answers as the model does, through the faults of a seed', async () => {
+  assert.equal((await simulateStore(1)).violation, null);
+});
+
+/** Runs variants of a plan until one has needed a person. Its audit has then found all members whole. */
+async function needs(exemption: Exemption, direction: Direction): Promise<void> {
+  for (let variant = 1; variant <= 100; variant++) {
+    const { violation, excused } = await simulatePlan(directedPlan(direction, variant));
+    assert.equal(violation, null, `variant ${variant}: ${JSON.stringify(violation)}`);
+    if (excused.has(exemption)) return;
+  }
+  assert.fail(`no variant has shown that ${exemptions[exemption]}`);
+}
+
+integrationTest('a member with other keys heals when the last member has started', () =>
+  needs('absentMember', {
+    ...healing,
+    victims: 'any',
+    comparesHashes: true,
+    flags: ['--rejoin', '--corrupt-check-time=500ms'],
+    // The kill loses the answer, so the added member is not started.
+    steps: ['addMember', 'kill'],
+    gapMs: 10,
+  }),
+);
+
+integrationTest('a new member that is damaged at once joins with an empty directory', (t) => {
+  const { startSpare } = Cluster.prototype;
+  // It is cut off as soon as it has files, so the cluster does not learn of its directory.
+  t.mock.method(Cluster.prototype, 'startSpare', function (this: Cluster) {
+    startSpare.call(this);
+    const { volume } = this.spare;
+    const stop = volume.clock.every(1, () => {
+      if (volume.log.files.size === 0) return;
+      stop();
+      volume.clock.after(2000, this.cutOff(this.spare));
+    });
+  });
+  const steps = ['addMember' as const, ...repeat(3, 'corrupt')];
+  return needs('unknownDirectory', { ...healing, victims: 'any', steps, gapMs: 200 });
+});
+
+integrationTest('a seed repeats exactly, also in another process', async () => {
+  for (const seed of [2, 3]) {
+    const { story } = await simulateStore(seed);
+    const { status, stdout } = await simulate('--seed', String(seed));
+    assert.equal(status, 0);
+    assert.ok(story.length > 100 && stdout.startsWith(story.join('\n')), `seed ${seed}`);
+  }
+});
+
+test('members get different thresholds, except those that they must share', () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const [one, other] = drawThresholds(new Dice(seed), 2);
+    assert.notDeepEqual(one, other);
+    assert.deepEqual(
+      [one?.longLeaseMs, one?.resultBytes],
+      [other?.longLeaseMs, other?.resultBytes],
+    );
+  }
+});
+
+test('a defect is found, and its run is reduced to a few steps that repeat it', async (t) => {
+  t.mock.method(Sizes.prototype, 'add', () => {});
+  let failed = await simulateStore(1);
+  const rule = 'the size is that of the model';
+  while (failed.violation?.rule !== rule && failed.seed < 20)
+    failed = await simulateStore(failed.seed + 1);
+  assert.equal(failed.violation?.rule, rule);
+  const { selection, result } = await reduce(failed);
+  assert.ok(selection.steps.length <= 5, `${selection.steps}`);
+  assert.ok(selection.thresholds.length <= 5, `${selection.thresholds}`);
+  assert.deepEqual(await simulateStore(failed.seed, selection), result);
+});
+
+integrationTest('the command runs seeds in threads, and counts modes and exemptions', async () => {
+  const { status, stdout, stderr } = await simulate('--seeds', '1..3', '--jobs', '2', '--json');
+  const { runs, failures, modes, exemptions: used } = JSON.parse(stdout);
+  assert.deepEqual([status, runs, failures, Object.keys(modes)], [0, 3, [], allModes]);
+  assert.deepEqual(Object.keys(used), Object.keys(exemptions));
+  assert.match(stderr, /^0 of 3 seeds, 0 failed\n/);
+});
+
+integrationTest('wrong flags are named', async () => {
+  for (const [flags, message] of [
+    [['--seeds', '3', '--steps', '1'], /for one --seed/],
+    [['--seed', '1', '--steps', 'x'], /--steps/],
+    [['--seed', '1', '--steps', '999'], /--steps must be a number from 1 to/],
+    [['--seed', '1', '--thresholds', 'cachbytes'], /cacheBytes/],
+    [['--seed', '5', '--links', 'n1-n9'], /--links/],
+    [['--seed', '1', '--links', 'n1-n2'], /seed 1 draws no links/],
+  ] as const) {
+    const { status, stderr } = await simulate(...flags);
+    assert.equal(status, 254);
+    assert.match(stderr, message);
+  }
+});

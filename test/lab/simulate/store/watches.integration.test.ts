@@ -1,0 +1,24 @@
+/** The rule for watches at a member that installs a snapshot. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { KeptHistory } from '../../../../src/store/server/watches/kept-history.ts';
+import { brokenBy, type Direction } from './directed.ts';
+
+const stranding: Direction = {
+  strandsWatches: true,
+  flags: ['--snapshot-count=10'],
+  thresholds: { unreadBytes: 1000 },
+};
+
+test('a stalled watch holds up no other one after a snapshot', async () => {
+  assert.equal(await brokenBy(stranding, 3), 'nothing');
+});
+
+test('history that is kept for watches and survives a snapshot is found', async (t) => {
+  const { dropBefore } = KeptHistory.prototype;
+  t.mock.method(KeptHistory.prototype, 'dropBefore', function (this: KeptHistory, first: number) {
+    if (Number.isFinite(first)) dropBefore.call(this, first);
+  });
+  assert.match(await brokenBy(stranding, 10), /^the cluster makes progress: a watch beside/);
+});

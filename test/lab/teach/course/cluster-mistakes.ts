@@ -1,0 +1,79 @@
+/** Wrong programs for the cluster, and many of their failures. */
+
+import { drawPlan } from '../../../../src/lab/teach/course/cluster/plan.ts';
+import { runPlan } from '../../../../src/lab/teach/course/cluster/run.ts';
+import type { Failure } from '../../../../src/lab/teach/course/stage.ts';
+import { isDeep } from '../../../tiers.ts';
+import { withSnapshots } from './extras.ts';
+import { mistakes } from './mistakes/index.ts';
+import { type Replacement, shortRaft } from './short-raft.ts';
+
+type Wrong = readonly [rule: string, mistake: Replacement];
+
+export const wrongInCluster: readonly Wrong[] = [
+  ['no-second-vote', ['this.wire.save({ votedFor: this.votedFor });', '']],
+  ['term-never-falls', ['currentTerm: this.currentTerm, votedFor', 'votedFor']],
+  ['election-safety', ['count > (this.wire.peers.length + 1) / 2', 'count >= 2']],
+  ['log-matching', ['this.log.push(entry);', 'this.log.push({ ...entry, command: null });']],
+  ['committed-on-a-majority', ['set(peer, result.matchIndex)', 'set(peer, this.log.length)']],
+  ['leader-completeness', [' || !(isLater || isAsLong)', '']],
+  ['answer-fits-request', ['client?.term === term', 'client']],
+  ['linearizability', ['store.set(key, command.to);', '']],
+  ['progress', ['return this.onForwardedAnswer(message);', 'return;']],
+  ['followers-catch-up', ['nextIndex > matchIndex + 1', 'nextIndex > this.commitIndex + 1']],
+  ['no-message-storm', ['if (result.success &&', 'this.broadcast(); if (result.success &&']],
+  ['keep-running', ['this.log.length = index - 1;', 'this.log.length = index - 2;']],
+];
+
+const keeping = (pairs: string): Replacement => ['data: [...this.store] }', `data: ${pairs} }`];
+
+/** Each comes after `withSnapshots`. */
+export const wrongWithSnapshots: { readonly [name: string]: Wrong } = {
+  'the vote compares with the shortened log': [
+    'leader-completeness',
+    ['lastLogIndex >= this.log.length', 'lastLogIndex >= this.log.entries.length'],
+  ],
+  'lastIncludedTerm is the current term': [
+    'take-snapshot',
+    ['lastIncludedTerm: term,', 'lastIncludedTerm: this.currentTerm,'],
+  ],
+  'a second compaction cuts by absolute index': [
+    'log-matching',
+    ['}, this.log.slice(index));', '}, this.log.entries.slice(index));'],
+  ],
+  'the keys 1 and "1" merge': [
+    'linearizability',
+    keeping(`[...this.store].map(([key, value]) => [key.replaceAll('"', ''), value])`),
+  ],
+  'a snapshot leaves out null': [
+    'linearizability',
+    keeping('[...this.store].filter(([, value]) => value !== null)'),
+  ],
+  'a restart loses the map': [
+    'linearizability',
+    ['this.restore(); // restarted', 'this.restore(); this.store.clear();'],
+  ],
+  'a follower sends its snapshot': [
+    'election-safety',
+    ['compact() {', 'compact() { for (const peer of this.wire.peers) this.sendSnapshot(peer);'],
+  ],
+};
+
+/** Of three and of five nodes. They are not shrunk, so their stories are as long as any can be. */
+export async function clusterFailures(): Promise<Failure[]> {
+  const programs = [
+    ...wrongInCluster.map(([, mistake]) => [mistake]),
+    ...Object.values(wrongWithSnapshots).map(([, mistake]) => [...withSnapshots, mistake]),
+    ...(isDeep ? mistakes.map(({ replacements }) => replacements) : []),
+  ];
+  const failures: Failure[] = [];
+  for (const replacements of programs) {
+    const program = shortRaft(replacements);
+    const compacts = withSnapshots.every((it) => replacements.includes(it));
+    for (const seed of [3, 4, 5]) {
+      const { failure } = await runPlan(program, drawPlan(seed, compacts));
+      if (failure !== null) failures.push({ ...failure, situation: `Seed ${seed}.` });
+    }
+  }
+  return failures;
+}

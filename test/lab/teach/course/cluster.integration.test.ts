@@ -1,0 +1,137 @@
+/** The cluster explains wrong programs. stages.integration.test.ts has the correct ones of stage 12. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  checkCluster,
+  seedsOfExtras,
+  wholeCluster,
+} from '../../../../src/lab/teach/course/cluster/stage.ts';
+import { failureText } from '../../../../src/lab/teach/course/failure-text.ts';
+import { deepUnless, isDeep } from '../../../tiers.ts';
+import { clusterFailures, wrongInCluster, wrongWithSnapshots } from './cluster-mistakes.ts';
+import { snapshotVariants, withPreVote, withSnapshots } from './extras.ts';
+import { type Replacement, shortRaft } from './short-raft.ts';
+
+const timeout = 'electionTimeoutMs * (1 + this.wire.random())';
+
+const voteAgain: Replacement = ['!isFree || ', ''];
+
+for (const [rule, mistake] of wrongInCluster) {
+  const isSlow = !/^(log-matching|linearizability|keep-running)$/.test(rule);
+  deepUnless(!isSlow)(`a program that breaks ${rule} gets a short story that repeats`, async () => {
+    const failure = await wholeCluster().check(shortRaft([mistake]));
+    assert.equal(failure?.mistake.rule.name, rule);
+    assert.match(failure.situation, /--seed \d+ repeats it/);
+    assert.ok(failure.story.length <= 37, `${failure.story.length} happenings`);
+  });
+}
+
+test('a program whose chance ignores the seed is told that its run does not repeat', async () => {
+  const ownChance: Replacement[] = [
+    ['const heartbeatMs', 'let draws = 0;\nconst heartbeatMs'],
+    [timeout, '300 + ((++draws * 137) % 293)'],
+  ];
+  const failure = await wholeCluster().check(shortRaft([voteAgain, ...ownChance]));
+  assert.equal(failure?.mistake.rule.name, 'no-second-vote');
+  assert.match(failure.situation, /does not repeat/);
+});
+
+for (const [name, [rule, mistake]] of Object.entries(wrongWithSnapshots)) {
+  deepUnless(/merge|second/.test(name))(`compaction breaks ${rule} if ${name}`, async () => {
+    const program = shortRaft([...withSnapshots, mistake]);
+    const failure = await checkCluster(program, { seeds: seedsOfExtras, compacts: true });
+    assert.equal(failure?.mistake.rule.name, rule);
+    assert.match(failure.situation, /Each check of this stage repeats it/);
+    assert.match(failure.mistake.rule.hints[0] ?? '', /has a `compact`/);
+    assert.ok(failure.story.some((it) => it.kind === 'message' && it.message.src === 'disk'));
+  });
+}
+
+/** All chunks go at once, and the follower drops one that is out of order. */
+const inOrderOnly: readonly Replacement[] = [
+  [
+    'this.sentSnapshots.set(this.wire.send(peer, request), request);',
+    `const text = JSON.stringify(data);
+    for (let offset = 0; offset < text.length; offset += 4) {
+      const chunk = { ...request, offset, data: text.slice(offset, offset + 4), done: offset + 4 >= text.length };
+      const id = this.wire.send(peer, chunk);
+      if (chunk.done) this.sentSnapshots.set(id, chunk);
+    }`,
+  ],
+  [
+    'this.hasInstalled(peer, result, request.lastIncludedIndex);',
+    'this.nextIndex.set(peer, Math.max(this.nextIndex.get(peer), request.lastIncludedIndex + 1));',
+  ],
+  [
+    'const data = request.data;',
+    `if (request.offset === 0) this.incoming = { term, index, text: '' };
+    const { incoming } = this;
+    if (incoming?.term !== term || incoming.index !== index || incoming.text.length !== request.offset) return;
+    incoming.text += request.data;
+    if (!request.done) return;
+    const data = JSON.parse(incoming.text);`,
+  ],
+];
+
+const rightSnapshots = { 'one message': [], 'chunks in order': inOrderOnly, ...snapshotVariants };
+
+for (const [name, design] of Object.entries(rightSnapshots)) {
+  test(`a correct Raft with both extras passes under compaction: ${name}`, async () => {
+    const program = shortRaft([...withSnapshots, ...withPreVote, ...design]);
+    const seeds = { from: 2, to: isDeep ? 30 : 3 };
+    const failure = await checkCluster(program, { seeds, compacts: true });
+    assert.equal(failure?.mistake.message, undefined);
+  });
+}
+
+/** What a mistake may name, and the step that then must show it. */
+const names: readonly (readonly [RegExp, (...parts: string[]) => string])[] = [
+  [/the (read|write|cas) of (c\d+)/g, (type, client) => `${client} → n\\d +${type} `],
+  [/the answer to the \w+ of (c\d+)/g, (client) => `→ ${client} `],
+  [/(?:for|the last, of) (c\d+)/g, (client) => `${client} → `],
+  [
+    /(?:It returned|have held|(?<!false),| or) (\d+)[;.,]/g,
+    (value) => `write .*value=${value}$|to=${value}$`,
+  ],
+  [/sent leaderCommit (\d+)/g, (index) => `leaderCommit=${index}\\b`],
+  [/log ended at index (\d+)/g, (index) => `RequestVote .*lastLogIndex=${index}\\b`],
+  [/ends at index (\d+) with term (\d+)/g, (i, t) => `Index=${i} lastIncludedTerm=${t}\\b`],
+  [/entry of term (\d+) at index (\d+)/g, (term, index) => entry(index, term)],
+  [/entry with index (\d+) and term (\d+)/g, (index, term) => entry(index, term)],
+  [/at index (\d+) had term (\d+)/g, (index, term) => entry(index, term)],
+  [/at index (\d+) had .* then term (\d+)/g, (index, term) => entry(index, term)],
+  [/at index (\d+),.* one of term (\d+) there/g, (index, term) => entry(index, term)],
+  [/commits index (\d+)/g, (index) => entry(index, '\\d+')],
+  [/the votes of (n\d) and (n\d)/g, (node, voter) => `${voter} → ${node} .*voteGranted=true`],
+  [
+    /from (n\d) in term (\d+).* then for (n\d)/g,
+    (n, t, to) => `${n} → ${to} .*term=${t}\\b|${n} → .*RequestVote #.*term=${t}\\b`,
+  ],
+  [/from (n\d).* after its restart/g, (node) => `${node} starts again`],
+];
+
+function entry(index: string, term: string): string {
+  return `term ${term} at index ${index}:|Index=${index} (prevLog|lastIncluded)Term=${term}\\b`;
+}
+
+test('the terminal shows each request, entry and message that a mistake names', async () => {
+  const showing = { columns: 10_000, hints: 0, again: '', diagram: null };
+  let checked = 0;
+  for (const failure of await clusterFailures()) {
+    const text = failureText(wholeCluster(), failure, showing);
+    const steps = text.split('\n').filter((line) => /^ *\d+ ms /.test(line));
+    assert.equal(steps.length, failure.story.length, text);
+    for (const [name, stepOf] of names) {
+      for (const [words, ...parts] of failure.mistake.message.matchAll(name)) {
+        const step = new RegExp(stepOf(...parts));
+        assert.ok(
+          steps.some((it) => step.test(it)),
+          `no step shows "${words}":\n${text}`,
+        );
+        checked += 1;
+      }
+    }
+  }
+  assert.ok(checked > 50, `only ${checked} names`);
+});

@@ -1,0 +1,144 @@
+/** The diagram of a failure never contradicts its steps, in the cluster and in the scenes of one node. */
+
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { before, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { wholeCluster } from '../../../../src/lab/teach/course/cluster/stage.ts';
+import { failureDiagram } from '../../../../src/lab/teach/course/failure-diagram.ts';
+import { lanesOf, type Row, rowsOf } from '../../../../src/lab/teach/course/failure-rows.ts';
+import type { Failure } from '../../../../src/lab/teach/course/stage.ts';
+import { stages } from '../../../../src/lab/teach/course/stages.ts';
+import { Chromium, withoutChromium } from '../../../browser/chromium.ts';
+import { temporaryDirectory } from '../../../package/packed.ts';
+import { isDeep } from '../../../tiers.ts';
+import { clusterFailures } from './cluster-mistakes.ts';
+import { mistakes } from './mistakes/index.ts';
+import { shortRaft } from './short-raft.ts';
+
+const failures: Failure[] = [];
+
+before(async () => {
+  failures.push(...(await clusterFailures()));
+  for (const { stage, replacements } of mistakes.filter((_, at) => isDeep || at % 4 === 0)) {
+    const failure = await stages[stage]?.check(shortRaft(replacements));
+    if (failure) failures.push(failure);
+  }
+});
+
+const textOf = (rows: readonly Row[]): string => rows.map((it) => it.words.join(' ')).join('\n');
+
+test('each node that a step or a text names has a lane', () => {
+  assert.ok(failures.some((failure) => lanesOf(failure).includes('n5')));
+  for (const failure of failures) {
+    const text = `${failure.situation}\n${failure.mistake.message}\n${textOf(rowsOf(failure))}`;
+    // A name in quotes is a key of the map.
+    for (const node of text.match(/(?<!")\bn\d+\b/g) ?? [])
+      assert.ok(lanesOf(failure).includes(node), text);
+  }
+});
+
+test('the lanes of a large cluster stand in the order of their numbers', () => {
+  const failure = { ...(failures[0] ?? assert.fail()), situation: 'n20 and n10 ask n2.' };
+  const lanes = lanesOf(failure).filter((lane) => /^n(2|10|20)$/.test(lane));
+  assert.deepEqual(lanes, ['n2', 'n10', 'n20']);
+});
+
+/** What the words of a step say about a node: `leader 3`, `down`, or `? 3` for any role. */
+function said({ step, words: [, route, what] }: Row, node: string): string | null {
+  if (step === null) return null;
+  if (what === `the grader crashes ${node}`) return 'down';
+  if (what.startsWith(`${node} starts again`)) return 'starts';
+  const led = new RegExp(`${node}(?: now|, which)? leads term (\\d+)`).exec(what);
+  if (led !== null) return `leader ${led[1]}`;
+  const [, type, term] = /^([A-Z]\w+) .*?\bterm=(\d+)/.exec(what) ?? [];
+  const isYes = /(success|voteGranted)=true/.test(what);
+  if (type === undefined || !route.startsWith(`${node} `) || (type === 'PreVoteResult' && isYes))
+    return null;
+  if (type.endsWith('Result')) return `${isYes ? 'follower' : '?'} ${term}`;
+  return `${{ RequestVote: 'candidate', PreVote: 'pre-candidate' }[type] ?? 'leader'} ${term}`;
+}
+
+test('a lane has the role and term that its steps show, and no other', () => {
+  for (const failure of failures) {
+    const rows = rowsOf(failure);
+    for (const node of lanesOf(failure)) {
+      const sayings = rows.map((row) => said(row, node));
+      for (const [at, { bars }] of rows.entries()) {
+        const drawn = bars
+          .filter(({ lane }) => lane === node)
+          .map(({ role, term }) => `${role ?? '?'} ${term ?? ''}`.trim());
+        const why = `${node} in row ${at + 1}:\n${textOf(rows)}`;
+        const here = sayings[at];
+        if (here && !here.startsWith('?')) assert.deepEqual(drawn, [here], why);
+        for (const standing of drawn) {
+          const agrees = (it: string | null | undefined): boolean =>
+            it === standing || it === standing.replace(/^\S+/, '?');
+          assert.ok(agrees(sayings.slice(0, at + 1).findLast(Boolean)), why);
+          assert.ok(standing === 'down' || agrees(sayings.slice(at).find(Boolean)), why);
+        }
+      }
+    }
+  }
+});
+
+test('the arrows of a lane come and go in the order of time', () => {
+  let late = 0;
+  for (const failure of failures) {
+    const rows = rowsOf(failure);
+    const times = new Map<string, number>();
+    const touch = (lane: string, ms: number): void => {
+      assert.ok(
+        lane === 'clients' || ms >= (times.get(lane) ?? 0),
+        `${lane} at ${ms} ms:\n${textOf(rows)}`,
+      );
+      times.set(lane, ms);
+    };
+    for (const { step, words, arrow } of rows) {
+      const happening = failure.story[(step ?? 0) - 1];
+      if (arrow?.fate === 'arrives') {
+        touch(arrow.to, Number.parseInt(words[0], 10));
+        late += 1;
+      }
+      if (arrow === null || happening?.kind !== 'message') continue;
+      assert.equal(arrow.fate === 'lost', words[2].endsWith('(lost)'));
+      if (arrow.from.startsWith('n')) touch(arrow.from, happening.atMs);
+      if (arrow.fate === 'delivered') touch(arrow.to, Number(happening.arrivesMs));
+    }
+  }
+  assert.ok(late > 0);
+});
+
+/** The texts of the page that cover each other. */
+const overlaps = `(() => {
+  const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+  const boxes = [];
+  while (walker.nextNode()) {
+    const range = document.createRange();
+    range.selectNode(walker.currentNode);
+    const node = walker.currentNode;
+    if (node.data.trim() !== '') for (const box of range.getClientRects()) boxes.push({ node, box });
+  }
+  const meet = (a, b) =>
+    Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1 &&
+    Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 1;
+  return boxes.flatMap((a, at) => boxes.slice(at + 1)
+    .filter((b) => a.node !== b.node && meet(a.box, b.box))
+    .map((b) => a.node.data + ' | ' + b.node.data));
+})()`;
+
+test('no text of a diagram covers another', { skip: withoutChromium }, async (t) => {
+  const browser = Chromium.launch();
+  t.after(() => browser.close());
+  const file = join(temporaryDirectory(), 'diagram.html');
+  const longest = failures.toSorted((a, b) => b.story.length - a.story.length);
+  for (const [at, failure] of longest.filter((_, at) => at % 6 === 0).entries()) {
+    writeFileSync(file, failureDiagram(wholeCluster(), failure));
+    const viewport = { width: at % 2 === 0 ? 1400 : 400, height: 900, scheme: 'light' } as const;
+    const page = await browser.open(pathToFileURL(file).href, viewport);
+    assert.deepEqual(await page.evaluate(overlaps), []);
+    assert.deepEqual(page.errors, []);
+    await page.close();
+  }
+});

@@ -1,0 +1,33 @@
+/** The sentences under "What to build" on a page of the course, as plain text. */
+
+import { readFileSync } from 'node:fs';
+import { sectionsOf } from '../../../guide/markdown.ts';
+import { repositoryFile } from '../../../process.ts';
+
+const tableHead = /^\|.*\n\|[-|]+$/gm;
+const startOfBlock = /\n\n|^(?:- |\d+\. |\| )/m;
+const namesOfRules = / \(`[a-z]+(?:-[a-z]+)*`(?:, `[a-z]+(?:-[a-z]+)*`)*\)/g;
+const link = /\[([^\]]*)\]\([^)]*\)/g;
+
+/** A row of a table counts as one sentence. */
+export function sentencesOf(page: string): string[] {
+  const text = readFileSync(repositoryFile(`docs/learn/course/${page}`), 'utf8');
+  const section = sectionsOf(text).find(({ title }) => title === 'What to build');
+  if (section === undefined) throw new Error(`${page} has no section "What to build"`);
+  return section.lines
+    .join('\n')
+    .replaceAll(tableHead, '')
+    .split(startOfBlock)
+    .map(plain)
+    .flatMap((block) => block.split(/(?<=\.) /))
+    .filter((sentence) => sentence !== '');
+}
+
+function plain(markdown: string): string {
+  return markdown
+    .replaceAll(/\s+/g, ' ')
+    .replaceAll(namesOfRules, '')
+    .replaceAll(link, '$1')
+    .replaceAll(/[`*]/g, '')
+    .trim();
+}

@@ -1,0 +1,88 @@
+/** The mutants are what their names say, and the lists of harmless ones fit the solutions. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { integrationTest } from '../../../../tiers.ts';
+import { harmless, misfits } from './harmless.ts';
+import { python } from './python.ts';
+import { type Solution, sourceOf } from './solution.ts';
+import { typescript } from './typescript.ts';
+
+/** What the mutants of a text change, such as `< → <=`. */
+function changes(solution: Solution, source: string): string[] {
+  return solution.mutants(source).map(({ name }) => name.replace(/.*«|».*/g, ''));
+}
+
+function assertListFits(solution: Solution): void {
+  assert.deepEqual(misfits(harmless(solution), solution.mutants(sourceOf(solution))), []);
+}
+
+test('in TypeScript, conditions, operands, operators, constants and statements are changed', () => {
+  const source = "function f(a: 'x') {\n  if (a < 2 && b === 'x') return Math.min(-a, true);\n}\n";
+  assert.deepEqual(changes(typescript, source), [
+    "a < 2 && b === 'x' → true",
+    "a < 2 && b === 'x' → false",
+    "a < 2 && b === 'x' → (!(a < 2 && b === 'x'))",
+    'a < 2 → true',
+    '< → <=',
+    '< → !==',
+    '2 → 3',
+    '2 → 1',
+    '2 → 0',
+    '&& → ||',
+    "b === 'x' → true",
+    '=== → !==',
+    `'x' → "other"`,
+    'return Math.min(-a, true); → ;',
+    'min → max',
+    '- → +',
+    'true → false',
+  ]);
+});
+
+integrationTest('in Python, the same are changed, but no docstring', () => {
+  const source =
+    'import a\ndef f():\n    """§"""\n    while (a) >= 1 or b == "x":\n        a += max(-a, True)\n';
+  assert.deepEqual(changes(python, source), [
+    '(a) >= 1 or b == "x" → True',
+    '(a) >= 1 or b == "x" → False',
+    '(a) >= 1 or b == "x" → (not ((a) >= 1 or b == "x"))',
+    '(a) >= 1 → False',
+    '>= → >',
+    '>= → ==',
+    '1 → 2',
+    '1 → 0',
+    'or → and',
+    'b == "x" → False',
+    '== → !=',
+    '"x" → "other"',
+    'a += max(-a, True) → pass',
+    '+= → -=',
+    '+= → =',
+    'max → min',
+    '- → +',
+    'True → False',
+  ]);
+});
+
+test('a name lasts while lines move and comments change, and equal lines are counted', () => {
+  for (const [above, beside] of [
+    ['', ''],
+    ['\n// Twice.\n', ' // once'],
+  ]) {
+    const source = `${above}function f() {\n  g(true);${beside}\n  g(true);\n}\n`;
+    const names = typescript.mutants(source).map(({ name }) => name);
+    assert.deepEqual(names, [
+      'f: «g(true); → ;»',
+      'f: g(«true → false»);',
+      'f: «g(true); → ;» (2)',
+      'f: g(«true → false»); (2)',
+    ]);
+  }
+});
+
+test('each listed mutant of raft.ts exists, and is listed once', () => assertListFits(typescript));
+
+integrationTest('each listed mutant of raft.py exists, and is listed once', () =>
+  assertListFits(python),
+);

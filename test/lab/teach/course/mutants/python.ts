@@ -1,0 +1,122 @@
+/** course/raft.py: sites.py finds the sites of its mutants, and host.py runs them. */
+
+import { execFileSync, spawn } from 'node:child_process';
+import { mkdtempSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { NodeProcess } from '../../../../../src/lab/teach/course/program.ts';
+import { type Failure, Mistake, type Stage } from '../../../../../src/lab/teach/course/stage.ts';
+import { stages } from '../../../../../src/lab/teach/course/stages.ts';
+import { WireCheck } from '../../../../../src/lab/teach/course/wire.ts';
+import { keepRunning } from '../../../../../src/lab/teach/course/wire-rules.ts';
+import { repositoryFile } from '../../../../process.ts';
+import { commonNeighbours, comparisons, mutantsOf, type Spelling } from './mutants.ts';
+import type { Host, Solution } from './solution.ts';
+
+const spelling: Spelling = {
+  true: 'True',
+  false: 'False',
+  not: 'not ',
+  emptyStatement: 'pass',
+  comment: / {2}# .*/,
+  neighbours: {
+    ...commonNeighbours,
+    ...comparisons('==', '!='),
+    and: ['or'],
+    or: ['and'],
+    '//': ['*', '/'],
+    True: ['False'],
+    False: ['True'],
+  },
+};
+
+const script = (name: string): string => repositoryFile(`test/lab/teach/course/mutants/${name}`);
+
+export const python: Solution = {
+  file: 'raft.py',
+  stages,
+  mutants(input) {
+    const sites = execFileSync('python3', [script('sites.py')], { input, encoding: 'utf8' });
+    return mutantsOf(input, JSON.parse(sites), spelling);
+  },
+  host: () => new PythonHost(),
+};
+
+/** For each message of a delivery, the lines that the node has written. Or why it has crashed. */
+type Output = string[][] | string;
+
+class PythonHost implements Host {
+  readonly #call = startHost();
+  /** A cluster delivers to all its nodes at once. One call takes them all. */
+  readonly #batch: [node: number, messages: string][] = [];
+  #outputs = Promise.resolve<Output[]>([]);
+  #lastNode = 0;
+
+  load(source: string): void {
+    this.#call('load', source);
+  }
+
+  /** Grading is deterministic, so a program passes if it repeats an earlier pass. That is quick to see. */
+  async check(stage: Stage): Promise<Failure | null> {
+    if (this.#call('repeats_a_pass', stage.number)) return null;
+    const failure = await stage.check({ start: () => this.#start() });
+    if (failure === null) this.#call('keep_pass', stage.number);
+    return failure;
+  }
+
+  #start(): NodeProcess {
+    const node = ++this.#lastNode;
+    const check = new WireCheck();
+    return {
+      deliver: async (messages) => {
+        for (const message of messages) check.told(message);
+        const output = await this.#deliver(node, JSON.stringify(messages));
+        if (typeof output === 'string') {
+          throw new Mistake(
+            keepRunning,
+            'the node goes on reading its input',
+            `it raised ${output}`,
+          );
+        }
+        return output.map((lines) => lines.map((line) => check.read(line)));
+      },
+      stop: async () => {},
+    };
+  }
+
+  async #deliver(node: number, messages: string): Promise<Output> {
+    const at = this.#batch.push([node, messages]) - 1;
+    if (at === 0) {
+      this.#outputs = Promise.resolve().then(() => this.#call('deliver', this.#batch.splice(0)));
+    }
+    return (await this.#outputs)[at] ?? [];
+  }
+}
+
+/**
+ * Starts host.py, which ends with this thread, and returns the function that calls its methods. The
+ * calls block on named pipes, because streams take twice the time.
+ */
+function startHost(): <Result>(method: string, ...args: unknown[]) => Result {
+  const directory = mkdtempSync(join(tmpdir(), 'course-mutants-'));
+  execFileSync('mkfifo', ['in', 'out'], { cwd: directory });
+  const args = [script('host.py'), repositoryFile('course/raft.py')];
+  spawn('sh', ['-c', 'exec python3 "$1" "$2" < "$0/in" > "$0/out"', directory, ...args], {
+    env: { ...process.env, PYTHONHASHSEED: '0' },
+    stdio: 'inherit',
+  });
+  const input = openSync(join(directory, 'in'), 'w');
+  const output = openSync(join(directory, 'out'), 'r');
+  rmSync(directory, { recursive: true });
+  const buffer = Buffer.alloc(65_536);
+  return (...request) => {
+    writeSync(input, `${JSON.stringify(request)}\n`);
+    let line = '';
+    while (!line.endsWith('\n')) {
+      const length = readSync(output, buffer);
+      if (length === 0) throw new Error('host.py has ended');
+      line += buffer.toString('ascii', 0, length);
+    }
+    return JSON.parse(line);
+  };
+}

@@ -1,0 +1,17 @@
+/** The grader catches each mutant of the solutions that is not listed as harmless, and no other. */
+
+import assert from 'node:assert/strict';
+import { availableParallelism } from 'node:os';
+import { repositoryFile, run } from '../../../../process.ts';
+import { deepTest } from '../../../../tiers.ts';
+
+for (const file of ['raft.ts', 'raft.py']) {
+  deepTest(`exactly the harmless mutants of ${file} survive`, async (t) => {
+    const { status, stdout, stderr } = await run(process.execPath, [
+      repositoryFile('dist/test/lab/teach/course/mutants/run.js'),
+      ...['--solution', file, '--jobs', `${Math.min(availableParallelism(), 8)}`],
+    ]);
+    assert.equal(status, 0, stdout + stderr);
+    t.diagnostic(stdout);
+  });
+}

@@ -1,0 +1,134 @@
+/** course/raft.ts: the compiler finds the sites of its mutants, and they run in this process. */
+
+import * as ts from 'typescript/unstable/ast';
+import { createVirtualFileSystem } from 'typescript/unstable/fs';
+import { API } from 'typescript/unstable/sync';
+import { stages } from '../../../../../src/lab/teach/course/stages.ts';
+import { programOf } from '../short-raft.ts';
+import { commonNeighbours, comparisons, mutantsOf, type Site, type Spelling } from './mutants.ts';
+import { type Host, type Solution, sourceOf } from './solution.ts';
+
+const spelling: Spelling = {
+  true: 'true',
+  false: 'false',
+  not: '!',
+  emptyStatement: ';',
+  comment: / \/\/ .*/,
+  neighbours: {
+    ...commonNeighbours,
+    ...comparisons('===', '!=='),
+    '&&': ['||'],
+    '||': ['&&'],
+    '--': ['++'],
+    true: ['false'],
+    false: ['true'],
+    "'follower'": ["'candidate'", "'leader'"],
+    "'candidate'": ["'follower'", "'leader'"],
+    "'leader'": ["'follower'", "'candidate'"],
+  },
+};
+
+export const typescript: Solution = {
+  file: 'raft.ts',
+  stages: stages.filter(({ isExtra }) => !isExtra),
+  mutants: (source) => mutantsOf(source, sitesIn(source), spelling),
+  host,
+};
+
+function host(): Host {
+  let program = programOf(sourceOf(typescript));
+  return {
+    load(source) {
+      program = programOf(withBoundedLoops(source));
+    },
+    check: (stage) => stage.check(program),
+  };
+}
+
+/** Each loop throws in its 100,000th round. */
+function withBoundedLoops(source: string): string {
+  return source.replace(/^ *(for|while) \(.*\) \{$/gm, (head, _, at) => {
+    return `let rounds${at} = 0; ${head} if (++rounds${at} === 1e5) throw new Error('endless loop');`;
+  });
+}
+
+function sitesIn(source: string): Site[] {
+  const config = JSON.stringify({ compilerOptions: { noLib: true, types: [] } });
+  const fs = createVirtualFileSystem({ '/raft/tsconfig.json': config, '/raft/raft.ts': source });
+  const api = new API({ fs });
+  try {
+    const [project] = api.updateSnapshot({ openProjects: ['/raft/tsconfig.json'] }).getProjects();
+    const file = project?.program.getSourceFile('/raft/raft.ts');
+    if (file === undefined) throw new Error('the compiler has not read course/raft.ts');
+    return sitesBelow(file, []);
+  } finally {
+    api.close();
+  }
+}
+
+function sitesBelow(node: ts.Node, outer: readonly string[]): Site[] {
+  if (ts.isImportDeclaration(node) || ts.isTypeNode(node)) return [];
+  const path = [...outer, ...nameOf(node)];
+  const scope = path.join('.') || 'top';
+  const site = (kind: Site['kind'], start = node.getStart()): Site => ({
+    kind,
+    scope,
+    start,
+    end: node.end,
+  });
+  const sites = kindsOf(node).map((kind) => site(kind));
+  // The operators of `-x` and `x--` are no nodes.
+  if (ts.isPrefixUnaryExpression(node)) sites.push({ ...site('word'), end: node.getStart() + 1 });
+  if (ts.isPostfixUnaryExpression(node)) sites.push(site('word', node.operand.end));
+  node.forEachChild((child) => void sites.push(...sitesBelow(child, path)));
+  return sites;
+}
+
+function nameOf(node: ts.Node): string[] {
+  if (ts.isConstructorDeclaration(node)) return ['constructor'];
+  const isScope =
+    ts.isClassDeclaration(node) || ts.isMethodDeclaration(node) || ts.isFunctionDeclaration(node);
+  return isScope && node.name !== undefined ? [node.name.getText()] : [];
+}
+
+function kindsOf(node: ts.Node): Site['kind'][] {
+  const { parent } = node;
+  if (ts.isSourceFile(node)) return [];
+  if (ts.isNumericLiteral(node)) return ['number'];
+  if (ts.isStringLiteral(node)) return ['string'];
+  if (ts.isStatement(node)) return isDeletable(node) ? ['statement'] : [];
+  if (ts.isBinaryExpression(parent)) {
+    if (node === parent.operatorToken)
+      return [[parent.left, parent.right].some(isUnordered) ? 'identity' : 'word'];
+    if (operatorOf(parent) === '&&') return ['and-operand'];
+    if (operatorOf(parent) === '||') return ['or-operand'];
+  }
+  return [isCondition(node) ? 'condition' : 'word'];
+}
+
+/** Without a declaration or the call of `run` there is no program. Without an `if` it is as with `if (false)`. */
+function isDeletable(node: ts.Node): boolean {
+  if (ts.isSourceFile(node.parent)) return false;
+  return (
+    ts.isExpressionStatement(node) ||
+    ts.isReturnStatement(node) ||
+    ts.isContinueStatement(node) ||
+    ts.isBreakStatement(node)
+  );
+}
+
+function isCondition(node: ts.Node): boolean {
+  const { parent } = node;
+  if (ts.isIfStatement(parent) || ts.isWhileStatement(parent)) return node === parent.expression;
+  if (ts.isConditionalExpression(parent) || ts.isForStatement(parent))
+    return node === parent.condition;
+  return /^([<>]=?|[=!]==|&&|\|\|)$/.test(operatorOf(node));
+}
+
+function isUnordered(node: ts.Node): boolean {
+  return ts.isStringLiteral(node) || /^(null|undefined)$/.test(node.getText());
+}
+
+function operatorOf(node: ts.Node): string {
+  return ts.isBinaryExpression(node) ? node.operatorToken.getText() : '';
+}

@@ -1,0 +1,43 @@
+/** The grader accepts more than one design: course/raft.py, which was written from the pages alone. */
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { temporaryDirectory } from '../../../package/packed.ts';
+import { hangMs, repositoryFile, run } from '../../../process.ts';
+import { deepTest } from '../../../tiers.ts';
+
+const missing = spawnSync('python3', ['--version']).error && { skip: 'python3 is missing' };
+
+const solution = repositoryFile('course/raft.py');
+
+/** What `course check` prints for a program. It must end with this status. */
+async function check(program: string, expected: number, ...flags: string[]): Promise<string> {
+  const { status, stdout, stderr } = await run(repositoryFile('bin/raftwright'), [
+    ...['course', 'check', program, ...flags],
+    ...['--hang-timeout', `${hangMs / 1000}`],
+    ...['--diagram', join(temporaryDirectory(), 'diagram.html')],
+  ]);
+  assert.equal(status, expected, stdout + stderr);
+  return stdout;
+}
+
+test('the solution in Python passes stages 0 to 11', missing ?? {}, async () => {
+  assert.match(await check(solution, 0, '--up-to', '11'), /^Stage 11 .* passed/m);
+});
+
+deepTest('the solution in Python passes all stages and the extras', missing ?? {}, async () => {
+  assert.match(await check(solution, 0, '--extras'), /^\w+ 14 .* passed/m);
+});
+
+deepTest('a cluster that fails for wrong pre-votes gets their rule', missing ?? {}, async () => {
+  const directory = temporaryDirectory();
+  const program = join(directory, 'raft.py');
+  copyFileSync(repositoryFile('course/skeletons/python/wire.py'), join(directory, 'wire.py'));
+  writeFileSync(program, readFileSync(solution, 'utf8').replace('not has_leader', 'False'));
+  const text = await check(program, 1, '--extras');
+  assert.match(text, /^Stage 12 .* FAILED/m);
+  assert.match(text, /\(grant-pre-vote\)/);
+});

@@ -1,0 +1,46 @@
+/** A learner who is told the name of a rule finds it on the page of its stage, and in the guide. */
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { rules as clusterRules } from '../../../../src/lab/teach/course/cluster/rules.ts';
+import * as stageRules from '../../../../src/lab/teach/course/stages/rules/index.ts';
+import { stages } from '../../../../src/lab/teach/course/stages.ts';
+import * as wireRules from '../../../../src/lab/teach/course/wire-rules.ts';
+import { anchorOf, sectionsOf } from '../../../guide/markdown.ts';
+import { repositoryFile } from '../../../process.ts';
+
+const rules = [
+  ...Object.values(stageRules),
+  ...Object.values(clusterRules).map((rule) => ({ ...rule, stage: 12 })),
+];
+
+const read = (path: string): string => readFileSync(repositoryFile(`docs/learn/${path}`), 'utf8');
+
+for (const { number, page } of stages) {
+  test(`${page} names the rules of its stage, and none of a later one`, () => {
+    const text = read(`course/${page}`);
+    const missing = rules.filter(
+      ({ name, stage }) => stage === number && !text.includes(`\`${name}\``),
+    );
+    assert.deepEqual(
+      missing.map(({ name }) => name),
+      [],
+    );
+    const unknown = [...text.matchAll(/`([a-z]+(?:-[a-z]+)+)`/g)]
+      .map(([, name]) => name)
+      .filter((name) => !rules.some((rule) => rule.name === name && rule.stage <= number));
+    assert.deepEqual(unknown, []);
+  });
+}
+
+test('each rule links to a section that exists', () => {
+  const broken = [...rules, ...Object.values(wireRules)].filter(({ guide }) => {
+    const [path = '', anchor] = guide.split('#');
+    return !sectionsOf(read(path)).some(({ title }) => anchorOf(title) === anchor);
+  });
+  assert.deepEqual(
+    broken.map(({ guide }) => guide),
+    [],
+  );
+});

@@ -1,0 +1,91 @@
+/** The short Raft, as it is or with a mistake in it, as a program that runs in the test's process. */
+
+import { readFileSync } from 'node:fs';
+import { transformSync } from 'esbuild';
+import { connect } from '../../../../course/skeletons/typescript/wire.ts';
+import type { Message, NodeProcess, Program } from '../../../../src/lab/teach/course/program.ts';
+import { Mistake } from '../../../../src/lab/teach/course/stage.ts';
+import { WireCheck } from '../../../../src/lab/teach/course/wire.ts';
+import { keepRunning } from '../../../../src/lab/teach/course/wire-rules.ts';
+import { repositoryFile } from '../../../process.ts';
+
+/** A text that stands exactly once in the source, and what takes its place. */
+export type Replacement = readonly [find: string, replace: string];
+
+export const before = (find: string, added: string): Replacement => [find, `${added}\n${find}`];
+export const after = (find: string, added: string): Replacement => [find, `${find}\n${added}`];
+
+type Create = Parameters<typeof connect>[0];
+
+/**
+ * The text of course/raft.ts after these replacements.
+ *
+ * @throws Error when a text to replace is not there exactly once
+ */
+export function shortRaftSource(replacements: readonly Replacement[] = []): string {
+  let source = readFileSync(repositoryFile('course/raft.ts'), 'utf8');
+  for (const [find, replace] of replacements) {
+    const count = source.split(find).length - 1;
+    if (count !== 1) throw new Error(`course/raft.ts has this ${count} times, not once:\n${find}`);
+    source = source.replace(find, () => replace);
+  }
+  return source;
+}
+
+/** The short Raft after these replacements. Their types are not checked. */
+export function shortRaft(replacements: readonly Replacement[] = []): Program {
+  return programOf(shortRaftSource(replacements));
+}
+
+/** A program from TypeScript that imports nothing but the skeleton's `run`. */
+export function programOf(source: string): Program {
+  const { code } = transformSync(source, { loader: 'ts', format: 'cjs', target: 'node20' });
+  const creates: Create[] = [];
+  new Function('require', 'module', code)(() => ({ run: (it: Create) => creates.push(it) }), {});
+  const [create] = creates;
+  if (create === undefined) throw new Error('the program does not call `run`');
+  return programFrom(create);
+}
+
+/** A program from what it would give to the skeleton's `run`. */
+export function programFrom(create: Create): Program {
+  return { start: () => start(create) };
+}
+
+/** The program with other random numbers. Round 0 changes nothing. */
+export function reseeded(program: Program, round: number): Program {
+  const change = ({ body, ...envelope }: Message): Message => ({
+    ...envelope,
+    body:
+      body.type === 'init'
+        ? { ...body, seed: (Number(body['seed']) + round * 7919) % 2 ** 31 }
+        : body,
+  });
+  return {
+    start() {
+      const process = program.start();
+      return { ...process, deliver: (messages) => process.deliver(messages.map(change)) };
+    },
+  };
+}
+
+function start(create: Create): NodeProcess {
+  const check = new WireCheck();
+  const lines: string[] = [];
+  // `emit` writes a whole envelope, which the skeleton cannot.
+  const emit = (message: Message): number => lines.push(JSON.stringify(message));
+  const receive = connect(
+    (wire) => create(Object.assign(wire, { emit })),
+    (line) => lines.push(line),
+  );
+  const handle = (message: Message): Message[] => {
+    check.told(message);
+    try {
+      receive(JSON.stringify(message));
+    } catch (error) {
+      throw new Mistake(keepRunning, 'the node goes on reading its input', `it threw ${error}`);
+    }
+    return lines.splice(0).map((line) => check.read(line));
+  };
+  return { deliver: async (messages) => messages.map(handle), stop: async () => {} };
+}

@@ -1,0 +1,105 @@
+/** The form of a node's lines: what is accepted, and how a beginner's mistake is named. */
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { Mistake } from '../../../../src/lab/teach/course/stage.ts';
+import { forms, WireCheck } from '../../../../src/lab/teach/course/wire.ts';
+import * as rules from '../../../../src/lab/teach/course/wire-rules.ts';
+import { anchorOf, sectionsOf } from '../../../guide/markdown.ts';
+import { repositoryFile } from '../../../process.ts';
+
+const page = readFileSync(repositoryFile('docs/learn/course/wire.md'), 'utf8');
+
+/** n1, after request 5 of n2 and a request of n3 without a number. */
+function checkOfN1(): WireCheck {
+  const check = new WireCheck();
+  const init = { type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1', 'n2', 'n3'] };
+  check.told({ src: 'c0', dest: 'n1', body: init });
+  check.told({ src: 'n2', dest: 'n1', body: { type: 'RequestVote', msg_id: 5 } });
+  check.told({ src: 'n3', dest: 'n1', body: { type: 'RequestVote' } });
+  return check;
+}
+
+const line = (body: object, dest = 'n2', src = 'n1'): string => JSON.stringify({ src, dest, body });
+const vote = { type: 'RequestVoteResult', in_reply_to: 5, term: 1, voteGranted: true };
+const append = {
+  type: 'AppendEntries',
+  term: 1,
+  leaderId: 'n1',
+  prevLogIndex: 0,
+  prevLogTerm: 0,
+  entries: [],
+  leaderCommit: 0,
+};
+const withCommand = (command: unknown): string =>
+  line({ ...append, entries: [{ term: 1, command }] });
+
+const mistakes: readonly (readonly [line: string, said: RegExp])[] = [
+  ['got a message', /debugging text belongs on stderr/],
+  [`sending ${line(vote)}`, /text before the message/],
+  ['', /an empty line/],
+  ['{', /over several lines/],
+  ["{'src': 'n1'}", /json\.dumps/],
+  ['[object Object]', /JSON\.stringify/],
+  [`\uFEFF${line(vote)}`, /byte order mark/],
+  [line(vote) + line(vote), /several messages on one line/],
+  [JSON.stringify(line(vote)), /encoded twice/],
+  [`{"a":${'['.repeat(50_000)}${']'.repeat(50_000)}}`, /nested over 500/],
+  [line(vote).replace('dest', 'dst'), /rename it to "dest"/],
+  [line({ ...vote, type: 'request_vote_res' }), /the type "RequestVoteResult"/],
+  [line({ type: 'constructor' }), /one of the types/],
+  [line(vote).replace('voteGranted', 'vote_granted'), /rename it to "voteGranted"/],
+  [line(vote).replace('"term"', '"Term"'), /rename it to "term"/],
+  [line({ ...vote, voteGranted: undefined }), /also be there when it is false/],
+  [line({ ...vote, term: '1' }), /without quotes/],
+  [line({ ...append, entries: null }), /nil slice/],
+  [line({ ...append, msg_id: 2 ** 60 }), /below 2\^53/],
+  [line({ ...append, prevLogIndex: -1 }), /^indexes-begin-at-1/],
+  [line({ ...append, leaderId: 'n2' }), /"leaderId": "n1", the sender/],
+  [withCommand({ type: 'noop' }), /null for a no-op/],
+  [withCommand({ type: 'write', key: 1 }), /"value" in the command write/],
+  [line(vote, 'n1', 'n2'), /"src": "n1"/],
+  [line(append, 'n9'), /one of n1, n2, n3/],
+  [line(append, 'node'), /one of n1, n2, n3/],
+  [line({ type: 'error', code: 10 }, 'clock'), /a tick gets no answer/],
+  [line({ ...vote, in_reply_to: undefined }), /^in-reply-to/],
+  [line({ ...vote, in_reply_to: 6 }), /no request with the msg_id 6/],
+  [line({ type: 'write_ok', in_reply_to: 1, term: 0 }, 'c1'), /Maelstrom refuses/],
+];
+
+test("a beginner's mistake in a line is named", () => {
+  for (const [text, said] of mistakes) {
+    const isNamed = (error: unknown): boolean =>
+      error instanceof Mistake && said.test(error.message);
+    assert.throws(() => checkOfN1().read(text), isNamed, `${said}`);
+  }
+});
+
+test('unusual lines that are right are accepted', () => {
+  for (const text of [
+    `${line(vote)}\r`,
+    line({ ...vote, in_reply_to: undefined }, 'n3'),
+    line({ ...append, msg_id: null, in_reply_to: 0, round: 7 }),
+    line({ type: 'write', msg_id: 1, key: 0, value: null }, 'n2', 'c4'),
+    withCommand(null),
+    withCommand({ type: 'read', key: [], client: 'c1' }),
+  ]) {
+    assert.deepEqual(checkOfN1().read(text), JSON.parse(text));
+  }
+});
+
+test('wire.md has every type and field, the section of each rule, and a valid example', () => {
+  for (const [type, { fields, optional }] of forms) {
+    for (const name of [type, ...Object.keys({ ...fields, ...optional })]) {
+      assert.ok(page.includes(`\`${name}\``) || page.includes(`# ${name}\n`), name);
+    }
+  }
+  const sections = sectionsOf(page).map(({ title }) => `course/wire.md#${anchorOf(title)}`);
+  for (const { guide } of Object.values(rules)) assert.ok(sections.includes(guide), guide);
+  const check = new WireCheck();
+  for (const [, way, text = ''] of page.matchAll(/^([<>]) (.*)/gm)) {
+    if (way === '<') check.told(JSON.parse(text));
+    else check.read(text);
+  }
+});

@@ -153,7 +153,7 @@ bench-storage: build ## compare the file store's speed with that of the disk alo
 	node dist/bench/storage.js $(ARGS)
 
 torture: build ## minutes of kills and failing system calls on real processes: make torture SECONDS=300
-	TORTURE=$(or $(SECONDS),120) node --test --test-concurrency=1 dist/test/storage/torture/*.test.js
+	TORTURE=$(or $(SECONDS),120) node --test --test-concurrency=1 dist/test/persistence/torture/*.test.js
 
 clean: ## remove what was built, installed and stored
 	rm -rf dist node_modules .npm .tools store test/api-reference/node_modules test/etcd/bin

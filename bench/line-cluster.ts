@@ -8,7 +8,7 @@ import { serveLinKv } from '../src/maelstrom/lin-kv.ts';
 import { type Body, checkMessage } from '../src/maelstrom/message.ts';
 import { MaelstromNode } from '../src/maelstrom/node.ts';
 import type { ServingReplica } from '../src/maelstrom/serve-workload.ts';
-import { MemoryStore } from '../src/storage/memory.ts';
+import { MemoryStore } from '../src/persistence/memory.ts';
 
 export class LineCluster {
   readonly names: readonly string[];

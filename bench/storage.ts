@@ -9,10 +9,10 @@ import { cpus, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { FileStore } from '../src/persistence/file-store.ts';
+import { nodeDisk } from '../src/persistence/node-disk.ts';
+import { overheadBytes } from '../src/persistence/record.ts';
 import { asLogIndex, asNodeId, asTerm, type Entry, membershipOf } from '../src/raft/index.ts';
-import { FileStore } from '../src/storage/file-store.ts';
-import { nodeDisk } from '../src/storage/node-disk.ts';
-import { overheadBytes } from '../src/storage/record.ts';
 import { answerOf, median } from './benchmark.ts';
 import type { HistoryFigures, RestartFigures } from './storage-child.ts';
 

@@ -261,7 +261,7 @@ test('time and chance come in at one place each', () => {
       .filter(({ file, text }) => !isForBrowsers.test(file) && pattern.test(text))
       .map(({ file }) => file);
   // The library for calls stands alone, and no simulation uses the files of Windows.
-  const timers = ['common/timers.ts', 'replica/clock.ts', 'storage/windows-files.ts'];
+  const timers = ['common/timers.ts', 'replica/clock.ts', 'persistence/windows-files.ts'];
   assert.deepEqual(where(/\bsetTimeout\(|\bsetInterval\(/), timers);
   // Only signed tokens, certificates, metrics and the first revision after a restore need the time of day.
   const timeOfDay = ['common/time-of-day.ts', 'observe/metrics/wall-clock.ts'];

@@ -8,8 +8,8 @@ import type { Launcher } from '../maelstrom/launcher.ts';
 import type { MaelstromNode } from '../maelstrom/node.ts';
 import { type StoredWorkload, workloadStore } from '../maelstrom/workload-store.ts';
 import type { WalObserver } from '../observe/instruments/wal.ts';
-import type { FileStore } from '../storage/file-store.ts';
-import { nodeDisk } from '../storage/node-disk.ts';
+import type { FileStore } from '../persistence/file-store.ts';
+import { nodeDisk } from '../persistence/node-disk.ts';
 import { resultsByProc } from './maelstrom-results.ts';
 
 /** What a node knows about the test run that it belongs to. */

@@ -6,8 +6,8 @@ import { findLauncher } from '../maelstrom/launcher.ts';
 import type { MaelstromNode } from '../maelstrom/node.ts';
 import type { WorkloadObserver } from '../maelstrom/serve-workload.ts';
 import { NodeTrace, type TraceLevel } from '../observe/trace/index.ts';
+import { makeDirectories } from '../persistence/make-directories.ts';
 import { type Observer, realClock } from '../replica/index.ts';
-import { makeDirectories } from '../storage/make-directories.ts';
 import { runOf } from './data-directory.ts';
 import { joinHooks } from './join-hooks.ts';
 

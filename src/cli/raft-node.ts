@@ -13,8 +13,8 @@ import {
 } from '../maelstrom/serve-workload.ts';
 import { linKv } from '../maelstrom/workloads/lin-kv.ts';
 import type { WalObserver } from '../observe/instruments/wal.ts';
+import { MemoryStore } from '../persistence/memory.ts';
 import { realClock } from '../replica/index.ts';
-import { MemoryStore } from '../storage/memory.ts';
 import { dataDirectory, fileStoreIn } from './data-directory.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { tuneGarbageCollector } from './garbage-collector.ts';

@@ -1,9 +1,9 @@
 /** The output of `raftwright wal inspect --json`: one object a line, with a `kind`. */
 
-import { problemText } from '../storage/file-damage.ts';
-import type { Damage, RecordPlace } from '../storage/log-reading.ts';
-import type { LogRecord } from '../storage/log-record.ts';
-import type { OpaqueCommand } from '../storage/opaque-command.ts';
+import { problemText } from '../persistence/file-damage.ts';
+import type { Damage, RecordPlace } from '../persistence/log-reading.ts';
+import type { LogRecord } from '../persistence/log-record.ts';
+import type { OpaqueCommand } from '../persistence/opaque-command.ts';
 import type { DirectoryExamination } from './wal-directory.ts';
 import { entriesOf, placeText, printable } from './wal-text.ts';
 

@@ -1,14 +1,14 @@
 /** The text of `raftwright wal` about damages, their repair, and the loss. */
 
 import { stateFile } from '../identity/index.ts';
-import type { Examination } from '../storage/examine.ts';
-import type { Damage } from '../storage/log-reading.ts';
-import type { StoreRepair } from '../storage/opening.ts';
-import type { Change } from '../storage/planned-disk.ts';
-import type { KeptAside } from '../storage/repair.ts';
-import type { RepairPlan } from '../storage/repair-plan.ts';
-import type { Loss, RepairStep } from '../storage/repair-step.ts';
-import { segmentName } from '../storage/segment-file.ts';
+import type { Examination } from '../persistence/examine.ts';
+import type { Damage } from '../persistence/log-reading.ts';
+import type { StoreRepair } from '../persistence/opening.ts';
+import type { Change } from '../persistence/planned-disk.ts';
+import type { KeptAside } from '../persistence/repair.ts';
+import type { RepairPlan } from '../persistence/repair-plan.ts';
+import type { Loss, RepairStep } from '../persistence/repair-step.ts';
+import { segmentName } from '../persistence/segment-file.ts';
 import { membersFile } from '../store/server/directory/files.ts';
 import { logPointer } from '../store/server/directory/log-directory.ts';
 import type { DirectoryExamination } from './wal-directory.ts';

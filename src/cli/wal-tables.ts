@@ -2,12 +2,12 @@
 
 import { join } from 'node:path';
 import { type CheckedTable, checkSnapshot, nodeDisk } from '../lsm/index.ts';
+import type { Disk } from '../persistence/disk.ts';
+import type { Examination } from '../persistence/examine.ts';
+import { identityFile } from '../persistence/identity.ts';
+import type { Damage } from '../persistence/log-reading.ts';
+import { SnapshotReader } from '../persistence/snapshot-file.ts';
 import { partsOf } from '../replica/files-format.ts';
-import type { Disk } from '../storage/disk.ts';
-import type { Examination } from '../storage/examine.ts';
-import { identityFile } from '../storage/identity.ts';
-import type { Damage } from '../storage/log-reading.ts';
-import { SnapshotReader } from '../storage/snapshot-file.ts';
 import { membersFile } from '../store/server/directory/files.ts';
 import { stateDirectory } from '../store/server/directory/state-directory.ts';
 

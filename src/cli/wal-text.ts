@@ -1,11 +1,11 @@
 /** The text of `raftwright wal` about a store. */
 
-import type { Examination } from '../storage/examine.ts';
-import { ownerOf } from '../storage/identity.ts';
-import type { Damage, RecordPlace } from '../storage/log-reading.ts';
-import type { LogRecord, SnapshotReference } from '../storage/log-record.ts';
-import type { OpaqueCommand } from '../storage/opaque-command.ts';
-import { segmentName } from '../storage/segment-file.ts';
+import type { Examination } from '../persistence/examine.ts';
+import { ownerOf } from '../persistence/identity.ts';
+import type { Damage, RecordPlace } from '../persistence/log-reading.ts';
+import type { LogRecord, SnapshotReference } from '../persistence/log-record.ts';
+import type { OpaqueCommand } from '../persistence/opaque-command.ts';
+import { segmentName } from '../persistence/segment-file.ts';
 import { table } from './table.ts';
 
 type HardState = Extract<LogRecord<never>, { kind: 'hardState' }>['hardState'];

@@ -15,12 +15,12 @@
  * Kafka's KIP-853 also identifies a voter by its directory. docs/internals/identity.md says what stays undetected.
  */
 
+import type { Disk } from '../persistence/disk.ts';
+import type { ScrubStep } from '../persistence/file-damage.ts';
+import { readIdentity } from '../persistence/identity.ts';
+import type { StoredLog } from '../persistence/store.ts';
 import { asNodeId, hasQuorum, membersOf, type NodeId, type RaftView } from '../raft/index.ts';
 import type { Cancel, Clock, Observer, PeerMessage, Replica } from '../replica/index.ts';
-import type { Disk } from '../storage/disk.ts';
-import type { ScrubStep } from '../storage/file-damage.ts';
-import { readIdentity } from '../storage/identity.ts';
-import type { StoredLog } from '../storage/store.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
 import { Checkpoints, type OwnCheckpoint, type Told } from './checkpoints.ts';
 import { type Consent, isIntact, obstacleOf } from './consent.ts';

@@ -1,8 +1,8 @@
 /** What a guard knows and concludes. It has no clock, disk or connections. */
 
+import type { StoredLog } from '../persistence/store.ts';
 import type { NodeId, RaftView } from '../raft/index.ts';
 import type { PeerMessage, PeerMessageKind } from '../replica/index.ts';
-import type { StoredLog } from '../storage/store.ts';
 import { admissions, type Change, claims, hasRole, rejoiningStep, vacancies } from './admission.ts';
 import { Candidacy, type Situation } from './candidacy.ts';
 import {

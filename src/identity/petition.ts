@@ -3,12 +3,12 @@
  * and writes nothing. A damaged node that still runs petitions through its guard.
  */
 
+import type { Disk } from '../persistence/disk.ts';
+import { examineIdentity } from '../persistence/examine.ts';
+import type { Identity } from '../persistence/identity.ts';
+import { readFailureOf } from '../persistence/read-failure.ts';
 import { createRandom } from '../raft/index.ts';
 import type { Clock } from '../replica/index.ts';
-import type { Disk } from '../storage/disk.ts';
-import { examineIdentity } from '../storage/examine.ts';
-import type { Identity } from '../storage/identity.ts';
-import { readFailureOf } from '../storage/read-failure.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
 import type { Network } from '../transport/network.ts';
 import { Checkpoints, type OwnCheckpoint } from './checkpoints.ts';

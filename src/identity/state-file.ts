@@ -1,11 +1,11 @@
 /** The file in which a node keeps what it knows about its cluster. docs/internals/log-on-disk.md describes it. */
 
-import { crc32c } from '../storage/crc32c.ts';
-import type { Disk } from '../storage/disk.ts';
-import type { ScrubStep } from '../storage/file-damage.ts';
-import type { Damage } from '../storage/log-reading.ts';
-import { readOrRefuse, StoreRefusal } from '../storage/refusal.ts';
-import { differenceOf, replaceSmallFile } from '../storage/small-file.ts';
+import { crc32c } from '../persistence/crc32c.ts';
+import type { Disk } from '../persistence/disk.ts';
+import type { ScrubStep } from '../persistence/file-damage.ts';
+import type { Damage } from '../persistence/log-reading.ts';
+import { readOrRefuse, StoreRefusal } from '../persistence/refusal.ts';
+import { differenceOf, replaceSmallFile } from '../persistence/small-file.ts';
 import type { Pledge } from './founding.ts';
 import type { ClusterRecord } from './record.ts';
 

@@ -1,7 +1,7 @@
 /** Checks what callers hand in. The engine would read a string as other bytes, and say nothing. */
 
 import { shown } from '../common/options.ts';
-import type { Disk } from '../storage/disk.ts';
+import type { Disk } from '../persistence/disk.ts';
 import type { KeyRange } from './cursor.ts';
 import type { Change } from './handles.ts';
 import type { Position } from './manifest.ts';

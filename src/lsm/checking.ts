@@ -1,7 +1,7 @@
 /** Checks tables without an engine: every byte of them. */
 
-import type { Disk } from '../storage/disk.ts';
-import type { ScrubStep } from '../storage/file-damage.ts';
+import type { Disk } from '../persistence/disk.ts';
+import type { ScrubStep } from '../persistence/file-damage.ts';
 import { BlockCache } from './cache.ts';
 import { EngineFault } from './fault.ts';
 import { decodeManifest } from './manifest.ts';

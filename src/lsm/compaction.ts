@@ -6,7 +6,7 @@
  * measured in bytes and not in time, so the same input always gives the same steps.
  */
 
-import type { Disk } from '../storage/disk.ts';
+import type { Disk } from '../persistence/disk.ts';
 import { compareBytes } from './bytes.ts';
 import type { Cursor } from './cursor.ts';
 import { leastKeys } from './manifest.ts';

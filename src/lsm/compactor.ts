@@ -3,7 +3,7 @@
  * and a purge then goes on by thinning.
  */
 
-import { isDiskFull } from '../storage/disk.ts';
+import { isDiskFull } from '../persistence/disk.ts';
 import { readWhole, type TableOptions, writeTables } from './compaction.ts';
 import { everything } from './cursor.ts';
 import type { DurableLevels } from './durable-levels.ts';

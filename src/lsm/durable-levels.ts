@@ -3,10 +3,15 @@
  * manifest that names them replaces the last one, and then readers see the new levels.
  */
 
-import { closingOnFailure } from '../storage/closing.ts';
-import type { Disk } from '../storage/disk.ts';
-import { damageOf, type FileDamage, missingText, type ScrubStep } from '../storage/file-damage.ts';
-import { differenceOf, scrubLock } from '../storage/small-file.ts';
+import { closingOnFailure } from '../persistence/closing.ts';
+import type { Disk } from '../persistence/disk.ts';
+import {
+  damageOf,
+  type FileDamage,
+  missingText,
+  type ScrubStep,
+} from '../persistence/file-damage.ts';
+import { differenceOf, scrubLock } from '../persistence/small-file.ts';
 import type { BlockCache } from './cache.ts';
 import { checkTable } from './checking.ts';
 import { removeTables } from './compaction.ts';

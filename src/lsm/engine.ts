@@ -16,8 +16,8 @@
  */
 
 import { messageOf } from '../common/message-of.ts';
-import type { Disk } from '../storage/disk.ts';
-import { damageOf, type ScrubStep } from '../storage/file-damage.ts';
+import type { Disk } from '../persistence/disk.ts';
+import { damageOf, type ScrubStep } from '../persistence/file-damage.ts';
 import { checkChange, checkPosition, checkRead } from './arguments.ts';
 import { hashKey } from './bloom.ts';
 import { Compactor } from './compactor.ts';

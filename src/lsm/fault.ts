@@ -1,6 +1,6 @@
 /** What goes wrong with files, as errors that name the file and the place. */
 
-import { problemText } from '../storage/file-damage.ts';
+import { problemText } from '../persistence/file-damage.ts';
 
 /** The kind of problem, for programs. */
 export type EngineProblem =

@@ -14,9 +14,9 @@
  */
 
 export type { HealableFiles } from '../machine/machine.ts';
-export type { Disk, DiskFile, ReadableFile } from '../storage/disk.ts';
-export type { FileDamage, ScrubStep } from '../storage/file-damage.ts';
-export { type DiskObserver, type NodeDiskOptions, nodeDisk } from '../storage/node-disk.ts';
+export type { Disk, DiskFile, ReadableFile } from '../persistence/disk.ts';
+export type { FileDamage, ScrubStep } from '../persistence/file-damage.ts';
+export { type DiskObserver, type NodeDiskOptions, nodeDisk } from '../persistence/node-disk.ts';
 export { type CheckedTable, checkSnapshot } from './checking.ts';
 export type { KeyRange } from './cursor.ts';
 export { Engine } from './engine.ts';

@@ -7,8 +7,8 @@
  */
 
 import type { HealableFiles } from '../machine/machine.ts';
-import type { Disk } from '../storage/disk.ts';
-import type { FileDamage } from '../storage/file-damage.ts';
+import type { Disk } from '../persistence/disk.ts';
+import type { FileDamage } from '../persistence/file-damage.ts';
 import { isOwnFile } from './durable-levels.ts';
 import { Engine } from './engine.ts';
 import type { Receiving, Snapshot } from './handles.ts';

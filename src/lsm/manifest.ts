@@ -18,10 +18,10 @@
  * Bytes are a u32 for their length, and themselves. Numbers have their lowest byte first.
  */
 
-import { writeAndClose } from '../storage/closing.ts';
-import { crc32c } from '../storage/crc32c.ts';
-import type { Disk } from '../storage/disk.ts';
-import { readingOrDamage } from '../storage/file-damage.ts';
+import { writeAndClose } from '../persistence/closing.ts';
+import { crc32c } from '../persistence/crc32c.ts';
+import type { Disk } from '../persistence/disk.ts';
+import { readingOrDamage } from '../persistence/file-damage.ts';
 import { readUint32, writeUint32 } from './bytes.ts';
 import { EngineFault, placeIn } from './fault.ts';
 import type { TableInfo } from './table-format.ts';

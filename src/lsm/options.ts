@@ -1,7 +1,7 @@
 /** The options of an engine, and its limits. */
 
 import { checkOptionalsOf, shown } from '../common/options.ts';
-import type { FileDamage } from '../storage/file-damage.ts';
+import type { FileDamage } from '../persistence/file-damage.ts';
 import type { Shape } from './picking.ts';
 import { type EngineSpace, endlessSpace } from './space.ts';
 

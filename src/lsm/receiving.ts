@@ -6,8 +6,8 @@
  * the same files. These are not needed again, also if they have become tables of this engine meanwhile.
  */
 
-import type { Disk, DiskFile } from '../storage/disk.ts';
-import { readOrRefuse } from '../storage/refusal.ts';
+import type { Disk, DiskFile } from '../persistence/disk.ts';
+import { readOrRefuse } from '../persistence/refusal.ts';
 import { compareKeys } from './bytes.ts';
 import { faultOf } from './checking.ts';
 import { EngineFault, placeIn } from './fault.ts';

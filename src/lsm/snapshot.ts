@@ -3,8 +3,8 @@
  * that the engine uses itself, so nothing is copied. They stay until `release`.
  */
 
-import type { Disk } from '../storage/disk.ts';
-import { readOrRefuse } from '../storage/refusal.ts';
+import type { Disk } from '../persistence/disk.ts';
+import { readOrRefuse } from '../persistence/refusal.ts';
 import { faultOf } from './checking.ts';
 import type { Snapshot, SnapshotFile } from './handles.ts';
 import type { Levels, Tables } from './levels.ts';

@@ -12,7 +12,7 @@
  * noticed as well as a changed one.
  */
 
-import { crc32c } from '../storage/crc32c.ts';
+import { crc32c } from '../persistence/crc32c.ts';
 import { readUint32, writeUint32 } from './bytes.ts';
 
 /** What the manifest knows of a table. */

@@ -5,8 +5,8 @@
  * the caller lets others have their turn. The table counts from `finish` on, when all is durable.
  */
 
-import { crc32c } from '../storage/crc32c.ts';
-import { type Disk, type DiskFile, syncedBytes } from '../storage/disk.ts';
+import { crc32c } from '../persistence/crc32c.ts';
+import { type Disk, type DiskFile, syncedBytes } from '../persistence/disk.ts';
 import { BlockBuilder } from './block.ts';
 import { addKey, createFilter, hashKey } from './bloom.ts';
 import { commonLength, withRoom } from './bytes.ts';

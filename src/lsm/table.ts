@@ -3,10 +3,10 @@
  * bytes. So a key costs at most one read of the disk, of a single block.
  */
 
-import { crc32c } from '../storage/crc32c.ts';
-import { type Disk, openToRead, type ReadableFile } from '../storage/disk.ts';
-import { readingOrDamage } from '../storage/file-damage.ts';
-import { ReadFailure } from '../storage/read-failure.ts';
+import { crc32c } from '../persistence/crc32c.ts';
+import { type Disk, openToRead, type ReadableFile } from '../persistence/disk.ts';
+import { readingOrDamage } from '../persistence/file-damage.ts';
+import { ReadFailure } from '../persistence/read-failure.ts';
 import { Block } from './block.ts';
 import { BlockIndex } from './block-index.ts';
 import { mayHave } from './bloom.ts';

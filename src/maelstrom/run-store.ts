@@ -9,11 +9,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SessionCommand } from '../machine/session-command.ts';
-import type { FileStore } from '../storage/file-store.ts';
-import { identityFile } from '../storage/identity.ts';
-import type { Store } from '../storage/store.ts';
-import { unsyncedDisk } from '../storage/unsynced-disk.ts';
-import { withLoading } from '../storage/with-loading.ts';
+import type { FileStore } from '../persistence/file-store.ts';
+import { identityFile } from '../persistence/identity.ts';
+import type { Store } from '../persistence/store.ts';
+import { unsyncedDisk } from '../persistence/unsynced-disk.ts';
+import { withLoading } from '../persistence/with-loading.ts';
 import { errorCodes, RpcError } from './errors.ts';
 import { findLauncher, type Launcher } from './launcher.ts';
 import type { MaelstromNode } from './node.ts';

@@ -13,6 +13,7 @@ import type { MachineKit } from '../machine/machine-kit.ts';
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
 import { parseSessionCommand, parseSessionResult } from '../machine/session-wire.ts';
 import { type SessionLimits, SessionMachine } from '../machine/sessions.ts';
+import { MemoryStore } from '../persistence/memory.ts';
 import {
   asNodeId,
   createRandom,
@@ -31,7 +32,6 @@ import {
   realClock,
   type WireFormat,
 } from '../replica/index.ts';
-import { MemoryStore } from '../storage/memory.ts';
 import { defaultRequestTimeoutMs, hasLeavingClients, lastAnswerMs } from './client-timeout.ts';
 import { errorCodes, malformed, RpcError } from './errors.ts';
 import { findLauncher } from './launcher.ts';

@@ -4,11 +4,11 @@ import type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
 import { parseJson, stringifyJson } from '../machine/json.ts';
 import type { SessionCommand } from '../machine/session-command.ts';
 import { parseSessionCommand } from '../machine/session-wire.ts';
+import type { Disk } from '../persistence/disk.ts';
+import { FileStore } from '../persistence/file-store.ts';
+import type { FileStoreOptions } from '../persistence/opening.ts';
+import { StoreRefusal } from '../persistence/refusal.ts';
 import { type Clock, realClock } from '../replica/index.ts';
-import type { Disk } from '../storage/disk.ts';
-import { FileStore } from '../storage/file-store.ts';
-import type { FileStoreOptions } from '../storage/opening.ts';
-import { StoreRefusal } from '../storage/refusal.ts';
 import type { MaelstromNode } from './node.ts';
 
 /** The parts of a workload that determine its files. */

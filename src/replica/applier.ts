@@ -4,8 +4,8 @@
  */
 
 import type { SteppingMachine } from '../machine/machine.ts';
+import type { SnapshotPart, Store } from '../persistence/store.ts';
 import type { CommandEntry, Entry, LogIndex, SnapshotMeta } from '../raft/index.ts';
-import type { SnapshotPart, Store } from '../storage/store.ts';
 import type { Clock } from './clock.ts';
 import type { Observer } from './observer.ts';
 import { openSnapshot, restoreParts } from './restoring.ts';

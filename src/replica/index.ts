@@ -35,8 +35,6 @@
 
 export type * from '../machine/machine.ts';
 export type { SessionCommand, SessionOwner, SessionResult } from '../machine/session-command.ts';
-export type * from '../raft/index.ts';
-export { asLogIndex, asNodeId, asTerm, defaultSettings, membershipOf } from '../raft/index.ts';
 export type {
   OpenSnapshot,
   SnapshotPart,
@@ -44,7 +42,9 @@ export type {
   StoredLog,
   StoredState,
   StoreWrite,
-} from '../storage/store.ts';
+} from '../persistence/store.ts';
+export type * from '../raft/index.ts';
+export { asLogIndex, asNodeId, asTerm, defaultSettings, membershipOf } from '../raft/index.ts';
 
 export { type Cancel, type Clock, realClock } from './clock.ts';
 export type { ControlOutcome } from './controls.ts';

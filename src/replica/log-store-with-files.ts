@@ -7,7 +7,6 @@
  */
 
 import type { MachineFiles, StateFiles } from '../machine/machine.ts';
-import type { LogIndex, SnapshotMeta } from '../raft/index.ts';
 import type {
   OpenSnapshot,
   SnapshotPart,
@@ -15,7 +14,8 @@ import type {
   StoredLog,
   StoredState,
   StoreWrite,
-} from '../storage/store.ts';
+} from '../persistence/store.ts';
+import type { LogIndex, SnapshotMeta } from '../raft/index.ts';
 import { ArrivingFiles, type KnownBytes } from './arriving-files.ts';
 import { headBytes, headOf, partsOf, tailOf } from './files-format.ts';
 

@@ -1,6 +1,7 @@
 import { checkOptionsOf, type OptionKinds } from '../common/options.ts';
 import type { SteppingMachine } from '../machine/machine.ts';
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
+import type { Store } from '../persistence/store.ts';
 import type {
   LogIndex,
   Membership,
@@ -9,7 +10,6 @@ import type {
   ReadConsistency,
   Settings,
 } from '../raft/index.ts';
-import type { Store } from '../storage/store.ts';
 import type { Clock } from './clock.ts';
 import type { Observer } from './observer.ts';
 import type { PeerMessage, Transport } from './transport.ts';

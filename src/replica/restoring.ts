@@ -1,8 +1,8 @@
 /** Restores a machine from a snapshot, part by part if both the store and the machine can. */
 
 import type { StateMachine } from '../machine/machine.ts';
+import type { Store, StoredLog } from '../persistence/store.ts';
 import type { LogIndex } from '../raft/index.ts';
-import type { Store, StoredLog } from '../storage/store.ts';
 import { type RestorableSnapshot, StoreWithFiles } from './log-store-with-files.ts';
 import type { Observer } from './observer.ts';
 

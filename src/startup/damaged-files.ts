@@ -6,7 +6,7 @@
 
 import { basename, dirname, join } from 'node:path';
 import { type Consent, stateFile, writeState } from '../identity/index.ts';
-import { writeAndClose } from '../storage/closing.ts';
+import { writeAndClose } from '../persistence/closing.ts';
 import { type Folders, realFolders } from './folders.ts';
 
 /** In each directory of a node. */

@@ -9,10 +9,10 @@
  */
 
 import type { Consent, Guard } from '../identity/index.ts';
+import { type Disk, isDiskFull } from '../persistence/disk.ts';
+import { damageOf, damageText, type FileDamage } from '../persistence/file-damage.ts';
+import { type ReadFailure, readFailureOf } from '../persistence/read-failure.ts';
 import type { Cancel, Replica } from '../replica/index.ts';
-import { type Disk, isDiskFull } from '../storage/disk.ts';
-import { damageOf, damageText, type FileDamage } from '../storage/file-damage.ts';
-import { type ReadFailure, readFailureOf } from '../storage/read-failure.ts';
 import type { DamagedFiles } from './damaged-files.ts';
 import type { Step } from './life-cycle.ts';
 import { type Circumstances, type Damaged, prospectOf } from './prospect.ts';

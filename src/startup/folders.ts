@@ -2,9 +2,9 @@
 
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { timeOfDayMs } from '../common/time-of-day.ts';
-import type { Disk } from '../storage/disk.ts';
-import { nodeDisk } from '../storage/node-disk.ts';
-import { rename } from '../storage/windows-files.ts';
+import type { Disk } from '../persistence/disk.ts';
+import { nodeDisk } from '../persistence/node-disk.ts';
+import { rename } from '../persistence/windows-files.ts';
 
 export interface Folders {
   /** A folder that does not exist has no names. */

@@ -15,10 +15,10 @@
 
 import { systemCodeOf } from '../common/system-remedy.ts';
 import { type Consent, Petition, type Remains } from '../identity/index.ts';
+import { type Disk, isDiskFull } from '../persistence/disk.ts';
+import { damageOf, damageText, type FileDamage } from '../persistence/file-damage.ts';
+import { ReadFailure, readFailureOf } from '../persistence/read-failure.ts';
 import type { Cancel, Clock } from '../replica/index.ts';
-import { type Disk, isDiskFull } from '../storage/disk.ts';
-import { damageOf, damageText, type FileDamage } from '../storage/file-damage.ts';
-import { ReadFailure, readFailureOf } from '../storage/read-failure.ts';
 import type { Network } from '../transport/index.ts';
 import { type Circumstances, type Damaged, type Prospect, prospectOf } from './prospect.ts';
 import { whenReadable } from './when-readable.ts';

@@ -2,7 +2,7 @@
 
 import { basename } from 'node:path';
 import { stateFile } from '../identity/index.ts';
-import type { FileDamage } from '../storage/file-damage.ts';
+import type { FileDamage } from '../persistence/file-damage.ts';
 
 export type Prospect =
   | 'heals'

@@ -4,8 +4,8 @@
  */
 
 import { type SideWork, sideWork } from '../common/side-work.ts';
+import { damageOf, type FileDamage, type ScrubStep } from '../persistence/file-damage.ts';
 import type { Clock } from '../replica/index.ts';
-import { damageOf, type FileDamage, type ScrubStep } from '../storage/file-damage.ts';
 
 export interface ScrubPace {
   /** About how many bytes one step reads. */

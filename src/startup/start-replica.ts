@@ -9,6 +9,8 @@
  */
 
 import type { Guard } from '../identity/index.ts';
+import type { StoredLog } from '../persistence/store.ts';
+import { withLoading } from '../persistence/with-loading.ts';
 import { asNodeId, membershipOf } from '../raft/index.ts';
 import {
   joinObservers,
@@ -17,8 +19,6 @@ import {
   type SessionCommand,
   type SessionResult,
 } from '../replica/index.ts';
-import type { StoredLog } from '../storage/store.ts';
-import { withLoading } from '../storage/with-loading.ts';
 import { type Connection, type ConnectOptions, connect } from '../transport/connect.ts';
 
 /** The connection of a replica with the others. */

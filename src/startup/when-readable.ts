@@ -2,8 +2,8 @@
 
 import { basename, dirname } from 'node:path';
 import { systemCodeOf } from '../common/system-remedy.ts';
+import type { Disk } from '../persistence/disk.ts';
 import type { Cancel, Clock } from '../replica/index.ts';
-import type { Disk } from '../storage/disk.ts';
 
 const stepBytes = 512 * 1024;
 

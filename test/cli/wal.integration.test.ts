@@ -6,12 +6,12 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { FileStore } from '../../src/persistence/file-store.ts';
+import { nodeDisk } from '../../src/persistence/node-disk.ts';
+import type { StoreWrite } from '../../src/persistence/store.ts';
 import { asLogIndex, asNodeId, asTerm, type Entry } from '../../src/raft/index.ts';
-import { FileStore } from '../../src/storage/file-store.ts';
-import { nodeDisk } from '../../src/storage/node-disk.ts';
-import type { StoreWrite } from '../../src/storage/store.ts';
+import { nothing, textFormat } from '../persistence/text-commands.ts';
 import { repositoryFile } from '../process.ts';
-import { nothing, textFormat } from '../storage/text-commands.ts';
 
 interface Ran {
   readonly status: number | null;

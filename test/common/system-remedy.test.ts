@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemCodeOf, systemRemedy } from '../../src/common/system-remedy.ts';
-import { isDiskFull } from '../../src/storage/disk.ts';
+import { isDiskFull } from '../../src/persistence/disk.ts';
 import { quotaError } from './quota-error.ts';
 
 test('a used-up quota is known by its number, also as the cause of an error', () => {

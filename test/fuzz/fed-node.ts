@@ -5,8 +5,8 @@ import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { parseJson } from '../../src/machine/json.ts';
 import { serveLinKv } from '../../src/maelstrom/lin-kv.ts';
 import type { ServingReplica } from '../../src/maelstrom/serve-workload.ts';
+import { MemoryStore } from '../../src/persistence/memory.ts';
 import type { RoleKind } from '../../src/raft/index.ts';
-import { MemoryStore } from '../../src/storage/memory.ts';
 import { type SentMessage, StreamedNode } from '../maelstrom/streams.ts';
 
 /** A longer line is not handled. */

@@ -1,9 +1,9 @@
 /** Input of nodes from a network, and the encoding of a state machine's values. */
 
 import assert from 'node:assert/strict';
-import { loggedFormat } from '../../src/embedding/logged-command.ts';
 import { type Greeting, parseGreeting } from '../../src/identity/greeting.ts';
 import { mergeRecords } from '../../src/identity/record.ts';
+import { loggedFormat } from '../../src/library/logged-command.ts';
 import { jsonFormat } from '../../src/machine/json-format.ts';
 import { asNodeId, nextInteger, type Random } from '../../src/raft/index.ts';
 import type { Packet } from '../../src/replica/index.ts';

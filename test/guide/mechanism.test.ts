@@ -57,7 +57,7 @@ test('a bug shows, and the run ends where it has made the cluster unsafe', async
 });
 
 test('a bug that no scenario can show is refused', async () => {
-  const exhibit = exhibits.find(({ file }) => file === 'storage/file-store.ts');
+  const exhibit = exhibits.find(({ file }) => file === 'persistence/file-store.ts');
   assert.ok(exhibit !== undefined);
   await assert.rejects(runnerWith(exhibit), /no scenario runs src\/storage\/file-store\.ts/);
 });

@@ -4,10 +4,10 @@
  *     node dist/test/guide/small-store.js DIRECTORY
  */
 
-import { FileStore } from '../../src/storage/file-store.ts';
-import { nodeDisk } from '../../src/storage/node-disk.ts';
-import { persist, textFormat } from '../storage/text-commands.ts';
-import { entry, vote } from '../storage/written-store.ts';
+import { FileStore } from '../../src/persistence/file-store.ts';
+import { nodeDisk } from '../../src/persistence/node-disk.ts';
+import { persist, textFormat } from '../persistence/text-commands.ts';
+import { entry, vote } from '../persistence/written-store.ts';
 
 const [directory] = process.argv.slice(2);
 if (directory === undefined)

@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Engine, nodeDisk, type View } from '../../src/lsm/index.ts';
-import { MemoryDisk } from '../storage/memory-disk.ts';
+import { MemoryDisk } from '../persistence/memory-disk.ts';
 import { bytesOf, textOf } from './plain-engine.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-lsm-'));

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { Compactor, type CompactorOptions } from '../../src/lsm/compactor.ts';
 import { Engine } from '../../src/lsm/index.ts';
-import { MemoryDisk } from '../storage/memory-disk.ts';
+import { MemoryDisk } from '../persistence/memory-disk.ts';
 
 test('merging has to hurry long before writes have to stop', () => {
   const stateWith = (newest: number) => {

@@ -17,8 +17,8 @@ import {
   type Snapshot,
 } from '../../src/lsm/index.ts';
 import { createRandom } from '../../src/raft/index.ts';
-import { disksAfter } from '../storage/crash-harness.ts';
-import { type CrashPoint, recordDisk } from '../storage/recorded-disk.ts';
+import { disksAfter } from '../persistence/crash-harness.ts';
+import { type CrashPoint, recordDisk } from '../persistence/recorded-disk.ts';
 import { isDeep } from '../tiers.ts';
 import { bytesOf, PlainEngine, textOf, toChanges, toTexts } from './plain-engine.ts';
 import { drawChanges } from './random-operations.ts';

@@ -16,7 +16,7 @@ import {
 } from '../../src/lsm/index.ts';
 import { decodeManifest } from '../../src/lsm/manifest.ts';
 import { createRandom, nextInteger, type Random } from '../../src/raft/index.ts';
-import { MemoryDisk } from '../storage/memory-disk.ts';
+import { MemoryDisk } from '../persistence/memory-disk.ts';
 import { isDeep } from '../tiers.ts';
 import { bytesOf, PlainEngine, textOf, toChanges, toRange, toTexts } from './plain-engine.ts';
 import { drawChanges, drawKey, drawRange } from './random-operations.ts';

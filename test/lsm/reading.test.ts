@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { Block, BlockBuilder } from '../../src/lsm/block.ts';
 import { BlockCache, type CachedBlock } from '../../src/lsm/cache.ts';
 import { Engine } from '../../src/lsm/index.ts';
-import { MemoryDisk } from '../storage/memory-disk.ts';
+import { MemoryDisk } from '../persistence/memory-disk.ts';
 
 const everything = { from: new Uint8Array(0), to: null };
 const keyAt = (at: number): Buffer => Buffer.from(`key ${at}`);

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { Engine, type FileDamage } from '../../src/lsm/index.ts';
-import { readFailureOf } from '../../src/storage/read-failure.ts';
-import { MemoryDisk } from '../storage/memory-disk.ts';
-import { damagesOf, scrubbed, systemError } from '../storage/scrubbed.ts';
+import { readFailureOf } from '../../src/persistence/read-failure.ts';
+import { MemoryDisk } from '../persistence/memory-disk.ts';
+import { damagesOf, scrubbed, systemError } from '../persistence/scrubbed.ts';
 
 const keyOf = (number: number): Buffer => Buffer.from(`key ${number}`);
 

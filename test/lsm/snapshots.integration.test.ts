@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Engine, type EngineOptions, type Receiving, type Snapshot } from '../../src/lsm/index.ts';
 import { createRandom } from '../../src/raft/index.ts';
-import { MemoryDisk } from '../storage/memory-disk.ts';
+import { MemoryDisk } from '../persistence/memory-disk.ts';
 import { bytesOf, PlainEngine, toChanges, toTexts } from './plain-engine.ts';
 import { drawChanges } from './random-operations.ts';
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Engine, type EngineSpace } from '../../src/lsm/index.ts';
 import { createRandom, nextInteger } from '../../src/raft/index.ts';
-import { MemoryDisk } from '../storage/memory-disk.ts';
+import { MemoryDisk } from '../persistence/memory-disk.ts';
 
 const keyOf = (number: number): Buffer => Buffer.from(`key ${1000 + number}`);
 

@@ -7,8 +7,8 @@ import { lastAnswerMs } from '../../src/maelstrom/client-timeout.ts';
 import type { Body, MaelstromMessage } from '../../src/maelstrom/message.ts';
 import { MaelstromNode } from '../../src/maelstrom/node.ts';
 import { serveWorkload } from '../../src/maelstrom/serve-workload.ts';
+import { MemoryStore } from '../../src/persistence/memory.ts';
 import type { Clock } from '../../src/replica/index.ts';
-import { MemoryStore } from '../../src/storage/memory.ts';
 import { workloadNamed } from './workloads/workload-cluster.ts';
 
 interface Stalling {

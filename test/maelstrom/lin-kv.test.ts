@@ -6,8 +6,8 @@ import { serveLinKv } from '../../src/maelstrom/lin-kv.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
 import type { MaelstromNode } from '../../src/maelstrom/node.ts';
 import { parsePackets } from '../../src/maelstrom/peer-packets.ts';
+import { MemoryStore } from '../../src/persistence/memory.ts';
 import { type Clock, realClock } from '../../src/replica/index.ts';
-import { MemoryStore } from '../../src/storage/memory.ts';
 import { hangMs } from '../process.ts';
 import { quiet, StreamedNode } from './streams.ts';
 

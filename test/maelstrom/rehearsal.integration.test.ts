@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type LoggedCommand, serveLinKv } from '../../src/maelstrom/lin-kv.ts';
 import { rehearse } from '../../src/maelstrom/rehearsal.ts';
-import { MemoryStore } from '../../src/storage/memory.ts';
+import { MemoryStore } from '../../src/persistence/memory.ts';
 
 const timers = (): number =>
   process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;

@@ -11,8 +11,8 @@ import { MaelstromNode, type Reply } from '../../src/maelstrom/node.ts';
 import { type ServingReplica, serveWorkload } from '../../src/maelstrom/serve-workload.ts';
 import type { AnyWorkload } from '../../src/maelstrom/workload.ts';
 import { linKv } from '../../src/maelstrom/workloads/lin-kv.ts';
+import { MemoryStore } from '../../src/persistence/memory.ts';
 import { createRandom } from '../../src/raft/index.ts';
-import { MemoryStore } from '../../src/storage/memory.ts';
 
 /** What a client was told, and how long it took. */
 export interface Answer {

@@ -7,7 +7,7 @@ import type { Body, MaelstromMessage } from '../../src/maelstrom/message.ts';
 import { MaelstromNode } from '../../src/maelstrom/node.ts';
 import { serveWorkload } from '../../src/maelstrom/serve-workload.ts';
 import { workloads } from '../../src/maelstrom/workloads/index.ts';
-import { MemoryStore } from '../../src/storage/memory.ts';
+import { MemoryStore } from '../../src/persistence/memory.ts';
 import { workloadNamed } from './workloads/workload-cluster.ts';
 
 /** Requests, with the workloads whose clients send them. */

@@ -26,7 +26,7 @@ export interface Catch {
 
 /** Whether a file is the file store's alone, which most nets never open. */
 export function isOfFileStore(file: string): boolean {
-  return file.startsWith('storage/') && file !== 'storage/memory.ts';
+  return file.startsWith('storage/') && file !== 'persistence/memory.ts';
 }
 
 /** Whether a file is the networked store's alone. */

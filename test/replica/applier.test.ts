@@ -7,6 +7,8 @@ import { EncodedSnapshots } from '../../src/machine/encoded-snapshots.ts';
 import { KeyValueMachine } from '../../src/machine/key-value.ts';
 import { keyValueSnapshotFormat } from '../../src/machine/key-value-wire.ts';
 import type { SteppingMachine } from '../../src/machine/machine.ts';
+import { MemoryStore } from '../../src/persistence/memory.ts';
+import type { Store } from '../../src/persistence/store.ts';
 import {
   asLogIndex,
   asNodeId,
@@ -15,8 +17,6 @@ import {
   type SnapshotMeta,
 } from '../../src/raft/index.ts';
 import { Applier } from '../../src/replica/applier.ts';
-import { MemoryStore } from '../../src/storage/memory.ts';
-import type { Store } from '../../src/storage/store.ts';
 
 function metaAt(index: number): SnapshotMeta {
   const membership = { index: asLogIndex(0), membership: membershipOf([asNodeId('n1')]) };

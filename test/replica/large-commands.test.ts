@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type RaftNode, startNode } from '../../src/embedding/index.ts';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { type RaftNode, startNode } from '../../src/library/index.ts';
 import { defaultThresholds } from '../../src/store/tuning/thresholds.ts';
 import { deepUnless, integrationTest } from '../tiers.ts';
 import { LonelyFollower } from './lonely-follower.ts';

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../src/machine/machine.ts';
+import type { SnapshotPart, Store, StoreWrite } from '../../src/persistence/store.ts';
 import { asLogIndex, type SnapshotMeta } from '../../src/raft/index.ts';
 import { ArrivingFiles } from '../../src/replica/arriving-files.ts';
 import { headBytes, headOf, tailOf } from '../../src/replica/files-format.ts';
 import { StoreWithFiles } from '../../src/replica/log-store-with-files.ts';
-import type { SnapshotPart, Store, StoreWrite } from '../../src/storage/store.ts';
 
 type Done = (failure: Error | null) => void;
 

@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import type { SessionResult } from '../../src/machine/session-command.ts';
+import { MemoryStore } from '../../src/persistence/memory.ts';
 import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../src/raft/index.ts';
 import { Applier } from '../../src/replica/applier.ts';
 import {
@@ -15,7 +16,6 @@ import {
   type Outcome,
   Replica,
 } from '../../src/replica/index.ts';
-import { MemoryStore } from '../../src/storage/memory.ts';
 import { LonelyFollower } from './lonely-follower.ts';
 import {
   add,

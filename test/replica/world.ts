@@ -5,6 +5,8 @@ import { NodeClock } from '../../src/lab/ground/time/node-clock.ts';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import type { SessionCommand } from '../../src/machine/session-command.ts';
 import { type SessionLimits, SessionMachine } from '../../src/machine/sessions.ts';
+import { MemoryStore } from '../../src/persistence/memory.ts';
+import type { Store } from '../../src/persistence/store.ts';
 import { asNodeId, membershipOf, type Settings } from '../../src/raft/index.ts';
 import {
   type Observer,
@@ -13,8 +15,6 @@ import {
   Replica,
   type ReplicaMessage,
 } from '../../src/replica/index.ts';
-import { MemoryStore } from '../../src/storage/memory.ts';
-import type { Store } from '../../src/storage/store.ts';
 
 /** A machine that adds numbers up: the sum is the answer to every command and query. */
 export class Sum {

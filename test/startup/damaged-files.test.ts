@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Consent, examineState } from '../../src/identity/index.ts';
+import { nodeDisk } from '../../src/persistence/index.ts';
 import { DamagedFiles } from '../../src/startup/damaged-files.ts';
-import { nodeDisk } from '../../src/storage/index.ts';
 
 const consent: Consent = {
   damage: 'a bit has changed',

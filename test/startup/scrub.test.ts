@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { StoreRefusal } from '../../src/persistence/index.ts';
 import { Scrub } from '../../src/startup/scrub.ts';
-import { StoreRefusal } from '../../src/storage/index.ts';
 
 const mebibyte = 2 ** 20;
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { shellWord } from '../../src/common/shell-word.ts';
 import { launchOf } from '../../src/lab/teach/course/launch.ts';
-import { nodeDisk } from '../../src/storage/index.ts';
+import { nodeDisk } from '../../src/persistence/index.ts';
 import { replaceFile } from '../../src/store/server/directory/files.ts';
 import { temporaryDirectory } from '../package/packed.ts';
 

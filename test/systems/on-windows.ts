@@ -10,11 +10,11 @@ import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { startNode, TcpNetwork } from '../../src/embedding/index.ts';
-import { nodeDisk } from '../../src/storage/index.ts';
+import { startNode, TcpNetwork } from '../../src/library/index.ts';
+import { nodeDisk } from '../../src/persistence/index.ts';
 import { startCluster, startStore } from '../../src/store/embedded/index.ts';
-import { Sum } from '../embedding/cluster.ts';
-import { changeBit, firstOf } from '../embedding/damaged-site.ts';
+import { Sum } from '../library/cluster.ts';
+import { changeBit, firstOf } from '../library/damaged-site.ts';
 import { Child, hangMs, repositoryFile, run } from '../process.ts';
 import { freeAddresses, until } from '../transport/tcp-world.ts';
 

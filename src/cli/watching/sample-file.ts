@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileName } from '../../common/file-name.ts';
 import { messageOf } from '../../common/message-of.ts';
 import type { MaelstromNode } from '../../maelstrom/node.ts';
-import { makeDirectories } from '../../storage/make-directories.ts';
+import { makeDirectories } from '../../persistence/make-directories.ts';
 
 type Writer = Pick<MaelstromNode, 'id' | 'log'>;
 

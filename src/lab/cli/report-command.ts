@@ -6,7 +6,7 @@ import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
 import { samplesFolder } from '../../observe/samples/sample.ts';
-import { makeDirectories } from '../../storage/make-directories.ts';
+import { makeDirectories } from '../../persistence/make-directories.ts';
 import { isBenchRun, readBenchRun } from '../run/recorded/bench-run.ts';
 import { RunFiles } from '../run/recorded/files.ts';
 import { type FoundRun, findRun } from '../run/recorded/find-run.ts';

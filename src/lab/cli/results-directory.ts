@@ -1,6 +1,6 @@
 import { accessSync, constants } from 'node:fs';
 import { UsageError } from '../../cli/exit-status.ts';
-import { makeDirectories } from '../../storage/make-directories.ts';
+import { makeDirectories } from '../../persistence/make-directories.ts';
 
 /**
  * Makes the directory of `--store`, before a run begins that could not leave anything in it.

@@ -3,8 +3,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { exitStatus } from '../../cli/exit-status.ts';
+import { makeDirectories } from '../../persistence/make-directories.ts';
 import { realClock } from '../../replica/index.ts';
-import { makeDirectories } from '../../storage/make-directories.ts';
 import { plural } from '../show/pages/report/words.ts';
 import type { SoakInput } from '../show/pages/soak/soak.ts';
 import { drawPlan, type PlanChanges } from '../simulate/raft/plan.ts';

@@ -3,7 +3,7 @@
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createDirectory } from '../../storage/node-disk.ts';
+import { createDirectory } from '../../persistence/node-disk.ts';
 
 /** A directory with files in it keeps the permissions that somebody has given it. */
 export async function createPrivate(directory: string): Promise<void> {

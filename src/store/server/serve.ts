@@ -1,7 +1,7 @@
 /** Runs a member of the store in this process. */
 
 import { Registry, registerNodejsFamilies } from '../../observe/metrics/index.ts';
-import { closingOnFailure } from '../../storage/closing.ts';
+import { closingOnFailure } from '../../persistence/closing.ts';
 import type { Network } from '../../transport/index.ts';
 import { findBootstrap } from './cluster/bootstrap.ts';
 import { discardStore } from './cluster/discard.ts';

@@ -13,7 +13,7 @@ import {
 import { MaelstromNode, type Reply } from '../../../src/maelstrom/node.ts';
 import { serveWorkload } from '../../../src/maelstrom/serve-workload.ts';
 import { kafka } from '../../../src/maelstrom/workloads/kafka.ts';
-import { MemoryStore } from '../../../src/storage/memory.ts';
+import { MemoryStore } from '../../../src/persistence/memory.ts';
 
 const [manner = 'nothing'] = process.argv.slice(2);
 

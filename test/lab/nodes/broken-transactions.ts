@@ -15,7 +15,7 @@ import {
 import { MaelstromNode } from '../../../src/maelstrom/node.ts';
 import { serveWorkload } from '../../../src/maelstrom/serve-workload.ts';
 import { txnListAppend, txnRwRegister } from '../../../src/maelstrom/workloads/transactions.ts';
-import { MemoryStore } from '../../../src/storage/memory.ts';
+import { MemoryStore } from '../../../src/persistence/memory.ts';
 
 const [name, manner = 'nothing'] = process.argv.slice(2);
 const workload = name === 'txn-rw-register' ? txnRwRegister : txnListAppend;

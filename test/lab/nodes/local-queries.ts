@@ -8,7 +8,7 @@ import { MaelstromNode } from '../../../src/maelstrom/node.ts';
 import { serveWorkload } from '../../../src/maelstrom/serve-workload.ts';
 import type { AnyWorkload } from '../../../src/maelstrom/workload.ts';
 import { workloads } from '../../../src/maelstrom/workloads/index.ts';
-import { MemoryStore } from '../../../src/storage/memory.ts';
+import { MemoryStore } from '../../../src/persistence/memory.ts';
 
 const right = workloads.find(({ name }) => name === process.argv[2]);
 if (right === undefined) throw new Error('the argument is no workload');

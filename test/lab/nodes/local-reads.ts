@@ -8,7 +8,7 @@ import { KeyValueMachine } from '../../../src/machine/key-value.ts';
 import { RpcError } from '../../../src/maelstrom/errors.ts';
 import { serveLinKv } from '../../../src/maelstrom/lin-kv.ts';
 import { MaelstromNode } from '../../../src/maelstrom/node.ts';
-import { MemoryStore } from '../../../src/storage/memory.ts';
+import { MemoryStore } from '../../../src/persistence/memory.ts';
 
 const isEverybody = process.argv.includes('all');
 const node = new MaelstromNode();

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { type Json, stringifyJson } from '../../../src/machine/json.ts';
 import type { StateMachine } from '../../../src/machine/machine.ts';
 import type { Body } from '../../../src/maelstrom/message.ts';
+import { MemoryStore } from '../../../src/persistence/memory.ts';
 import { defaultSettings } from '../../../src/raft/index.ts';
-import { MemoryStore } from '../../../src/storage/memory.ts';
 import type { NodeExtras, VirtualCluster } from '../virtual-cluster.ts';
 import { startWorkload, workloadNamed } from './workload-cluster.ts';
 

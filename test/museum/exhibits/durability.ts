@@ -101,7 +101,7 @@ export const durability: readonly Exhibit[] = [
     title: 'a restart resurrects truncated entries',
     note: 'The store overwrites replaced entries, but keeps entries that were only truncated.',
     seen: 'https://github.com/etcd-io/etcd/issues/22442',
-    file: 'storage/stored-contents.ts',
+    file: 'persistence/stored-contents.ts',
     find: `    if (truncateFrom !== null) this.entries.splice(this.#countBefore(truncateFrom));
     for (const entry of entries) {
       const last = this.entries.at(-1);
@@ -115,6 +115,6 @@ export const durability: readonly Exhibit[] = [
       this.entries[at === -1 ? this.entries.length : at] = entry;
     }
 `,
-    caughtBy: { stories: 'storage/memory.test: truncated entries do not come back' },
+    caughtBy: { stories: 'persistence/memory.test: truncated entries do not come back' },
   },
 ];

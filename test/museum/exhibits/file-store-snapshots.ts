@@ -8,7 +8,7 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     title: 'a snapshot counts before its file is durable',
     note: 'The log refers to it, and the entries that it covers are already removed.',
     seen: 'https://github.com/hashicorp/raft/pull/230',
-    file: 'storage/snapshot-file.ts',
+    file: 'persistence/snapshot-file.ts',
     find: '    await this.#file.sync();\n',
     replace: '',
     caughtBy: { crashes: 'crash' },
@@ -18,7 +18,7 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     title: 'a snapshot counts before its name is durable',
     note: 'After a crash the file still has its temporary name.',
     seen: 'https://github.com/RedisLabs/redisraft/pull/548',
-    file: 'storage/snapshot-files.ts',
+    file: 'persistence/snapshot-files.ts',
     find: '    await this.#disk.syncNames();\n',
     replace: '',
     caughtBy: { crashes: 'crash' },
@@ -28,7 +28,7 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     title: 'the previous snapshot is removed before the log refers to the new one',
     note: 'After a crash between the two, the log refers to a snapshot that does not exist.',
     seen: 'https://github.com/ArcadeData/arcadedb/issues/4830',
-    file: 'storage/file-store.ts',
+    file: 'persistence/file-store.ts',
     find: "(snapshot) => this.#queue({ kind: 'snapshotSaved', snapshot, done: adopt }),",
     replace: `(snapshot) => {
         snapshots.adopt(snapshot);
@@ -42,7 +42,7 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     note:
       'The previous file is removed when the last part arrives, not when the log refers to ' +
       'the new one.',
-    file: 'storage/file-store.ts',
+    file: 'persistence/file-store.ts',
     find: "        this.#append([{ kind: 'write', write, installed }], (failure) => {",
     replace: `        snapshots.adopt(installed);
         this.#append([{ kind: 'write', write, installed }], (failure) => {`,
@@ -53,14 +53,14 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     title: 'a received snapshot does not remove the entries before it',
     note: 'They may never have been committed, and they conflict with later entries.',
     seen: 'https://github.com/databendlabs/openraft/pull/559',
-    file: 'storage/replay.ts',
+    file: 'persistence/replay.ts',
     find: `        this.snapshot = record.snapshot;
         return this.#truncate(0 as LogIndex);`,
     replace: `        this.snapshot = record.snapshot;
         return;`,
     caughtBy: {
       stories:
-        'storage/file-store-conformance.integration.test: ' +
+        'persistence/file-store-conformance.integration.test: ' +
         'in segments of 64 KiB: a received snapshot takes the place of all entries',
     },
   },
@@ -68,12 +68,12 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     number: 100,
     title: "a node's own older snapshot is saved over a received one",
     note: 'Saving the snapshot took longer than receiving the other one.',
-    file: 'storage/file-store.ts',
+    file: 'persistence/file-store.ts',
     find: 'if (snapshot.meta.index > (log.snapshot?.meta.index ?? 0)) return false;',
     replace: 'if (snapshot.meta.index > 0 || log.snapshot === null) return false;',
     caughtBy: {
       stories:
-        'storage/file-store-conformance.integration.test: ' +
+        'persistence/file-store-conformance.integration.test: ' +
         'in segments of 64 KiB: a saved snapshot never takes the place of a newer one',
     },
   },
@@ -82,12 +82,12 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     title: 'a snapshot is removed while it is being read',
     note: 'It is still being sent when another one replaces it, and the node reports damage.',
     seen: 'https://github.com/camunda/camunda/issues/3887',
-    file: 'storage/snapshot-files.ts',
+    file: 'persistence/snapshot-files.ts',
     find: 'if (snapshot.reads === 0 && this.#held.delete(snapshot))',
     replace: 'if (this.#held.delete(snapshot))',
     caughtBy: {
       stories:
-        'storage/file-store-order.test: ' +
+        'persistence/file-store-order.test: ' +
         'a snapshot that is being read is removed when that has ended',
     },
   },
@@ -95,7 +95,7 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     number: 102,
     title: "a snapshot's data is not checked when it is read",
     note: 'Corrupted data is loaded, and sent to others.',
-    file: 'storage/snapshot-file.ts',
+    file: 'persistence/snapshot-file.ts',
     find: 'if (crc32c(data, at, blockEnd) !== checksums[block]) {',
     replace: 'if (checksums[block] === undefined) {',
     caughtBy: { crashes: 'rot' },
@@ -104,12 +104,12 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     number: 103,
     title: 'parts of an abandoned snapshot are kept',
     note: 'The next snapshot begins with them.',
-    file: 'storage/snapshot-files.ts',
+    file: 'persistence/snapshot-files.ts',
     find: 'if (chunk.offset === 0) await this.#startReceiving();',
     replace: 'if (this.#receiving === null) await this.#startReceiving();',
     caughtBy: {
       stories:
-        'storage/file-store-conformance.integration.test: ' +
+        'persistence/file-store-conformance.integration.test: ' +
         'in segments of 64 KiB: offset 0 starts a new snapshot: the parts of an abandoned snapshot are gone',
     },
   },

@@ -10,7 +10,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
       'It is cut off, together with all acknowledged entries after it, and the node votes ' +
       'without them. (Alagappan and others, "Protocol-Aware Recovery", 2018)',
     seen: 'https://github.com/ngaut/unistore/issues/567',
-    file: 'storage/segment-scan.ts',
+    file: 'persistence/segment-scan.ts',
     find: 'return { ending: endingAt(bytes, offset, header, seed), chainEnd };',
     replace: `const tornBytes = Math.max(0, lastNonZero(bytes, offset) + 1 - offset);
       return { ending: { kind: 'open', offset, tornBytes }, chainEnd };`,
@@ -22,12 +22,12 @@ export const fileStoreStarts: readonly Exhibit[] = [
     note:
       'Corruption can look like an incomplete write. But a write that is not the last one ' +
       'was durable.',
-    file: 'storage/segment-scan.ts',
+    file: 'persistence/segment-scan.ts',
     find: 'if (witness !== null) {',
     replace: 'if (witness !== null && header === null) {',
     caughtBy: {
       stories:
-        'storage/file-store-refusals.test: ' +
+        'persistence/file-store-refusals.test: ' +
         'rot that looks like a torn write is damage when more was written after it',
     },
   },
@@ -36,7 +36,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     title: 'an incomplete last write is treated as damage',
     note: 'After a power failure the node refuses to start, although it has lost nothing.',
     seen: 'https://github.com/etcd-io/etcd/issues/5230',
-    file: 'storage/segment-scan.ts',
+    file: 'persistence/segment-scan.ts',
     find: "  if (isTorn) return { kind: 'open'",
     replace: "  if (isTorn && header === null) return { kind: 'open'",
     caughtBy: { crashes: 'crash' },
@@ -46,7 +46,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     title: 'an incomplete last write is not wiped before it is overwritten',
     note: 'Its rest remains after the new records, and looks like damage.',
     seen: 'https://github.com/duckdb/duckdb/pull/14785',
-    file: 'storage/opening.ts',
+    file: 'persistence/opening.ts',
     find: '    await cutTail(file, offset, Math.max(fileBytes, offset + bytes));\n',
     replace: '',
     caughtBy: { crashes: 'crash' },
@@ -57,7 +57,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     note:
       'A crash during this leaves its end, which looks like damage. This project once had ' +
       'this defect.',
-    file: 'storage/opening.ts',
+    file: 'persistence/opening.ts',
     find: `  const lastOfHeader = from + headerBytes - 1;
   if (lastOfHeader < to) await fillWithZeros(file, lastOfHeader, to);
   await fillWithZeros(file, from, Math.min(lastOfHeader, to));`,
@@ -72,7 +72,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     note:
       'The previous process was killed before its sync, and a power failure loses data that ' +
       'this one has acknowledged.',
-    file: 'storage/opening.ts',
+    file: 'persistence/opening.ts',
     find: `  await file.write(lastWrite.bytes, lastWrite.from);
   await file.sync();`,
     replace: '  await file.write(lastWrite.bytes, lastWrite.from);',
@@ -86,12 +86,12 @@ export const fileStoreStarts: readonly Exhibit[] = [
     note:
       'The system has dropped the data, so another sync writes nothing. (Rebello and others, ' +
       '2020) This project once had this defect.',
-    file: 'storage/opening.ts',
+    file: 'persistence/opening.ts',
     find: '  await file.write(lastWrite.bytes, lastWrite.from);\n',
     replace: '',
     caughtBy: {
       stories:
-        'storage/failed-sync.test: ' +
+        'persistence/failed-sync.test: ' +
         'after a failed sync, what the next process reads is made durable: 1',
     },
   },
@@ -99,7 +99,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     number: 110,
     title: 'the previous segment is not synced at a start',
     note: 'Its end may be only in memory while the next segment is written.',
-    file: 'storage/opening.ts',
+    file: 'persistence/opening.ts',
     find: 'rewriteLast(file, before).finally(() => file.close())',
     replace: 'file.close()',
     caughtBy: { crashes: 'kill' },
@@ -110,12 +110,12 @@ export const fileStoreStarts: readonly Exhibit[] = [
     note:
       'The previous process was killed before this sync. A power failure loses a segment, or ' +
       'the whole store.',
-    file: 'storage/opening.ts',
+    file: 'persistence/opening.ts',
     find: '  await rewriteLast(file, current);\n    await disk.syncNames();\n',
     replace: '  await rewriteLast(file, current);\n',
     caughtBy: {
       stories:
-        'storage/file-store-order.test: ' +
+        'persistence/file-store-order.test: ' +
         'names that a killed process has not synced, the next one does before all else',
     },
   },
@@ -125,7 +125,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     note:
       'The record that names the newest snapshot may be only in memory. After a power ' +
       'failure, the log names a snapshot that was removed. This project once had this defect.',
-    file: 'storage/opening.ts',
+    file: 'persistence/opening.ts',
     find: `  const file = await openCurrentSegment(options, logReading, current, sizes);
 `,
     replace: `  await removeUnusedFiles(disk, replay.snapshot?.file ?? null);
@@ -137,11 +137,11 @@ export const fileStoreStarts: readonly Exhibit[] = [
     number: 112,
     title: 'a record need not follow the previous one',
     note: 'A segment from another time, for example from a backup, is read as part of this log.',
-    file: 'storage/segment-scan.ts',
+    file: 'persistence/segment-scan.ts',
     find: 'return header.number === number + 1 && header.previousChecksum === checksum;',
     replace: 'return header.number === number + 1 || header.previousChecksum === checksum;',
     caughtBy: {
-      stories: 'storage/file-store-refusals.test: a segment of another time does not follow',
+      stories: 'persistence/file-store-refusals.test: a segment of another time does not follow',
     },
   },
   {
@@ -150,24 +150,24 @@ export const fileStoreStarts: readonly Exhibit[] = [
     note:
       'The oldest segment is missing, which goes unnoticed when the later ones have no ' +
       'entries.',
-    file: 'storage/replay.ts',
+    file: 'persistence/replay.ts',
     find: '        if (this.marks.count === 0) this.lastIndex = record.start.lastIndex;\n',
     replace: '',
     caughtBy: {
       stories:
-        'storage/file-store.test: the oldest segment is missed, even when the later ones have no entry',
+        'persistence/file-store.test: the oldest segment is missed, even when the later ones have no entry',
     },
   },
   {
     number: 114,
     title: 'the directory of another node is used',
     note: "Two directories were exchanged, so a node may vote twice under another node's name.",
-    file: 'storage/opening.ts',
+    file: 'persistence/opening.ts',
     find: '  checkOwner(identity, options);\n',
     replace: '',
     caughtBy: {
       stories:
-        'storage/file-store-refusals.test: ' +
+        'persistence/file-store-refusals.test: ' +
         'the directory of another node, or of another cluster, is refused',
     },
   },
@@ -175,12 +175,12 @@ export const fileStoreStarts: readonly Exhibit[] = [
     number: 115,
     title: 'a directory of a newer version is used',
     note: 'Data in an unknown format is read as if it were known.',
-    file: 'storage/identity.ts',
+    file: 'persistence/identity.ts',
     find: "if (typeof format === 'number' && format > formatVersion && !isKnown) {",
     replace: "if (typeof format !== 'number') {",
     caughtBy: {
       stories:
-        'storage/file-store-refusals.test: ' +
+        'persistence/file-store-refusals.test: ' +
         'a directory that a newer version has written is refused',
     },
   },
@@ -189,7 +189,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     title: 'a directory is marked as a store before its first segment exists',
     note: 'A crash in the first start leaves a directory with which the node never starts again.',
     seen: 'https://github.com/apache/incubator-pegasus/issues/1450',
-    file: 'storage/opening.ts',
+    file: 'persistence/opening.ts',
     find: `  await draftIdentity(disk, identity);
   const { file, fileBytes } = await prepareSegment(disk, 1, segmentBytes);`,
     replace: `  await draftIdentity(disk, identity);
@@ -203,12 +203,12 @@ export const fileStoreStarts: readonly Exhibit[] = [
     title: 'a store without its identity file is created again',
     note: 'Only this file was lost, but term, vote and log are now lost, too.',
     seen: 'https://github.com/tursodatabase/turso/pull/8103',
-    file: 'storage/opening.ts',
+    file: 'persistence/opening.ts',
     find: "if (contentsOf(names) === 'withoutIdentity') throw",
     replace: "if (contentsOf(names) === 'store') throw",
     caughtBy: {
       stories:
-        'storage/file-store-refusals.test: ' +
+        'persistence/file-store-refusals.test: ' +
         'a store that has lost its identity file is not created again',
     },
   },
@@ -216,12 +216,12 @@ export const fileStoreStarts: readonly Exhibit[] = [
     number: 118,
     title: 'a living process does not keep others out',
     note: 'Two processes write to one log.',
-    file: 'storage/directory-lock.ts',
+    file: 'persistence/directory-lock.ts',
     find: "return now === null ? isProcess(pid) && started === '' : now === started;",
     replace: "return now === null && isProcess(pid) && started === '';",
     caughtBy: {
       stories:
-        'storage/directory-lock.test: ' +
+        'persistence/directory-lock.test: ' +
         'a living process of an earlier version, which has no socket, keeps others out',
     },
   },
@@ -230,12 +230,12 @@ export const fileStoreStarts: readonly Exhibit[] = [
     title: 'a reused process id is treated as the process that had locked the directory',
     note: 'After a reboot the node does not start until an operator removes the lock.',
     seen: 'https://github.com/matter-js/matter.js/issues/3945',
-    file: 'storage/directory-lock.ts',
+    file: 'persistence/directory-lock.ts',
     find: "return now === null ? isProcess(pid) && started === '' : now === started;",
     replace: 'return isProcess(pid);',
     caughtBy: {
       stories:
-        'storage/directory-lock.test: ' +
+        'persistence/directory-lock.test: ' +
         'a process id that is used again is not the process that had the directory',
     },
   },

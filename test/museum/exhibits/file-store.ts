@@ -8,7 +8,7 @@ export const fileStore: readonly Exhibit[] = [
     title: 'a write is acknowledged before its sync',
     note: 'A power failure loses entries that a quorum has counted.',
     seen: 'https://github.com/tikv/tikv/issues/994',
-    file: 'storage/file-store.ts',
+    file: 'persistence/file-store.ts',
     find: `    this.#append(group, (failure) => {
       for (const { done } of group) done(failure);
     });`,
@@ -20,7 +20,7 @@ export const fileStore: readonly Exhibit[] = [
     number: 76,
     title: 'writes that arrive during a sync are acknowledged with it',
     note: 'With group commit, a sync covers only writes that were complete at its start.',
-    file: 'storage/file-store.ts',
+    file: 'persistence/file-store.ts',
     find: `    this.#append(group, (failure) => {
       for (const { done } of group) done(failure);
     });`,
@@ -34,7 +34,7 @@ export const fileStore: readonly Exhibit[] = [
     });`,
     caughtBy: {
       stories:
-        'storage/file-store-order.test: ' +
+        'persistence/file-store-order.test: ' +
         'who comes while a sync is under way waits for the next',
     },
   },
@@ -42,12 +42,12 @@ export const fileStore: readonly Exhibit[] = [
     number: 77,
     title: 'writes that wait for one sync are acknowledged in any order',
     note: 'The core assumes that the last acknowledged write is the latest durable one.',
-    file: 'storage/file-store.ts',
+    file: 'persistence/file-store.ts',
     find: 'for (const { done } of group) done(failure);',
     replace: 'for (const { done } of group.reverse()) done(failure);',
     caughtBy: {
       stories:
-        'storage/file-store-conformance.integration.test: ' +
+        'persistence/file-store-conformance.integration.test: ' +
         'in segments of 64 KiB: writes that wait together are reported once each, in their order',
     },
   },
@@ -56,12 +56,12 @@ export const fileStore: readonly Exhibit[] = [
     title: 'a store goes on after a failed sync',
     note: 'The lost data stays lost, and later writes are acknowledged.',
     seen: 'https://github.com/cockroachdb/cockroach/pull/37102',
-    file: 'storage/file-store.ts',
+    file: 'persistence/file-store.ts',
     find: 'if (this.#failure !== null || this.#isOutdated(next)) {',
     replace: 'if (this.#isOutdated(next)) {',
     caughtBy: {
       stories:
-        'storage/file-store-conformance.integration.test: ' +
+        'persistence/file-store-conformance.integration.test: ' +
         'on a disk that fails: after a failure every later write fails, though it could be done',
     },
   },
@@ -70,24 +70,24 @@ export const fileStore: readonly Exhibit[] = [
     title: 'a failed sync is retried, and its success is trusted',
     note: 'The system drops data that it could not write, so the next sync has nothing to write.',
     seen: 'https://github.com/tikv/raft-engine/pull/131',
-    file: 'storage/node-disk.ts',
+    file: 'persistence/node-disk.ts',
     find: `      fs.fdatasync(this.#fd, (failure) => {
         if (failure !== null) return done(failure);
 `,
     replace: `      fs.fdatasync(this.#fd, (failure) => {
         if (failure !== null) return fs.fdatasync(this.#fd, done);
 `,
-    caughtBy: { stories: 'storage/node-disk.test: a sync that fails is not tried again' },
+    caughtBy: { stories: 'persistence/node-disk.test: a sync that fails is not tried again' },
   },
   {
     number: 80,
     title: 'small writes are not synced',
     note: 'One of two ways to write has no sync.',
-    file: 'storage/node-disk.ts',
+    file: 'persistence/node-disk.ts',
     find: '      fs.fdatasyncSync(this.#fd);\n',
     replace: '',
     caughtBy: {
-      stories: 'storage/node-disk.test: each write is synced, whether it is waited for or not',
+      stories: 'persistence/node-disk.test: each write is synced, whether it is waited for or not',
     },
   },
   {
@@ -95,33 +95,33 @@ export const fileStore: readonly Exhibit[] = [
     title: 'a short write is treated as a complete one',
     note: 'write(2) may write less than it was given, and that is no error.',
     seen: 'https://github.com/HarperFast/rocksdb-js/issues/572',
-    file: 'storage/node-disk.ts',
+    file: 'persistence/node-disk.ts',
     find: 'else writeFrom(written + count);',
     replace: 'else done(null);',
-    caughtBy: { stories: 'storage/node-disk.test: a write that is cut short is gone on with' },
+    caughtBy: { stories: 'persistence/node-disk.test: a write that is cut short is gone on with' },
   },
   {
     number: 82,
     title: 'the directory is never synced',
     note: 'The data of new files is durable, but their names are not. (Pillai and others, 2014)',
     seen: 'https://github.com/baidu/braft/issues/254',
-    file: 'storage/node-disk.ts',
+    file: 'persistence/node-disk.ts',
     find: 'syncNames: () => syncDirectory(directory),',
     replace: 'syncNames: async () => {},',
     caughtBy: {
-      stories: 'storage/node-disk.test: names are synced in the directory that has them',
+      stories: 'persistence/node-disk.test: names are synced in the directory that has them',
     },
   },
   {
     number: 83,
     title: 'the directory is created, but its name in the parent directory is not synced',
     note: 'A power failure loses the whole store.',
-    file: 'storage/node-disk.ts',
+    file: 'persistence/node-disk.ts',
     find: '    await syncDirectory(dirname(created));\n',
     replace: '',
     caughtBy: {
       stories:
-        'storage/node-disk.test: ' +
+        'persistence/node-disk.test: ' +
         'the names of directories that had to be made are synced, each where it stands',
     },
   },
@@ -130,7 +130,7 @@ export const fileStore: readonly Exhibit[] = [
     title: "a new segment's name is not synced",
     note: 'The data in it is durable, but cannot be found.',
     seen: 'https://github.com/apache/kafka/pull/10405',
-    file: 'storage/segment-file.ts',
+    file: 'persistence/segment-file.ts',
     find: '  await disk.syncNames();\n',
     replace: '',
     caughtBy: { crashes: 'crash' },
@@ -139,7 +139,7 @@ export const fileStore: readonly Exhibit[] = [
     number: 85,
     title: 'the end of a segment is not durable before the next begins',
     note: 'A crash leaves records after an incomplete segment.',
-    file: 'storage/segmented-log.ts',
+    file: 'persistence/segmented-log.ts',
     find: `        this.#file.persist(batch.bytes, this.#offset, (failure) => {
           if (failure !== null) return done(failure);
           const full`,
@@ -151,12 +151,13 @@ export const fileStore: readonly Exhibit[] = [
     number: 87,
     title: 'old segments are removed before the new one has begun',
     note: 'A crash between the two leaves a log without a beginning.',
-    file: 'storage/segment-marks.ts',
+    file: 'persistence/segment-marks.ts',
     find: 'if (segment === this.#current || last > index) break;',
     replace: 'if (last > index) break;',
     caughtBy: {
       stories:
-        'storage/file-store-order.test: ' + 'no segment is removed before a later one has begun',
+        'persistence/file-store-order.test: ' +
+        'no segment is removed before a later one has begun',
     },
   },
   {
@@ -164,12 +165,12 @@ export const fileStore: readonly Exhibit[] = [
     title: 'segments are removed newest first',
     note: 'A crash leaves a gap.',
     seen: 'https://github.com/apache/ratis/pull/801',
-    file: 'storage/segmented-log.ts',
+    file: 'persistence/segmented-log.ts',
     find: 'of this.#marks.takeObsolete(index)) {',
     replace: 'of this.#marks.takeObsolete(index).reverse()) {',
     caughtBy: {
       stories:
-        'storage/file-store-order.test: ' +
+        'persistence/file-store-order.test: ' +
         'segments that a snapshot covers are removed oldest first, each for good before the next',
     },
   },
@@ -177,12 +178,12 @@ export const fileStore: readonly Exhibit[] = [
     number: 89,
     title: 'segments are removed without a sync between them',
     note: 'After a crash, the first may be there again and the second not.',
-    file: 'storage/segmented-log.ts',
+    file: 'persistence/segmented-log.ts',
     find: '      await disk.syncNames();\n',
     replace: '',
     caughtBy: {
       stories:
-        'storage/file-store-order.test: ' +
+        'persistence/file-store-order.test: ' +
         'segments that a snapshot covers are removed oldest first, each for good before the next',
     },
   },
@@ -190,12 +191,12 @@ export const fileStore: readonly Exhibit[] = [
     number: 90,
     title: 'a segment is removed although it has an entry after the snapshot',
     note: 'Only its entries before the last one are covered.',
-    file: 'storage/segment-marks.ts',
+    file: 'persistence/segment-marks.ts',
     find: 'last > index) break;',
     replace: 'last > index + 1) break;',
     caughtBy: {
       stories:
-        'storage/file-store-order.test: ' +
+        'persistence/file-store-order.test: ' +
         'segments that a snapshot covers are removed oldest first, each for good before the next',
     },
   },
@@ -203,7 +204,7 @@ export const fileStore: readonly Exhibit[] = [
     number: 91,
     title: 'term and vote are left in a segment that is removed',
     note: 'The next segment does not begin with them, so they are lost.',
-    file: 'storage/segmented-log.ts',
+    file: 'persistence/segmented-log.ts',
     find: '        hardState: this.#hardState,\n        lastIndex',
     replace: `        hardState: { ...this.#hardState, votedFor: null },
         lastIndex`,
@@ -213,7 +214,7 @@ export const fileStore: readonly Exhibit[] = [
     number: 92,
     title: 'a truncation is written only when entries follow',
     note: 'Entries that were only truncated are there again after a restart.',
-    file: 'storage/log-record.ts',
+    file: 'persistence/log-record.ts',
     find: 'if (truncateFrom !== null) {',
     replace: 'if (truncateFrom !== null && entries.length > 0) {',
     caughtBy: { crashes: 'crash' },
@@ -222,7 +223,7 @@ export const fileStore: readonly Exhibit[] = [
     number: 93,
     title: 'a truncation is written after the entries',
     note: 'It also removes the new entries.',
-    file: 'storage/log-record.ts',
+    file: 'persistence/log-record.ts',
     find: `  if (truncateFrom !== null) {
     batch.add(codes.truncate, 8, (buffer, at) => writeU64(buffer, at, truncateFrom));
   }
@@ -239,7 +240,7 @@ export const fileStore: readonly Exhibit[] = [
     number: 94,
     title: 'the term is written after the entries',
     note: 'An incomplete write leaves entries of a term that the node does not know.',
-    file: 'storage/log-record.ts',
+    file: 'persistence/log-record.ts',
     find: `  if (hardState !== null) addHardState(batch, hardState);
   if (installed !== null) addSnapshot(batch, 'snapshotInstalled', installed);
   if (truncateFrom !== null) {

@@ -1,6 +1,6 @@
 /** Runs in a build: executes the named crash tests, or all, and prints the failures as JSON. */
 
-import { fileStoreTrials } from '../../storage/file-store-trials.ts';
+import { fileStoreTrials } from '../../persistence/file-store-trials.ts';
 
 const say = (problem: string | null): void => void process.stdout.write(JSON.stringify(problem));
 

@@ -1,4 +1,4 @@
-/** Crashes the file store at every byte that it writes, and corrupts its files: test/storage. */
+/** Crashes the file store at every byte that it writes, and corrupts its files: test/persistence. */
 
 import { runNode } from '../child.ts';
 import { isOfFileStore, type Net } from '../net.ts';
@@ -8,7 +8,7 @@ const processorSeconds = 600;
 export const crashes: Net = {
   name: 'crashes',
   what:
-    'the crash harness of test/storage: the file store crashes at every byte, ' +
+    'the crash harness of test/persistence: the file store crashes at every byte, ' +
     'bits of its files turn round, and their ends are cut off',
   isRandom: false,
   reaches: isOfFileStore,

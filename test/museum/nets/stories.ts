@@ -6,7 +6,7 @@ import { runNode } from '../child.ts';
 import { type Build, isOfIdentity, isOfServer, type Net } from '../net.ts';
 
 /** A net of its own. */
-const excluded = 'storage/file-store-crashes.integration.test.js';
+const excluded = 'persistence/file-store-crashes.integration.test.js';
 
 /** Of one story, and of all; some are told on a real disk. */
 const processorSeconds = 600;

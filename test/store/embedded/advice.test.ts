@@ -14,7 +14,7 @@ import {
   setting,
   type Text,
 } from '../../../src/common/phrase.ts';
-import { StoreRefusal } from '../../../src/storage/index.ts';
+import { StoreRefusal } from '../../../src/persistence/index.ts';
 import { embeddingOf, type StoreOptions } from '../../../src/store/embedded/options.ts';
 import { linkProblem } from '../../../src/store/server/cluster/link-problems.ts';
 import {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Store, startStore } from '../../../src/store/embedded/index.ts';
-import { changeBit, firstOf } from '../../embedding/damaged-site.ts';
+import { changeBit, firstOf } from '../../library/damaged-site.ts';
 import { hangMs } from '../../process.ts';
 import { freeAddresses, until } from '../../transport/tcp-world.ts';
 

@@ -8,9 +8,9 @@
  * statements wherever possible.
  */
 
+import type { StoreWrite } from '../../../persistence/store.ts';
 import type { Effect, Input, RaftView, SnapshotMeta } from '../../../raft/index.ts';
 import type { PeerMessage } from '../../../replica/transport.ts';
-import type { StoreWrite } from '../../../storage/store.ts';
 import { CommittedLog } from './committed-log.ts';
 import type { DurableLog } from './durable-log.ts';
 import { durableIndexOf } from './durable-quorum.ts';

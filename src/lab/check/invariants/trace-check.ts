@@ -13,9 +13,9 @@ import {
   ReplayDifference,
   TraceFault,
 } from '../../../observe/trace/index.ts';
+import type { StoreWrite } from '../../../persistence/store.ts';
+import { partsOf } from '../../../persistence/stored-contents.ts';
 import type { Effect, Input, PersistEffect } from '../../../raft/index.ts';
-import type { StoreWrite } from '../../../storage/store.ts';
-import { partsOf } from '../../../storage/stored-contents.ts';
 import { ClusterInvariants } from './cluster-invariants.ts';
 import { DurableLog } from './durable-log.ts';
 import { SecondOpinion } from './second-opinion.ts';

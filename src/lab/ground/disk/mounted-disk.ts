@@ -1,6 +1,6 @@
 /** A simulated disk, as a process has it: from its start to the next crash. */
 
-import type { Disk, DiskFile } from '../../../storage/disk.ts';
+import type { Disk, DiskFile } from '../../../persistence/disk.ts';
 import type { SimulatedDisk } from './simulated-disk.ts';
 import { copyOf, SimulatedFile } from './simulated-file.ts';
 

@@ -1,7 +1,7 @@
 /** The content of a node's disk that survives a crash. */
 
+import type { SnapshotPart } from '../../../persistence/store.ts';
 import type { Effect, Entry, HardState, LogIndex, SnapshotMeta } from '../../../raft/index.ts';
-import type { SnapshotPart } from '../../../storage/store.ts';
 import { DrivenDisk } from '../scenario/driver.ts';
 
 export type Persist = Extract<Effect<number>, { kind: 'persist' }>;

@@ -3,10 +3,10 @@
 import { Guard, type Standing } from '../../../identity/index.ts';
 import type { StateMachine } from '../../../machine/machine.ts';
 import { SessionMachine } from '../../../machine/sessions.ts';
+import { FileStore } from '../../../persistence/index.ts';
 import { defaultSettings, nextInteger, type RaftView, type Random } from '../../../raft/index.ts';
 import type { Clock, Replica } from '../../../replica/index.ts';
 import { startReplica } from '../../../startup/start-replica.ts';
-import { FileStore } from '../../../storage/index.ts';
 import { type Network, sessionFormat } from '../../../transport/index.ts';
 import { mountDisk } from '../../ground/disk/mounted-disk.ts';
 import type { SimulatedDisk } from '../../ground/disk/simulated-disk.ts';

@@ -3,9 +3,9 @@
  * is not before the last acknowledged write.
  */
 
+import type { StoredState, StoreWrite } from '../../../persistence/store.ts';
+import { partsOf, StoredContents } from '../../../persistence/stored-contents.ts';
 import type { Entry, HardState, LogIndex, SnapshotMeta } from '../../../raft/index.ts';
-import type { StoredState, StoreWrite } from '../../../storage/store.ts';
-import { partsOf, StoredContents } from '../../../storage/stored-contents.ts';
 import { isSameValue } from '../../check/invariants/same-value.ts';
 
 type Snapshot = NonNullable<StoredState<unknown>['snapshot']>;

@@ -1,6 +1,6 @@
 /** The store of a simulated node and its disk. Both survive the node's restarts. */
 
-import type { Store, StoredState } from '../../../storage/store.ts';
+import type { Store, StoredState } from '../../../persistence/store.ts';
 import type { SimulatedDiskFaults } from '../../ground/disk/simulated-disk.ts';
 
 /** The faults of file stores and of their disks. */

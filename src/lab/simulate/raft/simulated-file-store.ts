@@ -4,11 +4,11 @@
  * loads after a crash. Both must agree with what was written.
  */
 
+import { FileStore } from '../../../persistence/file-store.ts';
+import type { FileStoreOptions } from '../../../persistence/opening.ts';
+import type { SnapshotPart, StoredState, StoreWrite } from '../../../persistence/store.ts';
 import { nextFraction, type Random, type SnapshotMeta } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
-import { FileStore } from '../../../storage/file-store.ts';
-import type { FileStoreOptions } from '../../../storage/opening.ts';
-import type { SnapshotPart, StoredState, StoreWrite } from '../../../storage/store.ts';
 import { mountDisk } from '../../ground/disk/mounted-disk.ts';
 import { SimulatedDisk } from '../../ground/disk/simulated-disk.ts';
 import { LogStoreModel } from './log-store-model.ts';

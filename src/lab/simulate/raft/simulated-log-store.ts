@@ -5,11 +5,11 @@
  * The medium is the store for the data that survives; lost writes never reach it.
  */
 
+import { MemoryStore } from '../../../persistence/memory.ts';
+import type { SnapshotPart, Store, StoredState, StoreWrite } from '../../../persistence/store.ts';
+import { partsOf } from '../../../persistence/stored-contents.ts';
 import { nextFraction, nextInteger, type Random, type SnapshotMeta } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
-import { MemoryStore } from '../../../storage/memory.ts';
-import type { SnapshotPart, Store, StoredState, StoreWrite } from '../../../storage/store.ts';
-import { partsOf } from '../../../storage/stored-contents.ts';
 
 /** How a disk behaves; times by the simulation's clock, chances from 0 to 1. */
 export interface DiskFaults {

@@ -4,9 +4,9 @@
  * message, a write, an applied command.
  */
 
+import type { Store } from '../../../persistence/store.ts';
 import type { RaftView } from '../../../raft/index.ts';
 import type { Clock, Observer } from '../../../replica/index.ts';
-import type { Store } from '../../../storage/store.ts';
 import type { AnyBody, NetworkMessage } from '../../ground/network/maelstrom-network.ts';
 import { NodeClock } from '../../ground/time/node-clock.ts';
 import type { Faults } from './faults.ts';

@@ -3,10 +3,10 @@
  * their results are checked.
  */
 
+import type { CommandFormat } from '../../../persistence/log-record.ts';
+import type { Store } from '../../../persistence/store.ts';
 import type { NodeId } from '../../../raft/index.ts';
 import type { Clock, ControlOutcome, Observer } from '../../../replica/index.ts';
-import type { CommandFormat } from '../../../storage/log-record.ts';
-import type { Store } from '../../../storage/store.ts';
 import type { LogEntry } from '../../check/invariants/node-watch.ts';
 import type { AnyBody, NetworkMessage } from '../../ground/network/maelstrom-network.ts';
 import type { Recorder } from '../../ground/workload/load.ts';

@@ -6,9 +6,9 @@
  * may be on disk. Parts of an incomplete snapshot are useless after a crash.
  */
 
+import type { StoreWrite } from '../../../persistence/store.ts';
+import { partsOf } from '../../../persistence/stored-contents.ts';
 import type { Entry, HardState } from '../../../raft/index.ts';
-import type { StoreWrite } from '../../../storage/store.ts';
-import { partsOf } from '../../../storage/stored-contents.ts';
 import { type DiskWork, DrivenDisk, type StoredSnapshot } from './driver.ts';
 import { demand } from './fault.ts';
 import type { Command } from './notation.ts';

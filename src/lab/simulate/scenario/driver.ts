@@ -3,8 +3,8 @@
  * share it. Unlike a replica, it has no clock: its owner decides when the disk finishes its work.
  */
 
+import { StoredContents } from '../../../persistence/stored-contents.ts';
 import type { Effect, Message, PersistEffect, Raft, SnapshotMeta } from '../../../raft/index.ts';
-import { StoredContents } from '../../../storage/stored-contents.ts';
 
 export interface StoredSnapshot {
   readonly meta: SnapshotMeta;

@@ -3,6 +3,7 @@
  * It is off when the script forges messages, or starts with logs that no run could produce.
  */
 
+import type { StoreWrite } from '../../../persistence/store.ts';
 import {
   type Effect,
   type Input,
@@ -11,7 +12,6 @@ import {
   type RaftView,
 } from '../../../raft/index.ts';
 import type { PeerMessage } from '../../../replica/transport.ts';
-import type { StoreWrite } from '../../../storage/store.ts';
 import { ClusterInvariants } from '../../check/invariants/cluster-invariants.ts';
 import { SecondOpinion } from '../../check/invariants/second-opinion.ts';
 import { ScriptFault } from './fault.ts';

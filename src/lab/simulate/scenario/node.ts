@@ -1,5 +1,6 @@
 /** A node of a scenario: one core with its disk and its state machine. */
 
+import type { StoreWrite } from '../../../persistence/store.ts';
 import {
   asNodeId,
   asTerm,
@@ -14,7 +15,6 @@ import {
   type RaftStatus,
   type Settings,
 } from '../../../raft/index.ts';
-import type { StoreWrite } from '../../../storage/store.ts';
 import { isSameValue } from '../../check/invariants/same-value.ts';
 import { Disk } from './disk.ts';
 import { Driver, type StoredSnapshot } from './driver.ts';

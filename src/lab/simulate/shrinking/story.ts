@@ -6,9 +6,9 @@
  * commands, forwarding between replicas, and time itself; ticks are what is left of it.
  */
 
+import type { StoreWrite } from '../../../persistence/store.ts';
+import { partsOf } from '../../../persistence/stored-contents.ts';
 import type { Effect, Input, Message, PersistEffect } from '../../../raft/index.ts';
-import type { StoreWrite } from '../../../storage/store.ts';
-import { partsOf } from '../../../storage/stored-contents.ts';
 import type { Plan } from '../raft/plan.ts';
 import type { StateSummary, TraceEvent } from '../raft/trace.ts';
 import type { Breach } from '../scenario/judge.ts';

@@ -2,9 +2,9 @@
 
 import { dirname } from 'node:path';
 import { addressText } from '../../../common/socket-address.ts';
+import { ReadFailure } from '../../../persistence/read-failure.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Folders } from '../../../startup/folders.ts';
-import { ReadFailure } from '../../../storage/read-failure.ts';
 import { dialled } from '../../../store/server/config/urls.ts';
 import { damagedFilesOf } from '../../../store/server/directory/damaged-files.ts';
 import type { TextFiles } from '../../../store/server/directory/text-files.ts';

@@ -1,8 +1,8 @@
 /** A simulated disk with what a member uses besides: hard links, the times of syncs, and reads that take time or fail. */
 
+import type { Disk, DiskFile, ReadableFile } from '../../../persistence/disk.ts';
+import type { DiskObserver } from '../../../persistence/index.ts';
 import type { Clock } from '../../../replica/index.ts';
-import type { Disk, DiskFile, ReadableFile } from '../../../storage/disk.ts';
-import type { DiskObserver } from '../../../storage/index.ts';
 import { mountDisk } from '../../ground/disk/mounted-disk.ts';
 import type { Dice } from './dice.ts';
 import type { Threads } from './side-faults.ts';

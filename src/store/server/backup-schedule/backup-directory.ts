@@ -6,8 +6,8 @@ import { type FileHandle, mkdir, open, readdir, stat, unlink } from 'node:fs/pro
 import { dirname, join } from 'node:path';
 import { SideVolume } from '../../../common/side-volume.ts';
 import { systemCodeOf } from '../../../common/system-remedy.ts';
+import { syncFlags, unlessDeclined } from '../../../persistence/windows-files.ts';
 import type { Clock } from '../../../replica/index.ts';
-import { syncFlags, unlessDeclined } from '../../../storage/windows-files.ts';
 
 /** How long a call may take, in milliseconds. */
 export const hangingMs = 30_000;

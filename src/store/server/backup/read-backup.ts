@@ -3,9 +3,9 @@
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, readSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { ReadFailure } from '../../../persistence/read-failure.ts';
 import { realLoop } from '../../../replica/event-loop.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
-import { ReadFailure } from '../../../storage/read-failure.ts';
 import { keyValue } from '../../api/kv.ts';
 import {
   type BoltContents,

@@ -3,7 +3,7 @@
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { stateFile } from '../../../identity/index.ts';
-import { identityDraft, identityFile } from '../../../storage/identity.ts';
+import { identityDraft, identityFile } from '../../../persistence/identity.ts';
 import { membersFile, removeAll, storeFilesIn } from '../directory/files.ts';
 import { removeLogDirectory } from '../directory/log-directory.ts';
 import { type Bootstrap, saveBootstrap } from './bootstrap.ts';

@@ -2,9 +2,9 @@
 
 import { systemRemedy } from '../../../common/system-remedy.ts';
 import { bindingOf, Guard, type Standing } from '../../../identity/index.ts';
+import type { Disk, FileDamage } from '../../../persistence/index.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
-import type { Disk, FileDamage } from '../../../storage/index.ts';
 import type { TcpObserver } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialled, hasAnyPort, isSecure, listened } from '../config/urls.ts';

@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import { version } from '../../../common/version.ts';
 import { readRemains } from '../../../identity/index.ts';
+import type { Disk } from '../../../persistence/index.ts';
 import type { Petitioner } from '../../../startup/life-cycle.ts';
-import type { Disk } from '../../../storage/index.ts';
 import type { Network } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialled, listened } from '../config/urls.ts';

@@ -1,8 +1,8 @@
 /** The flags that say where a member's data is. */
 
 import { readdirSync } from 'node:fs';
-import { identityFile } from '../../../storage/identity.ts';
-import { snapshotFileSuffix } from '../../../storage/snapshot-file.ts';
+import { identityFile } from '../../../persistence/identity.ts';
+import { snapshotFileSuffix } from '../../../persistence/snapshot-file.ts';
 import { defaults } from './flag-table.ts';
 import type { Given } from './given.ts';
 

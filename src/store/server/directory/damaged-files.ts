@@ -2,9 +2,9 @@
 
 import { basename, join } from 'node:path';
 import { type Consent, stateFile } from '../../../identity/index.ts';
+import { identityFile } from '../../../persistence/identity.ts';
 import { DamagedFiles, damagedFolder } from '../../../startup/damaged-files.ts';
 import { type Folders, realFolders } from '../../../startup/folders.ts';
-import { identityFile } from '../../../storage/identity.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import {
   isSameDirectory,

@@ -13,12 +13,12 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { stateFile } from '../../../identity/index.ts';
-import type { Disk } from '../../../storage/disk.ts';
-import { identityFile } from '../../../storage/identity.ts';
-import { nodeDisk } from '../../../storage/node-disk.ts';
-import { segmentName, segmentNumbers } from '../../../storage/segment-file.ts';
-import { isSnapshotFile } from '../../../storage/snapshot-file.ts';
-import { renameSync, syncFlags, unlessDeclined } from '../../../storage/windows-files.ts';
+import type { Disk } from '../../../persistence/disk.ts';
+import { identityFile } from '../../../persistence/identity.ts';
+import { nodeDisk } from '../../../persistence/node-disk.ts';
+import { segmentName, segmentNumbers } from '../../../persistence/segment-file.ts';
+import { isSnapshotFile } from '../../../persistence/snapshot-file.ts';
+import { renameSync, syncFlags, unlessDeclined } from '../../../persistence/windows-files.ts';
 import { stateDirectory } from './state-directory.ts';
 
 /** See cluster/bootstrap.ts. */

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { identityFile } from '../../../storage/identity.ts';
+import { identityFile } from '../../../persistence/identity.ts';
 import { DataFault } from './data-fault.ts';
 import { isOfEtcd } from './etcd-files.ts';
 

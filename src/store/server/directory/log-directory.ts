@@ -8,10 +8,10 @@ import { join, relative, resolve } from 'node:path';
 import { bareSetting, joined, phrase, rejoinSetting, setting } from '../../../common/phrase.ts';
 import { PhrasedError } from '../../../common/phrased-error.ts';
 import { shellWord } from '../../../common/shell-word.ts';
-import { openToRead } from '../../../storage/disk.ts';
-import { changedText, damageOf, type FileDamage } from '../../../storage/file-damage.ts';
-import { identityDraft, readIdentity } from '../../../storage/identity.ts';
-import { type Disk, nodeDisk } from '../../../storage/index.ts';
+import { openToRead } from '../../../persistence/disk.ts';
+import { changedText, damageOf, type FileDamage } from '../../../persistence/file-damage.ts';
+import { identityDraft, readIdentity } from '../../../persistence/identity.ts';
+import { type Disk, nodeDisk } from '../../../persistence/index.ts';
 import { DataFault } from './data-fault.ts';
 import {
   hasStore,

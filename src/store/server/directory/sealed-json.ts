@@ -5,7 +5,7 @@
  * or a tool such as jq keeps the field, but writes it in another layout. It then does not count.
  */
 
-import { crc32c } from '../../../storage/crc32c.ts';
+import { crc32c } from '../../../persistence/crc32c.ts';
 import { damagedFile } from './text-files.ts';
 
 const seal = /^\{"checksum":"(.*)",\n/;

@@ -6,7 +6,7 @@ import {
   type FileDamage,
   missingText,
   type ScrubStep,
-} from '../../../storage/file-damage.ts';
+} from '../../../persistence/file-damage.ts';
 import type { TextFiles } from './text-files.ts';
 
 export class SmallFiles implements TextFiles {

@@ -3,10 +3,10 @@
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { errorOfRead } from '../../../storage/file-damage.ts';
-import { StoreRefusal } from '../../../storage/index.ts';
-import { createDirectory } from '../../../storage/node-disk.ts';
-import { rename } from '../../../storage/windows-files.ts';
+import { errorOfRead } from '../../../persistence/file-damage.ts';
+import { StoreRefusal } from '../../../persistence/index.ts';
+import { createDirectory } from '../../../persistence/node-disk.ts';
+import { rename } from '../../../persistence/windows-files.ts';
 import { replaceFile } from './files.ts';
 
 export interface TextFiles {

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { phrase, raftwright, rejoinSetting, type Text } from '../../../common/phrase.ts';
 import { shellWord } from '../../../common/shell-word.ts';
 import { stateFile } from '../../../identity/index.ts';
+import { damageText } from '../../../persistence/file-damage.ts';
+import type { ReadFailure } from '../../../persistence/read-failure.ts';
 import { damagedFolder, healingsPerDay } from '../../../startup/damaged-files.ts';
 import type { Damaged, Prospect } from '../../../startup/prospect.ts';
-import { damageText } from '../../../storage/file-damage.ts';
-import type { ReadFailure } from '../../../storage/read-failure.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem } from '../log/problems.ts';
 

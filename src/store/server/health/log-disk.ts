@@ -1,8 +1,8 @@
 /** Measures the disk of the log: how long its syncs take, and how it compares with the disks of the majority. */
 
+import type { DiskObserver } from '../../../persistence/index.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
-import type { DiskObserver } from '../../../storage/index.ts';
 import type { Report } from '../../api/doctor.ts';
 
 /** How many syncs are kept. */

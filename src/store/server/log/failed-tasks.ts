@@ -6,10 +6,10 @@
 
 import { messageOf } from '../../../common/message-of.ts';
 import { systemCodeOf, systemRemedy } from '../../../common/system-remedy.ts';
+import { damageOf } from '../../../persistence/file-damage.ts';
+import { readFailureOf } from '../../../persistence/read-failure.ts';
 import { reasonOf } from '../../../replica/applier.ts';
 import type { Clock } from '../../../replica/index.ts';
-import { damageOf } from '../../../storage/file-damage.ts';
-import { readFailureOf } from '../../../storage/read-failure.ts';
 import type { Problems } from './problems.ts';
 
 /**

@@ -8,8 +8,8 @@ import { constants, type Stats, writeSync } from 'node:fs';
 import { type FileHandle, mkdir, open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { Hanging, SideVolume } from '../../../common/side-volume.ts';
+import { isDiskFull } from '../../../persistence/disk.ts';
 import type { Clock } from '../../../replica/index.ts';
-import { isDiskFull } from '../../../storage/disk.ts';
 
 /** An open file, and which one it is. */
 export interface OpenFile {

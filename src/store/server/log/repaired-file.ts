@@ -1,6 +1,6 @@
 /** Reports the damage of a file that the member can do without, or has in memory. */
 
-import { damageText, type FileDamage } from '../../../storage/file-damage.ts';
+import { damageText, type FileDamage } from '../../../persistence/file-damage.ts';
 import type { Log } from './logger.ts';
 import type { Problem, Problems } from './problems.ts';
 

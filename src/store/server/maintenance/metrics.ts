@@ -9,10 +9,10 @@ import {
   type Registry,
   registerProcessFamilies,
 } from '../../../observe/metrics/index.ts';
+import type { DiskObserver } from '../../../persistence/index.ts';
 import type { Clock, Observer } from '../../../replica/index.ts';
 import type { CallObserver, Method, OnHandled } from '../../../rpc/grpc/server.ts';
 import { codeName } from '../../../rpc/grpc/status.ts';
-import type { DiskObserver } from '../../../storage/index.ts';
 import {
   borrowing,
   isBorrowing,

@@ -1,11 +1,11 @@
 /** Unary methods, and the errors that they end with. */
 
 import { messageOf } from '../../../common/message-of.ts';
+import { damageOf, damageText } from '../../../persistence/file-damage.ts';
+import { readFailureOf } from '../../../persistence/read-failure.ts';
 import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
-import { damageOf, damageText } from '../../../storage/file-damage.ts';
-import { readFailureOf } from '../../../storage/read-failure.ts';
 import { apiError } from '../../api/errors.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 

@@ -7,8 +7,8 @@
 
 import { existsSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { identityFile } from '../../../storage/identity.ts';
-import { nodeDisk } from '../../../storage/index.ts';
+import { identityFile } from '../../../persistence/identity.ts';
+import { nodeDisk } from '../../../persistence/index.ts';
 import { readDirectory } from '../backup/read-directory.ts';
 import { clusterOfOne } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';

@@ -18,11 +18,11 @@ import {
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { finished } from '../../../common/finished.ts';
+import { identityFile } from '../../../persistence/identity.ts';
+import { FileStore, nodeDisk } from '../../../persistence/index.ts';
+import { createDirectory } from '../../../persistence/node-disk.ts';
 import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../../raft/index.ts';
 import { StoreWithFiles } from '../../../replica/log-store-with-files.ts';
-import { identityFile } from '../../../storage/identity.ts';
-import { FileStore, nodeDisk } from '../../../storage/index.ts';
-import { createDirectory } from '../../../storage/node-disk.ts';
 import type { RestoredState } from '../backup/restoring.ts';
 import { type Bootstrap, saveBootstrap } from '../cluster/bootstrap.ts';
 import { DataFault } from '../directory/data-fault.ts';

@@ -2,7 +2,7 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { isSnapshotFile } from '../../../storage/snapshot-file.ts';
+import { isSnapshotFile } from '../../../persistence/snapshot-file.ts';
 import type { OnProgress } from '../backup/restoring.ts';
 import { clusterOfOne } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';

@@ -1,8 +1,8 @@
 /** The driver: it measures, lets pressure.ts decide, carries the actions out, and reports. See docs/store/disk-space.md. */
 
+import type { FileStore } from '../../../persistence/index.ts';
 import { asNodeId } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
-import type { FileStore } from '../../../storage/index.ts';
 import { wait } from '../pauses.ts';
 import { collectGarbage, isCollecting } from '../state/garbage-collection.ts';
 import { Intake, type IntakeOptions, manifestCopies } from './intake.ts';

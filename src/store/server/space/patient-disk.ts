@@ -1,8 +1,8 @@
 /** A disk that repeats a call for which there was no space: with a piece of the reserve, or after a wait. */
 
 import { finished } from '../../../common/finished.ts';
-import { isDiskFull } from '../../../storage/disk.ts';
-import type { Disk, DiskFile } from '../../../storage/index.ts';
+import { isDiskFull } from '../../../persistence/disk.ts';
+import type { Disk, DiskFile } from '../../../persistence/index.ts';
 import type { Volume } from './volume.ts';
 
 export function patientDisk(disk: Disk, volume: Volume): Disk {

@@ -1,6 +1,6 @@
 /** The reserve: files without meaning, which keep blocks of a file system from other programs. */
 
-import type { Disk } from '../../../storage/index.ts';
+import type { Disk } from '../../../persistence/index.ts';
 import type { Host } from '../host.ts';
 
 /** The name of a piece has a number, and its length. */

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { endlessSpace, type SpaceClaim } from '../../../lsm/space.ts';
-import { isDiskFull } from '../../../storage/disk.ts';
+import { isDiskFull } from '../../../persistence/disk.ts';
 import type { Mode } from '../../tuning/modes.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { MemberFlags } from '../config/flags.ts';

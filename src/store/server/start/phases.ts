@@ -2,18 +2,18 @@
 
 import { join } from 'node:path';
 import { version } from '../../../common/version.ts';
-import type { RoleChange } from '../../../raft/index.ts';
-import { joinObservers, type SessionCommand } from '../../../replica/index.ts';
-import type { FileWatch } from '../../../startup/file-watch.ts';
-import { type ReplicaConnection, startReplica } from '../../../startup/start-replica.ts';
 import {
   type Disk,
   type DiskObserver,
   type FileDamage,
   FileStore,
   type Store,
-} from '../../../storage/index.ts';
-import { withLoading } from '../../../storage/with-loading.ts';
+} from '../../../persistence/index.ts';
+import { withLoading } from '../../../persistence/with-loading.ts';
+import type { RoleChange } from '../../../raft/index.ts';
+import { joinObservers, type SessionCommand } from '../../../replica/index.ts';
+import type { FileWatch } from '../../../startup/file-watch.ts';
+import { type ReplicaConnection, startReplica } from '../../../startup/start-replica.ts';
 import { caughtUp } from '../cluster/caught-up.ts';
 import { Leadership } from '../cluster/leadership.ts';
 import { Peers } from '../cluster/peers.ts';

@@ -8,7 +8,7 @@
  *
  * The last sequence has no match. See doc/lz4_Block_format.md in github.com/lz4/lz4.
  *
- * Both directions keep their memory in a closure, where V8 treats it as constant: see storage/crc32c.ts.
+ * Both directions keep their memory in a closure, where V8 treats it as constant: see persistence/crc32c.ts.
  */
 
 /** The longest text. So every earlier position is within the reach of a match. */

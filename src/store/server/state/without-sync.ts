@@ -1,6 +1,6 @@
 /** A disk that skips every sync. Only for tests, because a power failure loses data. */
 
-import type { Disk, DiskFile } from '../../../storage/index.ts';
+import type { Disk, DiskFile } from '../../../persistence/index.ts';
 
 export function withoutSync(disk: Disk): Disk {
   const file = (inner: DiskFile): DiskFile => ({

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { joined, phrase, raftwright, setting, type Text } from '../../../common/phrase.ts';
 import { PhrasedError } from '../../../common/phrased-error.ts';
 import { shellWord } from '../../../common/shell-word.ts';
-import { identityFile } from '../../../storage/identity.ts';
+import { identityFile } from '../../../persistence/identity.ts';
 import { readBootstrap } from '../cluster/bootstrap.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { etcdSegments, etcdSegmentsIn, isOfEtcd } from '../directory/etcd-files.ts';

@@ -6,11 +6,11 @@
  */
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { crc32c } from '../../../persistence/crc32c.ts';
 import { realLoop } from '../../../replica/event-loop.ts';
 import { bytes, int, unsigned } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
-import { crc32c } from '../../../storage/crc32c.ts';
 import type { OnProgress } from '../backup/restoring.ts';
 import { DataFault } from '../directory/data-fault.ts';
 import { pauses } from '../pauses.ts';

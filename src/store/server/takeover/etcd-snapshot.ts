@@ -5,10 +5,10 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { crc32c } from '../../../persistence/crc32c.ts';
 import { bytes, int, message, repeated, unsigned } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
-import { crc32c } from '../../../storage/crc32c.ts';
 import type { Position } from './etcd-log.ts';
 
 /** The IDs of the members that Raft counts. */

@@ -1,7 +1,7 @@
 /** The state of etcd: its database, and the entries of its log that the database lacks. */
 
+import { nodeDisk } from '../../../persistence/index.ts';
 import { realLoop } from '../../../replica/event-loop.ts';
-import { nodeDisk } from '../../../storage/index.ts';
 import { AccessControl, type AccessState } from '../../mvcc/access.ts';
 import { Leases } from '../../mvcc/leases.ts';
 import { type Loading, loadBackup } from '../backup/load-backup.ts';

@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 import { createSecureContext, DEFAULT_CIPHERS, type SecureVersion } from 'node:tls';
 import { messageOf } from '../../../common/message-of.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
-import { createDirectory } from '../../../storage/node-disk.ts';
+import { createDirectory } from '../../../persistence/node-disk.ts';
 import type { Verifier } from '../../../transport/index.ts';
 import {
   type Certificate,

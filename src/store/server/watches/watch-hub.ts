@@ -7,10 +7,10 @@
  */
 
 import { messageOf } from '../../../common/message-of.ts';
+import { damageOf } from '../../../persistence/file-damage.ts';
+import { readFailureOf } from '../../../persistence/read-failure.ts';
 import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
-import { damageOf } from '../../../storage/file-damage.ts';
-import { readFailureOf } from '../../../storage/read-failure.ts';
 import {
   bytesOfEvent,
   eventsOf,

@@ -13,8 +13,8 @@ import {
   type Survival,
 } from '../../../../src/lab/ground/disk/survival.ts';
 import { settled, VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import type { Disk, DiskFile } from '../../../../src/persistence/disk.ts';
 import { createRandom, nextFraction, nextInteger } from '../../../../src/raft/index.ts';
-import type { Disk, DiskFile } from '../../../../src/storage/disk.ts';
 
 const sound: SimulatedDiskFaults = {
   diskMs: 0,

@@ -9,7 +9,7 @@ import type { NodeContext } from '../../../../src/lab/simulate/raft/system.ts';
 import type { Violation } from '../../../../src/lab/simulate/raft/violation.ts';
 import type { LoggedCommand } from '../../../../src/maelstrom/lin-kv.ts';
 import type { Body } from '../../../../src/maelstrom/message.ts';
-import type { Store, StoreWrite } from '../../../../src/storage/store.ts';
+import type { Store, StoreWrite } from '../../../../src/persistence/store.ts';
 import { deepTest } from '../../../tiers.ts';
 
 type Context = NodeContext<LoggedCommand, Body>;

@@ -7,9 +7,9 @@ import { noFaults } from '../../../../src/lab/simulate/raft/faults.ts';
 import { LogStoreModel } from '../../../../src/lab/simulate/raft/log-store-model.ts';
 import type { FileFaults } from '../../../../src/lab/simulate/raft/node-log-store.ts';
 import { SimulatedFileStore } from '../../../../src/lab/simulate/raft/simulated-file-store.ts';
+import type { StoredState, StoreWrite } from '../../../../src/persistence/store.ts';
 import { asLogIndex, asTerm, createRandom, type Entry } from '../../../../src/raft/index.ts';
-import type { StoredState, StoreWrite } from '../../../../src/storage/store.ts';
-import { textFormat } from '../../../storage/text-commands.ts';
+import { textFormat } from '../../../persistence/text-commands.ts';
 
 function entry(index: number): Entry<string> {
   const command = `c${index}`;

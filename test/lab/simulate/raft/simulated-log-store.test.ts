@@ -7,6 +7,7 @@ import {
   type DiskFaults,
   SimulatedLogStore,
 } from '../../../../src/lab/simulate/raft/simulated-log-store.ts';
+import type { StoreWrite } from '../../../../src/persistence/store.ts';
 import {
   asLogIndex,
   asNodeId,
@@ -14,7 +15,6 @@ import {
   createRandom,
   type Entry,
 } from '../../../../src/raft/index.ts';
-import type { StoreWrite } from '../../../../src/storage/store.ts';
 
 const instant: DiskFaults = { diskMs: 0, diskFailure: 0, lostWrites: 1 };
 

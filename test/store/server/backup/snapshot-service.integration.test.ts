@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { MemoryStore } from '../../../../src/persistence/index.ts';
 import { asNodeId, membershipOf, Replica, realClock } from '../../../../src/replica/index.ts';
 import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import type { StreamCall } from '../../../../src/rpc/grpc/server.ts';
-import { MemoryStore } from '../../../../src/storage/index.ts';
 import {
   compactionRequest,
   putRequest,

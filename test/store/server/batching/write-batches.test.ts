@@ -35,8 +35,8 @@ import {
 } from '../../../../src/store/server/member/member.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
+import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { repositoryFile } from '../../../process.ts';
-import { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { integrationTest } from '../../../tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { countIn, operationOf, putOf } from '../../mvcc/requests.ts';

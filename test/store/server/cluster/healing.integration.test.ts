@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { changeBit } from '../../../embedding/damaged-site.ts';
+import { changeBit } from '../../../library/damaged-site.ts';
 import { run } from '../../../process.ts';
 import { Members, program } from '../members.ts';
 import { headerAt, keysAt, put, untilVoters } from '../operator.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { damageOf } from '../../../../src/storage/file-damage.ts';
+import { damageOf } from '../../../../src/persistence/file-damage.ts';
 import { readBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { sealed } from '../../../../src/store/server/directory/sealed-json.ts';
 import { realFiles } from '../../../../src/store/server/directory/text-files.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ReadFailure } from '../../../../src/persistence/read-failure.ts';
 import { asNodeId, membershipOf } from '../../../../src/raft/index.ts';
 import type { Damaged } from '../../../../src/startup/prospect.ts';
-import { ReadFailure } from '../../../../src/storage/read-failure.ts';
 import { Leadership } from '../../../../src/store/server/cluster/leadership.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { Health, type HealthOptions } from '../../../../src/store/server/health/health.ts';

@@ -22,7 +22,7 @@ import { StoreMachine } from '../../../../src/store/server/machine/store-machine
 import { encodeUserCommand } from '../../../../src/store/server/machine/user-command.ts';
 import { Member } from '../../../../src/store/server/member/member.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
-import { MemoryDisk } from '../../../storage/memory-disk.ts';
+import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { isDeep } from '../../../tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { EngineFault } from '../../../../src/lsm/index.ts';
-import { StoreRefusal } from '../../../../src/storage/index.ts';
+import { StoreRefusal } from '../../../../src/persistence/index.ts';
 import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { realHost } from '../../../../src/store/server/host.ts';

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { SessionMachine } from '../../../../src/machine/sessions.ts';
+import { MemoryStore } from '../../../../src/persistence/memory.ts';
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { asNodeId, membershipOf, Replica, realClock } from '../../../../src/replica/index.ts';
-import { MemoryStore } from '../../../../src/storage/memory.ts';
 import {
   compactionRequest,
   deleteRangeRequest,

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { crc32c } from '../../../../src/storage/crc32c.ts';
+import { crc32c } from '../../../../src/persistence/crc32c.ts';
 import type { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { type RangeState, takeRange } from '../../../../src/store/mvcc/ranges.ts';
 import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';

@@ -6,8 +6,8 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { FileStore, nodeDisk } from '../../../../src/persistence/index.ts';
 import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
-import { FileStore, nodeDisk } from '../../../../src/storage/index.ts';
 import type { KeyValue } from '../../../../src/store/api/kv.ts';
 import { leaseLeasesResponse } from '../../../../src/store/api/lease.ts';
 import {

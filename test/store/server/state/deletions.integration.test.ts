@@ -9,7 +9,7 @@ import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
-import { MemoryDisk } from '../../../storage/memory-disk.ts';
+import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { isDeep } from '../../../tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';

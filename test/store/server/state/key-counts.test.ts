@@ -10,7 +10,7 @@ import type { KeyRange, View } from '../../../../src/store/mvcc/ordered-map.ts';
 import { EngineVersions } from '../../../../src/store/server/state/engine-versions.ts';
 import { KeyCounts } from '../../../../src/store/server/state/key-counts.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
-import { MemoryDisk } from '../../../storage/memory-disk.ts';
+import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

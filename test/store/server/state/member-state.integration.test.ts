@@ -17,8 +17,8 @@ import { commandKinds, commandOf } from '../../../../src/store/server/machine/co
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { newestFormat } from '../../../../src/store/server/state/records.ts';
+import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { repositoryFile } from '../../../process.ts';
-import { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { isDeep } from '../../../tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';

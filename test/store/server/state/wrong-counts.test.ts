@@ -8,7 +8,7 @@ import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { KeyCounts } from '../../../../src/store/server/state/key-counts.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
-import { MemoryDisk } from '../../../storage/memory-disk.ts';
+import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { rangeOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 

@@ -13,7 +13,7 @@ import { commandKinds, commandOf } from '../../../../src/store/server/machine/co
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import type { Watch } from '../../../../src/store/server/watches/watch-hub.ts';
-import { MemoryDisk } from '../../../storage/memory-disk.ts';
+import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { isDeep } from '../../../tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { allAreNew } from '../all-are-new.ts';

@@ -1,0 +1,55 @@
+/** Writes a backup. The file has its name only when it is complete and durable. */
+
+import { createHash, randomBytes } from 'node:crypto';
+import { basename, dirname } from 'node:path';
+import { messageOf } from '../common/message-of.ts';
+import { nodeDisk } from '../persistence/index.ts';
+import { type BackupHeader, encodeHead, encodeLength } from './backup-format.ts';
+
+/**
+ * Other work runs between the pieces.
+ *
+ * @param pieces of the machine's snapshot. If one cannot be created, nothing is left of the backup
+ * @throws Error when the file cannot be written
+ */
+export async function writeBackup(
+  path: string,
+  header: BackupHeader,
+  pieces: Iterable<Uint8Array>,
+): Promise<void> {
+  const disk = nodeDisk(dirname(path));
+  const name = basename(path);
+  // Two processes may write backups with the same name.
+  const partial = `${name}.${randomBytes(4).toString('hex')}.part`;
+  const hash = createHash('sha256');
+  try {
+    const file = await disk.open(partial);
+    let position = 0;
+    const write = async (data: Uint8Array): Promise<void> => {
+      hash.update(data);
+      await file.write(data, position);
+      position += data.length;
+    };
+    try {
+      const head = encodeHead(header);
+      await write(head);
+      for (const piece of pieces) await write(piece);
+      await write(encodeLength(position - head.length));
+      await file.write(hash.digest(), position);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await disk.rename(partial, name);
+  } catch (error) {
+    await disk.remove(partial).catch(() => {});
+    throw isOfFiles(error)
+      ? new Error(`the backup ${path} cannot be written: ${messageOf(error)}`, { cause: error })
+      : error;
+  }
+  await disk.syncNames();
+}
+
+function isOfFiles(error: unknown): boolean {
+  return error instanceof Error && 'syscall' in error;
+}

@@ -1,0 +1,73 @@
+/** What a node says about damage to its files. */
+
+import { damageText, type FileDamage } from '../persistence/file-damage.ts';
+import type { ReadFailure } from '../persistence/read-failure.ts';
+import type { Damaged } from '../startup/prospect.ts';
+import type { DamageEvent } from './damage-event.ts';
+import { remedyOf } from './damage-remedies.ts';
+
+/** A petition reports why it waits after this time, in milliseconds. */
+const quietMs = 2000;
+
+/** Reports each step once. */
+export class DamageReports {
+  /** The last step; null while the node is intact. */
+  current: DamageEvent | null = null;
+  readonly #onEvent: (event: DamageEvent) => void;
+  /** The message of the last `found`. A node finds the same damage again whenever it tries to start. */
+  #found: string | null = null;
+  readonly #directory: string;
+
+  constructor(directory: string, onEvent: (event: DamageEvent) => void) {
+    this.#directory = directory;
+    this.#onEvent = onEvent;
+  }
+
+  /** Returns a text that names the file, and says what follows. */
+  damaged({ damage, prospect, petition }: Damaged): string {
+    const { where } = damage;
+    const found = `${damageText(damage)}. ${remedyOf(prospect, this.#directory)}`;
+    if (found !== this.#found) this.#report({ kind: 'found', where, message: found });
+    this.#found = found;
+    if (prospect === 'heals' && petition !== null && petition.waitedMs >= quietMs) {
+      const message =
+        `${damageText(damage)}. This node waits for the consent of an intact majority to heal: ${petition.obstacle}. ` +
+        'Start the nodes that do not answer. If no majority is intact, keep all files, and see docs/library/damage.md';
+      this.#report({ kind: 'waiting', where, message });
+    }
+    return found;
+  }
+
+  unreadable(failure: ReadFailure): void {
+    this.#found = null;
+    const message = `${failure.message}. This node tries again. Check its disk, and keep its files`;
+    this.#report({ kind: 'unreadable', where: failure.path, message });
+  }
+
+  setAside(folder: string): void {
+    this.#found = null;
+    const message = `this node has moved its damaged files to ${folder}, and gets a new copy from the others`;
+    this.#report({ kind: 'setAside', where: folder, message });
+  }
+
+  healed(): void {
+    if (this.current === null) return;
+    const { kind, where } = this.current;
+    const how =
+      kind === 'setAside' ? `The damaged files are in ${where}` : `${where} can be read again`;
+    this.current = null;
+    this.#found = null;
+    this.#onEvent({ kind: 'healed', where, message: `this node is intact again. ${how}` });
+  }
+
+  repaired(damage: FileDamage): void {
+    const message = `${damageText(damage)}. This node has written it again. Check its disk`;
+    this.#onEvent({ kind: 'repaired', where: damage.where, message });
+  }
+
+  #report(event: DamageEvent): void {
+    if (event.message === this.current?.message) return;
+    this.current = event;
+    this.#onEvent(event);
+  }
+}

@@ -1,0 +1,188 @@
+/**
+ * A replica with all that ends with it: its sessions, log store, guard, connection and background tasks. A node has one
+ * incarnation, and one more each time that it heals.
+ */
+
+import { Ending } from '../common/ending.ts';
+import type { Consent, Guard } from '../identity/index.ts';
+import { FileStore, nodeDisk } from '../persistence/index.ts';
+import { type Clock, joinObservers, type Observer } from '../replica/index.ts';
+import { FileWatch } from '../startup/file-watch.ts';
+import { startReplica } from '../startup/start-replica.ts';
+import type { Connection } from '../transport/index.ts';
+import type { TextReplica } from './current-replica.ts';
+import type { DamageReports } from './damage-reports.ts';
+import type { Format } from './formats.ts';
+import type { Instruments } from './instruments.ts';
+import { LedgerMachine } from './ledger-machine.ts';
+import { type ClosableLogStore, checkedWhenLoaded, createLogStore } from './log-store.ts';
+import {
+  inSessions,
+  type LoggedCommand,
+  type LoggedResult,
+  loggedFormat,
+} from './logged-command.ts';
+import { settingsWithin } from './message-sizes.ts';
+import type { NodeDirectory } from './node-directory.ts';
+import { createGuard } from './node-guard.ts';
+import { type CommonOptions, clusterOnNetwork, hasLeaseReads } from './node-options.ts';
+import { withStartingState } from './starting-state.ts';
+import { type Text, textBytes } from './text.ts';
+import type { AnyTextMachine, Question } from './text-machine.ts';
+import { Upkeep } from './upkeep.ts';
+
+/** What all incarnations of a node share. */
+export interface Lasting<Query> {
+  readonly node: CommonOptions;
+  readonly machine: AnyTextMachine<Query>;
+  readonly commandFormat: Format<unknown>;
+  /** Null for a node without one. */
+  readonly directory: NodeDirectory | null;
+  readonly reports: DamageReports;
+  readonly instruments: Instruments;
+  readonly clock: Clock;
+  /** Receives what the controls of another node have sent. */
+  readonly onTold: (from: string, bytes: Uint8Array) => void;
+}
+
+export interface IncarnationOptions<Query> extends Lasting<Query> {
+  /** Names the replica's session, so it differs between incarnations. */
+  readonly seed: number;
+  /** The backup with which an empty log begins, or null. */
+  readonly backup: string | null;
+  readonly observer: Observer;
+  /** The replica cannot continue. The callee must stop it. */
+  readonly onHalted: (reason: string, cause?: unknown) => void;
+  readonly onConsent: (consent: Consent) => void;
+  /** `watch` has examined the files. */
+  readonly onLook: () => void;
+}
+
+export class Incarnation<Query> {
+  readonly ledger: LedgerMachine<Query>;
+  readonly upkeep: Upkeep<Query>;
+  /** Both are null for a node without a directory. */
+  readonly guard: Guard | null = null;
+  readonly watch: FileWatch | null = null;
+  connection: Connection<LoggedCommand, LoggedResult> | null = null;
+  /** Resolves when the replica has stopped. */
+  readonly stopped: Promise<void>;
+  readonly #options: IncarnationOptions<Query>;
+  #store: ClosableLogStore | null = null;
+  #onStopped = (): void => {};
+
+  constructor(options: IncarnationOptions<Query>) {
+    const { node, machine, directory, instruments, clock } = options;
+    const { id, machineVersion: version = 0, compareStates = true, observer } = node;
+    this.#options = options;
+    this.stopped = new Promise((resolve) => {
+      this.#onStopped = resolve;
+    });
+    this.ledger = new LedgerMachine({
+      id,
+      machine: inSessions(machine),
+      version,
+      clock,
+      onDiverged(divergence) {
+        instruments.onDiverged();
+        observer?.onDiverged?.(divergence);
+      },
+    });
+    this.upkeep = new Upkeep({ id, machine: this.ledger, version, compareStates, clock });
+    if (directory === null) return;
+    this.guard = createGuard(node, {
+      disk: directory.disk,
+      clock,
+      halt: options.onHalted,
+      checkFiles: async () => this.watch?.scrub.checkNow(),
+    });
+    this.watch = new FileWatch({
+      clock,
+      diskOf: nodeDisk,
+      files: directory.damagedFiles,
+      isSupported: directory.isHealable,
+      mayRejoin: Boolean(node.rejoinAs),
+      onConsent: options.onConsent,
+      onRepaired: (damage) => options.reports.repaired(damage),
+      // The next pass tries again.
+      onFailure: () => {},
+    });
+    directory.ofMachine?.watch((damage) => this.watch?.noteDamage(damage));
+  }
+
+  /** @throws see `startNode`. Call `close` also then */
+  async start(): Promise<TextReplica<Query>> {
+    const { node, machine, directory, instruments, clock, seed, backup } = this.#options;
+    const { id, nodes, storage, network, machineVersion = 0, maxOpenRequests } = node;
+    const { ledger, upkeep, guard, watch } = this;
+    const leaseReads = hasLeaseReads(node);
+    const store = createLogStore(node, directory?.disk, instruments.wal, (damage) =>
+      watch?.noteDamage(damage),
+    );
+    this.#store = store;
+    const starting = { id, backup, nodes, machineVersion, machine, ledger };
+    const replica = await startReplica<Text, Question<Query>, Text>({
+      node: id,
+      first: nodes,
+      guard,
+      seed,
+      clock,
+      settings: { ...settingsWithin(network, node.settings), leaseReads },
+      machine: ledger,
+      sizeOf: textBytes,
+      store: checkedWhenLoaded(withStartingState(store, starting), storage, (stored) =>
+        ledger.checkStored(stored),
+      ),
+      links: this.#links(),
+      onConnected: (connection) => {
+        this.connection = connection;
+      },
+      onStopped: this.#onStopped,
+      observer: joinObservers(this.#options.observer, {
+        onDrain: (effects) => ledger.expect(effects),
+        onRoleChange: () => upkeep.checkSoon(),
+        onHalted: (reason, _, cause) => this.#options.onHalted(reason, cause),
+      }),
+      readConsistency: leaseReads ? 'linearizableByLease' : 'linearizable',
+      ...(maxOpenRequests === undefined ? {} : { maxOpenRequests }),
+    });
+    upkeep.begin(replica);
+    if (store instanceof FileStore && guard !== null) {
+      const owners = [store, guard, ...(directory?.ofMachine ? [directory.ofMachine] : [])];
+      const checks = owners.map((owner) => (bytes: number) => owner.scrub(bytes));
+      watch?.begin({ guard, replica, checks, onLook: this.#options.onLook });
+    }
+    return replica;
+  }
+
+  #links() {
+    const { node, commandFormat, instruments, onTold } = this.#options;
+    const { network, storage, relaying = true, observer } = node;
+    return {
+      ...(network && { network }),
+      isDurable: storage !== 'memory',
+      format: loggedFormat,
+      cluster: clusterOnNetwork(node),
+      relaying,
+      checkCommand: (command: LoggedCommand) => {
+        if (command.kind === 'command') this.ledger.checkCommand(command.command, commandFormat);
+      },
+      onTold,
+      onMalformed(from: string, fault: string) {
+        instruments.onMalformedMessage();
+        observer?.onMalformedMessage?.(from, fault);
+      },
+    };
+  }
+
+  /** Closes all that is open. Returns the first failure of that, or null. */
+  close(): Promise<string | null> {
+    return new Ending().end([
+      async () => this.upkeep.stop(),
+      async () => this.connection?.close(),
+      () => this.watch?.stop(),
+      () => this.guard?.close(),
+      () => this.#store?.close?.(),
+    ]);
+  }
+}

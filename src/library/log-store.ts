@@ -1,0 +1,97 @@
+/** The store of a node, and what happens when it is loaded. */
+
+import { messageOf } from '../common/message-of.ts';
+import {
+  type Disk,
+  type FileDamage,
+  FileStore,
+  MemoryStore,
+  type Store,
+  type StoredState,
+} from '../persistence/index.ts';
+import { withLoading } from '../persistence/with-loading.ts';
+import type { LogIndex } from '../raft/index.ts';
+import type { Instruments } from './instruments.ts';
+import { hasLedger } from './ledger-snapshot.ts';
+import { type LoggedCommand, loggedCommandFormat } from './logged-command.ts';
+import { type CommonOptions, clusterOf, type Storage } from './node-options.ts';
+
+/** A store, with a function to close it if it needs one. */
+export type ClosableLogStore = Store<LoggedCommand> & { close?(): Promise<void> };
+
+/** @param disk that of `storage.directory` */
+export function createLogStore(
+  options: CommonOptions,
+  disk: Disk | undefined,
+  wal: Instruments['wal'],
+  onDamage: (damage: FileDamage) => void,
+): ClosableLogStore {
+  const { id, storage, observer } = options;
+  if (storage !== 'memory' && 'store' in storage) return storage.store;
+  if (storage === 'memory' || disk === undefined) return new MemoryStore();
+  const { segmentBytes } = storage;
+  const store = new FileStore({
+    disk,
+    node: id,
+    cluster: clusterOf(options),
+    onDamage,
+    format: loggedCommandFormat,
+    onRepair(repair) {
+      wal.onRepair?.(repair);
+      observer?.onRepair?.(repair);
+    },
+    ...(segmentBytes === undefined ? {} : { segmentBytes }),
+  });
+  wal.onOpen?.(() => store.logUsage);
+  return store;
+}
+
+/** The same store, whose contents are checked before anything else uses them. */
+export function checkedWhenLoaded(
+  store: Store<LoggedCommand>,
+  storage: Storage,
+  check: (stored: StoredState<LoggedCommand>) => void,
+): Store<LoggedCommand> {
+  const { loadLog } = store;
+  const explained = (error: unknown): never => {
+    throw withDirectory(error, storage);
+  };
+  return withLoading(store, {
+    async load() {
+      const stored = await store.load().catch(explained);
+      check(stored);
+      return stored;
+    },
+    ...(loadLog && {
+      async loadLog() {
+        const log = await loadLog.call(store).catch(explained);
+        const { snapshot: meta } = log;
+        const snapshot = meta && { meta, data: await beginningOf(store, meta.index) };
+        check({ ...log, snapshot });
+        return log;
+      },
+    }),
+  });
+}
+
+/** Reads the beginning of a snapshot, up to the end of its ledger. */
+async function beginningOf(store: Store<LoggedCommand>, index: LogIndex): Promise<Uint8Array> {
+  const snapshot = await store.openSnapshot?.(index);
+  if (!snapshot) throw new Error(`the store has lost the snapshot at ${index}`);
+  try {
+    for (let maxBytes = 64 * 1024; ; maxBytes *= 2) {
+      const data = await snapshot.read(0, maxBytes);
+      if (data.length === snapshot.bytes || hasLedger(data)) return data;
+    }
+  } finally {
+    snapshot.close();
+  }
+}
+
+/** Adds the option's name to an error of the file system, which names only a file and a call. */
+function withDirectory(error: unknown, storage: Storage): unknown {
+  const isOfFiles = error instanceof Error && 'syscall' in error;
+  if (!isOfFiles || storage === 'memory' || !('directory' in storage)) return error;
+  const what = `storage.directory ${storage.directory} cannot be used: ${messageOf(error)}`;
+  return new Error(what, { cause: error });
+}

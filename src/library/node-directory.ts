@@ -1,0 +1,78 @@
+/** The files of a node with a directory, including those of its machine, as a whole. */
+
+import { existsSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { messageOf } from '../common/message-of.ts';
+import { type Consent, examineState } from '../identity/index.ts';
+import type { HealableFiles, MachineFiles } from '../machine/machine.ts';
+import { identityFile } from '../persistence/identity.ts';
+import { type Disk, nodeDisk } from '../persistence/index.ts';
+import { segmentName, segmentNumbers } from '../persistence/segment-file.ts';
+import { isSnapshotFile } from '../persistence/snapshot-file.ts';
+import { DamagedFiles, damagedFolder } from '../startup/damaged-files.ts';
+
+export class NodeDirectory {
+  readonly disk: Disk;
+  /** Null if the machine has no files that the node can check. */
+  readonly ofMachine: HealableFiles | null;
+  /** False if the machine has files that the node can neither check nor open again. */
+  readonly isHealable: boolean;
+  readonly damagedFiles: DamagedFiles;
+  /** Both are absolute, because the process may change its working directory. */
+  readonly #home: string;
+  readonly #others: readonly string[];
+
+  constructor(disk: Disk, machineFiles: MachineFiles | undefined) {
+    this.disk = disk;
+    this.ofMachine = machineFiles?.healable ?? null;
+    this.isHealable = machineFiles === undefined || this.ofMachine !== null;
+    this.#home = resolve(this.disk.path);
+    this.#others = this.ofMachine === null ? [] : [resolve(this.ofMachine.directory)];
+    this.damagedFiles = new DamagedFiles(this.#home, this.#others);
+  }
+
+  /** Whether a file is in a directory of this node. */
+  has(path: string): boolean {
+    return [this.#home, ...this.#others].includes(resolve(path, '..'));
+  }
+
+  /** The folder with the old files, if an earlier process has set them aside and has not rejoined. Otherwise null. */
+  async unfinishedHealing(): Promise<string | null> {
+    const folder = join(this.#home, damagedFolder);
+    if (!existsSync(folder)) return null;
+    // The start says what is wrong with that file.
+    const state = await examineState(this.disk).catch(() => null);
+    return state !== null && 'isRejoining' in state && state.isRejoining ? folder : null;
+  }
+
+  /**
+   * Returns the folder that has the files afterwards. Other files in the directories stay.
+   *
+   * @throws Error when the disk fails, or another process has taken a directory
+   */
+  async setAside(consent: Consent): Promise<string> {
+    const disks = [this.#home, ...this.#others].map((path) => nodeDisk(path));
+    try {
+      for (const disk of disks) await disk.acquire();
+      return await this.damagedFiles.setAside(await this.#paths(), consent);
+    } catch (error) {
+      const what = `${consent.damage}. The files cannot be set aside: ${messageOf(error)}`;
+      throw new Error(what, { cause: error });
+    } finally {
+      for (const disk of disks) await disk.release();
+    }
+  }
+
+  async #paths(): Promise<string[]> {
+    const names = await readdir(this.#home);
+    const segments = segmentNumbers(names).map(segmentName);
+    const ofLog = [identityFile, ...segments, ...names.filter(isSnapshotFile)];
+    const paths = ofLog.map((name) => join(this.#home, name));
+    for (const directory of this.#others) {
+      const owned = (await readdir(directory)).filter((name) => this.ofMachine?.owns(name));
+      paths.push(...owned.map((name) => join(directory, name)));
+    }
+    return paths;
+  }
+}

@@ -1,0 +1,259 @@
+/** Keeps one node object usable while its incarnations come and go: see startup/life-cycle.ts. */
+
+import { Ending } from '../common/ending.ts';
+import { messageOf } from '../common/message-of.ts';
+import { nodeHealth } from '../observe/instruments/health.ts';
+import { damageOf } from '../persistence/file-damage.ts';
+import { nodeDisk } from '../persistence/index.ts';
+import { asNodeId, membershipOf, Raft, type RoleChange } from '../raft/index.ts';
+import { joinObservers, type Observer } from '../replica/index.ts';
+import { LifeCycle, type Step } from '../startup/life-cycle.ts';
+import { CurrentReplica, isOfStop } from './current-replica.ts';
+import { Incarnation, type Lasting } from './incarnation.ts';
+import type { Readiness } from './instruments.ts';
+import { exclusionOf } from './node-guard.ts';
+import { petitionerOf } from './petitioner.ts';
+import { Recovery } from './recovery.ts';
+import { noted } from './text-machine.ts';
+
+export interface NodeLifeOptions<Query> extends Lasting<Query> {
+  readonly seed: number;
+  /** Returns the machine to its initial state. */
+  readonly resetMachine: () => void;
+  /** Ends the work that uses the replica. */
+  readonly onEnding: () => Promise<void> | undefined;
+}
+
+const readyLookMs = 20;
+
+export class NodeLife<Query> {
+  readonly replica: CurrentReplica<Query>;
+  readonly ending: Ending = new Ending();
+  readonly recovery: Recovery;
+  /** The one that runs, or the last one. */
+  incarnation: Incarnation<Query> | null = null;
+  readonly #options: NodeLifeOptions<Query>;
+  readonly #cycle: LifeCycle;
+  /** What follows the incarnation, if the node goes on. */
+  #next: Step | null = null;
+  #incarnations = 0;
+  #running: Promise<void> | undefined;
+  /** The last one that the replica has reported. */
+  #role: RoleChange | null = null;
+  #hasStarted = false;
+  #onStarted = (): void => {};
+
+  constructor(options: NodeLifeOptions<Query>) {
+    const { node, clock, seed, reports, directory } = options;
+    const membership = membershipOf(node.nodes.map(asNodeId));
+    const blank = Raft.create({ id: asNodeId(node.id), membership, seed }).status();
+    this.#options = options;
+    this.replica = new CurrentReplica({ clock, blank, observer: node.observer ?? {} });
+    this.recovery = new Recovery(clock, reports);
+    this.#cycle = new LifeCycle({
+      clock,
+      diskOf: nodeDisk,
+      incarnate: (onStarted) => this.#incarnate(onStarted),
+      petitioner: async () => directory && petitionerOf(node, directory),
+      async setAside(consent) {
+        if (directory !== null) reports.setAside(await directory.setAside(consent));
+      },
+      onDamaged: (damaged) => {
+        reports.damaged(damaged);
+        if (damaged.petition !== null) this.#onStarted();
+      },
+      onUnreadable: (failure) => reports.unreadable(failure),
+      refusal(damage, prospect, error) {
+        const description = reports.damaged({ damage, prospect, petition: null });
+        if (!(error instanceof Error)) return new Error(description);
+        const verify = `\`raftwright wal verify ${directory?.disk.path}\` says what can be read`;
+        return withMessage(error, `${description}. Nothing was changed, and ${verify}`);
+      },
+    });
+  }
+
+  /**
+   * Resolves when a replica runs, or the node waits for the consent to heal.
+   *
+   * @throws see `startNode`. Everything is closed by then
+   */
+  start(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#onStarted = () => {
+        this.#hasStarted = true;
+        resolve();
+      };
+      this.#running = this.#run().catch((error: unknown) => {
+        if (this.#hasStarted) return this.#halt(messageOf(error));
+        this.stop();
+        void this.ending.ended.then(() => reject(error));
+      });
+    });
+  }
+
+  /** @param reason default: a normal stop */
+  stop(reason?: string): void {
+    if (this.ending.hasBegun) return;
+    const { onEnding, instruments } = this.#options;
+    void this.ending.end([onEnding, () => this.#running, async () => instruments.end()]);
+    this.replica.stop(reason);
+    this.recovery.stop();
+    this.#cycle.stop();
+  }
+
+  /** Why the node takes no part in its cluster, and what helps; null if it does, or has stopped. */
+  get exclusion(): string | null {
+    if (this.ending.hasBegun) return null;
+    const damage = this.recovery.hasState ? undefined : this.#options.reports.current?.message;
+    return damage ?? exclusionOf(this.incarnation?.guard ?? null);
+  }
+
+  /** The checks of readiness that need the node's directory. Each has its reason, or null if it passes. */
+  get readiness(): Readiness {
+    const guard = this.incarnation?.guard;
+    const isNoWorse = this.recovery.hasState && guard?.isTroubleShared;
+    return {
+      undamaged: isNoWorse ? null : (this.#options.reports.current?.message ?? null),
+      rejoined: guard?.isRejoining ? 'this node rejoins, and is not back in its role yet' : null,
+    };
+  }
+
+  /** See `RaftNode.ready`. */
+  whenReady(): Promise<boolean> {
+    const { readyz } = nodeHealth(() => this.replica.status());
+    return new Promise((resolve) => {
+      const end = (isReady: boolean): void => {
+        cancel();
+        resolve(isReady);
+      };
+      const cancel = this.#options.clock.every(readyLookMs, () => {
+        const hasReason = Object.values(this.readiness).some(Boolean);
+        if (!hasReason && readyz.every(({ check }) => check().ok)) end(true);
+      });
+      void this.ending.ended.then(() => end(false));
+    });
+  }
+
+  /** See `RaftNode.commandVersion`. */
+  get commandVersion(): number {
+    return Math.max(this.recovery.commandVersion, this.incarnation?.upkeep.commandVersion ?? 0);
+  }
+
+  async #run(): Promise<void> {
+    const { directory, reports } = this.#options;
+    const folder = directory && (await directory.unfinishedHealing());
+    if (folder !== null) {
+      this.recovery.begin(0, 0);
+      reports.setAside(folder);
+    }
+    await this.#cycle.run();
+  }
+
+  async #incarnate(onStarted: () => void): Promise<Step> {
+    const { node, directory, seed, resetMachine } = this.#options;
+    const count = this.#incarnations++;
+    if (count > 0) resetMachine();
+    const incarnation: Incarnation<Query> = new Incarnation({
+      ...this.#options,
+      seed: seed + count,
+      // The cluster has moved on since, and the file may be another one by now.
+      backup: this.recovery.hasState ? (node.backup ?? null) : null,
+      observer: this.#observer(),
+      onHalted: (reason, cause) => this.#onHalted(incarnation, reason, cause),
+      onConsent: (consent) => this.#retire({ kind: 'setAside', consent }),
+      onLook: () => incarnation.watch && this.recovery.report(incarnation.watch),
+    });
+    this.incarnation = incarnation;
+    this.#next = null;
+    try {
+      const replica = await incarnation.start();
+      this.replica.set(replica);
+      this.recovery.follow(incarnation, replica);
+      onStarted();
+      this.#onStarted();
+      await incarnation.stopped;
+    } catch (error) {
+      // The life cycle decides from the error whether another start follows.
+      this.#retire({ kind: 'start' });
+      throw error;
+    } finally {
+      const failure = await incarnation.close();
+      // Damaged files may fail to close.
+      if (this.#next !== null) await directory?.ofMachine?.close();
+      else if (failure !== null) this.ending.note(failure);
+    }
+    return this.#next ?? { kind: 'stop' };
+  }
+
+  /** The observers of a replica. They hear of a halt only if the node ends, and of each operation once. */
+  #observer(): Observer {
+    const { node, instruments } = this.#options;
+    const {
+      onHalted: _,
+      onAnswered,
+      ...rest
+    } = joinObservers(instruments.observer, node.observer ?? {}, {
+      onRoleChange: (change) => {
+        this.#role = change;
+      },
+    });
+    if (onAnswered === undefined) return rest;
+    return {
+      ...rest,
+      onAnswered: (kind, outcome, durationMs) => {
+        // Nodes write notes for themselves.
+        const isNote = outcome.kind === 'done' && outcome.result === noted;
+        const goesOn = this.#next !== null && isOfStop(outcome);
+        if (!isNote && !goesOn) onAnswered(kind, outcome, durationMs);
+      },
+    };
+  }
+
+  #onHalted({ watch }: Incarnation<Query>, reason: string, cause: unknown): void {
+    const { directory, reports } = this.#options;
+    if (this.#next !== null) return;
+    if (!directory || !watch || !this.replica.replica) return this.#halt(reason);
+    const { damaged } = watch;
+    const next = watch.stepAfter(cause);
+    // A machine may use further files, which the node cannot open again.
+    const goesOn =
+      next.kind === 'reread'
+        ? directory.isHealable && directory.has(next.failure.path)
+        : damaged?.prospect === 'heals' || (next.kind === 'start' && directory.isHealable);
+    if (goesOn) return this.#retire(next);
+    const description = damaged && reports.damaged(damaged);
+    this.#halt((damageOf(cause) && description) ?? reason);
+  }
+
+  #halt(reason: string): void {
+    const { node, instruments } = this.#options;
+    this.ending.note(reason);
+    if (this.ending.hasBegun) return;
+    try {
+      instruments.observer.onHalted?.(reason, null);
+      node.observer?.onHalted?.(reason);
+    } finally {
+      this.stop(reason); // also when the observer throws
+    }
+  }
+
+  /** Stops the replica, if one runs, while the node goes on. */
+  #retire(next: Step): void {
+    const { node, instruments } = this.#options;
+    this.#next = next;
+    this.recovery.begin(this.replica.status().appliedIndex, this.commandVersion);
+    if (this.replica.replica === null) return;
+    instruments.observer.onHalted?.('it heals', null);
+    this.replica.retire();
+    if (this.#role === null) return;
+    const { role: previousRole } = this.#role;
+    this.#role = { ...this.#role, role: 'follower', leader: null, previousRole, reason: 'removed' };
+    node.observer?.onRoleChange?.(this.#role);
+  }
+}
+
+/** Keeps the class and the fields of the error, because programs use them. */
+function withMessage(error: Error, message: string): Error {
+  const stack = error.stack?.replace(error.message, () => message);
+  return Object.assign(error, { message, stack });
+}

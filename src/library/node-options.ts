@@ -1,0 +1,187 @@
+/** The options of a node, their defaults, and the name of its cluster. */
+
+import { createHash } from 'node:crypto';
+import type { RejoinRole, Standing } from '../identity/index.ts';
+import type { StateMachine } from '../machine/machine.ts';
+import type { Store, StoreRepair } from '../persistence/index.ts';
+import type { RoleChange, Settings } from '../raft/index.ts';
+import type { Clock, Outcome } from '../replica/index.ts';
+import type { Network } from '../transport/index.ts';
+import type { DamageEvent } from './damage-event.ts';
+import type { Divergence } from './divergence.ts';
+import type { Formats } from './formats.ts';
+import type { NodeMetrics } from './instruments.ts';
+import type { LoggedCommand } from './logged-command.ts';
+
+/** Where a node stores its durable data: term, vote, log and snapshots. */
+export type Storage =
+  /**
+   * In memory only, so the data is lost when the process ends. The node **must then not come back
+   * under its name**. Give the new node another name, and add it by a membership change.
+   */
+  | 'memory'
+  /** In its own directory, which is created if necessary. */
+  | { readonly directory: string; readonly segmentBytes?: number }
+  /** In your own store. `raftwright/storage` has rules to test it. */
+  | { readonly store: Store<LoggedCommand> };
+
+/** The options of `startNode`. */
+export interface NodeOptions<Command, Query, Result, Snapshot> {
+  /** This node's name. It must stay the same as long as the node keeps its directory. */
+  readonly id: string;
+  /**
+   * The names of the cluster's first nodes: the same list on every node and at every start. Later
+   * membership changes are in the log, so do not change this list.
+   */
+  readonly nodes: readonly string[];
+  /** Set this for a node that is not in `nodes` and waits to become a member. Default: false. */
+  readonly isJoining?: boolean;
+  /**
+   * Lets a node whose directory was wiped or rolled back replace its previous incarnation, and come back
+   * in this role. A majority must agree, and that incarnation must be silent. It needs a directory and `TcpNetwork`.
+   * Default: such a node takes no part until it is removed and added again.
+   *
+   * It also lets a node with damaged files heal itself, at its start or later: see docs/library/damage.md.
+   */
+  readonly rejoinAs?: RejoinRole;
+  /**
+   * The path of a file that `RaftNode.backup` has written. The first nodes of a *new* cluster begin
+   * with its state. Give each of them the same file. Ignored when the node already has data,
+   * or heals itself. Default: the machine's first state.
+   */
+  readonly backup?: string;
+  /** Returns a new machine in its initial state at each call. */
+  readonly machine: () => StateMachine<Command, Query, Result, Snapshot>;
+  /**
+   * The version of the machine: a whole number from 1 on. Increase it whenever commands have a
+   * different effect, or snapshots a different format. `apply` then gets, as its second argument,
+   * the version that a command was written for. A node stops when a command needs a newer machine
+   * than its own. Default: no version, and no such checks.
+   */
+  readonly machineVersion?: number;
+  readonly storage: Storage;
+  /** Carries messages to the other nodes. Not needed for a cluster of one node. */
+  readonly network?: Network;
+  /**
+   * The name of the cluster. Clusters with different names or different `nodes` ignore each other.
+   * Default: only `nodes` identifies the cluster.
+   */
+  readonly cluster?: string;
+  /** Converts values to bytes. Default: JSON, which refuses values that it would change. */
+  readonly formats?: Partial<Formats<Command, Result, Snapshot>>;
+  /** The time limit for an operation, in milliseconds, unless it has its own. Default: 5000, or more on a slow network. */
+  readonly timeoutMs?: number;
+  /** The most operations that may be open at once. More are refused. Default: 10,000. */
+  readonly maxOpenRequests?: number;
+  /** The longest command, in bytes of its format. Longer ones are refused. Default: 1 MiB. */
+  readonly maxCommandBytes?: number;
+  /**
+   * Whether the leader answers queries without asking the other nodes. It must be the same on all
+   * nodes: nodes with different values ignore each other. Queries are linearizable as long as the
+   * speed of all nodes' clocks differs by less than an eighth. Default: false.
+   */
+  readonly leaseReads?: boolean;
+  /**
+   * Whether messages travel over other nodes when their own link is broken. It must be the same on
+   * all nodes: nodes with different values ignore each other. Default: true.
+   */
+  readonly relaying?: boolean;
+  /**
+   * Whether this node, while it leads, makes the nodes compare their machines' states from time to
+   * time. A node that differs from the majority of its version is reported to
+   * `observer.onDiverged`. It also stops if it has a `machineVersion`. Default: true.
+   */
+  readonly compareStates?: boolean;
+  /** Settings of the core, such as `snapshotEntries`. */
+  readonly settings?: Partial<Settings>;
+  /** Registers the node's metrics. */
+  readonly metrics?: NodeMetrics;
+  /** Receives events of this node, for your own logs and metrics. */
+  readonly observer?: NodeObserver<NoInfer<Command>, NoInfer<Result>>;
+  /**
+   * Time and randomness, for tests. Never fix the seed in production. Default: the real clock, and a
+   * new seed at each start.
+   */
+  readonly clock?: Clock;
+  readonly seed?: number;
+}
+
+/** The options that do not depend on the types of the machine. */
+export type CommonOptions = Omit<NodeOptions<never, never, never, never>, 'machine' | 'formats'>;
+
+/**
+ * Receives the events of a node. Each function is called after the event. It must not throw and
+ * must not call the node.
+ */
+export interface NodeObserver<Command = unknown, Result = unknown> {
+  /** The node's role, term or known leader has changed. */
+  onRoleChange?(change: RoleChange): void;
+  /** An operation that this node was asked for has ended after `durationMs`. */
+  onAnswered?(kind: 'command' | 'query', outcome: Outcome<unknown>, durationMs: number): void;
+  /**
+   * This node's machine has applied a command, which is in the log at `index`. Called once for each
+   * command that takes effect, in the order of the log, on every node. After a restart, the
+   * commands since the last snapshot are applied and reported again. Commands that a node receives
+   * as part of a snapshot are not reported.
+   *
+   * @param result undefined if the result's format cannot write it
+   */
+  onCommand?(command: Command, result: Result, index: number): void;
+  /** The machine has applied this many log entries in one batch. */
+  onApplied?(entries: number, durationMs: number): void;
+  /** A snapshot is durable. `durationMs` counts from when the machine began to take it. */
+  onSnapshotTaken?(bytes: number, durationMs: number): void;
+  /** The timer has fired `lateMs` late, because the process was busy. */
+  onTimer?(lateMs: number): void;
+  /** A malformed message from a peer was dropped. */
+  onMalformedMessage?(from: string, fault: string): void;
+  /** The rest of a write was cut off after a crash. That write was never acknowledged. */
+  onRepair?(repair: StoreRepair): void;
+  /** Nodes that have applied the same commands have different states. */
+  onDiverged?(divergence: Divergence): void;
+  /**
+   * Says whether this node takes part, at its start and after each change. `lost` needs a person, unless
+   * the node has `rejoinAs`. Called only for a node with a directory and `TcpNetwork`.
+   */
+  onStanding?(standing: Standing): void;
+  /** A file is damaged, or a healing has made a step. Log each event: a person should check the disk. */
+  onDamage?(event: DamageEvent): void;
+  /** The node has stopped because of a failure; see `RaftNode.stopped`. */
+  onHalted?(reason: string): void;
+}
+
+export const defaultTimeoutMs = 5000;
+
+export const defaultMaxCommandBytes: number = 1024 * 1024;
+
+/** The longest list of names in a message for people. */
+const maxShownNames = 1000;
+
+/**
+ * The name of the cluster on disk and between nodes. It contains the first nodes, whatever name was
+ * given, because two clusters with different first nodes can have separate majorities.
+ */
+export function clusterOf({
+  cluster,
+  nodes,
+}: {
+  readonly cluster?: string;
+  readonly nodes: readonly string[];
+}): string {
+  const names = [...nodes].sort().join(' ');
+  if (cluster === undefined) return names;
+  return `${cluster}, first nodes ${names.length <= maxShownNames ? names : digestOf(names)}`;
+}
+
+function digestOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 16);
+}
+
+export const hasLeaseReads = ({ leaseReads, settings }: CommonOptions): boolean =>
+  leaseReads ?? settings?.leaseReads ?? false;
+
+/** The name between nodes. It includes the options that must be the same on all nodes. */
+export function clusterOnNetwork(options: CommonOptions): string {
+  const { relaying = true } = options;
+  return `${clusterOf(options)}${hasLeaseReads(options) ? ', lease reads' : ''}${relaying ? '' : ', no relaying'}`;
+}

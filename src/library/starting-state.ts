@@ -1,0 +1,140 @@
+/**
+ * Begins the log of a new node with the state of a backup: a snapshot that ends with the first
+ * entry. It is the same on every first node of the cluster.
+ *
+ * There are three writes: the entry, the snapshot, and the term. An entry of a later term than the
+ * current one is never written otherwise, so it shows a start that was interrupted.
+ */
+
+import { finished } from '../common/finished.ts';
+import { messageOf } from '../common/message-of.ts';
+import { restoringOf } from '../machine/snapshot-parts.ts';
+import type { SnapshotMeta, Store, StoredLog, StoredState } from '../persistence/index.ts';
+import { withLoading } from '../persistence/with-loading.ts';
+import { asLogIndex, asNodeId, asTerm, type HardState, membershipOf } from '../raft/index.ts';
+import { BackupFault } from './backup-format.ts';
+import { type OpenBackup, readBackup } from './backup-reading.ts';
+import type { LedgerMachine } from './ledger-machine.ts';
+import type { LoggedCommand } from './logged-command.ts';
+import type { AnyTextMachine } from './text-machine.ts';
+
+export interface StartingState {
+  readonly id: string;
+  /** The path of the backup; null if the node begins with the machine's first state. */
+  readonly backup: string | null;
+  /** The first nodes of the cluster. */
+  readonly nodes: readonly string[];
+  /** The version of this node's machine; 0 for none. */
+  readonly machineVersion: number;
+  /** Takes the state from the backup. */
+  readonly machine: Pick<AnyTextMachine<never>, 'restore' | 'restoreParts'>;
+  /** Wraps the machine, and gives the snapshots of this node. */
+  readonly ledger: Pick<LedgerMachine<never>, 'snapshotParts'>;
+}
+
+type Log = StoredLog<LoggedCommand>;
+
+const first = asLogIndex(1);
+
+/** Adds the backup's state to the store when that is loaded, unless it has data already. */
+export function withStartingState(
+  store: Store<LoggedCommand>,
+  starting: StartingState,
+): Store<LoggedCommand> {
+  const { loadLog } = store;
+  return withLoading(store, {
+    async load(): Promise<StoredState<LoggedCommand>> {
+      const stored = await store.load();
+      const { snapshot } = stored;
+      const log = await begun(store, { ...stored, snapshot: snapshot?.meta ?? null }, starting);
+      if (log.snapshot === null || snapshot !== null) return { ...log, snapshot };
+      return { ...log, snapshot: { meta: log.snapshot, data: await wholeSnapshot(store) } };
+    },
+    ...(loadLog && {
+      loadLog: async () => begun(store, await loadLog.call(store), starting),
+    }),
+  });
+}
+
+async function begun(store: Store<LoggedCommand>, log: Log, starting: StartingState): Promise<Log> {
+  const { hardState, snapshot, entries } = log;
+  const { backup, id } = starting;
+  if (hardState.currentTerm > 0 || hardState.votedFor !== null) return log;
+  if (snapshot !== null) return inTerm(store, log, snapshot.term);
+  if (backup !== null) {
+    return readBackup(backup, (file) => beginWith(file, store, log, starting));
+  }
+  if (entries.length === 0) return log;
+  throw new Error(
+    `the start of ${id} from a backup was interrupted: start it again with the option backup`,
+  );
+}
+
+async function beginWith(
+  file: OpenBackup,
+  store: Store<LoggedCommand>,
+  log: Log,
+  { id, nodes, machineVersion, machine, ledger }: StartingState,
+): Promise<Log> {
+  const { header, hash, bytes, pieces } = file;
+  if (header.machineVersion > machineVersion) {
+    const own = machineVersion === 0 ? 'a machine without a version' : `version ${machineVersion}`;
+    throw new BackupFault(
+      `is of version ${header.machineVersion} of the machine, this node (${id}) runs ${own}: ` +
+        'upgrade it',
+    );
+  }
+  try {
+    const restoring = restoringOf(machine, bytes);
+    for await (const piece of pieces()) restoring.add(piece);
+    restoring.finish();
+  } catch (error) {
+    if (error instanceof BackupFault) throw error;
+    const what = `is complete, but the machine cannot restore it: ${messageOf(error)}`;
+    throw new BackupFault(what, { cause: error });
+  }
+  const term = termOf(hash);
+  const entry = { kind: 'noop', index: first, term, bytes: 0 } as const;
+  const truncateFrom = log.entries.length === 0 ? null : first;
+  await finished((done) =>
+    store.write({ hardState: null, snapshotChunk: null, truncateFrom, entries: [entry] }, done),
+  );
+  const membership = { index: asLogIndex(0), membership: membershipOf(nodes.map(asNodeId)) };
+  const snapshot: SnapshotMeta = { index: first, term, membership };
+  await finished((done) => {
+    const parts = ledger.snapshotParts();
+    if (store.saveSnapshotParts !== undefined) store.saveSnapshotParts(snapshot, parts, done);
+    else store.saveSnapshot(snapshot, Buffer.concat([...parts]), done);
+  });
+  return inTerm(store, { ...log, snapshot, entries: [entry] }, term);
+}
+
+/**
+ * The term of the first entry. Entries of the same index and term are taken for the same, so nodes
+ * with different backups, or without one, must not have the same. They then accept nothing of each
+ * other's log.
+ */
+function termOf(hash: Buffer): SnapshotMeta['term'] {
+  return asTerm(2 + hash.readUInt16BE());
+}
+
+async function inTerm(
+  store: Store<LoggedCommand>,
+  log: Log,
+  currentTerm: SnapshotMeta['term'],
+): Promise<Log> {
+  const hardState: HardState = { currentTerm, votedFor: null };
+  await finished((done) =>
+    store.write({ hardState, snapshotChunk: null, truncateFrom: null, entries: [] }, done),
+  );
+  return { ...log, hardState };
+}
+
+function wholeSnapshot(store: Store<LoggedCommand>): Promise<Uint8Array> {
+  return new Promise((resolve, reject) => {
+    store.readSnapshot(first, 0, Number.POSITIVE_INFINITY, (part) => {
+      if (part === null) reject(new Error(`the store has lost the snapshot at ${first}`));
+      else resolve(part.data);
+    });
+  });
+}

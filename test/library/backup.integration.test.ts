@@ -1,0 +1,379 @@
+/** Backups of running nodes, and clusters that start from them. */
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { Backups } from '../../src/library/backups.ts';
+import { withDefaults } from '../../src/library/formats.ts';
+import {
+  bytesFormat,
+  LocalNetwork,
+  type LoggedCommand,
+  OperationError,
+  type RaftNode,
+  type Store,
+  startNode,
+} from '../../src/library/index.ts';
+import type { Text } from '../../src/library/text.ts';
+import { type Question, TextMachine } from '../../src/library/text-machine.ts';
+import { MemoryStore } from '../../src/persistence/index.ts';
+import { asLogIndex } from '../../src/raft/index.ts';
+import type { Operation, Outcome } from '../../src/replica/index.ts';
+import { leaderOf, Sum, type SumNode, type SumOptions, startSums } from './cluster.ts';
+
+function directoryFor(t: TestContext): string {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-backup-'));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  return directory;
+}
+
+/** Lets virtual time pass until a promise is settled that also needs real files. */
+async function passing<T>(clock: VirtualClock, promise: Promise<T>): Promise<T> {
+  let isSettled = false;
+  const settle = (): void => {
+    isSettled = true;
+  };
+  promise.then(settle, settle);
+  while (!isSettled) await clock.advance(1);
+  return await promise;
+}
+
+/** A backup of a machine whose sum is 6. */
+async function backupOfSix(t: TestContext, changes: Partial<SumOptions> = {}): Promise<string> {
+  const path = join(directoryFor(t), 'backup');
+  const clock = new VirtualClock();
+  const node = await startAlone({ clock, ...changes });
+  await passing(clock, node.command(6));
+  await passing(clock, node.backup(path));
+  await passing(clock, node.stop());
+  return path;
+}
+
+function startAlone(changes: Partial<SumOptions>): Promise<SumNode> {
+  return startNode({
+    id: 'a',
+    nodes: ['a'],
+    machine: () => new Sum(),
+    storage: 'memory',
+    ...changes,
+  });
+}
+
+test('a follower writes a backup, and a new cluster goes on from its state', async (t) => {
+  const directory = directoryFor(t);
+  const path = join(directory, 'backup');
+  writeFileSync(path, 'an older backup');
+  const old = await startSums();
+  for (const node of old.nodes) await passing(old.clock, node.command(2));
+  const leader = leaderOf(old);
+  const follower = old.nodes.find((node) => node !== leader);
+  // What was completed elsewhere is in it, although the follower may not have heard of it.
+  await passing(old.clock, leader.command(10));
+  await passing(old.clock, follower?.backup(path) ?? Promise.reject());
+  assert.deepEqual(readdirSync(directory), ['backup'], 'nothing is left beside it');
+  await passing(old.clock, leader.command(100));
+
+  const { clock, nodes, start } = await startSums({ backup: path });
+  const [a, b, c] = nodes;
+  assert.equal(await passing(clock, a?.query('sum') ?? Promise.reject()), 16);
+  assert.equal(await passing(clock, b?.command(1) ?? Promise.reject()), 17);
+  assert.equal(await passing(clock, c?.query('sum') ?? Promise.reject()), 17);
+  // A node that joins has no backup, and gets the state from the others.
+  const d = await start('d', { isJoining: true, backup: undefined as never });
+  await passing(clock, a?.changeMembership(['a', 'b', 'c', 'd']) ?? Promise.reject());
+  assert.equal(await passing(clock, d.query('sum')), 17);
+});
+
+test('a directory keeps the state, and the backup is not needed any more', async (t) => {
+  const backup = await backupOfSix(t);
+  const storage = { directory: join(directoryFor(t), 'a') };
+  // Files take real time.
+  const options = { storage, backup, timeoutMs: 60_000 };
+  const first = await startAlone(options);
+  assert.equal(await first.command(1), 7);
+  await first.stop();
+  rmSync(backup);
+  const second = await startAlone(options);
+  assert.equal(await second.command(1), 8);
+  await second.stop();
+  await assert.rejects(startAlone({ ...options, storage: 'memory' }), {
+    message: new RegExp(`^the backup ${backup} cannot be read: ENOENT`),
+  });
+});
+
+test('backups stay in the directory of their node, whatever their names', async (t) => {
+  const directory = directoryFor(t);
+  const options = { storage: { directory }, timeoutMs: 60_000 };
+  const names = ['may.snapshot', 'june.tmp'];
+  const first = await startAlone(options);
+  for (const name of names) await first.backup(join(directory, name));
+  await first.stop();
+  const second = await startAlone(options);
+  await second.stop();
+  const kept = readdirSync(directory);
+  assert.deepEqual(
+    names.filter((name) => !kept.includes(name)),
+    [],
+  );
+});
+
+/** Fails every operation from a certain one on. */
+function failingFrom(operation: number, store: MemoryStore<LoggedCommand>): Store<LoggedCommand> {
+  let count = 0;
+  const isOver = (done: (failure: Error) => void): boolean => {
+    if (++count < operation) return false;
+    done(new Error('the process was killed'));
+    return true;
+  };
+  return {
+    load: () => store.load(),
+    write: (write, done) => isOver(done) || store.write(write, done),
+    saveSnapshot: (meta, data, done) => isOver(done) || store.saveSnapshot(meta, data, done),
+    readSnapshot: (...read) => store.readSnapshot(...read),
+    compact: (index) => store.compact(index),
+  };
+}
+
+test('a start that was interrupted is repeated, at whichever write', async (t) => {
+  const backup = await backupOfSix(t);
+  for (const operation of [1, 2, 3]) {
+    const clock = new VirtualClock();
+    const store = new MemoryStore<LoggedCommand>();
+    const broken = { store: failingFrom(operation, store) };
+    await assert.rejects(startAlone({ clock, storage: broken, backup }), /was killed/);
+    if (operation === 2) {
+      await assert.rejects(
+        startAlone({ clock, storage: { store } }),
+        /start of a from a backup was interrupted: start it again with the option backup/,
+      );
+    }
+    const node = await startAlone({ clock, storage: { store }, backup });
+    assert.equal(await passing(clock, node.command(1)), 7);
+    await node.stop();
+    const again = await startAlone({ clock, storage: { store }, backup });
+    assert.equal(await passing(clock, again.command(1)), 8);
+    await again.stop();
+  }
+});
+
+test('a node that has begun without a backup does not take one later', async (t) => {
+  const backup = await backupOfSix(t);
+  const clock = new VirtualClock();
+  const storage = { store: new MemoryStore<LoggedCommand>() };
+  const first = await startAlone({ clock, storage });
+  await passing(clock, first.query('sum'));
+  await first.stop();
+  const second = await startAlone({ clock, storage, backup });
+  assert.equal(await passing(clock, second.query('sum')), 0);
+});
+
+test('a file that is not a whole backup is refused, with the cause', async (t) => {
+  const path = await backupOfSix(t);
+  const whole = readFileSync(path);
+  const refused = async (content: Uint8Array, message: RegExp): Promise<void> => {
+    writeFileSync(path, content);
+    await assert.rejects(startAlone({ backup: path }), (error: Error) => {
+      assert.match(error.message, message);
+      assert.ok(error.message.startsWith(`the backup ${path} `), error.message);
+      return true;
+    });
+  };
+  for (let bytes = 0; bytes < whole.length; bytes++) {
+    await refused(whole.subarray(0, bytes), /is cut off: its end is missing/);
+  }
+  for (let at = 0; at < whole.length; at++) {
+    const spoilt = Buffer.from(whole);
+    spoilt[at] = (spoilt[at] ?? 0) ^ 1;
+    await refused(spoilt, /is damaged|is cut off|is no backup|has the format/);
+  }
+  await refused(Buffer.from('#!/bin/sh\n'), /is no backup of a node/);
+  const newer = Buffer.from(whole.toString('latin1').replace('backup 1', 'backup 2'), 'latin1');
+  await refused(newer, /has the format 2, and this version .* up to 1: use a newer one/);
+  writeFileSync(path, whole);
+  const node = await startAlone({ backup: path });
+  await node.stop();
+});
+
+test('a backup of a newer machine is refused, and one of an older machine is not', async (t) => {
+  const backup = await backupOfSix(t, { machineVersion: 3 });
+  await assert.rejects(
+    startAlone({ backup, machineVersion: 2 }),
+    /is of version 3 of the machine, this node \(a\) runs version 2: upgrade it/,
+  );
+  await assert.rejects(startAlone({ backup }), /runs a machine without a version: upgrade it/);
+  const clock = new VirtualClock();
+  const node = await startAlone({ backup, machineVersion: 4, clock });
+  assert.equal(await passing(clock, node.query('sum')), 6);
+});
+
+test('wrong use is refused before anything is done', async () => {
+  const joining = { nodes: ['b'], isJoining: true, network: new LocalNetwork() };
+  const clock = new VirtualClock();
+  await assert.rejects(startAlone({ ...joining, backup: 'x' }), /a joins, and gets the state/);
+  await assert.rejects(startAlone({ backup: '' }), /backup must be the path of a file/);
+  const node = await startAlone({ clock });
+  await assert.rejects(node.backup(''), { name: 'TypeError', message: /needs the path of a file/ });
+  const missing = join(tmpdir(), 'raftwright-no-such-directory', 'backup');
+  await assert.rejects(passing(clock, node.backup(missing)), /cannot be written: ENOENT/);
+  await node.stop();
+  await assert.rejects(node.backup('x'), { reason: 'stopped', mayHaveHappened: false });
+});
+
+test('without a leader there is no backup, because nobody knows whether it would be old', async (t) => {
+  const directory = directoryFor(t);
+  const { clock, network, nodes } = await startSums({ timeoutMs: 700 });
+  await passing(clock, nodes[0]?.command(1) ?? Promise.reject());
+  network.isolate('a');
+  await assert.rejects(passing(clock, nodes[0]?.backup(join(directory, 'x')) ?? Promise.reject()), {
+    name: 'OperationError',
+    mayHaveHappened: false,
+  });
+  assert.deepEqual(readdirSync(directory), []);
+});
+
+test('nodes with different backups never mix their states', async (t) => {
+  const six = await backupOfSix(t);
+  const path = join(directoryFor(t), 'other');
+  const clock = new VirtualClock();
+  const other = await startAlone({ clock });
+  await passing(clock, other.command(5));
+  await passing(clock, other.backup(path));
+  const cluster = await startSums({ timeoutMs: 3000 }, (id) => {
+    if (id === 'a') return { backup: six };
+    return id === 'b' ? { backup: path } : {};
+  });
+  // Depending on the first leader, a command may take effect on one of the two states, or on none.
+  for (const node of cluster.nodes) {
+    await passing(cluster.clock, node.command(1)).catch((error: unknown) => {
+      assert.ok(error instanceof OperationError);
+    });
+  }
+  await cluster.clock.advance(5000);
+  const [a, b] = cluster.nodes.map((node) => node.queryStale('sum'));
+  assert.ok(a === 6 || b === 5, `${a} and ${b}`);
+});
+
+/** Keeps parts of a megabyte each, and tells when the second one is read. */
+class Parts {
+  static readonly bytes: number = 1024 * 1024;
+  parts: Uint8Array[] = [];
+  onSecond: () => void = () => {};
+
+  apply(byte: number): number {
+    return this.parts.push(new Uint8Array(Parts.bytes).fill(byte));
+  }
+
+  query(): number {
+    return this.parts.reduce((sum, part) => sum + (part[0] ?? 0), 0);
+  }
+
+  snapshot(): Uint8Array {
+    return Buffer.concat(this.parts);
+  }
+
+  *snapshotParts(): Iterable<Uint8Array> {
+    for (const [position, part] of [...this.parts].entries()) {
+      if (position === 1) this.onSecond();
+      yield part;
+    }
+  }
+
+  restore(snapshot: Uint8Array): void {
+    this.parts = [];
+    for (let at = 0; at < snapshot.length; at += Parts.bytes) {
+      this.parts.push(snapshot.subarray(at, at + Parts.bytes));
+    }
+  }
+}
+
+async function startParts(
+  changes: object = {},
+): Promise<{ readonly node: RaftNode<number, unknown, number>; readonly machine: Parts }> {
+  const machines: Parts[] = [];
+  const node = await startNode<number, unknown, number, Uint8Array>({
+    id: 'a',
+    nodes: ['a'],
+    machine: () => {
+      const machine = new Parts();
+      machines.push(machine);
+      return machine;
+    },
+    storage: 'memory',
+    formats: { snapshot: bytesFormat },
+    compareStates: false,
+    ...changes,
+  });
+  const [machine] = machines;
+  assert.ok(machine !== undefined);
+  return { node, machine };
+}
+
+test('commands continue while a backup is written, and are not in it', async (t) => {
+  const path = join(directoryFor(t), 'backup');
+  const clock = new VirtualClock();
+  const { node, machine } = await startParts({ clock });
+  for (const byte of [1, 2, 3, 4]) await passing(clock, node.command(byte));
+  let later: Promise<number> = Promise.reject(new Error('the second part was not read'));
+  later.catch(() => {});
+  let isWritten = false;
+  machine.onSecond = () => {
+    queueMicrotask(() => {
+      later = node.command(5).finally(() => assert.equal(isWritten, false));
+    });
+  };
+  await passing(clock, node.backup(path));
+  isWritten = true;
+  assert.equal(await passing(clock, later), 5);
+  await node.stop();
+  const next = await startParts({ clock, backup: path });
+  assert.equal(await passing(clock, next.node.query(null)), 10);
+  await next.node.stop();
+});
+
+test('a node that stops while it writes a backup leaves the earlier one as it was', async (t) => {
+  const directory = directoryFor(t);
+  const path = join(directory, 'backup');
+  writeFileSync(path, 'an older backup');
+  const clock = new VirtualClock();
+  const { node, machine } = await startParts({ clock });
+  for (const byte of [1, 2, 3, 4]) await passing(clock, node.command(byte));
+  machine.onSecond = () => queueMicrotask(() => void node.stop());
+  const backup = assert.rejects(passing(clock, node.backup(path)), { reason: 'stopped' });
+  await node.stopped;
+  assert.deepEqual(readdirSync(directory), ['backup'], 'when it has stopped, all is closed');
+  assert.equal(readFileSync(path, 'utf8'), 'an older backup');
+  await backup;
+});
+
+test('a backup begins again when a snapshot from the leader replaces the state', async (t) => {
+  const path = join(directoryFor(t), 'backup');
+  const parts = new Parts();
+  for (const byte of [1, 2, 3]) parts.apply(byte);
+  const formats = withDefaults<number, number, Uint8Array>({ snapshot: bytesFormat });
+  const machine = new TextMachine<number, undefined, number, Uint8Array>(parts, formats, false);
+  parts.onSecond = () => {
+    parts.onSecond = () => {};
+    queueMicrotask(() => machine.restore(new Uint8Array(Parts.bytes).fill(9)));
+  };
+  let asked = 0;
+  const backups = new Backups<undefined>({
+    replica: {
+      async submit(operation: Operation<Text, Question<undefined>>): Promise<Outcome<Text>> {
+        assert.ok(operation.kind === 'query');
+        asked++;
+        return { kind: 'done', result: machine.query(operation.query), index: asLogIndex(asked) };
+      },
+    },
+    machineVersion: 0,
+    cluster: 'a',
+    appliedIndex: () => 0,
+  });
+  assert.equal((await backups.write(path, { timeoutMs: 1000, limitMs: 1000 })).kind, 'done');
+  assert.equal(asked, 2);
+  const { node } = await startParts({ backup: path });
+  assert.equal(await node.query(null), 9);
+  await node.stop();
+});

@@ -1,0 +1,124 @@
+/** The event for each command that a node's machine has applied. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { type LoggedCommand, startNode } from '../../src/library/index.ts';
+import { MemoryStore } from '../../src/persistence/index.ts';
+import { leaderOf, passing, Sum, type SumNode, startSums } from './cluster.ts';
+
+type Event = readonly [command: number, result: number, index: number];
+
+const reject = (): Promise<never> => Promise.reject(new Error('there is no such node'));
+
+test('every node reports every command once, in the order of the log', async () => {
+  const events = new Map<string, Event[]>();
+  const cluster = await startSums({}, (id) => {
+    const own: Event[] = [];
+    events.set(id, own);
+    return { observer: { onCommand: (...event) => void own.push(event) } };
+  });
+  const { clock, network, nodes } = cluster;
+  const indices: number[] = [];
+  const add = async (node: SumNode | undefined, amount: number): Promise<void> => {
+    const outcome = await passing(
+      clock,
+      node?.submit({ kind: 'command', command: amount }, { timeoutMs: 20_000 }) ?? reject(),
+    );
+    assert.ok(outcome.kind === 'done');
+    indices.push(outcome.index);
+  };
+  for (const [position, node] of nodes.entries()) await add(node, position + 1);
+  // A command whose answer is lost is sent again, and takes effect once.
+  const leader = leaderOf(cluster);
+  const follower = nodes.find((node) => node !== leader);
+  const retried = add(follower, 10);
+  await clock.advance(1);
+  network.isolate(leader.id);
+  await clock.advance(2000);
+  network.heal();
+  await retried;
+  await clock.advance(3000);
+  const [a = [], b, c] = [...events.values()];
+  assert.deepEqual(
+    a.map(([command, result]) => [command, result]),
+    [
+      [1, 1],
+      [2, 3],
+      [3, 6],
+      [10, 16],
+    ],
+  );
+  assert.deepEqual(
+    a.slice(0, 3).map(([, , index]) => index),
+    indices.slice(0, 3),
+  );
+  assert.deepEqual(b, a);
+  assert.deepEqual(c, a);
+});
+
+test('after a restart, the commands since the last snapshot are reported again', async () => {
+  const clock = new VirtualClock();
+  const store = new MemoryStore<LoggedCommand>();
+  const start = (events: Event[]): Promise<SumNode> =>
+    startNode({
+      id: 'a',
+      nodes: ['a'],
+      machine: () => new Sum(),
+      storage: { store },
+      clock,
+      settings: { snapshotEntries: 7, trailingEntries: 2 },
+      observer: { onCommand: (...event) => void events.push(event) },
+    });
+  const before: Event[] = [];
+  const first = await start(before);
+  for (let amount = 1; amount <= 20; amount++) await passing(clock, first.command(amount));
+  await first.stop();
+  assert.equal(before.length, 20);
+  const after: Event[] = [];
+  const second = await start(after);
+  await passing(clock, second.command(21));
+  const again = after.slice(0, -1);
+  assert.ok(again.length > 0 && again.length < 10, `${again.length} commands`);
+  assert.deepEqual(again, before.slice(-again.length));
+  assert.deepEqual(after.at(-1)?.slice(0, 2), [21, 231]);
+});
+
+test('an observer gets copies, and no result if there is none that can be written', async () => {
+  class Shelf {
+    books: { title: string }[] = [];
+    apply(book: { title: string }): { title: string }[] | Set<string> {
+      this.books.push(book);
+      return book.title === 'none' ? new Set<string>() : this.books;
+    }
+    query(): { title: string }[] | Set<string> {
+      return this.books;
+    }
+    snapshot(): { title: string }[] {
+      return this.books;
+    }
+    restore(books: { title: string }[]): void {
+      this.books = books;
+    }
+  }
+  const clock = new VirtualClock();
+  const results: unknown[] = [];
+  const node = await startNode({
+    id: 'a',
+    nodes: ['a'],
+    machine: () => new Shelf(),
+    storage: 'memory',
+    clock,
+    observer: {
+      onCommand(book, result) {
+        results.push(result);
+        book.title = 'changed by the observer';
+        if (Array.isArray(result)) result.length = 0;
+      },
+    },
+  });
+  await passing(clock, node.command({ title: 'Ulysses' }));
+  assert.deepEqual(node.queryStale(), [{ title: 'Ulysses' }]);
+  await assert.rejects(passing(clock, node.command({ title: 'none' })), /has taken effect/);
+  assert.deepEqual(results, [[], undefined]);
+});

@@ -1,0 +1,191 @@
+/** Membership changes and transfers of leadership, asked for on any node. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { encodeControl, parseControl } from '../../src/library/control-request.ts';
+import { LocalNetwork } from '../../src/library/index.ts';
+import { leaderOf, passing, type SumCluster, type SumNode, startSums } from './cluster.ts';
+
+interface Elected extends SumCluster {
+  readonly leader: SumNode;
+  readonly follower: SumNode;
+  readonly other: SumNode;
+}
+
+/** A cluster with a leader that all nodes know. */
+async function elected(changes: Parameters<typeof startSums>[0] = {}): Promise<Elected> {
+  const cluster = await startSums(changes);
+  for (const node of cluster.nodes) await passing(cluster.clock, node.command(1));
+  const leader = leaderOf(cluster);
+  const [follower, other] = cluster.nodes.filter((node) => node !== leader);
+  assert.ok(follower !== undefined && other !== undefined);
+  return { ...cluster, leader, follower, other };
+}
+
+const votersOf = (node: SumNode): string[] => [...node.status().membership.voters].sort();
+
+test('a follower has the leader change the members', async () => {
+  const { clock, leader, follower, start } = await elected();
+  const d = await start('d', { isJoining: true });
+  await passing(clock, follower.changeMembership(['a', 'b', 'c', 'd']));
+  assert.deepEqual(votersOf(leader), ['a', 'b', 'c', 'd']);
+  assert.equal(await passing(clock, d.query('sum')), 3);
+  await passing(clock, d.changeMembership(['a', 'b', 'c'], ['d']));
+  assert.deepEqual(leader.status().membership.learners, ['d']);
+});
+
+test('a follower has the leader hand over, also to itself', async () => {
+  const { clock, leader, follower, other } = await elected();
+  await passing(clock, follower.transferLeadership(follower.id));
+  await clock.advance(100);
+  assert.equal(follower.status().role, 'leader');
+  await passing(clock, leader.transferLeadership(other.id));
+  await clock.advance(100);
+  assert.equal(other.status().role, 'leader');
+  await passing(clock, follower.transferLeadership());
+  assert.notEqual(other.status().role, 'leader');
+});
+
+test("the leader's refusals arrive as they are", async () => {
+  const { clock, leader, follower } = await elected();
+  for (const node of [leader, follower]) {
+    await assert.rejects(passing(clock, node.changeMembership(['a', 'b', 'dd'])), {
+      name: 'OperationError',
+      reason: 'invalid',
+      mayHaveHappened: false,
+      message:
+        `node ${leader.id}: the network of ${leader.id} does not know dd: start dd first, ` +
+        'and over TCP also give every node its address, with addNode of the network. The operation ' +
+        'has had no effect, and will have none.',
+    });
+    await assert.rejects(passing(clock, node.transferLeadership('dd')), {
+      reason: 'invalid',
+      mayHaveHappened: false,
+    });
+  }
+  assert.deepEqual(votersOf(leader), ['a', 'b', 'c']);
+});
+
+test('a request whose answers are lost is repeated, and carried out once', async () => {
+  const { clock, network, leader, follower, other } = await elected();
+  const asked = follower.transferLeadership(other.id);
+  // Its request is on its way, and no answer will arrive.
+  await clock.advance(1);
+  network.isolate(follower.id);
+  await clock.advance(1000);
+  assert.equal(other.status().role, 'leader');
+  await passing(clock, other.transferLeadership(leader.id));
+  await clock.advance(100);
+  assert.equal(leader.status().role, 'leader', 'it leads again, in another term');
+  const { currentTerm } = leader.status();
+  network.heal();
+  await passing(clock, asked);
+  await clock.advance(1000);
+  const { role, currentTerm: later } = leader.status();
+  assert.deepEqual([role, later], ['leader', currentTerm], 'and was not asked to hand over again');
+});
+
+test('a request for a leader that does not lead any more goes to the next one', async () => {
+  const { clock, network, leader, follower, other } = await elected();
+  network.isolate(follower.id);
+  await passing(clock, leader.transferLeadership(other.id));
+  network.heal();
+  assert.equal(follower.leader, leader.id, 'it has not heard of the new leader yet');
+  await passing(clock, follower.changeMembership([other.id, follower.id]));
+  assert.deepEqual(votersOf(other), [other.id, follower.id].sort());
+});
+
+test('when the leader is lost on the way, the request may have been carried out', async () => {
+  const { clock, leader, follower } = await elected({ timeoutMs: 1000 });
+  const asked = follower.changeMembership(['a', 'b']);
+  await clock.advance(0);
+  const stopping = leader.stop();
+  await assert.rejects(passing(clock, asked), {
+    reason: 'leadershipLost',
+    mayHaveHappened: true,
+    message: new RegExp(
+      `node ${follower.id}: ${leader.id} led, was asked to do this, and has not answered since`,
+    ),
+  });
+  await stopping;
+});
+
+test('without a leader, nothing has happened', async () => {
+  const { clock, leader, follower, other } = await elected({ timeoutMs: 1000 });
+  await passing(clock, Promise.all([leader.stop(), other.stop()]));
+  await clock.advance(2000);
+  await assert.rejects(passing(clock, follower.changeMembership(['a', 'b'])), {
+    reason: 'noLeader',
+    mayHaveHappened: false,
+  });
+});
+
+test('a node that stops says what it knows of the requests it has passed on', async () => {
+  const { clock, network, leader, follower } = await elected();
+  const asked = follower.changeMembership(['a', 'b', 'c']);
+  network.isolate(leader.id);
+  const rejected = assert.rejects(asked, { reason: 'stopped', mayHaveHappened: true });
+  await passing(clock, follower.stop());
+  await rejected;
+  await assert.rejects(follower.transferLeadership(), {
+    reason: 'stopped',
+    mayHaveHappened: false,
+  });
+});
+
+test('a node can have itself removed', async () => {
+  const { clock, leader, follower, other } = await elected();
+  await passing(clock, follower.changeMembership([leader.id, other.id]));
+  assert.deepEqual(votersOf(leader), [leader.id, other.id].sort());
+  await passing(clock, follower.stop());
+  assert.equal(await passing(clock, other.command(1)), 4);
+});
+
+test('a malformed request from another node is refused before anything is done', () => {
+  const attempt = { life: 1, number: 2 };
+  const valid = {
+    ...attempt,
+    kind: 'ask',
+    term: 3,
+    oldest: 1,
+    request: { kind: 'changeMembership', voters: ['a'], learners: [] },
+  } as const;
+  assert.deepEqual(parseControl(encodeControl(valid)), valid);
+  const spoilt: readonly object[] = [
+    { ...valid, term: -1 },
+    { ...valid, life: 'x' },
+    { ...valid, request: null },
+    { ...valid, request: { kind: 'changeMembership', voters: 'a', learners: [] } },
+    { ...valid, request: { kind: 'transferLeadership', target: 5 } },
+    { ...valid, request: { kind: 'leave' } },
+    { ...attempt, kind: 'ended', failure: { reason: 'invalid' } },
+    { ...attempt, kind: 'other' },
+    [],
+  ];
+  for (const message of spoilt) {
+    assert.throws(() => parseControl(Buffer.from(JSON.stringify(message))), {
+      name: 'FieldFault',
+    });
+  }
+  assert.throws(() => parseControl(Buffer.from('{')));
+});
+
+test('on a far network, the members can be changed right after a transfer', async () => {
+  const { clock, nodes } = await startSums({ network: new LocalNetwork({ delayMs: 300 }) });
+  await clock.advance(30_000);
+  const [next, other] = nodes.filter(({ id, leader }) => id !== leader) as [SumNode, SumNode];
+  await passing(clock, other.transferLeadership(next.id));
+  await passing(clock, next.changeMembership([next.id, other.id]));
+});
+
+test('the default time limit follows the election timeout, and a given one is exact', async () => {
+  const settings = { electionTimeoutTicks: { min: 500, max: 1000 } };
+  const { clock, network, nodes } = await startSums({ settings });
+  await clock.advance(30_000);
+  const leader = nodes.find(({ id, leader }) => id === leader) as SumNode;
+  const follower = nodes.find((node) => node !== leader) as SumNode;
+  network.isolate(leader.id);
+  const exact = assert.rejects(follower.command(1, { timeoutMs: 3000 }));
+  await passing(clock, follower.command(2));
+  await exact;
+});

@@ -1,0 +1,133 @@
+/** Nodes with directories over TCP, and ways to damage their files. */
+
+import assert from 'node:assert/strict';
+import { existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { open, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import {
+  type DamageEvent,
+  type NodeOptions,
+  type RaftNode,
+  startNode,
+  TcpNetwork,
+} from '../../src/library/index.ts';
+import { Registry } from '../../src/observe/metrics/index.ts';
+import { freeAddresses, turningClock, until } from '../transport/tcp-world.ts';
+
+export const patient = { timeoutMs: 600_000 };
+
+/** Returns the machine of the node with this directory, and other options. */
+type OptionsOf<C, Q, R, S> = (
+  directory: string,
+) => Pick<NodeOptions<C, Q, R, S>, 'machine'> & Partial<NodeOptions<C, Q, R, S>>;
+
+export class Site<C, Q, R, S> {
+  readonly root: string = mkdtempSync(join(tmpdir(), 'raftwright-test-'));
+  addresses: { readonly [node: string]: string } = {};
+  readonly #optionsOf: OptionsOf<C, Q, R, S>;
+  readonly #nodes: readonly string[];
+  readonly #started = new Map<string, { events: DamageEvent[]; registry: Registry }>();
+  readonly #running = new Map<string, RaftNode<C, Q, R>>();
+
+  constructor(
+    t: TestContext,
+    optionsOf: OptionsOf<C, Q, R, S>,
+    nodes: readonly string[] = ['a', 'b', 'c'],
+  ) {
+    this.#optionsOf = optionsOf;
+    this.#nodes = nodes;
+    t.after(async () => {
+      await Promise.all([...this.#running.values()].map((node) => node.stop()));
+      await rm(this.root, { recursive: true, maxRetries: 5 });
+    });
+  }
+
+  /** Starts all nodes, and gives each one a command. */
+  async found(command: C, more: Partial<NodeOptions<C, Q, R, S>> = {}): Promise<void> {
+    this.addresses = await freeAddresses(...this.#nodes);
+    const all = await Promise.all(this.#nodes.map((id) => this.start(id, more)));
+    for (const node of all) await node.command(command, patient);
+  }
+
+  async start(id: string, more: Partial<NodeOptions<C, Q, R, S>> = {}): Promise<RaftNode<C, Q, R>> {
+    await this.#running.get(id)?.stop();
+    const events: DamageEvent[] = [];
+    const registry = new Registry();
+    this.#started.set(id, { events, registry });
+    const node = await startNode({
+      id,
+      nodes: this.#nodes,
+      clock: turningClock,
+      storage: { directory: join(this.root, id) },
+      network: new TcpNetwork({ addresses: this.addresses }),
+      metrics: { registry, version: '1' },
+      ...this.#optionsOf(join(this.root, id)),
+      ...more,
+      observer: { onDamage: (event) => events.push(event), ...more.observer },
+    });
+    this.#running.set(id, node);
+    return node;
+  }
+
+  nodeOf(id: string): RaftNode<C, Q, R> {
+    return this.#running.get(id) ?? assert.fail(id);
+  }
+
+  eventsOf(id: string): readonly DamageEvent[] {
+    return this.#started.get(id)?.events ?? [];
+  }
+
+  /** The kinds of a node's events. Whether it has had to wait depends on the machine's speed. */
+  stepsOf(id: string): string[] {
+    return this.eventsOf(id).flatMap(({ kind }) => (kind === 'waiting' ? [] : kind));
+  }
+
+  untilSaid(id: string, wanted: RegExp): Promise<void> {
+    return until(`${id} says ${wanted}`, () =>
+      this.eventsOf(id).some(({ message }) => wanted.test(message)),
+    );
+  }
+
+  /** The reasons of the checks that fail. */
+  probe(id: string, name: 'livez' | 'readyz'): string {
+    const results = this.#started
+      .get(id)
+      ?.registry.healthChecks(name)
+      .map(({ check }) => check());
+    return (results ?? []).flatMap((result) => (result.ok ? [] : result.reason)).join('; ');
+  }
+
+  /** Changes a bit in an early record of a node's log. */
+  damageLog(id: string): Promise<void> {
+    return changeBit(firstOf(join(this.root, id), '.wal'), 250);
+  }
+
+  /** The folders that a node has set aside. */
+  foldersOf(id: string): string[] {
+    const folder = join(this.root, id, 'damaged');
+    return existsSync(folder) ? allOf(folder, '') : [];
+  }
+
+  /** The id of the cluster in a node's directory. */
+  clusterOf(id: string): string {
+    return JSON.parse(readFileSync(join(this.root, id, 'cluster.json'), 'utf8')).state.cluster.id;
+  }
+}
+
+export const allOf = (directory: string, suffix: string): string[] =>
+  readdirSync(directory)
+    .filter((name) => name.endsWith(suffix))
+    .sort()
+    .map((name) => join(directory, name));
+
+export const firstOf = (directory: string, suffix: string): string =>
+  allOf(directory, suffix)[0] ?? assert.fail(`${directory} has no ${suffix}`);
+
+export async function changeBit(path: string, position: number): Promise<void> {
+  const file = await open(path, 'r+');
+  const { buffer } = await file.read(Buffer.alloc(1), 0, 1, position);
+  await file.write(Buffer.of(buffer.readUInt8() ^ 1), 0, 1, position);
+  await file.close();
+}

@@ -1,0 +1,134 @@
+/** Nodes over TCP are known by their directories. */
+
+import assert from 'node:assert/strict';
+import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { type Network, type Standing, startNode, TcpNetwork } from '../../src/library/index.ts';
+import { repositoryFile, run } from '../process.ts';
+import { freeAddresses, turningClock, until } from '../transport/tcp-world.ts';
+import { Sum, type SumNode, type SumOptions } from './cluster.ts';
+
+const patient = { timeoutMs: 600_000 };
+
+/** Nodes a, b and c, each with its directory. */
+async function site(t: TestContext, nodes = ['a', 'b', 'c']) {
+  const root = await mkdtemp(join(tmpdir(), 'raftwright-test-'));
+  const addresses = await freeAddresses(...nodes);
+  const running = new Map<string, SumNode>();
+  const standings = new Map<string, Standing>();
+  t.after(async () => {
+    await Promise.all([...running.values()].map((node) => node.stop()));
+    await rm(root, { recursive: true });
+  });
+  const start = async (id: string, more: Partial<SumOptions> = {}): Promise<SumNode> => {
+    await running.get(id)?.stop();
+    standings.delete(id);
+    const node = await startNode({
+      id,
+      nodes,
+      machine: () => new Sum(),
+      clock: turningClock,
+      storage: { directory: join(root, id) },
+      network: new TcpNetwork({ addresses }),
+      observer: { onStanding: (standing) => standings.set(id, standing) },
+      ...more,
+    });
+    running.set(id, node);
+    return node;
+  };
+  const untilStanding = (kind: Standing['kind'], ...ids: string[]): Promise<void> =>
+    until(`${ids} ${kind}`, () => ids.every((id) => standings.get(id)?.kind === kind));
+  const wipe = async (id: string): Promise<void> => {
+    await running.get(id)?.stop();
+    await rm(join(root, id), { recursive: true });
+  };
+  /** The network of an earlier version, which knows no greetings. */
+  const earlier = (): Network => {
+    const network = new TcpNetwork({ addresses });
+    const { maxMessageBytes } = network;
+    return { maxMessageBytes, open: ({ gate: _, ...place }) => network.open(place) };
+  };
+  return { root, running, start, untilStanding, wipe, earlier };
+}
+
+test('a wiped node takes no part, says why, and comes back with rejoinAs', async (t) => {
+  const { start, untilStanding, wipe, running } = await site(t);
+  const [a] = await Promise.all([start('a'), start('b'), start('c')]);
+  await untilStanding('admitted', 'a', 'b', 'c');
+  await a.command(5, patient);
+  await wipe('c');
+  const refused = await start('c');
+  await untilStanding('lost', 'c');
+  const cause = /c has been a member of the cluster \w+, and its directory is empty.*rejoinAs/;
+  await assert.rejects(refused.command(1, { timeoutMs: 500 }), cause);
+  assert.match(refused.explain(), cause);
+  const c = await start('c', { rejoinAs: 'voter' });
+  await untilStanding('admitted', 'c');
+  await until('it votes', () => {
+    const { voters, outgoing } = c.status().committedMembership;
+    return (
+      c.status().commitIndex > 0 &&
+      voters.at(-1) === 'c' &&
+      outgoing.length === 0 &&
+      c.queryStale('sum') === 5
+    );
+  });
+  assert.equal(await running.get('b')?.query('sum', patient), 5);
+});
+
+test('nodes of an earlier version get an identity when all are upgraded, and lose no command', async (t) => {
+  const { start, untilStanding, wipe, earlier } = await site(t);
+  const ids = ['a', 'b', 'c'];
+  const [a] = await Promise.all(ids.map((id) => start(id, { network: earlier() })));
+  await a?.command(1, patient);
+  for (const [at, id] of ids.entries()) {
+    const node = await start(id);
+    if (id !== 'c') await untilStanding('unidentified', id);
+    assert.equal(await node.command(1, patient), at + 2);
+  }
+  await untilStanding('admitted', ...ids);
+  await wipe('a');
+  await start('a');
+  await untilStanding('lost', 'a');
+});
+
+test('a node opens the first format of its cluster file, and names the cause if it is not usable', async (t) => {
+  const { root, start } = await site(t, ['a']);
+  const directory = join(root, 'a');
+  const file = join(directory, 'cluster.json');
+  await cp(repositoryFile('test/library/identified-store'), directory, { recursive: true });
+  const text = await readFile(file, 'utf8');
+  for (const [spoilt, cause] of [
+    ['', /cluster\.json is damaged.*wal verify/],
+    [text.replace('true', 'false'), /its checksum is wrong/],
+    [text.replace(/"format": ?1/, '"format":3'), /is damaged: the number of its format/],
+    ['{"format":2,"state":{},"checksum":0}', /is of format 2/],
+  ] as const) {
+    await writeFile(file, spoilt);
+    await assert.rejects(start('a'), cause);
+    const verified = await run(repositoryFile('bin/raftwright'), ['wal', 'verify', directory]);
+    assert.equal(verified.status, 1);
+    assert.match(
+      verified.stdout,
+      /(damaged|refused) +cluster\.json.*(Delete cluster\.json|Use the version)/s,
+    );
+  }
+  await writeFile(file, text);
+  const node = await start('a');
+  assert.equal(await node.query('sum', patient), 7);
+  await node.stop();
+  const idIn = (json: string): unknown => JSON.parse(json).state.cluster.id;
+  assert.equal(idIn(await readFile(file, 'utf8')), idIn(text));
+});
+
+test('rejoinAs needs a role and a directory', async () => {
+  const options = { id: 'a', nodes: ['a'], machine: () => new Sum(), storage: 'memory' } as const;
+  await assert.rejects(startNode({ ...options, rejoinAs: 'voter' }), /needs storage\.directory/);
+  const rejoinAs = 'Voter' as 'voter';
+  await assert.rejects(
+    startNode({ ...options, rejoinAs }),
+    /is 'voter' or 'learner', and not "Voter"/,
+  );
+});

@@ -1,0 +1,178 @@
+/** State machines whose states diverge: which nodes notice, and which halt. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { type Divergence, type LoggedCommand, startNode } from '../../src/library/index.ts';
+import { MemoryStore } from '../../src/persistence/index.ts';
+import {
+  passing,
+  Sum,
+  type SumCluster,
+  type SumNode,
+  type SumOptions,
+  startSums,
+} from './cluster.ts';
+
+/** Its state depends on more than its commands. */
+class Wrong extends Sum {
+  readonly #error: () => number;
+
+  constructor(error: () => number) {
+    super();
+    this.#error = error;
+  }
+
+  override apply(amount: number): number {
+    super.apply(amount);
+    this.total += this.#error();
+    return amount;
+  }
+}
+
+interface Told {
+  readonly cluster: SumCluster;
+  /** What each node was told. */
+  readonly told: { readonly [id: string]: Divergence[] };
+}
+
+/** Three nodes, of which those that `errors` names are wrong by so much with each command. */
+async function startWrong(
+  errors: { readonly [id: string]: () => number },
+  changes: Partial<SumOptions> = {},
+): Promise<Told> {
+  const told: { readonly [id: string]: Divergence[] } = { a: [], b: [], c: [] };
+  const cluster = await startSums(changes, (id) => ({
+    machine: () => new Wrong(errors[id] ?? (() => 0)),
+    observer: { onDiverged: (divergence) => told[id]?.push(divergence) },
+  }));
+  for (let amount = 1; amount <= 3; amount++) {
+    await passing(cluster.clock, cluster.nodes[0]?.command(amount) ?? Promise.reject());
+  }
+  await cluster.clock.advance(15_000);
+  return { cluster, told };
+}
+
+const haltOf = (node: SumNode | undefined): string | null => node?.status().haltReason ?? null;
+
+test('nodes with the same state are told nothing, and an idle log does not grow', async () => {
+  const { cluster, told } = await startWrong({}, { machineVersion: 1 });
+  assert.deepEqual(told, { a: [], b: [], c: [] });
+  const [a] = cluster.nodes;
+  const { lastIndex } = a?.status() ?? {};
+  await cluster.clock.advance(60_000);
+  assert.equal(a?.status().lastIndex, lastIndex);
+});
+
+test('a node whose state differs from a majority stops, and says what differs', async () => {
+  const { cluster, told } = await startWrong({ b: () => 1 }, { machineVersion: 1 });
+  const [a, b, c] = cluster.nodes;
+  assert.match(
+    haltOf(b) ?? '',
+    /^the machines have come to different states at index \d+ of the log: b has [0-9a-f]{16}, a majority has [0-9a-f]{16}\. .*replace the node/,
+  );
+  assert.deepEqual([haltOf(a), haltOf(c)], [null, null]);
+  assert.equal(await passing(cluster.clock, a?.query('sum') ?? Promise.reject()), 6);
+  for (const id of ['a', 'c']) {
+    const [divergence, ...more] = told[id] ?? [];
+    assert.deepEqual([divergence?.nodes, more.length], [['b'], 0]);
+    assert.notEqual(divergence?.hashes['b'], divergence?.majority);
+    assert.equal(divergence?.hashes['a'], divergence?.majority);
+  }
+});
+
+test('without a version a node that differs is reported, and goes on as ever', async () => {
+  const { cluster, told } = await startWrong({ b: () => 1 });
+  for (const node of cluster.nodes) {
+    assert.equal(haltOf(node), null);
+    assert.deepEqual(
+      told[node.id]?.map(({ nodes }) => nodes),
+      [['b']],
+    );
+  }
+});
+
+test('where no majority has the same state all are told, and nobody stops', async () => {
+  let chance = 1;
+  const error = (): number => chance++;
+  const { cluster, told } = await startWrong(
+    { a: error, b: error, c: error },
+    { machineVersion: 1 },
+  );
+  for (const node of cluster.nodes) {
+    assert.equal(haltOf(node), null);
+    const [divergence] = told[node.id] ?? [];
+    assert.deepEqual([...(divergence?.nodes ?? [])].sort(), ['a', 'b', 'c']);
+    assert.equal(divergence?.majority, null);
+    assert.match(divergence?.message ?? '', /no majority has the same/);
+  }
+});
+
+test('states are not compared where that is not wanted', async () => {
+  const { cluster, told } = await startWrong({ b: () => 1 }, { compareStates: false });
+  assert.deepEqual(told, { a: [], b: [], c: [] });
+  assert.equal(haltOf(cluster.nodes[1]), null);
+});
+
+/** One node that has compared its state, and is started again with a machine that does otherwise. */
+async function startChanged(version: Partial<SumOptions>): Promise<{
+  readonly node: SumNode;
+  readonly told: readonly Divergence[];
+}> {
+  const clock = new VirtualClock();
+  const told: Divergence[] = [];
+  const start = (error: number): Promise<SumNode> =>
+    startNode({
+      id: 'a',
+      nodes: ['a'],
+      storage,
+      clock,
+      ...version,
+      machine: () => new Wrong(() => error),
+      observer: { onDiverged: (divergence) => told.push(divergence) },
+    });
+  const storage = { store: new MemoryStore<LoggedCommand>() };
+  const before = await start(0);
+  await passing(clock, before.command(5));
+  await clock.advance(10_000);
+  await before.stop();
+  assert.deepEqual(told, []);
+  const node = await start(1);
+  await clock.advance(10_000);
+  return { node, told };
+}
+
+test('a machine that was changed, and kept its version, does not rewrite what was done', async () => {
+  const { node } = await startChanged({ machineVersion: 1 });
+  assert.match(haltOf(node) ?? '', /a has .*, a majority has .*changed without another machineV/);
+});
+
+test('a machine without a version may be changed, and what that does is reported', async () => {
+  const { node, told } = await startChanged({});
+  assert.equal(haltOf(node), null);
+  assert.deepEqual(
+    told.map(({ nodes }) => nodes),
+    [['a']],
+  );
+});
+
+// Logs have such hashes: if this one changes, each node with a machineVersion stops after an upgrade of
+// this package. What a snapshot of sessions looks like is part of it.
+test('the hash of a state is the same in every release', async () => {
+  const clock = new VirtualClock();
+  const store = new MemoryStore<LoggedCommand>();
+  const machine = (): Sum => new Sum();
+  const node = await startNode({
+    id: 'a',
+    nodes: ['a'],
+    machine,
+    storage: { store },
+    clock,
+    seed: 1,
+  });
+  await passing(clock, node.command(5));
+  await clock.advance(10_000);
+  await node.stop();
+  const { entries } = await store.load();
+  assert.match(JSON.stringify(entries), /"hash\\*":\\*"032d286491c48496/);
+});

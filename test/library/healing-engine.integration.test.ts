@@ -1,0 +1,110 @@
+/** A damaged table of a machine's engine is damage of its node. */
+
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import type { MachineEngine } from '../../src/lsm/index.ts';
+import { type Disk, nodeDisk } from '../../src/persistence/index.ts';
+import { until } from '../transport/tcp-world.ts';
+import { allOf, changeBit, patient, Site } from './damaged-site.ts';
+import { Words } from './words.ts';
+
+const value = (at: number): string => `value ${at}`.padEnd(200);
+
+/** The directories whose tables cannot be read. */
+const failing = new Set<string>();
+
+function diskAt(path: string): Disk {
+  const disk = nodeDisk(path);
+  const openToRead = disk.openToRead?.bind(disk) ?? assert.fail();
+  const error = Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO', syscall: 'read' });
+  disk.openToRead = async (name) => {
+    const file = await openToRead(name);
+    return {
+      close: () => file.close(),
+      read: (...part) => (failing.has(path) ? Promise.reject(error) : file.read(...part)),
+    };
+  };
+  return disk;
+}
+
+async function words(t: TestContext, rejoinAs?: 'voter') {
+  // A node uses the first of the machines that it creates.
+  const engines = new Map<string, MachineEngine>();
+  const site = new Site(t, (directory) => {
+    let isFirst = true;
+    const machine = (): Words => {
+      const created = new Words(`${directory}-words`, diskAt(`${directory}-words`));
+      if (isFirst) engines.set(directory, created.files);
+      isFirst = false;
+      return created;
+    };
+    return {
+      machine,
+      settings: { snapshotEntries: 20, trailingEntries: 5 },
+      ...(rejoinAs && { rejoinAs }),
+    };
+  });
+  t.after(() => Promise.all([...engines.values()].map((engine) => engine.close())));
+  await site.found(['first', '']);
+  for (let at = 0; at < 50; at++) await site.nodeOf('c').command([`key ${at}`, value(at)], patient);
+  const engine = engines.get(join(site.root, 'c')) ?? assert.fail();
+  await engine.engine.flush();
+  await engine.engine.compacted();
+  const tables = join(site.root, 'c-words');
+  const damageTables = async (): Promise<void> => {
+    for (const table of allOf(tables, '.table')) await changeBit(table, 10).catch(() => {});
+  };
+  return { site, engine, tables, damageTables };
+}
+
+test('the scrub finds it, and the node heals with the same machine', async (t) => {
+  const { site, engine, tables, damageTables } = await words(t, 'voter');
+  await damageTables();
+  await site.untilSaid('c', /intact again/);
+  assert.match(site.eventsOf('c')[0]?.where ?? '', /c-words\/\d+\.table/);
+  for (let at = 0; at < 50; at++)
+    assert.equal(await site.nodeOf('c').query(`key ${at}`, patient), value(at));
+  assert.ok(await engine.engine.get(Buffer.from('key 7')));
+  const [folder = ''] = allOf(join(tables, 'damaged'), 'Z');
+  assert.notDeepEqual(allOf(folder, '.table'), []);
+});
+
+test('a command meets it, and the node heals', async (t) => {
+  const { site, damageTables } = await words(t, 'voter');
+  await damageTables();
+  await site.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, patient);
+  await site.untilSaid('c', /intact again/);
+  assert.equal(await site.nodeOf('c').query('first', patient), 'new');
+});
+
+test('without rejoinAs the node halts with the file and the option, which then helps', async (t) => {
+  const { site, engine, damageTables } = await words(t);
+  await damageTables();
+  await site.nodeOf('a').command(['first', 'new'], patient);
+  assert.match(
+    (await site.nodeOf('c').stopped) ?? '',
+    /^\S+\.table.* is damaged: .*the option rejoinAs/,
+  );
+  await engine.close();
+  const c = await site.start('c', { rejoinAs: 'voter' });
+  await site.untilSaid('c', /intact again/);
+  assert.equal(await c.query('first', patient), 'new');
+});
+
+test('a node that cannot read a table waits for it, and goes on with the same files', async (t) => {
+  const { site, tables } = await words(t, 'voter');
+  failing.add(tables);
+  await site.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, patient);
+  await site.untilSaid('c', /\.table cannot be read: EIO/);
+  await until('c has given up its replica', () => site.nodeOf('c').leader === null);
+  assert.match(site.probe('c', 'readyz'), /cannot be read/);
+  assert.equal(site.probe('c', 'livez'), '');
+  failing.delete(tables);
+  await site.nodeOf('c').ready;
+  assert.equal(await site.nodeOf('c').query('first', patient), 'new');
+  assert.deepEqual(
+    [[...new Set(site.stepsOf('c'))], site.foldersOf('c')],
+    [['unreadable', 'healed'], []],
+  );
+});

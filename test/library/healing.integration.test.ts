@@ -1,0 +1,297 @@
+/** A node with damaged files says so, and with `rejoinAs` heals itself. */
+
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { LocalNetwork, OperationError, TcpNetwork } from '../../src/library/index.ts';
+import { StoreRefusal } from '../../src/persistence/index.ts';
+import { passed, until } from '../transport/tcp-world.ts';
+import { Sum, type SumOptions } from './cluster.ts';
+import { changeBit, firstOf, patient, Site } from './damaged-site.ts';
+
+const rejoining = { rejoinAs: 'voter' } as const;
+
+async function sums(t: TestContext, more: Partial<SumOptions> = {}, nodes = ['a', 'b', 'c']) {
+  const site = new Site(t, () => ({ machine: () => new Sum() }), nodes);
+  await site.found(1, more);
+  return site;
+}
+
+const refusalWith = (message: RegExp) => (error: unknown) => {
+  assert.ok(error instanceof StoreRefusal && error.problem === 'damaged', String(error));
+  assert.match(error.message, message);
+  return true;
+};
+
+test('a running leader heals itself, and its handle keeps every promise', async (t) => {
+  const site = await sums(t, { ...rejoining, machineVersion: 2 });
+  const indices: number[] = [];
+  const roles: string[] = [];
+  let answers = 0;
+  const a = await site.start('a', {
+    ...rejoining,
+    machineVersion: 2,
+    observer: {
+      onCommand: (_amount, _sum, index) => indices.push(index),
+      onRoleChange: ({ role }) => roles.push(role),
+      onAnswered: () => answers++,
+      onHalted: assert.fail,
+    },
+  });
+  await until('a knows the version', () => a.commandVersion === 2);
+  while (a.leader !== 'a') await a.transferLeadership('a').catch(() => passed(100));
+  await site.damageLog('a');
+  let [done, unknown, shown, refusedReads] = [3, 0, 0, 0];
+  const isHealed = (): boolean => site.stepsOf('a').includes('healed');
+  const write = async (): Promise<void> => {
+    while (!isHealed()) {
+      const outcome = await a.submit({ kind: 'command', command: 1 }, patient);
+      assert.ok(outcome.kind === 'done' || outcome.reason === 'timedOut', JSON.stringify(outcome));
+      if (outcome.kind === 'done') done++;
+      else unknown++;
+    }
+  };
+  const writing = Promise.all([write(), write(), write()]);
+  await until('a has healed', () => {
+    assert.deepEqual(
+      [a.commandVersion, a.status().haltReason, site.probe('a', 'livez')],
+      [2, null, ''],
+    );
+    if (a.status().damage !== null) assert.match(site.probe('a', 'readyz'), /damaged/);
+    try {
+      assert.ok(a.queryStale('sum') >= shown);
+      shown = a.queryStale('sum');
+    } catch (error) {
+      assert.ok(error instanceof OperationError && error.reason === 'noLeader', String(error));
+      refusedReads++;
+    }
+    return isHealed();
+  });
+  await writing;
+  assert.equal(answers, done - 3 + unknown);
+  const sum = await a.query('sum', patient);
+  assert.ok(sum >= done && sum <= done + unknown && refusedReads > 0, `${sum} ${done} ${unknown}`);
+  assert.deepEqual(
+    indices,
+    [...new Set(indices)].sort((x, y) => x - y),
+  );
+  assert.ok(roles.lastIndexOf('follower') > roles.indexOf('leader'));
+  assert.deepEqual(site.stepsOf('a'), ['found', 'setAside', 'healed']);
+  const [folder = ''] = site.foldersOf('a');
+  assert.match(
+    site.eventsOf('a')[0]?.message ?? '',
+    /0000000001\.wal.* is damaged: .*heals itself/,
+  );
+  assert.equal(site.eventsOf('a').at(-1)?.where, folder);
+  assert.ok(readdirSync(folder).includes('0000000001.wal'));
+  await until('a is ready', () => site.probe('a', 'readyz') === '');
+  await site.nodeOf('b').stop();
+  assert.equal(await a.command(1, patient), sum + 1, 'it votes again');
+  await a.stop();
+  assert.equal(await a.stopped, null);
+});
+
+test('a damaged start names the file and the option, and heals with it, whatever the file', async (t) => {
+  const site = await sums(t, { settings: { snapshotEntries: 2 } });
+  const directory = join(site.root, 'c');
+  await writeFile(join(directory, 'notes.txt'), 'of the program');
+  const cluster = site.clusterOf('a');
+  for (const [at, suffix] of ['.snapshot', 'store.json', 'cluster.json'].entries()) {
+    await until('c has the file', () =>
+      readdirSync(directory).some((name) => name.endsWith(suffix)),
+    );
+    await site.nodeOf('c').stop();
+    await changeBit(firstOf(directory, suffix), 30);
+    await assert.rejects(site.start('c'), refusalWith(RegExp(`${suffix}.*the option rejoinAs`)));
+    const c = await site.start('c', rejoining);
+    assert.equal(await c.command(1, patient), 4 + at);
+    await site.untilSaid('c', /intact again/);
+    assert.deepEqual([site.clusterOf('c'), site.foldersOf('c').length], [cluster, at + 1]);
+  }
+  const sizes = (): string =>
+    site
+      .foldersOf('c')
+      .map((folder) => readdirSync(folder).length > 1)
+      .join();
+  await until('only the newest files are kept', () => sizes() === 'false,false,true');
+  assert.ok(existsSync(join(directory, 'notes.txt')));
+
+  await site.damageLog('c');
+  await site.untilSaid('c', /Replace the disk.* healed 3 times.*delete .*damaged$/);
+  assert.equal(await site.nodeOf('c').command(1, patient), 7);
+  await assert.rejects(site.start('c', rejoining), refusalWith(/healed 3 times/));
+  await rm(join(directory, 'damaged'), { recursive: true });
+  assert.equal(await (await site.start('c', rejoining)).query('sum', patient), 7);
+});
+
+test('without rejoinAs a damaged node is not ready, gives up leadership for good, and still votes', async (t) => {
+  const site = await sums(t);
+  const roles: string[] = [];
+  const a = await site.start('a', {
+    settings: { priority: 1 },
+    observer: { onRoleChange: ({ role }) => roles.push(role) },
+  });
+  await until('a leads', () => a.leader === 'a');
+  await site.damageLog('a');
+  await site.untilSaid('a', /0000000001\.wal.* is damaged: .*the option rejoinAs/);
+  for (const text of [site.probe('a', 'readyz'), a.explain(), a.status().damage?.message ?? '']) {
+    assert.match(text, /0000000001\.wal/);
+  }
+  await until('another node leads', () => a.leader === 'b' || a.leader === 'c');
+  roles.length = 0;
+  await passed(4000);
+  assert.ok(roles.filter((role) => role === 'leader').length <= 1, roles.join());
+  await site.nodeOf('b').stop();
+  assert.equal(await a.command(1, patient), 4);
+  assert.deepEqual([site.stepsOf('a'), site.foldersOf('a')], [['found'], []]);
+});
+
+test('two of three damaged nodes move nothing, found no cluster, and can be stopped', async (t) => {
+  const site = await sums(t, rejoining);
+  const cluster = site.clusterOf('a');
+  for (const id of ['b', 'c']) {
+    await site.nodeOf(id).stop();
+    await site.damageLog(id);
+  }
+  const [b, c] = [await site.start('b', rejoining), await site.start('c', rejoining)];
+  await site.untilSaid('b', /waits for the consent.*a is intact, c is damaged too/);
+  assert.match(b.explain(), /c is damaged too/);
+  assert.deepEqual([site.probe('b', 'livez'), b.leader], ['', null]);
+  assert.throws(() => b.queryStale('sum'), /waits for the consent/);
+  const refusal = { reason: 'noLeader', mayHaveHappened: false };
+  await assert.rejects(b.command(1, { timeoutMs: 100 }), { ...refusal, message: /is damaged/ });
+  await assert.rejects(b.transferLeadership(), refusal);
+  const open = [b.command(1, patient), b.backup(join(site.root, 'backup'), patient)].map((it) =>
+    assert.rejects(it, { reason: 'stopped', mayHaveHappened: false }),
+  );
+  await b.leave();
+  await Promise.all(open);
+  assert.equal(await b.stopped, null);
+  assert.throws(() => b.queryStale('sum'), { reason: 'stopped' });
+  for (const id of ['a', 'b', 'c'])
+    assert.deepEqual([site.foldersOf(id), site.clusterOf(id)], [[], cluster]);
+
+  // The disk has failed only for a while.
+  await site.damageLog('c');
+  assert.equal(await c.query('sum', patient), 3);
+  await site.untilSaid('c', /intact again.*can be read again/);
+  assert.deepEqual(site.foldersOf('c'), []);
+});
+
+test('a node gets no consent from one that does not know of its own damage yet', async (t) => {
+  const site = await sums(t, rejoining);
+  await site.nodeOf('c').stop();
+  await site.damageLog('c');
+  await site.damageLog('b');
+  await site.start('c', rejoining);
+  await site.untilSaid('c', /b is damaged too/);
+  await site.untilSaid('b', /c is damaged too/);
+  assert.equal(await site.nodeOf('a').command(1, patient), 4);
+  assert.deepEqual([site.foldersOf('b'), site.foldersOf('c')], [[], []]);
+});
+
+test('a node that is alone keeps its files, and a backup from its memory saves its state', async (t) => {
+  const site = await sums(t, rejoining, ['a']);
+  await site.damageLog('a');
+  await site.untilSaid('a', /0000000001\.wal.*No other voter has a copy/);
+  const backup = join(site.root, 'backup');
+  await site.nodeOf('a').backup(backup, patient);
+  await assert.rejects(site.start('a', rejoining), refusalWith(/0000000001\.wal.*No other voter/));
+  assert.deepEqual(site.foldersOf('a'), []);
+  const a = await site.start('a', { backup, storage: { directory: join(site.root, 'new') } });
+  assert.equal(await a.query('sum', patient), 1);
+});
+
+test('a start does not wait for a consent that cannot come', async (t) => {
+  const pair = await sums(t, rejoining, ['a', 'b']);
+  await pair.nodeOf('a').stop();
+  await pair.damageLog('a');
+  await assert.rejects(pair.start('a', rejoining), refusalWith(/three voters/));
+
+  const local = { ...rejoining, network: new LocalNetwork({ delayMs: 0 }) };
+  const site = await sums(t, local);
+  await site.nodeOf('a').stop();
+  await site.damageLog('a');
+  await assert.rejects(site.start('a', local), refusalWith(/only with TcpNetwork/));
+});
+
+test('one of two nodes goes on without its damaged cluster.json, as the error advises', async (t) => {
+  const site = await sums(t, rejoining, ['a', 'b']);
+  const file = join(site.root, 'a', 'cluster.json');
+  await site.nodeOf('a').stop();
+  await changeBit(file, 30);
+  await assert.rejects(site.start('a', rejoining), refusalWith(/Delete cluster\.json/));
+  await rm(file);
+  assert.equal(await (await site.start('a', rejoining)).command(1, patient), 3);
+});
+
+test('the damaged directory of another node is left alone', async (t) => {
+  const site = await sums(t);
+  const directory = join(site.root, 'b');
+  await site.nodeOf('b').stop();
+  await changeBit(join(directory, 'store.json'), 30);
+  await assert.rejects(
+    site.start('c', { ...rejoining, storage: { directory } }),
+    refusalWith(/do not show/),
+  );
+  assert.deepEqual(site.foldersOf('b'), []);
+});
+
+test('a healing survives a restart, keeps added addresses, and restores no backup', async (t) => {
+  const old = await sums(t, {}, ['a']);
+  const backup = join(old.root, 'backup');
+  await old.nodeOf('a').backup(backup, patient);
+  const site = await sums(t, { ...rejoining, backup });
+  const { c: own = '', ...others } = site.addresses;
+  const network = new TcpNetwork({ addresses: { c: own } });
+  await site.start('c', { ...rejoining, backup, network });
+  for (const [id, address] of Object.entries(others)) network.addNode(id, address);
+  await writeFile(backup, 'no backup');
+  await site.damageLog('c');
+  await site.untilSaid('c', /has moved its damaged files/);
+  const c = await site.start('c', { ...rejoining, backup, network });
+  assert.throws(() => c.queryStale('sum'), /gets a new copy/);
+  await site.untilSaid('c', /intact again/);
+  assert.equal(c.queryStale('sum'), 4);
+});
+
+test('a small file is written again, and the node stays ready', async (t) => {
+  const site = await sums(t, {}, ['a']);
+  // While the log grows, cluster.json is replaced anyway.
+  await passed(1000);
+  for (const name of ['store.json', 'cluster.json'])
+    await changeBit(join(site.root, 'a', name), 30);
+  await site.untilSaid('a', /store\.json.* is damaged.*written it again/);
+  await site.nodeOf('a').command(1, patient);
+  assert.deepEqual([site.probe('a', 'readyz'), site.nodeOf('a').status().damage], ['', null]);
+  assert.equal(await (await site.start('a')).query('sum', patient), 2);
+});
+
+test('all nodes can be replaced by empty ones, each as soon as the last one is ready', async (t) => {
+  const site = await sums(t, rejoining);
+  for (const id of ['a', 'b', 'c', 'a']) {
+    await site.nodeOf(id).stop();
+    await rm(join(site.root, id), { recursive: true });
+    const node = await site.start(id, rejoining);
+    assert.notEqual(site.probe(id, 'readyz'), '');
+    await node.ready;
+    const { voters, outgoing } = node.status().committedMembership;
+    assert.deepEqual([voters.length, outgoing, site.probe(id, 'readyz')], [3, [], '']);
+  }
+  assert.equal(await site.nodeOf('b').query('sum', patient), 3);
+  for (const id of ['a', 'b']) await site.nodeOf(id).stop();
+  const c = await site.start('c');
+  await Promise.all([assert.rejects(c.ready, { reason: 'stopped' }), c.stop()]);
+});
+
+test('a learner does not count as the third voter of a node that cannot read its log', async (t) => {
+  const site = await sums(t, rejoining);
+  await site.nodeOf('a').changeMembership(['a', 'b'], ['c']);
+  await site.nodeOf('a').stop();
+  await site.damageLog('a');
+  const a = await site.start('a', rejoining);
+  await until('a has heard who votes', () => /only among three voters/.test(a.explain()));
+  assert.deepEqual(site.foldersOf('a'), []);
+});

@@ -1,0 +1,208 @@
+/** A node reports the same health in every state through all interfaces. */
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { type LoggedCommand, startNode } from '../../src/library/index.ts';
+import { Registry, serveMetrics } from '../../src/observe/metrics/index.ts';
+import { MemoryStore, type Store } from '../../src/persistence/index.ts';
+import { leaderOf, passing, Sum, type SumCluster, type SumNode, startSums } from './cluster.ts';
+
+interface Watched extends SumCluster {
+  /** What `/livez` and `/readyz` say of a node: `ok`, or the checks that fail. */
+  readonly probe: (node: SumNode, name: 'livez' | 'readyz') => Promise<string>;
+  /** The value of a metric without labels, or of one role. */
+  readonly metric: (node: SumNode, name: string) => Promise<string | undefined>;
+}
+
+/** Nodes whose registries are served as docs/library/monitoring.md has it. */
+async function startWatched(t: TestContext): Promise<Watched> {
+  const ports = new Map<string, number>();
+  const registries = new Map(['a', 'b', 'c', 'd'].map((id) => [id, new Registry()]));
+  for (const [id, registry] of registries) {
+    const server = await serveMetrics({ registry, basePort: 0, position: 0, log: () => {} });
+    assert.ok(server !== null);
+    t.after(() => server.close());
+    ports.set(id, server.port);
+  }
+  const metricsOf = (id: string) => ({
+    metrics: { registry: registries.get(id) ?? new Registry(), version: '1' },
+  });
+  const cluster = await startSums({}, metricsOf);
+  const read = async (node: SumNode, path: string): Promise<string> =>
+    await (await fetch(`http://127.0.0.1:${ports.get(node.id)}/${path}`)).text();
+  return {
+    ...cluster,
+    start: (id, changes) => cluster.start(id, { ...metricsOf(id), ...changes }),
+    probe: async (node, name) =>
+      [...(await read(node, name)).matchAll(/^\[-\](.*)/gm)].map(([, line]) => line).join('; ') ||
+      'ok',
+    metric: async (node, name) =>
+      (await read(node, 'metrics')).split('\n').find((line) => line.startsWith(`${name} `)),
+  };
+}
+
+async function elected(cluster: SumCluster): Promise<{ leader: SumNode; others: SumNode[] }> {
+  await passing(cluster.clock, cluster.nodes[0]?.command(1) ?? Promise.reject());
+  const leader = leaderOf(cluster);
+  return { leader, others: cluster.nodes.filter((node) => node !== leader) };
+}
+
+/** Nobody may take this node for one that leads, or that can be asked. */
+async function assertStopped(cluster: Watched, node: SumNode, reason: RegExp): Promise<void> {
+  const { role, leader, haltReason, peers } = node.status();
+  assert.deepEqual([role, leader, peers], ['follower', null, []]);
+  assert.match(haltReason ?? '', reason);
+  assert.equal(node.leader, null);
+  assert.match(node.explain(), /^[abc] has stopped: /);
+  assert.match(await cluster.probe(node, 'livez'), reason);
+  assert.match(await cluster.probe(node, 'readyz'), reason);
+  assert.equal(await cluster.metric(node, 'raft_is_leader'), 'raft_is_leader 0');
+  assert.equal(await cluster.metric(node, 'raft_has_leader'), 'raft_has_leader 0');
+  assert.equal(
+    await cluster.metric(node, 'raft_state{state="follower"}'),
+    'raft_state{state="follower"} 0',
+  );
+}
+
+test('nodes of a healthy cluster are alive and ready', async (t) => {
+  const cluster = await startWatched(t);
+  await elected(cluster);
+  await cluster.clock.advance(500);
+  for (const node of cluster.nodes) {
+    assert.equal(await cluster.probe(node, 'livez'), 'ok');
+    assert.equal(await cluster.probe(node, 'readyz'), 'ok');
+  }
+});
+
+test('a leader that was stopped leads nobody', async (t) => {
+  const cluster = await startWatched(t);
+  const { leader } = await elected(cluster);
+  await passing(cluster.clock, leader.stop());
+  await assertStopped(cluster, leader, /it was asked to/);
+});
+
+test('a leader whose machine has thrown leads nobody', async (t) => {
+  const cluster = await startWatched(t);
+  const { leader } = await elected(cluster);
+  await assert.rejects(passing(cluster.clock, leader.command(666, { timeoutMs: 300 })));
+  await assertStopped(cluster, leader, /the machine threw/);
+  assert.throws(
+    () => leader.queryStale('sum'),
+    /this node has stopped/,
+    'its state is half changed',
+  );
+});
+
+test('a leader whose store has failed leads nobody', async (t) => {
+  const cluster = await startWatched(t);
+  let isFull = false;
+  class Filling extends MemoryStore<never> {
+    override write(...[write, done]: Parameters<MemoryStore<never>['write']>): void {
+      if (isFull) done(new Error('ENOSPC: the disk is full'));
+      else super.write(write, done);
+    }
+  }
+  const store = new Filling();
+  const node = await cluster.start('d', { nodes: ['d'], storage: { store } });
+  await passing(cluster.clock, node.command(1));
+  assert.equal(node.status().role, 'leader');
+  isFull = true;
+  await assert.rejects(passing(cluster.clock, node.command(1)));
+  const { role, haltReason } = node.status();
+  assert.deepEqual([role, haltReason], ['follower', 'ENOSPC: the disk is full']);
+  assert.match(await cluster.probe(node, 'livez'), /ENOSPC/);
+});
+
+test('without a majority nobody leads, and nobody is ready; all are alive', async (t) => {
+  const cluster = await startWatched(t);
+  await elected(cluster);
+  for (const node of cluster.nodes) cluster.network.isolate(node.id);
+  await cluster.clock.advance(2000);
+  for (const node of cluster.nodes) {
+    assert.equal(node.leader, null);
+    assert.notEqual(node.status().role, 'leader');
+    assert.equal(await cluster.probe(node, 'readyz'), 'leader failed: no leader is known');
+    assert.equal(await cluster.probe(node, 'livez'), 'ok');
+  }
+});
+
+test('a node that was removed is not ready, and says so in each answer', async (t) => {
+  const cluster = await startWatched(t);
+  const { leader, others } = await elected(cluster);
+  const [removed, kept] = others;
+  assert.ok(removed !== undefined && kept !== undefined);
+  await passing(cluster.clock, leader.changeMembership([leader.id, kept.id]));
+  await cluster.clock.advance(2000);
+  assert.equal(removed.leader, null);
+  assert.match(await cluster.probe(removed, 'readyz'), /member failed: . is no member of/);
+  assert.equal(await cluster.probe(removed, 'livez'), 'ok');
+  // Once it lacks something, it cannot catch up any more.
+  await passing(cluster.clock, leader.command(1));
+  await assert.rejects(passing(cluster.clock, removed.query('sum')), /it is no member of \[/);
+  assert.equal(await cluster.probe(kept, 'readyz'), 'ok');
+});
+
+test('a learner that is cut off does not go on to know a leader', async (t) => {
+  const cluster = await startWatched(t);
+  const { leader } = await elected(cluster);
+  const learner = await cluster.start('d', { isJoining: true });
+  assert.match(
+    await cluster.probe(learner, 'readyz'),
+    /member failed: d is no member of the cluster/,
+  );
+  await passing(cluster.clock, leader.changeMembership(['a', 'b', 'c'], ['d']));
+  await cluster.clock.advance(500);
+  assert.equal(await cluster.probe(learner, 'readyz'), 'ok');
+  cluster.network.isolate('d');
+  await cluster.clock.advance(2000);
+  assert.equal(learner.status().leader, null);
+  assert.equal(await cluster.probe(learner, 'readyz'), 'leader failed: no leader is known');
+});
+
+test('what is asked of a node that has stopped has surely not happened', async () => {
+  const cluster = await startSums();
+  const { leader } = await elected(cluster);
+  await passing(cluster.clock, leader.stop());
+  const asked = [
+    () => leader.command(1),
+    () => leader.query('sum'),
+    () => leader.changeMembership(['a', 'b']),
+    () => leader.transferLeadership(),
+  ];
+  for (const ask of asked) {
+    await assert.rejects(ask(), { reason: 'stopped', mayHaveHappened: false });
+  }
+  await leader.leave();
+});
+
+test('a node that starts again takes its own place in the registry, also after a refusal', async (t) => {
+  const registry = new Registry();
+  const server = await serveMetrics({ registry, basePort: 0, position: 0, log: () => {} });
+  assert.ok(server !== null);
+  t.after(() => server.close());
+  const probe = async (name: string): Promise<string> =>
+    await (await fetch(`http://127.0.0.1:${server.port}/${name}`)).text();
+  const store = new MemoryStore<LoggedCommand>();
+  const refusing: Store<LoggedCommand> = Object.create(store, {
+    load: { value: () => Promise.reject(new Error('in use')) },
+  });
+  const clock = new VirtualClock();
+  const machine = () => new Sum();
+  const options = { id: 'a', nodes: ['a'], machine, clock, metrics: { registry, version: '1' } };
+  await assert.rejects(startNode({ ...options, storage: { store: refusing } }), /in use/);
+  const first = await startNode({ ...options, storage: { store } });
+  assert.equal(await passing(clock, first.command(1)), 1);
+  await assert.rejects(
+    startNode({ ...options, storage: 'memory' }),
+    /registry is in use by a node that runs/,
+  );
+  assert.equal(await probe('readyz'), 'ok\n');
+  await first.stop();
+  assert.match(await probe('livez'), /the node has stopped: it was asked to/);
+  const second = await startNode({ ...options, storage: { store } });
+  assert.equal(await passing(clock, second.command(1)), 2);
+  assert.equal(await probe('livez'), 'ok\n');
+  assert.equal(await probe('readyz'), 'ok\n');
+  await second.stop();
+});

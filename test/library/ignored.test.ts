@@ -1,0 +1,119 @@
+/** The entries of the package refuse arguments that would have no effect, or a wrong one. */
+
+import assert from 'node:assert/strict';
+import { PassThrough } from 'node:stream';
+import { test } from 'node:test';
+import * as checker from '../../src/lab/check/checker/index.ts';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import * as simulator from '../../src/lab/simulator.ts';
+import { LocalNetwork, startNode } from '../../src/library/index.ts';
+import { Engine, nodeDisk } from '../../src/lsm/index.ts';
+import { EchoMachine, SessionMachine } from '../../src/machine/index.ts';
+import { KeyValueService, MaelstromNode } from '../../src/maelstrom/index.ts';
+import { Registry } from '../../src/observe/metrics/index.ts';
+import { temporaryDirectory } from '../package/packed.ts';
+import { Sum } from './cluster.ts';
+
+/** As plain JavaScript passes it. */
+const js = (value: unknown): never => value as never;
+
+async function assertRefused(calls: readonly [() => unknown, RegExp][]): Promise<void> {
+  for (const [call, message] of calls) {
+    await assert.rejects(async () => call(), { name: 'TypeError', message }, `${call}`);
+  }
+}
+
+test('nodes, machines and disks', async () => {
+  const clock = new VirtualClock();
+  const node = await startNode({
+    id: 'a',
+    nodes: ['a'],
+    machine: () => new Sum(),
+    storage: 'memory',
+    clock,
+  });
+  const service = new KeyValueService(new MaelstromNode({ output: new PassThrough() }), 'lin-kv');
+  const sessions = (options: object) => new SessionMachine(js(new EchoMachine()), js(options));
+  await assertRefused([
+    [
+      () => node.command(1, js({ retries: 3 })),
+      /knows no retries: its options are \{ timeoutMs \}/,
+    ],
+    [() => node.query('sum', js({ stale: true })), /knows no stale/],
+    [() => startNode(js(Promise.resolve({}))), /is an await missing/],
+    [() => new LocalNetwork(js({ latency: 5 })), /\{ delayMs \}/],
+    [() => sessions({ limit: {} }), /did you mean limits/],
+    [() => sessions({ limits: { maxSession: 1 } }), /did you mean maxSessions/],
+    [() => nodeDisk('x', js({ neverWaits: true })), /nodeDisk\(path, observer, options\)/],
+    [() => service.read('k', js({ timeout: 5 })), /did you mean timeoutMs/],
+    [() => service.cas('k', 1, 2, js({ create_if_not_exists: true })), /createIfNotExists/],
+  ]);
+  await node.stop();
+});
+
+test('the engine', async () => {
+  const disk = nodeDisk(temporaryDirectory());
+  await assertRefused([
+    [() => Engine.open(js('a/path')), /nodeDisk\(path\)/],
+    [() => Engine.open(disk, js({ cacheSize: 5 })), /cacheBytes/],
+    [() => Engine.open(disk, { memtableBytes: Number.NaN }), /at least 0/],
+  ]);
+  const engine = await Engine.open(disk);
+  const key = Buffer.from('k');
+  const all = { from: new Uint8Array(0), to: null };
+  await assertRefused([
+    [() => engine.write(js([['k', key]])), /a key must be a Uint8Array/],
+    [() => engine.write(js([[key, 'v']])), /a value must be a Uint8Array/],
+    [() => engine.write([js(key), js(key)]), /a change is \[key, value\]/],
+    [() => engine.write([], js({ index: 1 })), /metadata/],
+    [() => engine.get(js('k')), /a key must be/],
+    [() => engine.read(js({ from: 'a', to: null }), 1), /from of a range/],
+    [() => engine.read(all, js(undefined)), /read\(range, limit, isReverse\)/],
+    [() => engine.read(all, 1, js({ reverse: false })), /true or false/],
+  ]);
+  engine.write(js(new Map([[key, key]]).entries()));
+  assert.deepEqual([...((await engine.get(key)) ?? [])], [...key]);
+  await engine.close();
+});
+
+test('the simulator and the checkers', async () => {
+  const plan = simulator.drawPlan(1);
+  await assertRefused([
+    [() => simulator.drawPlan(js({ seed: 1 })), /needs a number first/],
+    [() => simulator.drawPlan(1, js({ node: 3 })), /did you mean nodes/],
+    [() => simulator.runPlan(plan, js({ onEvents() {} })), /did you mean onEvent/],
+    [() => simulator.simulate(js({ seed: 1, workload() {} })), /needs a machine/],
+    [() => simulator.explainFailure(plan, simulator.runPlan, js({ runs: 1 })), /maxRuns/],
+    [() => checker.checkHistory(js([])), /readHistory/],
+    [() => checker.checkHistory({ keys: [] }, js({ model: 'queue' })), /knows no model/],
+    [() => checker.checkKafka([], js({ linearisable: true })), /did you mean linearizable/],
+    [() => checker.checkListAppend([], js(['serialisable'])), /some of these: .*serializable/],
+  ]);
+});
+
+test('metrics', async () => {
+  const registry = new Registry();
+  const definition = { name: 'size', help: 'A size.' };
+  const gauge = registry.gauge({ name: 'level', help: 'A level.' });
+  await assertRefused([
+    [() => registry.gauge(js({ ...definition, labelNames: ['a'] })), /use labels/],
+    [() => registry.gauge(js({ ...definition, labels: 'path' })), /must be an array/],
+    [() => registry.gauge(js({ help: 'A size.' })), /needs \{ name, help \}/],
+    [() => registry.histogram(js({ ...definition, buckets: [1] })), /use upperBounds/],
+    [
+      () =>
+        registry.collectGauge(
+          definition,
+          js(async () => 1),
+        ),
+      /is not async/,
+    ],
+    [() => gauge.set(js({ path: '/' })), /takes a number/],
+    [() => gauge.set(js(undefined)), /takes a number/],
+  ]);
+  const counter = registry.counter({ name: 'bytes_total', help: 'Bytes.' });
+  for (const instrument of [counter, gauge]) {
+    for (const amount of ['1', '2']) instrument.inc(js(amount));
+    assert.equal(instrument.value, 3);
+  }
+});

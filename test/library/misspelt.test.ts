@@ -1,0 +1,134 @@
+/** Misspelt options, kinds and methods, and values of a wrong type, are always reported. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { simulate } from '../../src/lab/simulator.ts';
+import { jsonFormat, LocalNetwork, startNode, TcpNetwork } from '../../src/library/index.ts';
+import { MaelstromNode } from '../../src/maelstrom/index.ts';
+import { Registry, serveMetrics } from '../../src/observe/metrics/index.ts';
+import { FileStore } from '../../src/persistence/index.ts';
+import { Replica } from '../../src/replica/index.ts';
+import { connect } from '../../src/store/client/index.ts';
+import { passing, Sum, type SumNode } from './cluster.ts';
+
+const alone = (more: object = {}): never => {
+  const clock = new VirtualClock();
+  return {
+    id: 'a',
+    nodes: ['a'],
+    machine: () => new Sum(),
+    storage: 'memory',
+    clock,
+    ...more,
+  } as never;
+};
+
+const inStart: readonly [more: object, message: RegExp][] = [
+  [{ timeout: 100 }, /startNode knows no timeout: did you mean timeoutMs/],
+  [{ leaseRead: true }, /did you mean leaseReads/],
+  [{ maxOpenRequest: 5 }, /did you mean maxOpenRequests/],
+  [{ timeoutMs: '100' }, /startNode: timeoutMs must be a number, and not "100"/],
+  [{ isJoining: 'no' }, /isJoining must be true or false/],
+  [{ storage: { dir: 'x' } }, /storage must be/],
+  [{ storage: { directroy: 'x' } }, /storage knows no directroy: did you mean directory/],
+  [
+    { settings: { snapshotEntrys: 5 } },
+    /settings knows no snapshotEntrys: did you mean snapshotEntries/,
+  ],
+  [{ settings: { snapshotEntries: 0 } }, /settings: snapshotEntries must be a positive integer: 0/],
+  [{ observer: { onHalt: () => {} } }, /observer knows no onHalt: did you mean onHalted/],
+  [{ formats: { commands: jsonFormat((value) => value) } }, /did you mean command/],
+  [{ formats: { command: {} } }, /formats.command must have the functions encode and decode/],
+  [{ metrics: { registery: new Registry(), version: '1' } }, /did you mean registry/],
+  [{ metrics: {} }, /metrics.registry must be a Registry of raftwright.metrics, and not undefined/],
+  [{ storage: { directory: '' } }, /storage.directory must be a path, and is empty/],
+  [{ storage: { store: {} } }, /storage.store must be a Store, and not an object with nothing/],
+  [{ network: { addresses: {} } }, /network must be a Network, such as new TcpNetwork/],
+  [{ machine: async () => new Sum() }, /machine must return a machine at once/],
+];
+
+for (const [more, message] of inStart) {
+  test(`refused: ${JSON.stringify(more)}`, async () => {
+    await assert.rejects(startNode(alone(more)), { name: 'TypeError', message });
+  });
+}
+
+test('a program that hands on all of its configuration goes on to work', async () => {
+  const settings = { snapshotEntries: undefined };
+  const others = { port: 80, name: 'x', server: {}, logLevel: 3, node: 'a' };
+  const node = await startNode(alone({ ...others, settings }));
+  await node.stop();
+});
+
+test('machines that lack a method, or answer later, are refused at the start', async () => {
+  const { apply, query, snapshot, restore } = Sum.prototype;
+  const machineOf = (methods: object): object => ({ machine: () => ({ ...methods }) });
+  const cases: readonly [methods: object, message: RegExp][] = [
+    [{ apply, query, snapShot: snapshot, restore }, /no method snapshot: is it snapShot\?/],
+    [{ aply: apply, query, snapshot, restore }, /no method apply: is it aply\?/],
+    [{ apply, query, snapshot }, /no method restore: see StateMachine/],
+    [{ apply: async () => 1, query, snapshot, restore }, /apply of the machine is async/],
+    [{ apply, query: async () => 1, snapshot, restore }, /query of the machine is async/],
+  ];
+  for (const [methods, message] of cases) {
+    await assert.rejects(startNode(alone(machineOf(methods))), { name: 'TypeError', message });
+  }
+  await assert.rejects(startNode(alone({ machine: () => undefined })), /must return a machine/);
+});
+
+test('an operation of a misspelt kind is not taken for a query', async () => {
+  const options = alone();
+  const node: SumNode = await startNode(options);
+  const submit = (operation: unknown): Promise<unknown> => node.submit(operation as never);
+  await assert.rejects(
+    submit({ kind: 'comand', command: 5 }),
+    /kind of an operation is 'command' or 'query', and not "comand": did you mean command\?/,
+  );
+  await assert.rejects(submit({ kind: 'write', command: 5 }), /and not "write"$/);
+  await assert.rejects(submit({ command: 5 }), /and not undefined/);
+  await assert.rejects(submit(undefined), TypeError);
+  await assert.rejects(submit({ kind: 'query', qeury: 'sum' }), /did you mean query/);
+  await assert.rejects(submit({ kind: 'query', command: 5 }), /has a query, and no command/);
+  await assert.rejects(node.command(5, { timeout: 5 } as never), /did you mean timeoutMs/);
+  const { clock } = options as { readonly clock: VirtualClock };
+  assert.equal(await passing(clock, node.query('sum')), 0);
+});
+
+test('what else takes options finds misspelt ones, too', async () => {
+  const addresses = { a: '127.0.0.1:7001' };
+  const endpoints = [addresses.a];
+  const made: readonly [make: () => unknown, message: RegExp][] = [
+    [() => new TcpNetwork(undefined as never), /TcpNetwork needs options: \{ addresses, listen/],
+    [() => new TcpNetwork({} as never), /TcpNetwork needs addresses, which say where/],
+    [() => new TcpNetwork({ addresses: new Map() as never }), /not a Map: use Object.fromEntries/],
+    [() => new TcpNetwork({ adresses: addresses } as never), /did you mean addresses/],
+    [
+      () => new TcpNetwork({ addresses, maxMessageByte: 5 } as never),
+      /did you mean maxMessageBytes/,
+    ],
+    [() => new TcpNetwork({ addresses, observer: { onConnect() {} } } as never), /onConnected/],
+    [
+      () => new LocalNetwork({ delay: 5 } as never),
+      /LocalNetwork knows no delay: did you mean delayMs/,
+    ],
+    [() => new LocalNetwork(5 as never), /LocalNetwork needs options/],
+    [() => new FileStore({ dsik: {} } as never), /FileStore knows no dsik: did you mean disk/],
+    [() => new MaelstromNode({ maxLineByte: 5 } as never), /MaelstromNode knows no maxLineByte/],
+    [() => connect({ hosts: endpoints } as never), /endpoints: name at least one server/],
+    [() => connect({ endpoints, timeout: 5 } as never), /connect knows no timeout: did you mean/],
+    [() => connect({ endpoints, timeoutMs: Number.NaN }), /timeoutMs must be above 0: NaN/],
+    [() => new Registry({ combinationMax: 5 } as never), /did you mean combinationsMax/],
+  ];
+  for (const [make, message] of made) assert.throws(make, { name: 'TypeError', message });
+  const promised: readonly [promise: Promise<unknown>, message: RegExp][] = [
+    [Replica.start({ sede: 1 } as never), /Replica.start knows no sede: did you mean seed/],
+    [simulate({ seed: 1, plan: { node: 3 } } as never), /plan knows no node: did you mean nodes/],
+    [simulate({ seed: 1, machin: () => new Sum() } as never), /did you mean machine/],
+    [serveMetrics({ registry: new Registry(), port: 1 } as never), /needs the option basePort/],
+    [serveMetrics({ registery: new Registry() } as never), /did you mean registry/],
+  ];
+  for (const [promise, message] of promised) {
+    await assert.rejects(promise, { name: 'TypeError', message });
+  }
+});

@@ -1,0 +1,278 @@
+/** Nodes and their input from the network: snapshots, new members, invalid messages. */
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import {
+  LocalNetwork,
+  type Network,
+  type NetworkPlace,
+  type RaftNode,
+  startNode,
+  TcpNetwork,
+} from '../../src/library/index.ts';
+import { Registry } from '../../src/observe/metrics/registry.ts';
+import { encodeCbor } from '../../src/transport/cbor.ts';
+import { decodePacket } from '../../src/transport/packets.ts';
+import { freeAddresses, turningClock, until } from '../transport/tcp-world.ts';
+import { leaderOf, passing, Sum, startSums } from './cluster.ts';
+
+test('a new node whose entries are gone from the log receives a snapshot, in parts', async () => {
+  const settings = { snapshotEntries: 5, trailingEntries: 1, maxSnapshotChunkBytes: 7 };
+  const cluster = await startSums({ settings });
+  const { clock, nodes, start } = cluster;
+  for (let amount = 1; amount <= 20; amount++) {
+    await passing(clock, nodes[0]?.command(amount) ?? Promise.reject());
+  }
+  const d = await start('d', { isJoining: true });
+  await passing(clock, leaderOf(cluster).changeMembership(['a', 'b', 'c', 'd']));
+  assert.ok(d.status().snapshotIndex > 0, 'it has a snapshot');
+  assert.equal(d.queryStale('sum'), 210);
+});
+
+/** A network of one's own, in which a test says what arrives. */
+function scriptedNetwork(): Network & { place: NetworkPlace | null; readonly sent: string[] } {
+  const sent: string[] = [];
+  return {
+    maxMessageBytes: 2 ** 24,
+    place: null,
+    sent,
+    async open(place) {
+      this.place = place;
+      return {
+        peers: ['b', 'c'],
+        send(to, message) {
+          const packet = decodePacket(message);
+          const payload = packet.kind === 'direct' ? packet.payload : packet;
+          sent.push(`${to} ${JSON.stringify(payload)}`);
+        },
+        close: async () => {},
+      };
+    },
+  };
+}
+
+test('what makes no sense is dropped, and said to the observer', async () => {
+  const network = scriptedNetwork();
+  const clock = new VirtualClock();
+  const faults: string[] = [];
+  const node = await startNode({
+    id: 'a',
+    nodes: ['a', 'b', 'c'],
+    machine: () => new Sum(),
+    storage: 'memory',
+    network,
+    clock,
+    observer: { onMalformedMessage: (from, fault) => faults.push(`${from}: ${fault}`) },
+  });
+  const command = Uint8Array.of(9);
+  const nonsense: Uint8Array[] = [
+    Buffer.from('no CBOR'),
+    ...[null, { kind: 'other' }, { type: 'other' }].map(encodeCbor),
+    ...[
+      { type: 'relay', origin: 'b' },
+      { type: 'voteRequest', term: -1 },
+    ].map(encodeCbor),
+    encodeCbor({ type: 'survey', number: 1, heard: [['b'], 7] }),
+    encodeCbor({ type: 'forwardRequest', id: 1, attempt: 1, timeoutMs: 1, command }),
+  ];
+  for (const bytes of nonsense) network.place?.receive('b', bytes);
+  assert.equal(faults.length, nonsense.length, faults.join('\n'));
+  assert.ok(faults.every((fault) => fault.startsWith('b: ')));
+  await clock.advance(1000);
+  assert.ok(
+    network.sent.some((line) => line.includes('preVoteRequest')),
+    'it goes on',
+  );
+  await node.stop();
+});
+
+for (const relaying of [true, false]) {
+  test(`with relaying ${relaying}, a follower without a link to the leader ${relaying ? 'serves' : 'waits'}`, async () => {
+    const inner = new LocalNetwork();
+    const kinds = new Set<string>();
+    let cut: string[] = [];
+    const network: Network = {
+      maxMessageBytes: inner.maxMessageBytes,
+      open: (place) =>
+        inner.open({
+          ...place,
+          receive(from, message) {
+            kinds.add(decodePacket(message).kind);
+            if (!cut.includes(from) || !cut.includes(place.id)) place.receive(from, message);
+          },
+        }),
+    };
+    const cluster = await startSums({ network, relaying });
+    const { clock, nodes } = cluster;
+    await clock.advance(1000);
+    const leader = leaderOf(cluster);
+    const follower = nodes.find((node) => node !== leader) ?? assert.fail();
+    cut = [leader.id, follower.id];
+    await clock.advance(3000);
+    assert.equal(await passing(clock, leader.command(1)), 1);
+    const read = passing(clock, follower.query('sum', { timeoutMs: 1000 }));
+    if (relaying) assert.equal(await read, 1);
+    else await assert.rejects(read, { reason: 'noLeader' });
+    assert.deepEqual([...kinds].sort(), relaying ? ['direct', 'relayed', 'survey'] : ['direct']);
+    cut = [];
+    assert.equal(await passing(clock, follower.command(2)), 3);
+  });
+}
+
+test('a node without relaying does not join a cluster that relays', async () => {
+  const cluster = await startSums();
+  await cluster.clock.advance(1000);
+  const d = await cluster.start('d', { isJoining: true, relaying: false });
+  await passing(cluster.clock, leaderOf(cluster).changeMembership(['a', 'b', 'c'], ['d']));
+  await cluster.clock.advance(3000);
+  assert.equal(d.status().currentTerm, 0);
+});
+
+async function startOverTcp(t: TestContext): Promise<{
+  nodes: RaftNode<number, 'sum' | 'nonsense', number>[];
+  networks: TcpNetwork[];
+  addresses: { readonly [node: string]: string };
+}> {
+  const addresses = await freeAddresses('a', 'b', 'c');
+  const names = Object.keys(addresses);
+  const networks = names.map(() => new TcpNetwork({ addresses }));
+  const nodes = await Promise.all(
+    names.map((id, position) => {
+      const network = networks[position] as TcpNetwork;
+      const machine = () => new Sum();
+      const clock = turningClock;
+      return startNode({ id, nodes: names, machine, storage: 'memory', network, clock });
+    }),
+  );
+  t.after(() => Promise.all(nodes.map((node) => node.stop())));
+  return { nodes, networks, addresses };
+}
+
+test('over TCP, a cluster works, takes in a new node, and lets an old one go', async (t) => {
+  const { nodes, networks, addresses } = await startOverTcp(t);
+  const sums = await Promise.all(nodes.map((node) => node.command(1)));
+  assert.deepEqual([...sums].sort(), [1, 2, 3]);
+
+  const { d: atD = '' } = await freeAddresses('d');
+  for (const network of networks) network.addNode('d', atD);
+  const d = await startNode({
+    id: 'd',
+    nodes: Object.keys(addresses),
+    isJoining: true,
+    machine: () => new Sum(),
+    storage: 'memory',
+    network: new TcpNetwork({ addresses: { ...addresses, d: atD } }),
+    clock: turningClock,
+  });
+  t.after(() => d.stop());
+  const leader = nodes.find((node) => node.leader === node.id);
+  const gone = nodes.find((node) => node !== leader);
+  const rest = nodes.filter((node) => node !== gone).map(({ id }) => id);
+  await leader?.changeMembership([...rest, 'd']);
+  await gone?.stop();
+  await leader?.stop();
+  // One of the first and the new one are a majority of three.
+  assert.equal(await d.command(1), 4);
+  await until('it knows the leader', () => d.leader !== null && d.leader !== leader?.id);
+});
+
+test('over TCP, the metrics of each node have its round trips', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const nodes = Object.keys(addresses);
+  const registries = await Promise.all(
+    nodes.map(async (id) => {
+      const metrics = { registry: new Registry(), version: '1' };
+      const network = new TcpNetwork({ addresses });
+      const options = { id, nodes, network, metrics, clock: turningClock };
+      const node = await startNode({ ...options, machine: () => new Sum(), storage: 'memory' });
+      t.after(() => node.stop());
+      return metrics.registry;
+    }),
+  );
+  const hasRoundTrip = (registry: Registry): boolean =>
+    registry
+      .collect()
+      .some(({ name, samples }) => name === 'raft_link_round_trip_seconds' && samples.length === 1);
+  await until('both have measured their link', () => registries.every(hasRoundTrip));
+});
+
+test('what may be lost is given to the leader again as soon as the network says so', async () => {
+  const network = scriptedNetwork();
+  const clock = new VirtualClock();
+  const node = await startNode({
+    id: 'a',
+    nodes: ['a', 'b', 'c'],
+    machine: () => new Sum(),
+    storage: 'memory',
+    network,
+    clock,
+  });
+  const heartbeat = {
+    type: 'heartbeatRequest',
+    term: 1,
+    commitIndex: 0,
+    round: 1,
+    electionTicks: 14,
+  };
+  network.place?.receive('b', encodeCbor(heartbeat));
+  await clock.advance(1);
+  assert.equal(node.leader, 'b');
+  const forwarded = (): number =>
+    network.sent.filter((line) => line.startsWith('b ') && line.includes('forwardRequest')).length;
+  const before = forwarded();
+  assert.ok(before > 0, 'it asks for a session');
+  network.place?.lost('c');
+  assert.equal(forwarded(), before);
+  network.place?.lost('b');
+  assert.equal(forwarded(), before + 1);
+  await node.stop();
+});
+
+/** A network in which `id` was not told of `unknown`, so that neither can call the other. */
+function withoutAddress(network: LocalNetwork, unknown: string): Network {
+  return {
+    maxMessageBytes: network.maxMessageBytes,
+    async open(place) {
+      const links = await network.open({
+        ...place,
+        receive: (from, message) => from !== unknown && place.receive(from, message),
+        added: (peer) => peer !== unknown && place.added(peer),
+      });
+      return {
+        get peers() {
+          return links.peers.filter((peer) => peer !== unknown);
+        },
+        send: (to, message) => to !== unknown && links.send(to, message),
+        close: () => links.close(),
+      };
+    },
+  };
+}
+
+test('a member whose address a node lacks is reached over a third', async () => {
+  const network = new LocalNetwork({ delayMs: 1 });
+  const cluster = await startSums({}, (id) => ({
+    network: id === 'b' ? withoutAddress(network, 'a') : network,
+  }));
+  const { clock, nodes } = cluster;
+  const [a, b] = nodes;
+  assert.ok(a !== undefined && b !== undefined);
+  assert.equal(await passing(clock, a.command(1)), 1);
+  if (leaderOf(cluster) !== a) await passing(clock, leaderOf(cluster).transferLeadership('a'));
+  await clock.advance(3000);
+  assert.equal(await passing(clock, b.command(1)), 2);
+  assert.equal(leaderOf(cluster), a);
+  await Promise.all(nodes.map((node) => passing(clock, node.stop())));
+});
+
+test('a change of members ends, also when its leader is cut off', async () => {
+  const cluster = await startSums();
+  const { clock, network, nodes } = cluster;
+  await passing(clock, nodes[0]?.command(1) ?? Promise.reject());
+  const leader = leaderOf(cluster);
+  const change = leader.changeMembership(['a', 'b']);
+  network.isolate(leader.id);
+  await assert.rejects(passing(clock, change), { reason: 'leadershipLost', mayHaveHappened: true });
+  await Promise.all(nodes.map((node) => passing(clock, node.stop())));
+});

@@ -1,0 +1,189 @@
+/** State machines whose code changes: versions in the log, and the nodes that they stop. */
+
+import assert from 'node:assert/strict';
+import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import {
+  LocalNetwork,
+  type LoggedCommand,
+  type NodeOptions,
+  type RaftNode,
+  startNode,
+} from '../../src/library/index.ts';
+import { MemoryStore } from '../../src/persistence/index.ts';
+import { repositoryFile } from '../process.ts';
+import { passing } from './cluster.ts';
+
+/** Counts names. From version 3 on, a command may count by more than one: `anna*5`. */
+class Tally {
+  counts = new Map<string, number>();
+  /** For which versions commands were written, as this copy was told. */
+  readonly told: (number | undefined)[] = [];
+
+  apply(command: string, version?: number): number {
+    this.told.push(version);
+    const [name = '', times = '1'] = (version ?? 0) >= 3 ? command.split('*') : [command];
+    const count = this.query(name) + Number(times);
+    this.counts.set(name, count);
+    return count;
+  }
+
+  query(name: string): number {
+    return this.counts.get(name) ?? 0;
+  }
+
+  snapshot(): [string, number][] {
+    return [...this.counts];
+  }
+
+  restore(counts: [string, number][]): void {
+    this.counts = new Map(counts);
+  }
+}
+
+type TallyNode = RaftNode<string, string, number>;
+type TallyOptions = NodeOptions<string, string, number, [string, number][]>;
+
+interface Nodes {
+  readonly clock: VirtualClock;
+  /** Starts a node on its store; at first, or again. */
+  readonly start: (
+    id: string,
+    machineVersion: number | null,
+    more?: Partial<TallyOptions>,
+  ) => Promise<TallyNode>;
+  readonly machines: Map<string, Tally>;
+}
+
+function storedNodes(): Nodes {
+  const clock = new VirtualClock();
+  const network = new LocalNetwork({ delayMs: 1 });
+  const machines = new Map<string, Tally>();
+  const stores = new Map<string, MemoryStore<LoggedCommand>>();
+  let seed = 1;
+  const start: Nodes['start'] = (id, machineVersion, more = {}) => {
+    const store = stores.get(id) ?? new MemoryStore<LoggedCommand>();
+    stores.set(id, store);
+    machines.delete(id);
+    return startNode<string, string, number, [string, number][]>({
+      id,
+      nodes: ['a', 'b', 'c'],
+      machine: () => {
+        const machine = new Tally();
+        // A second one is made to try whether it can be restored.
+        if (!machines.has(id)) machines.set(id, machine);
+        return machine;
+      },
+      storage: { store },
+      network,
+      clock,
+      seed: seed++,
+      ...(machineVersion === null ? {} : { machineVersion }),
+      ...more,
+    });
+  };
+  return { clock, start, machines };
+}
+
+const reject = (): Promise<never> => Promise.reject(new Error('there is no such node'));
+
+test('a new version is used when every member runs it, and machines are told', async () => {
+  const { clock, start, machines } = storedNodes();
+  const nodes = await Promise.all(['a', 'b', 'c'].map((id) => start(id, 2)));
+  await passing(clock, nodes[0]?.command('anna') ?? reject());
+  await clock.advance(4000);
+  assert.deepEqual(
+    nodes.map((node) => node.commandVersion),
+    [2, 2, 2],
+  );
+  await passing(clock, nodes[0]?.command('ben') ?? reject());
+  // One after the other is upgraded, and the others go on.
+  for (const [position, id] of ['a', 'b', 'c'].entries()) {
+    assert.equal(nodes[0]?.commandVersion, 2);
+    await passing(clock, nodes[position]?.stop() ?? reject());
+    nodes[position] = await start(id, 3);
+    await passing(clock, nodes[position]?.command('anna*5') ?? reject());
+    await clock.advance(4000);
+  }
+  assert.equal(nodes[1]?.commandVersion, 3);
+  assert.equal(await passing(clock, nodes[1]?.command('anna*5') ?? reject()), 6);
+  assert.equal(await passing(clock, nodes[2]?.query('anna*5') ?? reject()), 3);
+  assert.equal(machines.get('c')?.told.at(-1), 3);
+  assert.ok(machines.get('c')?.told.includes(2), 'commands of old are told apart');
+});
+
+test('a node of an older version refuses to start, by name, and its store is unharmed', async () => {
+  const { clock, start } = storedNodes();
+  const nodes = await Promise.all(['a', 'b', 'c'].map((id) => start(id, 3)));
+  await clock.advance(4000);
+  await passing(clock, nodes[0]?.command('anna*5') ?? reject());
+  await clock.advance(1000);
+  await passing(clock, nodes[2]?.stop() ?? reject());
+  const message =
+    /the log has commands of version 3 of the machine, this node \(c\) runs version 2: upgrade it/;
+  await assert.rejects(start('c', 2), message);
+  await assert.rejects(start('c', null), /runs a machine without a version: upgrade it/);
+  const upgraded = await start('c', 3);
+  assert.equal(await passing(clock, upgraded.query('anna')), 5);
+});
+
+test('a node of an older version that is up refuses what it cannot carry out', async () => {
+  const { clock, start } = storedNodes();
+  const nodes = await Promise.all(['a', 'b', 'c'].map((id) => start(id, 3)));
+  await clock.advance(4000);
+  await passing(clock, nodes[2]?.stop() ?? reject());
+  const older = await start('c', 2);
+  await passing(clock, nodes[0]?.command('anna*5') ?? reject());
+  await clock.advance(1000);
+  assert.match((await older.stopped) ?? '', /the log has commands of version 3 .* runs version 2/);
+  assert.equal(await passing(clock, nodes[1]?.query('anna') ?? reject()), 5, 'the others go on');
+});
+
+test('a snapshot says which version has written it', async () => {
+  const { clock, start } = storedNodes();
+  const settings = { snapshotEntries: 5, trailingEntries: 1 };
+  const options = { nodes: ['a'], settings };
+  const node = await start('a', 2, options);
+  for (let count = 0; count < 20; count++) await passing(clock, node.command('anna'));
+  await clock.advance(1000);
+  assert.ok(node.status().snapshotIndex > 0);
+  await node.stop();
+  await assert.rejects(start('a', 1, options), /has a snapshot of version 2 .* runs version 1/);
+  const again = await start('a', 2, options);
+  assert.equal(await passing(clock, again.query('anna')), 20);
+});
+
+test('what 0.1.0 has stored opens, with a machine version or without', async (t) => {
+  const parent = await mkdtemp(join(tmpdir(), 'raftwright-released-'));
+  t.after(() => rm(parent, { recursive: true }));
+  for (const version of [{}, { machineVersion: 3 }]) {
+    const directory = join(parent, `${version.machineVersion}`);
+    await cp(repositoryFile('test/library/released-store'), directory, { recursive: true });
+    const start = (): Promise<TallyNode> =>
+      startNode<string, string, number, [string, number][]>({
+        id: 'a',
+        nodes: ['a'],
+        machine: () => new Tally(),
+        storage: { directory },
+        timeoutMs: 60_000,
+        ...version,
+      });
+    const node = await start();
+    assert.equal(await node.query('anna'), 10);
+    assert.equal(await node.command('ben'), 21);
+    await node.stop();
+    const again = await start();
+    assert.equal(await again.query('ben'), 21);
+    await again.stop();
+  }
+});
+
+test('refused: a version that is none', async () => {
+  const { start } = storedNodes();
+  for (const version of [0, 1.5, -1, Number.NaN, '2' as never]) {
+    await assert.rejects(start('a', version), /machineVersion must be a whole number from 1 on/);
+  }
+});

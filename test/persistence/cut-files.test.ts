@@ -1,0 +1,78 @@
+/** What a start makes of files that were cut, emptied or deleted. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { examineStore } from '../../src/persistence/examine.ts';
+import { damageOf } from '../../src/persistence/file-damage.ts';
+import { repairStore } from '../../src/persistence/repair.ts';
+import { planRepair } from '../../src/persistence/repair-plan.ts';
+import { MemoryDisk } from './memory-disk.ts';
+import { systemError } from './scrubbed.ts';
+import { storeOn, vote, Writing } from './written-store.ts';
+
+async function written(): Promise<MemoryDisk> {
+  const disk = new MemoryDisk();
+  const writing = await Writing.begin(disk, 600);
+  await writing.write({ hardState: vote(1, 'n1') });
+  await writing.entries(1, 14, 1);
+  await writing.end();
+  return disk;
+}
+
+/** The damaged file's name, or null if the store opens with all entries. */
+async function damagedIn(disk: MemoryDisk): Promise<string | null> {
+  try {
+    assert.equal((await storeOn(disk.copy(), 600).load()).entries.length, 14);
+    return null;
+  } catch (error) {
+    const damage = damageOf(error);
+    if (damage === null) throw error;
+    return /([^/,]+)(, byte \d+)?$/.exec(damage.where)?.[1] ?? '';
+  }
+}
+
+test('no cut or missing segment loses an entry silently, and a repair opens what is left', async () => {
+  const whole = await written();
+  const segments = [...whole.files].filter(([name]) => name.endsWith('.wal'));
+  assert.ok(segments.length >= 3);
+  for (const [name, bytes] of segments) {
+    for (let length = -1; length < bytes.length; length++) {
+      const disk = whole.copy();
+      if (length < 0) disk.files.delete(name);
+      else disk.files.set(name, bytes.subarray(0, length));
+      const damaged = await damagedIn(disk);
+      if (damaged === null) continue;
+      assert.equal(damaged, name, `cut at ${length}`);
+      if (length % 10 > 0) continue;
+      const plan = await planRepair(disk);
+      if (plan.kind !== 'possible')
+        assert.ok(name === '0000000001.wal' && length < 250, `${name} cut at ${length}`);
+      else await repairStore(disk, plan.repairSteps).then(() => storeOn(disk, 600).load());
+    }
+  }
+});
+
+test('the first record of a segment has the length of its file', async () => {
+  const starts: unknown[] = [];
+  await examineStore(await written(), (record) => {
+    if (record.kind === 'segmentStart') starts.push(record.start.fileBytes);
+  });
+  assert.deepEqual(new Set(starts), new Set([600]));
+});
+
+test('the only segment with records is named when it is missing, and not the blank one', async () => {
+  const disk = new MemoryDisk();
+  await (await Writing.begin(disk, 600)).end();
+  disk.files.delete('0000000001.wal');
+  assert.equal(await damagedIn(disk), '0000000001.wal');
+});
+
+test('a file that the system cannot read is named, and is not damaged', async () => {
+  for (const file of ['store.json', '0000000002.wal']) {
+    const disk = await written();
+    const read = disk.read.bind(disk);
+    disk.read = (name, ...part) =>
+      name === file ? Promise.reject(systemError('EIO')) : read(name, ...part);
+    await assert.rejects(storeOn(disk).load(), { code: 'EIO', path: `/data/n1/${file}` });
+  }
+});

@@ -1,0 +1,293 @@
+/** Only one process can use a directory, and a dead process does not block it. */
+
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import fs, {
+  appendFileSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+} from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { Server } from 'node:net';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { Worker } from 'node:worker_threads';
+import { DirectoryLock } from '../../src/persistence/directory-lock.ts';
+import { quotaError } from '../common/quota-error.ts';
+import { integrationTest } from '../tiers.ts';
+
+/** The claims in a lock's file, one a line. */
+function claimsIn(path: string): string[] {
+  return readFileSync(path, 'latin1').trim().split(/\n+/);
+}
+
+/** When a process was started, as the lock writes it. (proc(5)) */
+function startedAt(pid: number | undefined): string {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
+  const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').slice(0, 8);
+  return `${boot}-${stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19]}`;
+}
+
+const namespace = ['--pid', '--fork', '--kill-child', '--mount-proc'];
+const canUnshare = spawnSync('unshare', [...namespace, 'true']).status === 0;
+
+/** Tries to hold a lock as process 1 of a namespace, as in a container. */
+async function holdInNamespace(
+  t: TestContext,
+  path: string,
+): Promise<{ readonly child: ChildProcess; readonly said: string }> {
+  const node = [process.execPath, '--input-type=module', '-e', holdingScript, path];
+  const child = spawn('unshare', [...namespace, ...node], { detached: true });
+  t.after(() => child.kill('SIGKILL'));
+  return { child, said: String((await once(child.stdout, 'data'))[0]) };
+}
+
+function lockFile(t: TestContext): string {
+  const path = mkdtempSync(join(tmpdir(), 'raftwright-lock-'));
+  t.after(() => rmSync(path, { recursive: true, force: true }));
+  return join(path, 'lock');
+}
+
+const isInUse = { name: 'StoreRefusal', problem: 'inUse' };
+const lockModule = new URL('../../src/persistence/directory-lock.js', import.meta.url).href;
+const holdingScript = `
+  const { DirectoryLock } = await import(${JSON.stringify(lockModule)});
+  const path = process.argv[1];
+  const lock = await DirectoryLock.acquire(path, 'here').catch((error) => error);
+  console.log(lock instanceof Error ? lock.message : 'holds it');
+  if (lock instanceof Error) process.exit(0);
+  setInterval(() => {}, 1000);
+`;
+
+test('who comes second is told who was first', async (t) => {
+  const path = lockFile(t);
+  const first = await DirectoryLock.acquire(path, 'here');
+  const message = new RegExp(`^here: it is in use by process ${process.pid} \\(this one\\)`);
+  await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...isInUse, message });
+  await first.release();
+  const third = await DirectoryLock.acquire(path, 'here');
+  await third.release();
+  assert.ok(!existsSync(path), 'nothing is left');
+});
+
+test('a process that was killed holds nothing, and one that lives does, stopped or not', async (t) => {
+  const path = lockFile(t);
+  const child = spawn(process.execPath, ['--input-type=module', '-e', holdingScript, path]);
+  t.after(() => child.kill('SIGKILL'));
+  const [said] = await once(child.stdout, 'data');
+  assert.equal(String(said), 'holds it\n');
+  child.kill('SIGSTOP');
+  const message = new RegExp(`in use by process ${child.pid}\\.`);
+  await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...isInUse, message });
+  child.kill('SIGKILL');
+  await once(child, 'exit');
+  const lock = await DirectoryLock.acquire(path, 'here');
+  await lock.release();
+});
+
+test("a process that was refused and lives on stands in nobody's way", async (t) => {
+  const path = lockFile(t);
+  const first = await DirectoryLock.acquire(path, 'here');
+  const script = holdingScript.replace('process.exit(0)', 'setInterval(() => {}, 1000)');
+  const child = spawn(process.execPath, ['--input-type=module', '-e', script, path]);
+  t.after(() => child.kill('SIGKILL'));
+  const [said] = await once(child.stdout, 'data');
+  assert.match(String(said), new RegExp(`in use by process ${process.pid}`));
+  // What a process leaves that is killed: the file.
+  copyFileSync(path, `${path}.copy`);
+  await first.release();
+  renameSync(`${path}.copy`, path);
+  const second = await DirectoryLock.acquire(path, 'here');
+  await second.release();
+});
+
+test('a claim is found also after one that was cut off', async (t) => {
+  const path = lockFile(t);
+  appendFileSync(path, '12');
+  const lock = await DirectoryLock.acquire(path, 'here');
+  await assert.rejects(DirectoryLock.acquire(path, 'here'), isInUse);
+  await lock.release();
+});
+
+test('a process id that is used again is not the process that had the directory', async (t) => {
+  const path = lockFile(t);
+  appendFileSync(
+    path,
+    `${process.ppid} 0badb007-1 1\n${process.pid} 0badb007-1 1\n1 - 1\nrubbish\n`,
+  );
+  const lock = await DirectoryLock.acquire(path, 'here');
+  assert.equal(claimsIn(path).length, 1, 'the dead are forgotten');
+  await lock.release();
+});
+
+test('a living process of an earlier version, which has no socket, keeps others out', async (t) => {
+  const path = lockFile(t);
+  const child = spawn('sleep', ['1000']);
+  t.after(() => child.kill('SIGKILL'));
+  await once(child, 'spawn');
+  appendFileSync(path, `\n${child.pid} ${startedAt(child.pid)} 1\n`);
+  const message = new RegExp(`in use by process ${child.pid}\\.`);
+  await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...isInUse, message });
+  child.kill('SIGKILL');
+  await once(child, 'exit');
+  const lock = await DirectoryLock.acquire(path, 'here');
+  await lock.release();
+});
+
+test('an earlier version finds the claim that it looks for', async (t) => {
+  const path = lockFile(t);
+  const lock = await DirectoryLock.acquire(path, 'here');
+  const [claim = ''] = claimsIn(path);
+  assert.match(claim, /^[0-9]+ [0-9a-f-]* [0-9]+$/);
+  assert.ok(claim.startsWith(`${process.pid} ${startedAt(process.pid)} `), claim);
+  await lock.release();
+});
+
+integrationTest(
+  'processes that cannot see each other keep each other out',
+  {
+    skip: canUnshare ? false : 'it needs root, to make namespaces',
+  },
+  async (t) => {
+    const path = lockFile(t);
+    const first = await holdInNamespace(t, path);
+    assert.equal(first.said, 'holds it\n');
+    const message = /it is in use by process 1 of another container\./;
+    await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...isInUse, message });
+    // Both are process 1, in namespaces of their own.
+    assert.match((await holdInNamespace(t, path)).said, /^here: it is in use by process 1/);
+    process.kill(-(first.child.pid ?? 0), 'SIGKILL');
+    await once(first.child, 'close');
+    const lock = await DirectoryLock.acquire(path, 'here');
+    const second = await holdInNamespace(t, path);
+    assert.match(second.said, new RegExp(`in use by process ${process.pid} of another container`));
+    await lock.release();
+    assert.deepEqual(readdirSync(dirname(path)), [], 'nothing is left');
+  },
+);
+
+test('threads of one process keep each other out', async (t) => {
+  const path = lockFile(t);
+  const lock = await DirectoryLock.acquire(path, 'here');
+  const script = `
+    import(${JSON.stringify(lockModule)}).then(({ DirectoryLock }) =>
+      DirectoryLock.acquire(${JSON.stringify(path)}, 'here')
+    ).then(() => 'holds it', (error) => error.message)
+     .then((said) => require('node:worker_threads').parentPort.postMessage(said));`;
+  const [refused] = await once(new Worker(script, { eval: true }), 'message');
+  assert.match(refused, /in use by process [0-9]+ \(this one\)/);
+  await lock.release();
+  const worker = new Worker(script, { eval: true });
+  assert.deepEqual(await once(worker, 'message'), ['holds it']);
+  await worker.terminate();
+  await (await DirectoryLock.acquire(path, 'here')).release();
+});
+
+test('a path that is too long for a socket is none too long for the lock', async (t) => {
+  const path = join(dirname(lockFile(t)), ...Array<string>(20).fill('a long name'), 'lock');
+  mkdirSync(dirname(path), { recursive: true });
+  const lock = await DirectoryLock.acquire(path, 'here');
+  assert.equal(readdirSync(dirname(path)).length, existsSync('/proc/self/fd') ? 2 : 1);
+  await assert.rejects(DirectoryLock.acquire(path, 'here'), isInUse);
+  await lock.release();
+  assert.deepEqual(readdirSync(dirname(path)), []);
+});
+
+test('on a file system without sockets the lock does without', async (t) => {
+  const path = lockFile(t);
+  t.mock.method(Server.prototype, 'listen', function (this: Server) {
+    queueMicrotask(() => this.emit('error', new Error('listen EOPNOTSUPP')));
+    return this;
+  });
+  const lock = await DirectoryLock.acquire(path, 'here');
+  assert.deepEqual(readdirSync(dirname(path)), ['lock']);
+  await assert.rejects(DirectoryLock.acquire(path, 'here'), isInUse);
+  await lock.release();
+});
+
+test('who has lost the directory notices, and does not free it for the next', async (t) => {
+  const path = lockFile(t);
+  const [first, second] = [await DirectoryLock.acquire(path, 'here'), `${path}.other`];
+  assert.ok(first.isHeld());
+  // On another host neither the process nor its socket can be seen.
+  renameSync(path, second);
+  const other = await DirectoryLock.acquire(path, 'here');
+  assert.ok(!first.isHeld() && other.isHeld());
+  await first.release();
+  assert.ok(other.isHeld());
+  await other.release();
+});
+
+test('of many that come at once exactly one gets in', async (t) => {
+  const path = lockFile(t);
+  for (let round = 0; round < 20; round++) {
+    const claims = await Promise.allSettled(
+      Array.from({ length: 8 }, () => DirectoryLock.acquire(path, 'here')),
+    );
+    const locks = claims.flatMap((claim) => (claim.status === 'fulfilled' ? [claim.value] : []));
+    assert.equal(locks.length, 1);
+    await locks[0]?.release();
+  }
+});
+
+test('a directory is taken by one of several processes, each of which says so or who has it', async (t) => {
+  const path = lockFile(t);
+  const children = Array.from({ length: 4 }, () =>
+    spawn(process.execPath, ['--input-type=module', '-e', holdingScript, path]),
+  );
+  t.after(() => {
+    for (const child of children) child.kill('SIGKILL');
+  });
+  const said = await Promise.all(
+    children.map(async ({ stdout }) => String((await once(stdout, 'data'))[0])),
+  );
+  const winner = children[said.indexOf('holds it\n')];
+  assert.equal(said.filter((text) => text === 'holds it\n').length, 1, said.join(''));
+  for (const text of said) assert.match(text, new RegExp(`holds it|process ${winner?.pid}\\.`));
+});
+
+test('a deleted lock is taken again, but not after another process has taken it', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-lock-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, 'lock');
+  const first = await DirectoryLock.acquire(path, directory);
+  rmSync(path);
+  first.check();
+  assert.equal(first.takeRepaired()?.where, path);
+  await assert.rejects(DirectoryLock.acquire(path, directory), { problem: 'inUse' });
+
+  rmSync(path);
+  const second = await DirectoryLock.acquire(path, directory);
+  for (const _ of ['once', 'again']) assert.throws(() => first.check(), { problem: 'replaced' });
+  await first.release();
+  assert.ok(second.isHeld());
+  await second.release();
+  assert.throws(() => first.check(), { problem: 'replaced' });
+});
+
+test('a repair that finds no space does not give up the directory, and is made later', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-lock-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, 'lock');
+  const lock = await DirectoryLock.acquire(path, directory);
+  rmSync(path);
+  const full = quotaError('write');
+  const append = t.mock.method(fs, 'appendFileSync', () => assert.fail(full));
+  syncBuiltinESMExports();
+  assert.throws(() => lock.check(), full);
+  append.mock.restore();
+  syncBuiltinESMExports();
+
+  lock.check();
+
+  assert.ok(lock.isHeld());
+  await lock.release();
+});

@@ -1,0 +1,41 @@
+/** A sync of a long file would hold up those of the log. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Engine } from '../../src/lsm/index.ts';
+import { type Disk, syncedBytes } from '../../src/persistence/disk.ts';
+import { prepareSegment } from '../../src/persistence/segment-file.ts';
+import { MemoryDisk } from './memory-disk.ts';
+
+const writers: Record<string, (disk: Disk) => Promise<unknown>> = {
+  'a new segment': (disk) => prepareSegment(disk, 1, 8 * syncedBytes),
+  'a table': async (disk) => {
+    const engine = await Engine.open(disk);
+    for (let at = 0; at < 800; at++) engine.write([[Buffer.from(`${at}`), Buffer.alloc(10_000)]]);
+    await engine.flush();
+    await engine.close();
+  },
+};
+
+for (const [name, writeTo] of Object.entries(writers)) {
+  test(`${name} is synced in parts`, async (t) => {
+    const disk = new MemoryDisk();
+    const open = disk.open.bind(disk);
+    const parts = [0];
+    t.mock.method(disk, 'open', async (path: string) => {
+      const file = await open(path);
+      const [write, sync] = [file.write.bind(file), file.sync.bind(file)];
+      file.write = (data, position) => {
+        parts.push((parts.pop() ?? 0) + data.length);
+        return write(data, position);
+      };
+      file.sync = () => {
+        parts.push(0);
+        return sync();
+      };
+      return file;
+    });
+    await writeTo(disk);
+    assert.ok(parts.length > 6 && Math.max(...parts) < 1.5 * syncedBytes, `${parts}`);
+  });
+}

@@ -1,0 +1,286 @@
+/** The real disk, with system calls that fail or do only a part of their work. */
+
+import assert from 'node:assert/strict';
+import fs, {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import type { DiskFile } from '../../src/persistence/disk.ts';
+import { nodeDisk } from '../../src/persistence/node-disk.ts';
+import { StoreRefusal } from '../../src/persistence/refusal.ts';
+
+/** More writes than it takes until quick ones are waited for; see `QuickSyncs`. */
+const manyWrites = 20;
+
+function directory(t: TestContext): string {
+  const path = mkdtempSync(join(tmpdir(), 'raftwright-disk-'));
+  t.after(() => rmSync(path, { recursive: true, force: true }));
+  return path;
+}
+
+/** A file on a disk on which all is quick, so that both ways to write are taken. */
+async function quickFile(
+  t: TestContext,
+): Promise<{ readonly file: DiskFile; readonly path: string }> {
+  t.mock.method(performance, 'now', () => 0);
+  const path = directory(t);
+  const file = await nodeDisk(path).open('a file');
+  t.after(() => file.close());
+  return { file, path: join(path, 'a file') };
+}
+
+function persist(file: DiskFile, data: string, position: number): Promise<Error | null> {
+  return new Promise((resolve) => file.persist(Buffer.from(data), position, resolve));
+}
+
+test('a write that is cut short is gone on with', async (t) => {
+  const { file, path } = await quickFile(t);
+  const { write, writeSync } = fs;
+  type Done = (failure: Error | null, count: number) => void;
+  const asynchronous = t.mock.method(fs, 'write', ((
+    ...[fd, data, from, bytes, position, done]: [number, Buffer, number, number, number, Done]
+  ) => write(fd, data, from, Math.min(bytes, 3), position, done)) as never);
+  const synchronous = t.mock.method(fs, 'writeSync', ((
+    ...[fd, data, from, bytes, position]: [number, Buffer, number, number, number]
+  ) => writeSync(fd, data, from, Math.min(bytes, 3), position)) as never);
+  for (let at = 0; at < manyWrites; at++)
+    assert.equal(await persist(file, 'abcdefgh', 8 * at), null);
+  assert.equal(readFileSync(path, 'latin1'), 'abcdefgh'.repeat(manyWrites));
+  assert.ok(asynchronous.mock.callCount() > 0 && synchronous.mock.callCount() > 0);
+});
+
+test('no operation on a file is as long as Node.js refuses', async (t) => {
+  const limit = 2 ** 31 - 1;
+  // Nobody touches it, so it takes no memory.
+  const large = new Uint8Array(2 ** 31 + 10);
+  const counts: number[] = [];
+  const { file, path } = await quickFile(t);
+  // The check after a write looks for its end.
+  fs.truncateSync(path, large.length);
+  for (const name of ['write', 'read'] as const) {
+    t.mock.method(fs, name, ((
+      ...[, , , count, , done]: [
+        number,
+        Buffer,
+        number,
+        number,
+        number,
+        (f: null, n: number) => void,
+      ]
+    ) => {
+      counts.push(count);
+      done(null, count);
+    }) as never);
+  }
+  assert.equal(await new Promise((done) => file.persist(large, 0, done)), null);
+  const { open } = fs.promises;
+  t.mock.method(fs.promises, 'open', async (...request: Parameters<typeof open>) => {
+    const handle = await open(...request);
+    t.mock.method(handle, 'stat', async () => ({ size: large.length }));
+    return handle;
+  });
+  assert.equal((await nodeDisk(dirname(path)).read('a file')).length, large.length);
+  assert.equal(
+    counts.reduce((sum, count) => sum + count),
+    2 * large.length,
+  );
+  assert.ok(Math.max(...counts) <= limit);
+});
+
+test('a directory that cannot be synced is named, with what to do', async (t) => {
+  const path = directory(t);
+  const { open } = fs.promises;
+  t.mock.method(fs.promises, 'open', async (...request: Parameters<typeof open>) => {
+    const handle = await open(...request);
+    t.mock.method(handle, 'sync', async () => {
+      throw Object.assign(new Error('EINVAL: invalid argument, fsync'), { code: 'EINVAL' });
+    });
+    return handle;
+  });
+  const message = new RegExp(`^${path}: its file system cannot sync a directory .*ext4`);
+  await assert.rejects(nodeDisk(path).syncNames(), { problem: 'unsuitable', message });
+});
+
+test('a disk that takes nothing more is no disk to wait for', async (t) => {
+  const { file } = await quickFile(t);
+  type Done = (failure: Error | null, count: number) => void;
+  t.mock.method(fs, 'write', ((...request: readonly unknown[]) =>
+    (request.at(-1) as Done)(null, 0)) as never);
+  assert.match(String(await persist(file, 'abc', 0)), /takes nothing more/);
+});
+
+test('each write is synced, whether it is waited for or not', async (t) => {
+  const { file } = await quickFile(t);
+  const asynchronous = t.mock.method(fs, 'fdatasync');
+  const synchronous = t.mock.method(fs, 'fdatasyncSync');
+  for (let at = 0; at < manyWrites; at++) assert.equal(await persist(file, 'a', at), null);
+  const [later, now] = [asynchronous.mock.callCount(), synchronous.mock.callCount()];
+  assert.ok(later > 0 && now > 0, `${later} and ${now}`);
+  assert.equal(later + now, manyWrites);
+});
+
+test('closing a file again does not close the one that has its number now', async (t) => {
+  const path = directory(t);
+  const disk = nodeDisk(path);
+  const written = await disk.open('a file');
+  for (const file of [written, await disk.openToRead?.('a file')]) {
+    await file?.close();
+    const next = fs.openSync(join(path, 'a file'), 'r');
+    await file?.close();
+    fs.closeSync(next);
+  }
+});
+
+test('a disk that never waits writes and syncs in one call, where that is safe', async (t) => {
+  const path = directory(t);
+  const { open } = fs;
+  const flags: number[] = [];
+  t.mock.method(fs, 'open', ((...request: Parameters<typeof open>) => {
+    flags.push(Number(request[1]));
+    open(...request);
+  }) as never);
+  const syncs = t.mock.method(fs, 'fdatasync');
+  const inThisThread = t.mock.method(fs, 'fdatasyncSync');
+  const bytes: number[] = [];
+  const observer = { onPersisted: (count: number) => void bytes.push(count) };
+  for (const type of [0xef53, 0x6969]) {
+    t.mock.method(fs.promises, 'statfs', async () => ({ type }));
+    flags.length = 0;
+    const file = await nodeDisk(path, observer, { neverWaits: true }).open('a file');
+    t.after(() => file.close());
+    const isOneCall = flags.some((each) => (each & fs.constants.O_DSYNC) !== 0);
+    assert.equal(isOneCall, type === 0xef53);
+    const before = syncs.mock.callCount();
+    for (let at = 0; at < manyWrites; at++) assert.equal(await persist(file, 'abc', 3 * at), null);
+    assert.equal(syncs.mock.callCount() - before, isOneCall ? 0 : manyWrites);
+    assert.equal(readFileSync(join(path, 'a file'), 'latin1'), 'abc'.repeat(manyWrites));
+  }
+  assert.equal(inThisThread.mock.callCount(), 0);
+  assert.equal(bytes.length, 2 * manyWrites);
+});
+
+test('a sync that fails is not tried again', async (t) => {
+  const { file } = await quickFile(t);
+  const failure = new Error('EIO: i/o error');
+  type Done = (failure: Error | null) => void;
+  const fails = t.mock.method(fs, 'fdatasync', ((_fd: number, done: Done) => {
+    if (fails.mock.callCount() === 0) done(failure);
+    else done(null);
+  }) as never);
+  assert.equal(await persist(file, 'abc', 0), failure);
+  assert.equal(fails.mock.callCount(), 1);
+});
+
+/** Which directories are synced from now on. */
+function watchDirectories(t: TestContext): string[] {
+  const synced: string[] = [];
+  const { open } = fs.promises;
+  t.mock.method(fs.promises, 'open', async (...request: Parameters<typeof open>) => {
+    const handle = await open(...request);
+    if ((await handle.stat()).isDirectory()) {
+      t.mock.method(handle, 'sync', async () => void synced.push(String(request[0])));
+    }
+    return handle;
+  });
+  return synced;
+}
+
+test('the names of directories that had to be made are synced, each where it stands', async (t) => {
+  const path = join(directory(t), 'one', 'two', 'three');
+  const synced = watchDirectories(t);
+  const disk = nodeDisk(path);
+  await disk.acquire();
+  t.after(() => disk.release());
+  const two = dirname(path);
+  assert.deepEqual(synced, [two, dirname(two), dirname(dirname(two))]);
+});
+
+test('where no directory can be made, that is said, and at once', async (t) => {
+  if (!existsSync('/proc/self')) return t.skip('there is no /proc');
+  // There mkdir says ENOENT though the parent exists; what looks for a missing parent never ends.
+  await assert.rejects(nodeDisk('/proc/none/such').acquire(), /ENOENT.*mkdir '\/proc\/none'/);
+});
+
+test('names are synced in the directory that has them', async (t) => {
+  const path = directory(t);
+  const synced = watchDirectories(t);
+  await nodeDisk(path).syncNames();
+  assert.deepEqual(synced, [path]);
+});
+
+/** What may happen to the directory of a running process. */
+const replacements: readonly [string, (path: string) => void, RegExp][] = [
+  [
+    'another host takes the directory',
+    (path) => writeFileSync(join(path, 'lock'), '\n1 0badb007-1 1\n'),
+    /does not belong to this process any more/,
+  ],
+  [
+    'the directory is deleted and made again',
+    (path) => {
+      rmSync(path, { recursive: true });
+      mkdirSync(path);
+    },
+    /does not belong to this process any more/,
+  ],
+  [
+    'an older copy of the file is written over it',
+    (path) => writeFileSync(join(path, 'a file'), 'first\0\0\0\0\0\0'),
+    /a file: what this process has written there before is gone/,
+  ],
+  [
+    'a file is put in its place that is shorter',
+    (path) => {
+      writeFileSync(join(path, 'copy'), 'first');
+      renameSync(join(path, 'copy'), join(path, 'a file'));
+    },
+    /a file: what this process has written there before is gone/,
+  ],
+];
+
+for (const [title, replace, message] of replacements) {
+  test(`nothing more is acknowledged when ${title}`, async (t) => {
+    for (const writesBefore of [2, manyWrites]) {
+      const path = directory(t);
+      if (writesBefore === manyWrites) t.mock.method(performance, 'now', () => 0);
+      const disk = nodeDisk(path);
+      await disk.acquire();
+      const file = await disk.open('a file');
+      for (let at = 0; at < writesBefore; at++) {
+        assert.equal(await persist(file, 'first second', 0), null);
+      }
+      replace(path);
+      const failure = await persist(file, 'third', 12);
+      assert.ok(failure instanceof StoreRefusal);
+      assert.equal(failure.problem, 'replaced');
+      assert.match(failure.message, message);
+      await file.close();
+      await disk.release();
+    }
+  });
+}
+
+test('a relative path stays where it was when the process changes its directory', async (t) => {
+  const before = process.cwd();
+  t.after(() => process.chdir(before));
+  const parent = directory(t);
+  process.chdir(parent);
+  const disk = nodeDisk('data');
+  await disk.acquire();
+  process.chdir(before);
+  const file = await disk.open('a file');
+  t.after(() => file.close());
+  assert.equal(await persist(file, 'text', 0), null);
+  await disk.syncNames();
+  assert.ok((await disk.list()).includes('a file'));
+  assert.equal(readFileSync(join(parent, 'data', 'a file'), 'latin1'), 'text');
+  await disk.release();
+});

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { PooledReads, type Read } from '../../src/persistence/pooled-reads.ts';
+import { createRandom, nextInteger } from '../../src/raft/index.ts';
+
+const blockBytes = 4096;
+const regionBytes = 256 * 1024;
+const block = Uint8Array.of(7);
+
+/** A file that notes the regions that are read ahead. Those reads fail, which must not matter. */
+function createFile(): { read: Read; regions: number[] } {
+  const regions: number[] = [];
+  const read: Read = async (offset, length) => {
+    if (length === blockBytes) return block;
+    regions.push(offset / regionBytes);
+    throw new Error('EIO');
+  };
+  return { read, regions };
+}
+
+test('a region of one file is read ahead at its third read, and again in a later period', async () => {
+  const reads = new PooledReads();
+  const [hot, other] = [createFile(), createFile()];
+  const readIn = async ({ read }: typeof hot, times: number): Promise<void> => {
+    for (let at = 0; at < times; at++)
+      assert.equal(await reads.run(read, 5 * regionBytes + at, blockBytes), block);
+  };
+  await readIn(hot, 2);
+  await readIn(other, 2);
+  assert.deepEqual([hot.regions, other.regions], [[], []]);
+  await readIn(hot, 1000);
+  assert.deepEqual(hot.regions, [5]);
+  await readIn(hot, 4000);
+  assert.deepEqual(hot.regions, [5, 5]);
+});
+
+test('reads that spread over 10 GB cause little read-ahead', async () => {
+  const reads = new PooledReads();
+  const { read, regions } = createFile();
+  const random = createRandom(1);
+  const count = 20_000;
+  for (let at = 0; at < count; at++)
+    await reads.run(read, blockBytes * nextInteger(random, 0, 2_500_000), blockBytes);
+  assert.ok(regions.length * regionBytes < 0.2 * count * blockBytes, `${regions.length} regions`);
+});
+
+test('reads wait in their order for one of 16 places, which a failure frees too', async () => {
+  const reads = new PooledReads();
+  const begun: number[] = [];
+  let [running, most] = [0, 0];
+  const read: Read = async (offset) => {
+    begun.push(offset);
+    most = Math.max(most, ++running);
+    await setImmediate();
+    running--;
+    throw new Error('EIO');
+  };
+  const offsets = Array.from({ length: 100 }, (_, at) => at * regionBytes);
+  await Promise.all(offsets.map((at) => assert.rejects(reads.run(read, at, blockBytes), /EIO/)));
+  assert.deepEqual([most, begun], [16, offsets]);
+});

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { QuickReads } from '../../src/persistence/quick-reads.ts';
+
+function start(): { time: { ms: number }; read: (bytes: number, takesMs: number) => boolean } {
+  const time = { ms: 0 };
+  const reads = new QuickReads(() => time.ms);
+  const read = (bytes: number, takesMs: number): boolean =>
+    reads.attempt(bytes, () => (time.ms += takesMs)) !== null;
+  return { time, read };
+}
+
+test('small reads stay in this thread while they are quick', () => {
+  const { read } = start();
+  assert.deepEqual([read(4096, 0.01), read(4096, 0.01), read(1e6, 0)], [true, true, false]);
+});
+
+test('a few slow reads do not end that, and many do', () => {
+  const { read } = start();
+  const slow = Array.from({ length: 5 }, () => read(4096, 20));
+  assert.deepEqual(slow, [true, true, true, false, false]);
+});
+
+test('a slow disk takes a twentieth of the time of this thread', () => {
+  const { time, read } = start();
+  let waitedMs = 0;
+  for (; time.ms < 100_000; time.ms++) if (read(4096, 10)) waitedMs += 10;
+  assert.ok(waitedMs > 4000 && waitedMs <= 5100, `${waitedMs} ms`);
+});

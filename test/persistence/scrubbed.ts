@@ -1,0 +1,33 @@
+/** For tests of the scrubs of the log store and the engine. */
+
+import { damageOf, type ScrubStep } from '../../src/persistence/file-damage.ts';
+
+/** The result of a whole pass: `intact`, `damaged FILE` or `repaired FILE`. */
+export async function scrubbed(steps: AsyncIterable<ScrubStep>): Promise<string> {
+  const nameIn = (where: string): string => /([^/]+?)(, byte \d+)?$/.exec(where)?.[1] ?? where;
+  let result = 'intact';
+  try {
+    for await (const { repaired } of steps) {
+      if (repaired !== undefined) result = `repaired ${nameIn(repaired.where)}`;
+    }
+    return result;
+  } catch (error) {
+    const damage = damageOf(error);
+    if (damage === null) throw error;
+    return `damaged ${nameIn(damage.where)}`;
+  }
+}
+
+/** Each way to damage a file, with its name. Null removes the file. */
+export function* damagesOf(bytes: Buffer, every = 1): Iterable<readonly [string, Buffer | null]> {
+  yield ['missing', null];
+  for (let at = 0; at < bytes.length; at += every) {
+    yield [`cut at ${at}`, bytes.subarray(0, at)];
+    const changed = Buffer.from(bytes);
+    changed[at] = (bytes[at] ?? 0) ^ (1 << (at % 8));
+    yield [`changed at ${at}`, changed];
+  }
+}
+
+export const systemError = (code: string): Error =>
+  Object.assign(new Error(`${code}: read`), { code, syscall: 'read' });

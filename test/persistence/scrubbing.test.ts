@@ -1,0 +1,136 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import type { FileStore } from '../../src/persistence/index.ts';
+import { asLogIndex } from '../../src/raft/index.ts';
+import { MemoryDisk } from './memory-disk.ts';
+import { damagesOf, scrubbed, systemError } from './scrubbed.ts';
+import { persist } from './text-commands.ts';
+import { entry, metaAt, storeOn } from './written-store.ts';
+
+/** Its open files follow later writes, and all reads pass through `read`. */
+const diskByNames = (): MemoryDisk =>
+  Object.assign(new MemoryDisk(), { openToRead: undefined }) as never;
+
+const snapshot = (store: FileStore<string>, index: number): Promise<unknown> =>
+  new Promise((done) => store.saveSnapshot(metaAt(index, 1), Buffer.alloc(300, index), done));
+
+/** An open store with complete segments, a current and a prepared one, and a snapshot. */
+async function usedStore(disk: MemoryDisk): Promise<FileStore<string>> {
+  const store = storeOn(disk, 600);
+  await store.load();
+  for (let index = 1; index <= 12; index++) await persist(store, { entries: [entry(index, 1)] });
+  await snapshot(store, 3);
+  await setImmediate();
+  return store;
+}
+
+for (const stepBytes of [97, 4096]) {
+  test(`steps of ${stepBytes} bytes find each change and cut of each file, and each missing file`, async () => {
+    const disk = diskByNames();
+    const store = await usedStore(disk);
+    assert.ok(disk.files.size >= 5);
+    for (const [name, bytes] of disk.copy().files) {
+      const expected = `${name === 'store.json' ? 'repaired' : 'damaged'} ${name}`;
+      for (const [way, damaged] of damagesOf(bytes, stepBytes < 100 ? 5 : 1)) {
+        if (damaged === null) disk.files.delete(name);
+        else disk.files.set(name, damaged);
+        assert.equal(await scrubbed(store.scrub(stepBytes)), expected, way);
+        if (name === 'store.json') assert.deepEqual(disk.files.get(name), bytes);
+        disk.files.set(name, bytes);
+      }
+    }
+    assert.equal(await scrubbed(store.scrub(stepBytes)), 'intact');
+  });
+}
+
+test('an earlier copy of the current segment is damage', async () => {
+  const disk = diskByNames();
+  const store = storeOn(disk);
+  await store.load();
+  const earlier = disk.copy().files.get('0000000001.wal') as Buffer;
+  await persist(store, { entries: [entry(1, 1)] });
+  disk.files.set('0000000001.wal', earlier);
+  assert.equal(await scrubbed(store.scrub(4096)), 'damaged 0000000001.wal');
+});
+
+test('a replaced snapshot is checked for as long as a restore has it open', async () => {
+  const disk = diskByNames();
+  const store = await usedStore(disk);
+  const held = await store.openSnapshot(asLogIndex(3));
+  await snapshot(store, 12);
+  disk.files.set('0000000001.snapshot', Buffer.from('rot'));
+  assert.equal(await scrubbed(store.scrub(4096)), 'damaged 0000000001.snapshot');
+  held?.close();
+  assert.equal(await scrubbed(store.scrub(4096)), 'intact');
+});
+
+test('writes, snapshots and removals during a pass cause no alarm', async () => {
+  const disk = diskByNames();
+  const read = disk.read.bind(disk);
+  let reads = 0;
+  disk.read = async (...where) => {
+    for (let turns = reads++ % 4; turns > 0; turns--) await setImmediate();
+    return read(...where).finally(() => setImmediate());
+  };
+  const store = storeOn(disk, 600);
+  await store.load();
+  let isWriting = true;
+  const results = new Set<string>();
+  const scrubs = [40, 300, 4096].map(async (stepBytes) => {
+    while (isWriting) results.add(await scrubbed(store.scrub(stepBytes)));
+  });
+  for (let index = 1; index <= 1500; index++) {
+    const command = 'x'.repeat(index % 13 === 0 ? 900 : 1);
+    await persist(store, { entries: [{ ...entry(index, 1), kind: 'command', command, bytes: 1 }] });
+    await setImmediate();
+    if (index % 20 > 0) continue;
+    await snapshot(store, index);
+    store.compact(asLogIndex(index));
+  }
+  isWriting = false;
+  await Promise.all(scrubs);
+  assert.deepEqual([...results], ['intact']);
+});
+
+test('a missing segment that is no longer needed does not keep the later ones', async () => {
+  const disk = diskByNames();
+  const store = await usedStore(disk);
+  await snapshot(store, 12);
+  assert.ok(disk.files.delete('0000000001.wal') && disk.files.has('0000000002.wal'));
+  store.compact(asLogIndex(12));
+  await store.close();
+  assert.ok(!disk.files.has('0000000002.wal'));
+});
+
+test('a segment that a full disk has left short is intact', async () => {
+  const disk = diskByNames();
+  const open = disk.open.bind(disk);
+  disk.open = async (name) => ({
+    ...(await open(name)),
+    ...(name === '0000000002.wal' && { write: () => Promise.reject(systemError('ENOSPC')) }),
+  });
+  const store = storeOn(disk);
+  await store.load();
+  await setImmediate();
+  assert.equal(disk.files.get('0000000002.wal')?.length, 0);
+  assert.equal(await scrubbed(store.scrub(4096)), 'intact');
+});
+
+test('an error of the disk, a limit or a permission is no damage, and a single EIO does not count', async () => {
+  const disk = diskByNames();
+  const store = await usedStore(disk);
+  const read = disk.read.bind(disk);
+  const failing = (file: string, code: string, times: number): Promise<string> => {
+    let left = times;
+    disk.read = (name, ...part) =>
+      name === file && left-- > 0 ? Promise.reject(systemError(code)) : read(name, ...part);
+    return scrubbed(store.scrub(4096));
+  };
+  for (const file of ['0000000001.wal', '0000000001.snapshot']) {
+    assert.equal(await failing(file, 'EIO', 1), 'intact');
+    await assert.rejects(failing(file, 'EIO', 100), { code: 'EIO', path: `/data/n1/${file}` });
+    for (const code of ['EMFILE', 'EACCES'])
+      await assert.rejects(failing(file, code, 100), { code });
+  }
+});

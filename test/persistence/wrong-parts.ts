@@ -1,0 +1,77 @@
+/** A memory store with snapshots in parts, and versions of it with errors in them. */
+
+import type { MemoryStore, OpenSnapshot, Store } from '../../src/persistence/index.ts';
+import { like, type Wrong } from './wrong-store.ts';
+
+function openSnapshot(data: Uint8Array): OpenSnapshot {
+  return {
+    bytes: data.length,
+    read: async (offset, maxBytes) => data.subarray(offset, offset + maxBytes),
+    close() {},
+  };
+}
+
+export function inParts(
+  inner: MemoryStore<string>,
+  other: Partial<Store<string>> = {},
+): Store<string> {
+  return like(inner, {
+    async loadLog() {
+      const { snapshot, ...log } = await inner.load();
+      return { ...log, snapshot: snapshot?.meta ?? null };
+    },
+    async openSnapshot(index) {
+      const { snapshot } = await inner.load();
+      return snapshot?.meta.index === index ? openSnapshot(snapshot.data) : null;
+    },
+    saveSnapshotParts(meta, parts, done) {
+      try {
+        inner.saveSnapshot(meta, Buffer.concat([...parts]), done);
+      } catch (error) {
+        done(error as Error);
+      }
+    },
+    ...other,
+  });
+}
+
+const wrong = (defect: string, other: (inner: MemoryStore<string>) => Partial<Store<string>>) => ({
+  defect,
+  create: (inner: MemoryStore<string>) => inParts(inner, other(inner)),
+});
+
+export const wrongAboutParts: readonly Wrong[] = [
+  wrong('forgets the snapshot when its data is not asked for', (inner) => ({
+    loadLog: async () => ({ ...(await inner.load()), snapshot: null }),
+  })),
+  wrong('reads the newest snapshot, whichever was opened', (inner) => ({
+    async openSnapshot(index) {
+      const { snapshot } = await inner.load();
+      if (snapshot?.meta.index !== index) return null;
+      return {
+        ...openSnapshot(snapshot.data),
+        read: async (offset, maxBytes) =>
+          (await inner.load()).snapshot?.data.subarray(offset, offset + maxBytes) ??
+          new Uint8Array(0),
+      };
+    },
+  })),
+  wrong('opens any snapshot', (inner) => ({
+    openSnapshot: async () =>
+      openSnapshot((await inner.load()).snapshot?.data ?? new Uint8Array(0)),
+  })),
+  wrong('saves the first part only', (inner) => ({
+    saveSnapshotParts(meta, [first = new Uint8Array(0)], done) {
+      inner.saveSnapshot(meta, first, done);
+    },
+  })),
+  wrong('saves what there was when the parts broke off', (inner) => ({
+    saveSnapshotParts(meta, parts, done) {
+      const taken: Uint8Array[] = [];
+      try {
+        for (const part of parts) taken.push(part);
+      } catch {}
+      inner.saveSnapshot(meta, Buffer.concat(taken), done);
+    },
+  })),
+];

@@ -6,11 +6,11 @@
 export npm_config_cache ?= $(CURDIR)/.npm
 
 # With their folders, whose times change when a file is removed. Without a slash, test/ would be the target.
-SOURCES := $(shell find src/ test/ bench/ course/ examples/ -name node_modules -prune -o \( -name '*.ts' -o -type d \) -print)
+SOURCES := $(shell find src/ test/ course/ examples/ -name node_modules -prune -o \( -name '*.ts' -o -type d \) -print)
 BIN := node_modules/.bin
-API_TOOLS := test/api-reference/node_modules/.package-lock.json
-ETCD_TOOLS := test/etcd/bin/.built
-DEEP_TOOLS := test/etcd/bin/.others-built .tools/kubernetes/.installed .tools/windows/.installed
+API_TOOLS := test/docs/api-reference/node_modules/.package-lock.json
+ETCD_TOOLS := test/support/etcd/bin/.built
+DEEP_TOOLS := test/support/etcd/bin/.others-built .tools/kubernetes/.installed .tools/windows/.installed
 NEWEST_NODE := 26
 ON_NEWEST := PATH="$(CURDIR)/.tools/node-$(NEWEST_NODE)/only:$$PATH" node
 # The integration tests of what Node.js does itself: sockets, HTTP and TLS.
@@ -35,61 +35,61 @@ unit: dist/.built ## the quick tests without the linter
 	node dist/test/run.js test $(ONLY)
 
 integration: build $(ETCD_TOOLS) ## the slower tests, and those with etcd, Chromium or Prometheus, in up to half an hour; ONLY=store
-	@sh test/tools.sh check
+	@sh test/support/tools.sh check
 	node dist/test/run.js integration $(ONLY)
 
 newest: build $(ETCD_TOOLS) .tools/node-$(NEWEST_NODE)/.installed ## the quick tests and those of the network on the newest Node.js, in five minutes
-	@sh test/tools.sh check
+	@sh test/support/tools.sh check
 	@$(ON_NEWEST) --version
 	$(ON_NEWEST) dist/test/run.js test
 	$(ON_NEWEST) dist/test/run.js integration $(NETWORK_TESTS)
 
 deep: build api $(ETCD_TOOLS) $(DEEP_TOOLS) ## all tests, with more inputs, all small worlds, Kubernetes and Wine, in an hour or more; ONLY=lsm
-	@sh test/tools.sh check deep
+	@sh test/support/tools.sh check deep
 	node dist/test/run.js deep $(ONLY)
 
 tools: ## install the Debian packages that `make integration` needs; run it as root. FOR=deep adds those of `make deep`
-	@sh test/tools.sh install $(FOR)
+	@sh test/support/tools.sh install $(FOR)
 
 check: build ## run the linter, and check the format and the types of pages
-	$(BIN)/tsc -p tsconfig.browser.json
+	$(BIN)/tsc -p build/tsconfig.browser.json
 	$(BIN)/biome ci .
 
-$(ETCD_TOOLS): test/etcd/build.sh test/etcd/go.mod test/etcd/go.sum test/etcd/handshake/main.go
-	sh test/etcd/build.sh
+$(ETCD_TOOLS): test/support/etcd/build.sh test/support/etcd/go.mod test/support/etcd/go.sum test/support/etcd/handshake/main.go
+	sh test/support/etcd/build.sh
 	@touch $@
 
-test/etcd/bin/.others-built: test/etcd/build-others.sh
-	sh test/etcd/build-others.sh
+test/support/etcd/bin/.others-built: test/support/etcd/build-others.sh
+	sh test/support/etcd/build-others.sh
 	@touch $@
 
 .tools/node-%/.installed:
-	sh test/conda.sh $(@D) nodejs=$*
+	sh test/support/conda.sh $(@D) nodejs=$*
 	@# Its bin has other programs too, such as openssl.
 	@mkdir $(@D)/only && ln -s ../bin/node $(@D)/only
 	@touch $@
 
 .tools/kubernetes/.installed:
-	sh test/conda.sh $(@D) kubernetes-server=1.34
+	sh test/support/conda.sh $(@D) kubernetes-server=1.34
 	@touch $@
 
 .tools/windows/.installed:
-	sh test/conda.sh $(@D) --platform win-64 nodejs=22 python=3.12
+	sh test/support/conda.sh $(@D) --platform win-64 nodejs=22 python=3.12
 	@touch $@
 
 fuzz: build ## feed everything that parses with SEEDS=10000 random inputs each, one after the other
-	FUZZ_SEEDS=$(or $(SEEDS),10000) node --test --test-concurrency=1 dist/test/fuzz/*.test.js
+	FUZZ_SEEDS=$(or $(SEEDS),10000) node --test --test-concurrency=1 dist/test/search/fuzz/*.test.js
 
 build: dist/.built dist/examples/.built ## install, and compile what has changed
 
-dist/.built: node_modules/.package-lock.json build.js node-globals.js tsconfig.json $(SOURCES)
+dist/.built: node_modules/.package-lock.json $(wildcard build/*.js) tsconfig.json $(SOURCES)
 	@# The compiler keeps the output of a removed file, so a removal starts from nothing.
 	@test -f $@ && xargs ls < $@ > /dev/null 2>&1 || rm -rf dist
 	npm run --silent build
 	@echo $(filter %.ts,$(SOURCES)) > $@
 
-dist/examples/.built: dist/.built tsconfig.examples.json
-	$(BIN)/tsc -p tsconfig.examples.json
+dist/examples/.built: dist/.built build/tsconfig.examples.json
+	$(BIN)/tsc -p build/tsconfig.examples.json
 	@touch $@
 
 node_modules/.package-lock.json: package.json package-lock.json
@@ -106,16 +106,16 @@ rules: build ## regenerate test/scenarios/rules.md: which function follows each 
 	UPDATE=1 node --test dist/test/scenarios/rules.test.js
 
 guide: build ## regenerate the blocks of docs/learn/guide: traces, quoted code, what commands print
-	UPDATE=1 node --test dist/test/guide/guide.integration.test.js
+	UPDATE=1 node --test dist/test/docs/guide/guide.integration.test.js
 
 api: docs/api/README.md ## write docs/api, which git ignores: what the package exports, from its doc comments
 docs/api/README.md: dist/.built $(API_TOOLS)
-	cd test/api-reference && node node_modules/typedoc/bin/typedoc --options typedoc.config.mjs \
-	  --treatWarningsAsErrors --logLevel Warn --out ../../docs/api
+	cd test/docs/api-reference && node node_modules/typedoc/bin/typedoc --options typedoc.config.mjs \
+	  --treatWarningsAsErrors --logLevel Warn --out ../../../docs/api
 	@touch $@
 
-$(API_TOOLS): test/api-reference/package.json test/api-reference/package-lock.json
-	cd test/api-reference && npm ci --no-audit --no-fund
+$(API_TOOLS): test/docs/api-reference/package.json test/docs/api-reference/package-lock.json
+	cd test/docs/api-reference && npm ci --no-audit --no-fund
 	@touch $@
 
 metrics: build ## regenerate the tables of docs/maelstrom/metrics.md: every family that a node shows
@@ -135,7 +135,7 @@ exploration: build ## regenerate test/lab/simulate/exploration/worlds.md: how ma
 	UPDATE=1 node --test dist/test/lab/simulate/exploration/worlds.integration.test.js
 
 museum: build ## put known bugs back in, one at a time, and see which kinds of tests catch them; SEEDS=20000
-	node dist/test/museum/run.js --write --seeds $(or $(SEEDS),1000)
+	node dist/test/search/museum/run.js --write --seeds $(or $(SEEDS),1000)
 
 course-comparison: build ## how many mistakes of the course a minute of the bench finds; ARGS='--jobs 2 --only vote'
 	node dist/test/lab/teach/course/compare.js $(ARGS)
@@ -144,16 +144,16 @@ course-mutants: build ## which small changes of the course's solutions the grade
 	node dist/test/lab/teach/course/mutants/run.js $(ARGS)
 
 bench: build ## measure everything, in up to an hour, and write docs/benchmarks.md; ARGS='core loop' for only these sections
-	node dist/bench/run.js $(ARGS)
+	node dist/test/benchmarks/run.js $(ARGS)
 
-profile: build ## where a loaded cluster spends its time; ARGS='dist/bench/core-child.js core 64' for a script
-	node dist/bench/profile.js $(ARGS)
+profile: build ## where a loaded cluster spends its time; ARGS='dist/test/benchmarks/core-child.js core 64' for a script
+	node dist/test/benchmarks/profile.js $(ARGS)
 
 bench-storage: build ## compare the file store's speed with that of the disk alone; ARGS='--dir DIR'
-	node dist/bench/storage.js $(ARGS)
+	node dist/test/benchmarks/storage.js $(ARGS)
 
 torture: build ## minutes of kills and failing system calls on real processes: make torture SECONDS=300
 	TORTURE=$(or $(SECONDS),120) node --test --test-concurrency=1 dist/test/persistence/torture/*.test.js
 
 clean: ## remove what was built, installed and stored
-	rm -rf dist node_modules .npm .tools store test/api-reference/node_modules test/etcd/bin
+	rm -rf dist node_modules .npm .tools store test/docs/api-reference/node_modules test/support/etcd/bin

@@ -3,8 +3,8 @@
 FROM node:22-bookworm-slim AS build
 WORKDIR /build
 COPY . .
-# The npm package is built already, and has no build.js.
-RUN if [ -f build.js ]; then rm -rf dist && npm ci --ignore-scripts --no-audit --no-fund && npm run build; fi
+# The npm package is built already, and has no build/bundle.js.
+RUN if [ -f build/bundle.js ]; then rm -rf dist && npm ci --ignore-scripts --no-audit --no-fund && npm run build; fi
 # Mozilla's certificate authorities, which Node.js carries. Debian's slim image has none.
 RUN node --print "tls.rootCertificates.join('\n')" > ca-certificates.crt
 

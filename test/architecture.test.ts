@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { test } from 'node:test';
 import { version } from '../src/common/version.ts';
-import { repositoryFile } from './process.ts';
+import { repositoryFile } from './support/process.ts';
 
 interface Import {
   readonly from: string;
@@ -46,18 +46,20 @@ const product: { readonly [folder: string]: Rule } = {
   raft: { values: [] },
   machine: { values: ['common'] },
   common: { values: ['node:'] },
-  storage: { values: ['common', 'node:'], types: ['raft'] },
-  replica: { values: ['raft', 'common'], types: ['storage', 'machine'] },
+  persistence: { values: ['common', 'node:'], types: ['raft'] },
+  replica: { values: ['raft', 'common'], types: ['persistence', 'machine'] },
   transport: { values: ['replica', 'raft', 'common', 'node:'] },
-  identity: { values: ['replica', 'raft', 'storage', 'common'], types: ['transport'] },
-  startup: { values: ['identity', 'replica', 'raft', 'storage', 'transport', 'common', 'node:'] },
+  identity: { values: ['replica', 'raft', 'persistence', 'common'], types: ['transport'] },
+  startup: {
+    values: ['identity', 'replica', 'raft', 'persistence', 'transport', 'common', 'node:'],
+  },
   rpc: { values: ['common', 'node:'] },
   'store/api': { values: ['rpc'] },
   'store/tuning': { values: [] },
   'store/mvcc': { values: ['common', 'store/tuning'] },
   'store/bolt': { values: [] },
   'store/x509': { values: ['common', 'node:'] },
-  lsm: { values: ['storage', 'common'], types: ['machine'] },
+  lsm: { values: ['persistence', 'common'], types: ['machine'] },
   'store/server': {
     values: [
       ...[
@@ -75,13 +77,15 @@ const product: { readonly [folder: string]: Rule } = {
         'replica',
         'raft',
         'machine',
-        'storage',
+        'persistence',
       ],
       ...['common', 'observe/metrics', 'observe/instruments', 'observe/pages', 'node:'],
     ],
   },
   'store/client': { values: ['store/api', 'store/x509', 'rpc', 'common', 'node:'] },
-  'store/embedded': { values: ['store/client', 'store/api', 'rpc', 'storage', 'common', 'node:'] },
+  'store/embedded': {
+    values: ['store/client', 'store/api', 'rpc', 'persistence', 'common', 'node:'],
+  },
   'store/thread': {
     values: ['store/server', 'transport', 'common', 'node:'],
     types: ['store/embedded'],
@@ -91,16 +95,25 @@ const product: { readonly [folder: string]: Rule } = {
   'observe/trace': { values: ['common', 'raft', 'node:'] },
   'observe/samples': { values: [] },
   'observe/pages': { values: ['observe/samples', 'node:'], types: ['raft'] },
-  embedding: {
+  library: {
     values: [
-      ...['startup', 'identity', 'transport', 'replica', 'raft', 'machine', 'storage', 'common'],
+      ...[
+        'startup',
+        'identity',
+        'transport',
+        'replica',
+        'raft',
+        'machine',
+        'persistence',
+        'common',
+      ],
       ...['observe/instruments', 'node:'],
     ],
     types: ['observe/metrics'],
   },
   maelstrom: {
     values: [
-      ...['replica', 'raft', 'machine', 'storage', 'common'],
+      ...['replica', 'raft', 'machine', 'persistence', 'common'],
       ...['observe/metrics', 'observe/instruments', 'observe/samples', 'node:'],
     ],
   },
@@ -115,7 +128,7 @@ const product: { readonly [folder: string]: Rule } = {
         'store/server',
         'store/embedded',
         'lsm',
-        'storage',
+        'persistence',
         'replica',
         'machine',
       ],

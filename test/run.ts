@@ -3,9 +3,9 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { repositoryFile } from './process.ts';
-import { runFiles } from './runner/run-files.ts';
-import { select, type TestFile, type Tier, tiers } from './runner/selection.ts';
+import { repositoryFile } from './support/process.ts';
+import { runFiles } from './support/runner/run-files.ts';
+import { select, type TestFile, type Tier, tiers } from './support/runner/selection.ts';
 
 /** Each is more than ten times what the slowest file of its tier takes. `LIMIT` overrides it. */
 const limitSeconds: Record<Tier, number> = { test: 120, integration: 1800, deep: 14_400 };
@@ -26,7 +26,8 @@ function prepareEnvironment(tier: Tier): void {
   const { env } = process;
   env['QUICK'] = tier === 'test' ? '1' : '0';
   env['DEEP'] = tier === 'deep' ? '1' : '0';
-  if (tier !== 'test') env['PATH'] = `${repositoryFile('test/etcd/bin')}${delimiter}${env['PATH']}`;
+  if (tier !== 'test')
+    env['PATH'] = `${repositoryFile('test/support/etcd/bin')}${delimiter}${env['PATH']}`;
   // With this variable, Node.js parses all root certificates at each start, which triples its cost. Tests start
   // many processes, and none reaches a registry.
   delete env['NODE_EXTRA_CA_CERTS'];

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { run } from '../process.ts';
+import { run } from '../support/process.ts';
 
 const subject = new URL('../../src/cli/compiled-bundle.js', import.meta.url);
 

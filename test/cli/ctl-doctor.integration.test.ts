@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { resultOf, screenOf } from '../../src/cli/ctl/doctor.ts';
-import { run } from '../process.ts';
 import { gone, listing, three } from '../store/server/doctor/reports.ts';
 import { earlierVersion } from '../store/server/earlier-version.ts';
 import { Members, post, program } from '../store/server/members.ts';
-import { deepTest } from '../tiers.ts';
+import { run } from '../support/process.ts';
+import { deepTest } from '../support/tiers.ts';
 
 const ctl = (endpoints: string, ...args: readonly string[]): ReturnType<typeof run> =>
   run(program, ['ctl', ...args, '--endpoints', endpoints, '--command-timeout', '1000']);

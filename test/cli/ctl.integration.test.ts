@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { apiError } from '../../src/store/api/errors.ts';
 import { connect } from '../../src/store/client/index.ts';
-import { Child, repositoryFile, run } from '../process.ts';
 import { serve } from '../store/client/scripted.ts';
 import { Members, post } from '../store/server/members.ts';
+import { Child, repositoryFile, run } from '../support/process.ts';
 
 const program = repositoryFile('bin/raftwright');
 const patience = ['--command-timeout', '1000'];

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, test } from 'node:test';
 import type { LiveStatus } from '../../src/observe/pages/live-status.ts';
-import { Child, patience, repositoryFile, run } from '../process.ts';
+import { Child, patience, repositoryFile, run } from '../support/process.ts';
 
 const bin = repositoryFile('bin/lin-kv');
 const children: Child[] = [];

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { resultsByLsof, resultsByProc } from '../../src/cli/maelstrom-results.ts';
 import { readSamples } from '../../src/lab/show/runs/read-samples.ts';
-import { Child, repositoryFile } from '../process.ts';
+import { Child, repositoryFile } from '../support/process.ts';
 
 test('lsof and /proc both find the newest test that has an open log', async (t) => {
   const store = realpathSync(mkdtempSync(join(tmpdir(), 'raftwright störe-')));

@@ -9,7 +9,7 @@ import { after, type TestContext, test } from 'node:test';
 import { notifySystemd } from '../../src/cli/notify-systemd.ts';
 import { freePorts } from '../../src/lab/run/bench/free-ports.ts';
 import type { Problem } from '../../src/store/server/log/problems.ts';
-import { Child, repositoryFile } from '../process.ts';
+import { Child, repositoryFile } from '../support/process.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-notify-'));
 after(() => rmSync(directory, { recursive: true }));

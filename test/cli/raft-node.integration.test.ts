@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, type TestContext, test } from 'node:test';
 import { workloads } from '../../src/maelstrom/workloads/index.ts';
-import { Child, patience, repositoryFile, run } from '../process.ts';
-import { deepUnless } from '../tiers.ts';
+import { Child, patience, repositoryFile, run } from '../support/process.ts';
+import { deepUnless } from '../support/tiers.ts';
 
 const bin = repositoryFile('bin/raft-node');
 const names = workloads.map(({ name }) => name);

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../../src/lab/run/bench/free-ports.ts';
-import { Child, hangMs, repositoryFile } from '../process.ts';
+import { Child, hangMs, repositoryFile } from '../support/process.ts';
 
 /** A store of one member whose client port, and the next one for its peer port, are free. */
 async function start(directory: string): Promise<Child> {

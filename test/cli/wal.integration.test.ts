@@ -11,7 +11,7 @@ import { nodeDisk } from '../../src/persistence/node-disk.ts';
 import type { StoreWrite } from '../../src/persistence/store.ts';
 import { asLogIndex, asNodeId, asTerm, type Entry } from '../../src/raft/index.ts';
 import { nothing, textFormat } from '../persistence/text-commands.ts';
-import { repositoryFile } from '../process.ts';
+import { repositoryFile } from '../support/process.ts';
 
 interface Ran {
   readonly status: number | null;

@@ -7,7 +7,7 @@ import { openSync, readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { connect } from '../../src/store/client/index.ts';
 import { startStore } from '../../src/store/embedded/index.ts';
-import { hangMs, repositoryFile } from '../process.ts';
+import { hangMs, repositoryFile } from '../support/process.ts';
 
 const [, , root = ''] = process.argv;
 const side = `${root}/side`;

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { hangMs, repositoryFile } from '../process.ts';
+import { hangMs, repositoryFile } from '../support/process.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'raftwright-side-'));
 after(() => rmSync(root, { recursive: true }));

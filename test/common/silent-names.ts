@@ -6,7 +6,7 @@ import { writeSync } from 'node:fs';
 import { addressesOf } from '../../src/common/host-names.ts';
 import { connect } from '../../src/store/client/index.ts';
 import { startStore } from '../../src/store/embedded/index.ts';
-import { hangMs } from '../process.ts';
+import { hangMs } from '../support/process.ts';
 
 const server = createSocket('udp4').bind(53, '127.0.0.1');
 server.on('message', (query, from) => {

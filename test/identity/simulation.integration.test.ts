@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulateIdentity } from '../../src/lab/simulate/identity/run.ts';
-import { repositoryFile, run } from '../process.ts';
-import { isDeep } from '../tiers.ts';
+import { repositoryFile, run } from '../support/process.ts';
+import { isDeep } from '../support/tiers.ts';
 
 test('no history mixes and no write is lost, whatever happens to directories and addresses', async () => {
   const stories: string[] = [];

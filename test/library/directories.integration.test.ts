@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Network, type Standing, startNode, TcpNetwork } from '../../src/library/index.ts';
-import { repositoryFile, run } from '../process.ts';
+import { repositoryFile, run } from '../support/process.ts';
 import { freeAddresses, turningClock, until } from '../transport/tcp-world.ts';
 import { Sum, type SumNode, type SumOptions } from './cluster.ts';
 

@@ -11,7 +11,7 @@ import { Engine, nodeDisk } from '../../src/lsm/index.ts';
 import { EchoMachine, SessionMachine } from '../../src/machine/index.ts';
 import { KeyValueService, MaelstromNode } from '../../src/maelstrom/index.ts';
 import { Registry } from '../../src/observe/metrics/index.ts';
-import { temporaryDirectory } from '../package/packed.ts';
+import { temporaryDirectory } from '../system/package/packed.ts';
 import { Sum } from './cluster.ts';
 
 /** As plain JavaScript passes it. */

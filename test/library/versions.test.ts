@@ -14,7 +14,7 @@ import {
   startNode,
 } from '../../src/library/index.ts';
 import { MemoryStore } from '../../src/persistence/index.ts';
-import { repositoryFile } from '../process.ts';
+import { repositoryFile } from '../support/process.ts';
 import { passing } from './cluster.ts';
 
 /** Counts names. From version 3 on, a command may count by more than one: `anna*5`. */

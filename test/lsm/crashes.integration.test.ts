@@ -19,7 +19,7 @@ import {
 import { createRandom } from '../../src/raft/index.ts';
 import { disksAfter } from '../persistence/crash-harness.ts';
 import { type CrashPoint, recordDisk } from '../persistence/recorded-disk.ts';
-import { isDeep } from '../tiers.ts';
+import { isDeep } from '../support/tiers.ts';
 import { bytesOf, PlainEngine, textOf, toChanges, toTexts } from './plain-engine.ts';
 import { drawChanges } from './random-operations.ts';
 

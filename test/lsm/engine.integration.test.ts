@@ -17,7 +17,7 @@ import {
 import { decodeManifest } from '../../src/lsm/manifest.ts';
 import { createRandom, nextInteger, type Random } from '../../src/raft/index.ts';
 import { MemoryDisk } from '../persistence/memory-disk.ts';
-import { isDeep } from '../tiers.ts';
+import { isDeep } from '../support/tiers.ts';
 import { bytesOf, PlainEngine, textOf, toChanges, toRange, toTexts } from './plain-engine.ts';
 import { drawChanges, drawKey, drawRange } from './random-operations.ts';
 

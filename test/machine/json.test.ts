@@ -7,7 +7,7 @@ import {
   parseJson,
   stringifyJson,
 } from '../../src/machine/json.ts';
-import { costInWorks } from '../cost.ts';
+import { costInWorks } from '../support/cost.ts';
 
 test('values come back as they came, numbers that a double would change included', () => {
   const texts = [

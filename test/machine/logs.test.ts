@@ -8,7 +8,7 @@ import {
   maxPolledMessages,
   type PolledLog,
 } from '../../src/machine/logs.ts';
-import { costInWorks } from '../cost.ts';
+import { costInWorks } from '../support/cost.ts';
 
 const send = (machine: LogsMachine, key: string, message: Json) =>
   machine.apply({ kind: 'send', key, message });

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { drawPartition } from '../../src/lab/ground/faults/partitions.ts';
 import type { Grudge } from '../../src/lab/ground/network/maelstrom-network.ts';
 import { createRandom } from '../../src/raft/index.ts';
-import { deepUnless } from '../tiers.ts';
+import { deepUnless } from '../support/tiers.ts';
 import { type Answer, VirtualCluster } from './virtual-cluster.ts';
 
 /** Writes at every node every 20 ms, and reads between, for so long; waits for all answers. */

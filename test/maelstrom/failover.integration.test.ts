@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Latency } from '../../src/lab/ground/network/latency.ts';
-import { deepUnless } from '../tiers.ts';
+import { deepUnless } from '../support/tiers.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
 const networks: readonly Latency[] = [

@@ -6,7 +6,7 @@ import { drawPartition, partitionShapes } from '../../src/lab/ground/faults/part
 import type { Latency } from '../../src/lab/ground/network/latency.ts';
 import { broadcast } from '../../src/maelstrom/workloads/sets.ts';
 import { createRandom } from '../../src/raft/index.ts';
-import { deepUnless } from '../tiers.ts';
+import { deepUnless } from '../support/tiers.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
 /** What a node may send in a second without a client's request: see docs/internals/protocol/network.md. */

@@ -8,7 +8,7 @@ import type { MaelstromNode } from '../../src/maelstrom/node.ts';
 import { parsePackets } from '../../src/maelstrom/peer-packets.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
 import { type Clock, realClock } from '../../src/replica/index.ts';
-import { hangMs } from '../process.ts';
+import { hangMs } from '../support/process.ts';
 import { quiet, StreamedNode } from './streams.ts';
 
 const malformed: string[] = [];

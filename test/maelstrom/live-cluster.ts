@@ -14,7 +14,7 @@ import type { Body } from '../../src/maelstrom/message.ts';
 import { createRandom, nextFraction, type Random } from '../../src/raft/index.ts';
 import { type Cancel, realClock } from '../../src/replica/index.ts';
 import { TimerScope } from '../../src/replica/timer-scope.ts';
-import { repositoryFile } from '../process.ts';
+import { repositoryFile } from '../support/process.ts';
 
 export interface LiveOptions {
   readonly nodeCount: number;

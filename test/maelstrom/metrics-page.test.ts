@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { repositoryFile } from '../process.ts';
+import { repositoryFile } from '../support/process.ts';
 import { fullRegistry, renderTables } from './metrics-page.ts';
 
 const page = repositoryFile('docs/maelstrom/metrics.md');

@@ -19,7 +19,7 @@ import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { Body } from '../../src/maelstrom/message.ts';
-import { Child, patience, repositoryFile } from '../process.ts';
+import { Child, patience, repositoryFile } from '../support/process.ts';
 
 const linKv = [process.execPath, repositoryFile('bin/lin-kv'), ...patience];
 const fakeJvm = fileURLToPath(new URL('fake-jvm.js', import.meta.url));

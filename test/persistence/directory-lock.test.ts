@@ -22,7 +22,7 @@ import { type TestContext, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { DirectoryLock } from '../../src/persistence/directory-lock.ts';
 import { quotaError } from '../common/quota-error.ts';
-import { integrationTest } from '../tiers.ts';
+import { integrationTest } from '../support/tiers.ts';
 
 /** The claims in a lock's file, one a line. */
 function claimsIn(path: string): string[] {

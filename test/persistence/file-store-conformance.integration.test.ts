@@ -11,7 +11,7 @@ import {
   storeConformance,
 } from '../../src/persistence/index.ts';
 import { nodeDisk } from '../../src/persistence/node-disk.ts';
-import { deepUnless } from '../tiers.ts';
+import { deepUnless } from '../support/tiers.ts';
 import { type KillableDisk, killableDisk } from './killable-disk.ts';
 import { textFormat } from './text-commands.ts';
 

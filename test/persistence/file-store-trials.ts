@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { FileStore } from '../../src/persistence/file-store.ts';
-import { isDeep } from '../tiers.ts';
+import { isDeep } from '../support/tiers.ts';
 import {
   crashAtEveryByte,
   type DamageOutcome,

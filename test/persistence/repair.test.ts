@@ -9,7 +9,7 @@ import { repairStore } from '../../src/persistence/repair.ts';
 import { planRepair } from '../../src/persistence/repair-plan.ts';
 import type { StoredState } from '../../src/persistence/store.ts';
 import { asLogIndex, asTerm } from '../../src/raft/index.ts';
-import { deepTest, integrationTest } from '../tiers.ts';
+import { deepTest, integrationTest } from '../support/tiers.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import {
   afterSnapshot,

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { repositoryFile } from '../process.ts';
 import { isDefined } from '../scenarios/index/definitions.ts';
+import { repositoryFile } from '../support/process.ts';
 
 const page = readFileSync(repositoryFile('src/raft/README.md'), 'utf8');
 

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { type RaftNode, startNode } from '../../src/library/index.ts';
 import { defaultThresholds } from '../../src/store/tuning/thresholds.ts';
-import { deepUnless, integrationTest } from '../tiers.ts';
+import { deepUnless, integrationTest } from '../support/tiers.ts';
 import { LonelyFollower } from './lonely-follower.ts';
 import { NarrowNetwork } from './narrow-network.ts';
 import {

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextFraction, type RoleChange } from '../../src/raft/index.ts';
-import { deepUnless } from '../tiers.ts';
+import { deepUnless } from '../support/tiers.ts';
 import { add, followersOf, isolate, leaderOf, start, type World, watch } from './world.ts';
 
 interface Trial {

@@ -8,7 +8,7 @@ import { FrameWriter } from '../../src/rpc/http2/frame-writer.ts';
 import { HeaderEncoder } from '../../src/rpc/http2/header-encoder.ts';
 import { preface, settings } from '../../src/rpc/http2/protocol.ts';
 import type { Stream } from '../../src/rpc/http2/stream.ts';
-import { costInWorks } from '../cost.ts';
+import { costInWorks } from '../support/cost.ts';
 import { FakeSocket } from './fake-socket.ts';
 
 /** What a client sends: its settings, and a request. Its streams take so much data without credit. */

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseScenario, type Scenario } from '../../src/lab/simulate/scenario/script.ts';
-import { repositoryFile } from '../process.ts';
+import { repositoryFile } from '../support/process.ts';
 
 /** Where a scenario's file is. */
 export function scenarioFile(path: string): string {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { repositoryFile } from '../process.ts';
+import { repositoryFile } from '../support/process.ts';
 
 const page = readdirSync(repositoryFile('docs/internals/protocol'))
   .map((name) => readFileSync(repositoryFile(`docs/internals/protocol/${name}`), 'utf8'))

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { repositoryFile } from '../process.ts';
+import { repositoryFile } from '../support/process.ts';
 import { readScenarios } from './collection.ts';
 import { isDefined } from './index/definitions.ts';
 import { brokenLinks, readRules, renderRules, scenariosOf } from './index/rules.ts';

@@ -9,7 +9,7 @@ import type { Links, NetworkPlace } from '../../src/transport/network.ts';
 import { type Frame, FrameReader, frame } from '../../src/transport/tcp/frames.ts';
 import type { TcpNetworkOptions } from '../../src/transport/tcp/options.ts';
 import { TcpNetwork } from '../../src/transport/tcp-network.ts';
-import { hangMs } from '../process.ts';
+import { hangMs } from '../support/process.ts';
 
 const time = new VirtualClock();
 

@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 import { workloads } from '../../../src/lab/check/workloads/index.ts';
 import { checkCommand } from '../../../src/lab/cli/check-command.ts';
 import { runHere } from '../../cli/run-here.ts';
-import { repositoryFile } from '../../process.ts';
+import { repositoryFile } from '../../support/process.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'raftwright-check-'));
 after(() => rmSync(scratch, { recursive: true }));

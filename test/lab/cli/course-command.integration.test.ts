@@ -6,9 +6,9 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { launchOf } from '../../../src/lab/teach/course/launch.ts';
-import { temporaryDirectory } from '../../package/packed.ts';
-import { Child, hangMs, repositoryFile, run } from '../../process.ts';
-import { deepTest, deepUnless } from '../../tiers.ts';
+import { Child, hangMs, repositoryFile, run } from '../../support/process.ts';
+import { deepTest, deepUnless } from '../../support/tiers.ts';
+import { temporaryDirectory } from '../../system/package/packed.ts';
 
 const bin = repositoryFile('bin/raftwright');
 const patient = ['--hang-timeout', `${hangMs / 1000}`];

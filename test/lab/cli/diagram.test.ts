@@ -9,8 +9,8 @@ import { scenarioCommand } from '../../../src/lab/cli/scenario-command.ts';
 import { Model } from '../../../src/lab/show/pages/browser/diagram/model.ts';
 import { runHere } from '../../cli/run-here.ts';
 import { directory, fileOf, simulatedTrace } from '../../observe/trace/simulated.ts';
-import { repositoryFile, run } from '../../process.ts';
-import { deepTest } from '../../tiers.ts';
+import { repositoryFile, run } from '../../support/process.ts';
+import { deepTest } from '../../support/tiers.ts';
 
 const inside = (name: string): string => join(directory, name);
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { exploreCommand } from '../../../src/lab/cli/explore-command.ts';
 import { runHere } from '../../cli/run-here.ts';
-import { repositoryFile, run } from '../../process.ts';
+import { repositoryFile, run } from '../../support/process.ts';
 
 test('a world without a broken rule ends with 0, and --json says so in one line', () => {
   const { status, said } = runHere(exploreCommand, 'alone', '--json');

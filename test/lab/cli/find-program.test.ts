@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { delimiter } from 'node:path';
 import { test } from 'node:test';
 import { findProgram } from '../../../src/lab/cli/find-program.ts';
-import { repositoryFile } from '../../process.ts';
+import { repositoryFile } from '../../support/process.ts';
 
 const searchPath = [repositoryFile('docs'), repositoryFile('bin'), repositoryFile('')].join(
   delimiter,

@@ -18,7 +18,7 @@ import { readMaelstromOutcome } from '../../../src/lab/cli/maelstrom-presets/mae
 import { reportCommand } from '../../../src/lab/cli/report-command.ts';
 import { RunFiles } from '../../../src/lab/run/recorded/files.ts';
 import { ranHere } from '../../cli/run-here.ts';
-import { repositoryFile } from '../../process.ts';
+import { repositoryFile } from '../../support/process.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'raftwright-report-command-'));
 after(() => rmSync(scratch, { recursive: true }));

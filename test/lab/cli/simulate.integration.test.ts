@@ -13,8 +13,8 @@ import { simulateCommand } from '../../../src/lab/cli/simulate-command.ts';
 import { writeSoakPages } from '../../../src/lab/cli/simulation-pages.ts';
 import { SimulationSummary } from '../../../src/lab/cli/simulation-summary.ts';
 import { allNets } from '../../../src/lab/simulate/raft/violation.ts';
-import { repositoryFile } from '../../process.ts';
-import { deepTest } from '../../tiers.ts';
+import { repositoryFile } from '../../support/process.ts';
+import { deepTest } from '../../support/tiers.ts';
 
 const store = mkdtempSync(join(tmpdir(), 'raftwright-simulate-'));
 after(() => rmSync(store, { recursive: true }));

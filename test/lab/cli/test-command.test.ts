@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parseTestFlags } from '../../../src/lab/cli/test-command.ts';
-import { repositoryFile, run } from '../../process.ts';
+import { repositoryFile, run } from '../../support/process.ts';
 
 test('a word that is no flag goes to the node program, and is shown', () => {
   const printed: string[] = [];

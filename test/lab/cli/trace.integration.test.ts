@@ -9,7 +9,7 @@ import { after, test } from 'node:test';
 import { traceCommand } from '../../../src/lab/cli/trace-command.ts';
 import { readTrace } from '../../../src/observe/trace/index.ts';
 import { ranHere } from '../../cli/run-here.ts';
-import { repositoryFile } from '../../process.ts';
+import { repositoryFile } from '../../support/process.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-trace-command-'));
 after(() => rmSync(directory, { recursive: true }));

@@ -18,7 +18,7 @@ import { registerWalMetrics } from '../../../src/observe/instruments/wal.ts';
 import { Registry } from '../../../src/observe/metrics/registry.ts';
 import { serveMetrics } from '../../../src/observe/metrics/server.ts';
 import { defaultSettings } from '../../../src/raft/index.ts';
-import { hangMs } from '../../process.ts';
+import { hangMs } from '../../support/process.ts';
 
 export interface LiveCluster {
   readonly names: readonly string[];

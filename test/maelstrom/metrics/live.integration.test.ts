@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { freePort } from '../../../src/lab/run/bench/free-ports.ts';
-import { Child, hangMs } from '../../process.ts';
+import { Child, hangMs } from '../../support/process.ts';
 import { startLive, useAll } from './live-cluster.ts';
 
 /** The minimum of docs: these names are part of the interface. */

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { workloads } from '../../../src/maelstrom/workloads/index.ts';
-import { repositoryFile } from '../../process.ts';
+import { repositoryFile } from '../../support/process.ts';
 
 const page = readFileSync(repositoryFile('docs/maelstrom/machines.md'), 'utf8');
 

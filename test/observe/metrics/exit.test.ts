@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { hangMs } from '../../process.ts';
+import { hangMs } from '../../support/process.ts';
 import { connectTo, readToEnd } from './raw-http.ts';
 
 /**

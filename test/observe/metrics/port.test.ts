@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { bindNear } from '../../../src/observe/metrics/port.ts';
 import { Registry } from '../../../src/observe/metrics/registry.ts';
 import { serveMetrics } from '../../../src/observe/metrics/server.ts';
-import { hangMs } from '../../process.ts';
+import { hangMs } from '../../support/process.ts';
 import { connectTo, readToEnd, request } from './raw-http.ts';
 import { serve } from './serving.ts';
 

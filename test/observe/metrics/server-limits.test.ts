@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 import { Registry } from '../../../src/observe/metrics/registry.ts';
-import { hangMs } from '../../process.ts';
-import { deepTest } from '../../tiers.ts';
+import { hangMs } from '../../support/process.ts';
+import { deepTest } from '../../support/tiers.ts';
 import { connectTo, exchange, parse, readToEnd, request } from './raw-http.ts';
 import { serve } from './serving.ts';
 

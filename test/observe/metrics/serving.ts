@@ -6,7 +6,7 @@ import {
   type ServeOptions,
   serveMetrics,
 } from '../../../src/observe/metrics/server.ts';
-import { hangMs } from '../../process.ts';
+import { hangMs } from '../../support/process.ts';
 
 /** So nobody is cut off because the machine is slow. */
 const patient = { requestTimeoutMs: hangMs, keepAliveTimeoutMs: hangMs, idleTimeoutMs: hangMs };

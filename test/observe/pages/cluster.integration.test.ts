@@ -9,10 +9,10 @@ import { Registry } from '../../../src/observe/metrics/registry.ts';
 import { text as textReply } from '../../../src/observe/metrics/routes.ts';
 import { serveWithRoutes } from '../../../src/observe/metrics/server.ts';
 import { renderClusterPage } from '../../../src/observe/pages/cluster.ts';
-import { Chromium, type Page, withoutChromium } from '../../browser/chromium.ts';
+import { Chromium, type Page, withoutChromium } from '../../support/browser/chromium.ts';
 import '../../lab/run/bench/patient-client.ts';
 import { LiveCluster } from '../../maelstrom/live-cluster.ts';
-import { hangMs, patience } from '../../process.ts';
+import { hangMs, patience } from '../../support/process.ts';
 import { someSample } from '../samples/recorded.ts';
 
 const options = { skip: withoutChromium, timeout: hangMs };

@@ -10,11 +10,11 @@ import { text as textReply } from '../../../src/observe/metrics/routes.ts';
 import { type ServeOptions, serveWithRoutes } from '../../../src/observe/metrics/server.ts';
 import { renderLivePage } from '../../../src/observe/pages/live.ts';
 import type { LiveStatus } from '../../../src/observe/pages/live-status.ts';
-import { Chromium, type Page, withoutChromium } from '../../browser/chromium.ts';
 import { LiveCluster } from '../../maelstrom/live-cluster.ts';
-import { deepTest } from '../../tiers.ts';
+import { Chromium, type Page, withoutChromium } from '../../support/browser/chromium.ts';
+import { deepTest } from '../../support/tiers.ts';
 import '../../lab/run/bench/patient-client.ts';
-import { hangMs, patience } from '../../process.ts';
+import { hangMs, patience } from '../../support/process.ts';
 
 const skip = withoutChromium;
 const timeout = hangMs;

@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { embeddedJson, escapeHtml } from '../../../src/observe/pages/html.ts';
 import { renderPage } from '../../../src/observe/pages/page.ts';
-import { Chromium, withoutChromium } from '../../browser/chromium.ts';
+import { Chromium, withoutChromium } from '../../support/browser/chromium.ts';
 
 const browser = withoutChromium === false ? Chromium.launch() : null;
 after(() => browser?.close());

@@ -8,7 +8,7 @@ import { RunFiles } from '../../../src/lab/run/recorded/files.ts';
 import { readMaelstromRun } from '../../../src/lab/run/recorded/maelstrom-run.ts';
 import type { RunRecord } from '../../../src/lab/show/runs/run-record.ts';
 import type { NodeSample, SamplesByNode } from '../../../src/observe/samples/sample.ts';
-import { repositoryFile } from '../../process.ts';
+import { repositoryFile } from '../../support/process.ts';
 
 export const recordedDirectory: string = repositoryFile('test/lab/run/recorded/maelstrom-samples');
 export const recordedRun: RunRecord = readMaelstromRun(new RunFiles(recordedDirectory));

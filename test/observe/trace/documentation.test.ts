@@ -17,8 +17,8 @@ import {
   type TraceEvent,
   traceVersion,
 } from '../../../src/observe/trace/index.ts';
-import { repositoryFile } from '../../process.ts';
-import { deepTest } from '../../tiers.ts';
+import { repositoryFile } from '../../support/process.ts';
+import { deepTest } from '../../support/tiers.ts';
 import { directory, fileOf, simulatedTrace } from './simulated.ts';
 
 const page = readFileSync(repositoryFile('docs/testing/reports.md'), 'utf8');

@@ -25,8 +25,8 @@ import {
   sound,
   store,
 } from '../../lab/run/bench/benching.ts';
-import { Child, type Ended, patience, run } from '../../process.ts';
-import { deepTest } from '../../tiers.ts';
+import { Child, type Ended, patience, run } from '../../support/process.ts';
+import { deepTest } from '../../support/tiers.ts';
 
 function count({ events }: Trace, isMeant: (event: TraceEvent) => boolean): number {
   let found = 0;

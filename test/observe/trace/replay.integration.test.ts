@@ -18,7 +18,7 @@ import {
   summaryOf,
   type TraceEvent,
 } from '../../../src/observe/trace/index.ts';
-import { deepTest } from '../../tiers.ts';
+import { deepTest } from '../../support/tiers.ts';
 import { fileOf, simulatedTrace } from './simulated.ts';
 
 const judge = (lines: readonly string[]): TraceJudgement =>

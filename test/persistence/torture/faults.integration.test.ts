@@ -9,7 +9,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { after, test } from 'node:test';
-import { deepUnless } from '../../tiers.ts';
+import { deepUnless } from '../../support/tiers.ts';
 import { buildLibrary, type Ordeal, ordeal, scratchFolder } from './faults.ts';
 
 const isTorture = process.env['TORTURE'] !== undefined;

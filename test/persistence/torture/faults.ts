@@ -10,7 +10,7 @@ import { FileStore } from '../../../src/persistence/file-store.ts';
 import { nodeDisk } from '../../../src/persistence/node-disk.ts';
 import { StoreRefusal } from '../../../src/persistence/refusal.ts';
 import type { StoredState } from '../../../src/persistence/store.ts';
-import { type Ended, repositoryFile, run } from '../../process.ts';
+import { type Ended, repositoryFile, run } from '../../support/process.ts';
 import { textFormat } from '../text-commands.ts';
 import { type Account, decodeEvent, enter } from './events.ts';
 

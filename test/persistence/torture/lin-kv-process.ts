@@ -1,6 +1,6 @@
 /** A lin-kv node as a process, alone in its cluster, and a client that remembers all replies. */
 
-import { Child, patience, repositoryFile } from '../../process.ts';
+import { Child, patience, repositoryFile } from '../../support/process.ts';
 
 export class KeyValueClient {
   /** By key: the greatest value that was sent, and the greatest that was acknowledged. */

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { after, afterEach, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createRandom, nextInteger } from '../../../src/raft/index.ts';
-import { run } from '../../process.ts';
+import { run } from '../../support/process.ts';
 import { buildLibrary, scratchFolder } from './faults.ts';
 import { KeyValueClient, LinKvProcess } from './lin-kv-process.ts';
 

@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import type { CodeReference } from '../../../src/lab/simulate/scenario/script.ts';
-import { repositoryFile } from '../../process.ts';
+import { repositoryFile } from '../../support/process.ts';
 
 /** Whether the file has a function, constant, type or method of this name. */
 export function isDefined({ file, name }: CodeReference): boolean {

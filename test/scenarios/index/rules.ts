@@ -6,7 +6,7 @@
 
 import { readFileSync } from 'node:fs';
 import type { CodeReference, Scenario } from '../../../src/lab/simulate/scenario/script.ts';
-import { repositoryFile } from '../../process.ts';
+import { repositoryFile } from '../../support/process.ts';
 import { scenarioPaths } from '../collection.ts';
 
 export interface Rule {

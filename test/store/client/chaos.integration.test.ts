@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connect, json, type StoreClient, StoreError } from '../../../src/store/client/index.ts';
-import { isDeep } from '../../tiers.ts';
+import { isDeep } from '../../support/tiers.ts';
 import { Members } from '../server/members.ts';
 import { Relay } from './relays.ts';
 

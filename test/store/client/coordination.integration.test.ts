@@ -10,7 +10,7 @@ import {
   type StoreClient,
   StoreError,
 } from '../../../src/store/client/index.ts';
-import { hangMs } from '../../process.ts';
+import { hangMs } from '../../support/process.ts';
 import { Members } from '../server/members.ts';
 import { Relay } from './relays.ts';
 import { testWithEach } from './stores.ts';

@@ -10,7 +10,7 @@ import {
 import { Channel } from '../../../src/store/client/channel.ts';
 import { parseEndpoints } from '../../../src/store/client/endpoints.ts';
 import { StoreClient, text } from '../../../src/store/client/index.ts';
-import { hangMs } from '../../process.ts';
+import { hangMs } from '../../support/process.ts';
 import { testWithEach } from './stores.ts';
 
 /** A client, and what it does not show: the leases of keys. */

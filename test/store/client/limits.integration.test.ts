@@ -10,8 +10,8 @@ import { keyValue } from '../../../src/store/api/kv.ts';
 import { leaseGrantResponse } from '../../../src/store/api/lease.ts';
 import { connect, type StoreClient, Watch } from '../../../src/store/client/index.ts';
 import type { Subscription } from '../../../src/store/client/watching.ts';
-import { hangMs } from '../../process.ts';
 import { framed } from '../../rpc/framed.ts';
+import { hangMs } from '../../support/process.ts';
 
 /** A client of a server that answers each call with the next of these. */
 async function connectTo(

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { inspect } from 'node:util';
 import { connect, StoreError } from '../../../src/store/client/index.ts';
-import { hangMs } from '../../process.ts';
+import { hangMs } from '../../support/process.ts';
 import { post } from '../server/members.ts';
 import { testWithEach } from './stores.ts';
 

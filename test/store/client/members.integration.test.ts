@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
 import { connect, type StoreClient } from '../../../src/store/client/index.ts';
 import { startCluster, startStore } from '../../../src/store/embedded/index.ts';
-import { hangMs } from '../../process.ts';
+import { hangMs } from '../../support/process.ts';
 import { Members } from '../server/members.ts';
 import { Relay } from './relays.ts';
 import { needsEtcd, startEtcd } from './stores.ts';

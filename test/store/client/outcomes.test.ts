@@ -8,7 +8,7 @@ import type { Method } from '../../../src/rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../src/rpc/grpc/status.ts';
 import { apiError } from '../../../src/store/api/errors.ts';
 import { connect, StoreError } from '../../../src/store/client/index.ts';
-import { integrationTest } from '../../tiers.ts';
+import { integrationTest } from '../../support/tiers.ts';
 import { serve } from './scripted.ts';
 import { needsEtcd, startEtcd } from './stores.ts';
 

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { cpSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { connect, type StoreClient } from '../../../src/store/client/index.ts';
-import { hangMs } from '../../process.ts';
+import { hangMs } from '../../support/process.ts';
 import { Restorable } from '../server/restorable.ts';
 
 const keepsRevisions = ['--mark-compacted=false'];

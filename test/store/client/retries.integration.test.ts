@@ -7,7 +7,7 @@ import { memberAddRequest } from '../../../src/store/api/maintenance.ts';
 import { Channel } from '../../../src/store/client/channel.ts';
 import { parseEndpoints } from '../../../src/store/client/endpoints.ts';
 import { connect, type StoreClient, type StoreError } from '../../../src/store/client/index.ts';
-import { hangMs } from '../../process.ts';
+import { hangMs } from '../../support/process.ts';
 import { needsEtcd, startEtcd } from './stores.ts';
 
 async function startWithLearner(): Promise<{ voter: string; learner: string }> {

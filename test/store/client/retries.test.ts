@@ -9,7 +9,7 @@ import { apiError } from '../../../src/store/api/errors.ts';
 import { putResponse, rangeResponse } from '../../../src/store/api/kv.ts';
 import { watchResponse } from '../../../src/store/api/watch.ts';
 import { connect } from '../../../src/store/client/index.ts';
-import { hangMs } from '../../process.ts';
+import { hangMs } from '../../support/process.ts';
 import { serve } from './scripted.ts';
 
 const unary = (handle: (call: UnaryCall) => void): Method => ({

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
-import { Child } from '../../process.ts';
+import { Child } from '../../support/process.ts';
 import { Members } from '../server/members.ts';
 import type { Authority, Certificate } from './certificates.ts';
 

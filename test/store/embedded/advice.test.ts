@@ -33,7 +33,7 @@ import { failureOf } from '../../../src/store/server/log/advice.ts';
 import { forProgrammer } from '../../../src/store/thread/wording.ts';
 import { ConnectionFault } from '../../../src/transport/index.ts';
 import { quotaError } from '../../common/quota-error.ts';
-import { repositoryFile } from '../../process.ts';
+import { repositoryFile } from '../../support/process.ts';
 
 const command = 'npx raftwright ctl --endpoints http://h:1';
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '../../../src/store/client/index.ts';
 import { type ClusterMember, startCluster } from '../../../src/store/embedded/index.ts';
-import { hangMs } from '../../process.ts';
+import { hangMs } from '../../support/process.ts';
 
 const patient = { timeoutMs: hangMs };
 

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Store, startStore } from '../../../src/store/embedded/index.ts';
 import { changeBit, firstOf } from '../../library/damaged-site.ts';
-import { hangMs } from '../../process.ts';
+import { hangMs } from '../../support/process.ts';
 import { freeAddresses, until } from '../../transport/tcp-world.ts';
 
 async function site(t: TestContext) {

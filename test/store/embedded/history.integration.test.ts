@@ -5,8 +5,8 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startCluster, startStore } from '../../../src/store/embedded/index.ts';
-import { hangMs } from '../../process.ts';
-import { deepTest } from '../../tiers.ts';
+import { hangMs } from '../../support/process.ts';
+import { deepTest } from '../../support/tiers.ts';
 import { needsSmallDisk, SmallDisk } from '../server/space/small-disk.ts';
 
 const value = 'v'.repeat(10_000);

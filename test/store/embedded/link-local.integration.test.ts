@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { repositoryFile, run } from '../../process.ts';
+import { repositoryFile, run } from '../../support/process.ts';
 
 const zone = 'Ve-0.1';
 const network = `

@@ -5,7 +5,7 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '../../../src/store/client/index.ts';
 import { type Store, startStore } from '../../../src/store/embedded/index.ts';
-import { hangMs, repositoryFile, run } from '../../process.ts';
+import { hangMs, repositoryFile, run } from '../../support/process.ts';
 
 const [directory = '', zone = '', scheme = ''] = process.argv.slice(2);
 const number = networkInterfaces()[zone]?.[0]?.scopeid;

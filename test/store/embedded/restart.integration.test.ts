@@ -9,7 +9,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
 import { type Store, startStore } from '../../../src/store/embedded/index.ts';
 import { readBootstrap } from '../../../src/store/server/cluster/bootstrap.ts';
-import { hangMs } from '../../process.ts';
+import { hangMs } from '../../support/process.ts';
 
 test('a restart replaces no file with the same contents, also after changes of members', async (t) => {
   const scratch = mkdtempSync(join(tmpdir(), 'raftwright-restart-'));

@@ -13,7 +13,7 @@ import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
 import { connect, json } from '../../../src/store/client/index.ts';
 import { isOfLoneStore } from '../../../src/store/embedded/directories.ts';
 import { type LogLine, type StoreOptions, startStore } from '../../../src/store/embedded/index.ts';
-import { hangMs, repositoryFile, run } from '../../process.ts';
+import { hangMs, repositoryFile, run } from '../../support/process.ts';
 import { foreign, own } from '../../transport/certificates.ts';
 
 function scratch(t: TestContext): string {

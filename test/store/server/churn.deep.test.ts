@@ -30,8 +30,8 @@ import { leaseGrantRequest, leaseRequest } from '../../../src/store/api/lease.ts
 import { watchCreateRequest, watchRequest } from '../../../src/store/api/watch.ts';
 import { AccessControl } from '../../../src/store/mvcc/access.ts';
 import { newSecret, Tokens } from '../../../src/store/server/auth/tokens.ts';
-import { collectAll } from '../../retained.ts';
-import { deepTest } from '../../tiers.ts';
+import { collectAll } from '../../support/retained.ts';
+import { deepTest } from '../../support/tiers.ts';
 import { Members } from './members.ts';
 
 const count = Number(process.env['CHURN'] ?? 100_000);

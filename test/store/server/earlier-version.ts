@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
 import { build } from 'esbuild';
-import { repositoryFile } from '../../process.ts';
+import { repositoryFile } from '../../support/process.ts';
 
 /** The commits of the releases that tests run beside this version. Add each new one. */
 export const releases = {
@@ -34,7 +34,7 @@ export async function earlierVersion(commit: string = releases['0.2.0']): Promis
   const files = ['bin', 'src', 'package.json'];
   execFileSync('git', ['archive', '--output', archive, commit, ...files], { cwd: root });
   execFileSync('tar', ['-xf', archive, '-C', directory]);
-  // As build.js does it, but without the compiler's checks and the pages.
+  // As build/bundle.js does it, but without the compiler's checks and the pages.
   await build({
     absWorkingDir: directory,
     entryPoints: { raftwright: 'src/main.ts' },

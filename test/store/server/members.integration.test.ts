@@ -28,7 +28,7 @@ import {
   watchRequest,
   watchResponse,
 } from '../../../src/store/api/watch.ts';
-import { repositoryFile, run } from '../../process.ts';
+import { repositoryFile, run } from '../../support/process.ts';
 import { Members } from './members.ts';
 import { Writers } from './writers.ts';
 

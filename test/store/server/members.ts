@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
-import { Child, repositoryFile, run } from '../../process.ts';
+import { Child, repositoryFile, run } from '../../support/process.ts';
 
 /** The command line of this version. */
 export const program: string = repositoryFile('bin/raftwright');

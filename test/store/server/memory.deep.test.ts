@@ -8,7 +8,7 @@ import { setTimeout } from 'node:timers/promises';
 import { GrpcClient } from '../../../src/rpc/grpc/client.ts';
 import * as api from '../../../src/store/api/kv.ts';
 import { watchRequest } from '../../../src/store/api/watch.ts';
-import { deepTest } from '../../tiers.ts';
+import { deepTest } from '../../support/tiers.ts';
 import { Members } from './members.ts';
 
 const [keys, valueBytes, clients, phaseMs] = [200_000, 10_000, 200, 10_000];

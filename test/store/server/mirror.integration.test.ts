@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { Child, hangMs } from '../../process.ts';
+import { Child, hangMs } from '../../support/process.ts';
 import { StoreClient, writtenTo } from './backups.ts';
 import { Members } from './members.ts';
 

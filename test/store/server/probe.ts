@@ -7,7 +7,7 @@
  */
 
 import { createInterface } from 'node:readline';
-import { collectAll } from '../../retained.ts';
+import { collectAll } from '../../support/retained.ts';
 
 function retainedBytes(): string {
   // Buffers are freed by the collection after the one that finds them.

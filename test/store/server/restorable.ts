@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { run } from '../../process.ts';
+import { run } from '../../support/process.ts';
 import { StoreClient } from './backups.ts';
 import { Members, post, program } from './members.ts';
 

@@ -13,8 +13,8 @@ import { connectSecurely } from '../../../src/store/client/trusting.ts';
 import { SecureServer } from '../../../src/store/server/net/secure-server.ts';
 import { readCertificates } from '../../../src/store/server/tls/certificates.ts';
 import { askNode, parseAddress, type Reply } from '../../../src/transport/index.ts';
-import { Child } from '../../process.ts';
-import { deepTest } from '../../tiers.ts';
+import { Child } from '../../support/process.ts';
+import { deepTest } from '../../support/tiers.ts';
 import {
   addressOf,
   stoppedClock as clock,

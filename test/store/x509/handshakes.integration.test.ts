@@ -16,7 +16,7 @@ import { connectSecurely } from '../../../src/store/client/trusting.ts';
 import { SecureServer } from '../../../src/store/server/net/secure-server.ts';
 import { readCertificates } from '../../../src/store/server/tls/certificates.ts';
 import { connectTo } from '../../../src/transport/tcp/hello.ts';
-import { isDeep } from '../../tiers.ts';
+import { isDeep } from '../../support/tiers.ts';
 import { needsEtcd } from '../client/stores.ts';
 import { filesOf, flagsOf, type Side } from '../server/tls/settings.ts';
 import { drawHandshake, type Files, type Handshake } from './drawn-handshakes.ts';
@@ -47,7 +47,7 @@ function greeting(socket: Socket): Promise<string> {
   });
 }
 
-/** test/etcd/handshake. */
+/** test/support/etcd/handshake. */
 function startGo(): (order: object) => Promise<string> {
   const child = spawn('handshake', { stdio: ['pipe', 'pipe', 'inherit'] });
   after(() => child.stdin.end());

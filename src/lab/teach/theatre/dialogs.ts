@@ -125,7 +125,7 @@ export function showScript(
       'Save it as a file, and ',
       html('code', {}, 'raftwright scenario FILE'),
       ' plays it and prints the same trace. Or paste another one here. ',
-      html('a', { href: '../../../../test/scenarios/README.md' }, 'The language'),
+      html('a', { href: '../../../test/scenarios/README.md' }, 'The language'),
     ),
     area,
     note,

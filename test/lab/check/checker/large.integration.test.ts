@@ -5,7 +5,7 @@ import {
   checkHistory,
   readJsonlHistory,
 } from '../../../../src/lab/check/checker/index.ts';
-import { deepTest, deepUnless } from '../../../tiers.ts';
+import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import { type Load, randomHistory } from './random.ts';
 import { Recorder } from './recorder.ts';
 import { type Simulated, simulatedHistory } from './simulated.ts';

@@ -11,7 +11,7 @@ import {
 import { registerOf } from '../../../../src/lab/check/checker/register.ts';
 import { search, type Tuning } from '../../../../src/lab/check/checker/search.ts';
 import { scheduleOf } from '../../../../src/lab/check/checker/segments.ts';
-import { deepTest } from '../../../tiers.ts';
+import { deepTest } from '../../../support/tiers.ts';
 import { apply, endOf, isLinearizable, mustHappen, upTo } from './oracle.ts';
 import { randomHistory, seeded } from './random.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkHistory, readJsonlHistory } from '../../../../src/lab/check/checker/index.ts';
-import { isDeep } from '../../../tiers.ts';
+import { isDeep } from '../../../support/tiers.ts';
 import { isLinearizable } from './oracle.ts';
 import { plainSearch } from './plain-search.ts';
 import { randomHistory } from './random.ts';

@@ -14,7 +14,7 @@ import {
 import type { EffectView, InputView } from '../../../../src/lab/check/specification/step-view.ts';
 import type { NodeView } from '../../../../src/lab/check/specification/view.ts';
 import type { Message } from '../../../../src/raft/index.ts';
-import { deepTest } from '../../../tiers.ts';
+import { deepTest } from '../../../support/tiers.ts';
 import type { Command } from './watched-node.ts';
 import { World, type WorldOptions } from './world.ts';
 

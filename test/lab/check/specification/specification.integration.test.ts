@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { EffectView, InputView } from '../../../../src/lab/check/specification/step-view.ts';
 import type { NodeView } from '../../../../src/lab/check/specification/view.ts';
 import type { Effect, Input, RaftView } from '../../../../src/raft/index.ts';
-import { isDeep } from '../../../tiers.ts';
+import { isDeep } from '../../../support/tiers.ts';
 import { World } from './world.ts';
 
 /** What the core has fits into what the specification looks at; the compiler checks it. */

@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { type Ended, repositoryFile } from '../../../process.ts';
+import { type Ended, repositoryFile } from '../../../support/process.ts';
 
 const fakeMaelstrom = fileURLToPath(new URL('fake-maelstrom.js', import.meta.url));
 const java17 = 'openjdk version "17.0.15" 2025-04-15';

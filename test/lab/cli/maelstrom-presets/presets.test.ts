@@ -11,7 +11,7 @@ import {
 } from '../../../../src/lab/cli/maelstrom-presets/presets.ts';
 import { parseSelection } from '../../../../src/lab/cli/maelstrom-presets/selection.ts';
 import { parseTestFlags } from '../../../../src/lab/cli/test-command.ts';
-import { repositoryFile } from '../../../process.ts';
+import { repositoryFile } from '../../../support/process.ts';
 
 const names = presets.map(({ name }) => name);
 

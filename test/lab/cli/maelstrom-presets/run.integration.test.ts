@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { existsSync, watch } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { test } from 'node:test';
-import { type Ended, repositoryFile } from '../../../process.ts';
+import { type Ended, repositoryFile } from '../../../support/process.ts';
 import { FakeInstallation } from './fake-installation.ts';
 
 /** The rows of the table, which comes last, each as its cells. */

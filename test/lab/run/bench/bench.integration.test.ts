@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parseTestFlags } from '../../../../src/lab/cli/test-command.ts';
 import { readTrace } from '../../../../src/observe/trace/index.ts';
-import { repositoryFile, run } from '../../../process.ts';
-import { deepTest, deepUnless } from '../../../tiers.ts';
+import { repositoryFile, run } from '../../../support/process.ts';
+import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import {
   bench,
   found,

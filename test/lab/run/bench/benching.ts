@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { type Ended, repositoryFile, run } from '../../../process.ts';
+import { type Ended, repositoryFile, run } from '../../../support/process.ts';
 
 export const raftwright: string = programBeside('patient-raftwright');
 export const linKv: string = repositoryFile('bin/lin-kv');

@@ -16,7 +16,7 @@ import type { Body } from '../../../../src/maelstrom/message.ts';
 import { createRandom } from '../../../../src/raft/index.ts';
 import { type Clock, realClock } from '../../../../src/replica/index.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
-import { hangMs } from '../../../process.ts';
+import { hangMs } from '../../../support/process.ts';
 import { nodeProgram, store } from './benching.ts';
 
 /** Puppets have as long to start, and to answer, as they need. */

@@ -7,8 +7,8 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readTrace } from '../../../../src/observe/trace/index.ts';
-import { Child, hangMs, run } from '../../../process.ts';
-import { deepTest, deepUnless } from '../../../tiers.ts';
+import { Child, hangMs, run } from '../../../support/process.ts';
+import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import {
   bench,
   found,

@@ -4,7 +4,7 @@
  */
 
 import { Client } from '../../../../src/lab/ground/workload/client.ts';
-import { hangMs } from '../../../process.ts';
+import { hangMs } from '../../../support/process.ts';
 
 const { call } = Client.prototype;
 Client.prototype.call = function (dest, body, timeoutMs) {

@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { run } from '../../../process.ts';
+import { run } from '../../../support/process.ts';
 
 test('runs that begin at the same moment in one store do not get into each other’s way', async (t) => {
   const store = mkdtempSync(join(tmpdir(), 'raftwright-runs-'));

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { repositoryFile, run } from '../../../process.ts';
-import { deepTest, deepUnless } from '../../../tiers.ts';
+import { repositoryFile, run } from '../../../support/process.ts';
+import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import {
   bench as benchOf,
   found,

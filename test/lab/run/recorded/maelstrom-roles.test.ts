@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 import { RunFiles } from '../../../../src/lab/run/recorded/files.ts';
 import { readMaelstromRun } from '../../../../src/lab/run/recorded/maelstrom-run.ts';
 import type { RunRecord } from '../../../../src/lab/show/runs/run-record.ts';
-import { repositoryFile } from '../../../process.ts';
+import { repositoryFile } from '../../../support/process.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'raftwright-maelstrom-roles-'));
 after(() => rmSync(scratch, { recursive: true }));

@@ -15,19 +15,19 @@ import { linKv } from '../../../../src/maelstrom/workloads/lin-kv.ts';
 import { Registry } from '../../../../src/observe/metrics/registry.ts';
 import { clusterAt } from '../../../../src/observe/pages/cluster/moment.ts';
 import { bucketEndMs } from '../../../../src/observe/samples/sample.ts';
-import { Chromium, withoutChromium } from '../../../browser/chromium.ts';
 import { runHere } from '../../../cli/run-here.ts';
-import { expressions } from '../../../monitoring/dashboard.ts';
-import { familyOf, metricNamesOf } from '../../../monitoring/families.ts';
-import { Prometheus } from '../../../monitoring/prometheus.ts';
-import { promtool, withoutPrometheus } from '../../../monitoring/tools.ts';
 import {
   recordedDirectory,
   recordedRun,
   recordedSamples,
   recordedZeroMs,
 } from '../../../observe/samples/recorded.ts';
-import { integrationTest } from '../../../tiers.ts';
+import { Chromium, withoutChromium } from '../../../support/browser/chromium.ts';
+import { integrationTest } from '../../../support/tiers.ts';
+import { expressions } from '../../../system/monitoring/dashboard.ts';
+import { familyOf, metricNamesOf } from '../../../system/monitoring/families.ts';
+import { Prometheus } from '../../../system/monitoring/prometheus.ts';
+import { promtool, withoutPrometheus } from '../../../system/monitoring/tools.ts';
 import { bench, linKv as linKvProgram, resultsOf, type Shows } from '../bench/benching.ts';
 
 function copyOfRun(t: TestContext): string {

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { limitVariable } from '../../../../src/lab/run/store/disk-limit.ts';
-import { repositoryFile } from '../../../process.ts';
+import { repositoryFile } from '../../../support/process.ts';
 
 /** For each way of writing: whether one byte too many fits, whether all that is free fits, and what is left. */
 const program = `

@@ -8,8 +8,8 @@ import { runStoreTest } from '../../../../src/lab/run/store/run.ts';
 import { happens, sleep } from '../../../../src/lab/run/store/sleep.ts';
 import { Upkeep } from '../../../../src/lab/run/store/upkeep.ts';
 import { type Clock, realClock } from '../../../../src/replica/index.ts';
-import { repositoryFile, run } from '../../../process.ts';
-import { isDeep } from '../../../tiers.ts';
+import { repositoryFile, run } from '../../../support/process.ts';
+import { isDeep } from '../../../support/tiers.ts';
 
 test('the store stands all faults together', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-test-'));

@@ -12,8 +12,8 @@ import type { HistoryEvent } from '../../../../src/lab/ground/history/history.ts
 import { renderCounterexample } from '../../../../src/lab/show/pages/counterexample/counterexample.ts';
 import type { CounterexampleInput } from '../../../../src/lab/show/pages/counterexample/input.ts';
 import { counterexampleInput } from '../../../../src/lab/show/runs/counterexample-input.ts';
-import { Chromium, withoutChromium } from '../../../browser/chromium.ts';
-import { deepTest } from '../../../tiers.ts';
+import { Chromium, withoutChromium } from '../../../support/browser/chromium.ts';
+import { deepTest } from '../../../support/tiers.ts';
 
 const browser = withoutChromium === false ? Chromium.launch() : null;
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-counterexample-'));

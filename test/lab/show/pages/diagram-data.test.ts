@@ -25,7 +25,7 @@ import {
 import { type DiagramLimits, diagramData } from '../../../../src/lab/show/pages/diagram-data.ts';
 import type { TraceEvent, TraceHeader } from '../../../../src/observe/trace/format.ts';
 import type { Effect, Input } from '../../../../src/raft/index.ts';
-import { deepTest } from '../../../tiers.ts';
+import { deepTest } from '../../../support/tiers.ts';
 import { generatedEvents, generatedHeader, state } from './generated-trace.ts';
 
 const header: TraceHeader = { ...generatedHeader, nodes: ['n1', 'n2', 'n3'] };

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { renderDiagram } from '../../../../src/lab/show/pages/diagram.ts';
-import { Chromium, type Page, withoutChromium } from '../../../browser/chromium.ts';
-import { repositoryFile } from '../../../process.ts';
-import { deepTest } from '../../../tiers.ts';
+import { Chromium, type Page, withoutChromium } from '../../../support/browser/chromium.ts';
+import { repositoryFile } from '../../../support/process.ts';
+import { deepTest } from '../../../support/tiers.ts';
 import { generatedEvents, generatedHeader } from './generated-trace.ts';
 
 const messages = 100_000;

@@ -15,9 +15,9 @@ import {
 } from '../../../../src/lab/show/pages/report/input.ts';
 import { renderReport } from '../../../../src/lab/show/pages/report/report.ts';
 import { renderSoak } from '../../../../src/lab/show/pages/soak/soak.ts';
-import { Chromium, type Page, withoutChromium } from '../../../browser/chromium.ts';
 import { colourOf } from '../../../observe/pages/colours.ts';
-import { deepTest } from '../../../tiers.ts';
+import { Chromium, type Page, withoutChromium } from '../../../support/browser/chromium.ts';
+import { deepTest } from '../../../support/tiers.ts';
 import { largeReport, manyOperations, reportOf, someLanes } from './report-inputs.ts';
 
 const browser = withoutChromium === false ? Chromium.launch() : null;

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { explore, type World, worlds } from '../../../../src/lab/simulate/exploration/index.ts';
-import { repositoryFile } from '../../../process.ts';
-import { deepUnless } from '../../../tiers.ts';
+import { repositoryFile } from '../../../support/process.ts';
+import { deepUnless } from '../../../support/tiers.ts';
 
 const page = repositoryFile('test/lab/simulate/exploration/worlds.md');
 const isUpdate = process.env['UPDATE'] === '1';

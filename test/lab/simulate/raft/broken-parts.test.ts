@@ -10,7 +10,7 @@ import type { Violation } from '../../../../src/lab/simulate/raft/violation.ts';
 import type { LoggedCommand } from '../../../../src/maelstrom/lin-kv.ts';
 import type { Body } from '../../../../src/maelstrom/message.ts';
 import type { Store, StoreWrite } from '../../../../src/persistence/store.ts';
-import { deepTest } from '../../../tiers.ts';
+import { deepTest } from '../../../support/tiers.ts';
 
 type Context = NodeContext<LoggedCommand, Body>;
 type System = typeof linKvSystem;

@@ -11,7 +11,7 @@ import {
 } from '../../../../src/lab/simulator.ts';
 import type { StateMachine } from '../../../../src/machine/machine.ts';
 import type { Operation } from '../../../../src/replica/index.ts';
-import { deepTest, isDeep } from '../../../tiers.ts';
+import { deepTest, isDeep } from '../../../support/tiers.ts';
 
 interface Deposit {
   readonly account: string;

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate } from '../../../../src/lab/simulator.ts';
 import { drawnMachines } from '../../../machine/drawn-operations.ts';
-import { isDeep } from '../../../tiers.ts';
+import { isDeep } from '../../../support/tiers.ts';
 
 for (const { name, kit, draw } of drawnMachines) {
   test(`${name}: keeps its promises through faults, on every node`, async () => {

@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os';
 import { test } from 'node:test';
 import type { SeedResult } from '../../../../src/lab/simulate/raft/run-seed.ts';
 import { soak } from '../../../../src/lab/simulate/raft/soak.ts';
-import { deepTest, isDeep } from '../../../tiers.ts';
+import { deepTest, isDeep } from '../../../support/tiers.ts';
 
 const [from = 1, to = from] = (process.env['SIMULATION_SEEDS'] ?? (isDeep ? '1..500' : '1..4'))
   .split('..')

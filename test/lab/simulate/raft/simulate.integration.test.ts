@@ -6,7 +6,7 @@ import { drawPlan } from '../../../../src/lab/simulate/raft/plan.ts';
 import { runPlan, simulate } from '../../../../src/lab/simulate/raft/simulate.ts';
 import type { SimulationResult } from '../../../../src/lab/simulate/raft/simulation.ts';
 import type { TraceEvent } from '../../../../src/lab/simulate/raft/trace.ts';
-import { deepTest } from '../../../tiers.ts';
+import { deepTest } from '../../../support/tiers.ts';
 
 const short = { faultyMs: 1500 };
 

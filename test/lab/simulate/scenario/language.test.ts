@@ -15,8 +15,8 @@ import { type Judged, Safety } from '../../../../src/lab/simulate/scenario/safet
 import { parseScenario, type Scenario } from '../../../../src/lab/simulate/scenario/script.ts';
 import { printTrace } from '../../../../src/lab/simulate/scenario/trace.ts';
 import { asNodeId, asTerm, type Effect, type Message } from '../../../../src/raft/index.ts';
-import { repositoryFile } from '../../../process.ts';
 import { diffLines } from '../../../scenarios/diff.ts';
+import { repositoryFile } from '../../../support/process.ts';
 
 const header = [
   '# rule: A rule is a sentence.',

@@ -14,7 +14,7 @@ import {
   attemptScript,
   shrinkScript,
 } from '../../../../src/lab/simulate/shrinking/shrink-script.ts';
-import { deepTest } from '../../../tiers.ts';
+import { deepTest } from '../../../support/tiers.ts';
 import { withHastyCore } from './broken-core.ts';
 
 const limits = { maxRuns: 60, seedsPerPlan: 2, maxScriptLines: 20_000 };

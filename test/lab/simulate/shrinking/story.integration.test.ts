@@ -9,7 +9,7 @@ import { playScenario } from '../../../../src/lab/simulate/scenario/run.ts';
 import { parseScript } from '../../../../src/lab/simulate/scenario/script.ts';
 import { Recording } from '../../../../src/lab/simulate/shrinking/explain-failure.ts';
 import { type Story, tellStory } from '../../../../src/lab/simulate/shrinking/story.ts';
-import { isDeep } from '../../../tiers.ts';
+import { isDeep } from '../../../support/tiers.ts';
 
 const withoutSnapshots = { snapshotEntries: 100_000, snapshotBytes: 2 ** 40 };
 

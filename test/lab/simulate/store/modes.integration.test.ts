@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/run.ts';
 import { allModes, type Reached } from '../../../../src/lab/simulate/store/world.ts';
-import { isDeep } from '../../../tiers.ts';
+import { isDeep } from '../../../support/tiers.ts';
 import { type Direction, directedPlan, filling, healing, oneSmaller, repeat } from './directed.ts';
 
 /** If the last test misses a mode, add a plan that leads to it. */

@@ -12,7 +12,7 @@ import { SteadyClients } from '../../../../src/lab/simulate/store/steady-clients
 import { World } from '../../../../src/lab/simulate/store/world.ts';
 import { RelayingTransport } from '../../../../src/replica/index.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
-import { integrationTest } from '../../../tiers.ts';
+import { integrationTest } from '../../../support/tiers.ts';
 import { brokenBy, type Direction, directedPlan } from './directed.ts';
 
 /** Three members without faults, whose links are alike. */

@@ -12,7 +12,7 @@ import { Troubles } from '../../../../src/lab/simulate/store/troubles.ts';
 import { Health } from '../../../../src/store/server/health/health.ts';
 import { LogDisk } from '../../../../src/store/server/health/log-disk.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
-import { isDeep } from '../../../tiers.ts';
+import { isDeep } from '../../../support/tiers.ts';
 import { brokenBy, repeat } from './directed.ts';
 
 /** The first rule that three members with some keys break, in several timings. */

@@ -10,8 +10,8 @@ import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/
 import { drawThresholds } from '../../../../src/lab/simulate/store/thresholds.ts';
 import { allModes } from '../../../../src/lab/simulate/store/world.ts';
 import { Sizes } from '../../../../src/store/mvcc/sizes.ts';
-import { repositoryFile, run } from '../../../process.ts';
-import { integrationTest } from '../../../tiers.ts';
+import { repositoryFile, run } from '../../../support/process.ts';
+import { integrationTest } from '../../../support/tiers.ts';
 import { type Direction, directedPlan, healing, repeat } from './directed.ts';
 
 const simulate = (...flags: string[]) =>

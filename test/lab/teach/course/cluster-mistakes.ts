@@ -3,7 +3,7 @@
 import { drawPlan } from '../../../../src/lab/teach/course/cluster/plan.ts';
 import { runPlan } from '../../../../src/lab/teach/course/cluster/run.ts';
 import type { Failure } from '../../../../src/lab/teach/course/stage.ts';
-import { isDeep } from '../../../tiers.ts';
+import { isDeep } from '../../../support/tiers.ts';
 import { withSnapshots } from './extras.ts';
 import { mistakes } from './mistakes/index.ts';
 import { type Replacement, shortRaft } from './short-raft.ts';

@@ -8,7 +8,7 @@ import {
   wholeCluster,
 } from '../../../../src/lab/teach/course/cluster/stage.ts';
 import { failureText } from '../../../../src/lab/teach/course/failure-text.ts';
-import { deepUnless, isDeep } from '../../../tiers.ts';
+import { deepUnless, isDeep } from '../../../support/tiers.ts';
 import { clusterFailures, wrongInCluster, wrongWithSnapshots } from './cluster-mistakes.ts';
 import { snapshotVariants, withPreVote, withSnapshots } from './extras.ts';
 import { type Replacement, shortRaft } from './short-raft.ts';

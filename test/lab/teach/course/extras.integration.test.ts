@@ -6,7 +6,7 @@ import { wholeCluster } from '../../../../src/lab/teach/course/cluster/stage.ts'
 import { snapshots } from '../../../../src/lab/teach/course/stages/13-snapshots.ts';
 import { preVote } from '../../../../src/lab/teach/course/stages/14-pre-vote.ts';
 import { stages } from '../../../../src/lab/teach/course/stages.ts';
-import { isDeep } from '../../../tiers.ts';
+import { isDeep } from '../../../support/tiers.ts';
 import { snapshotVariants, withPreVote, withSnapshots } from './extras.ts';
 import { type Replacement, shortRaft } from './short-raft.ts';
 import { ownTerms, variants } from './variants.ts';

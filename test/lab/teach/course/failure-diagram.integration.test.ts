@@ -10,9 +10,9 @@ import { failureDiagram } from '../../../../src/lab/teach/course/failure-diagram
 import { lanesOf, type Row, rowsOf } from '../../../../src/lab/teach/course/failure-rows.ts';
 import type { Failure } from '../../../../src/lab/teach/course/stage.ts';
 import { stages } from '../../../../src/lab/teach/course/stages.ts';
-import { Chromium, withoutChromium } from '../../../browser/chromium.ts';
-import { temporaryDirectory } from '../../../package/packed.ts';
-import { isDeep } from '../../../tiers.ts';
+import { Chromium, withoutChromium } from '../../../support/browser/chromium.ts';
+import { isDeep } from '../../../support/tiers.ts';
+import { temporaryDirectory } from '../../../system/package/packed.ts';
 import { clusterFailures } from './cluster-mistakes.ts';
 import { mistakes } from './mistakes/index.ts';
 import { shortRaft } from './short-raft.ts';

@@ -1,8 +1,8 @@
 /** The sentences under "What to build" on a page of the course, as plain text. */
 
 import { readFileSync } from 'node:fs';
-import { sectionsOf } from '../../../guide/markdown.ts';
-import { repositoryFile } from '../../../process.ts';
+import { sectionsOf } from '../../../docs/guide/markdown.ts';
+import { repositoryFile } from '../../../support/process.ts';
 
 const tableHead = /^\|.*\n\|[-|]+$/gm;
 const startOfBlock = /\n\n|^(?:- |\d+\. |\| )/m;

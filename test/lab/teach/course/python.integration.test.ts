@@ -5,9 +5,9 @@ import { spawnSync } from 'node:child_process';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../../package/packed.ts';
-import { hangMs, repositoryFile, run } from '../../../process.ts';
-import { deepTest } from '../../../tiers.ts';
+import { hangMs, repositoryFile, run } from '../../../support/process.ts';
+import { deepTest } from '../../../support/tiers.ts';
+import { temporaryDirectory } from '../../../system/package/packed.ts';
 
 const missing = spawnSync('python3', ['--version']).error && { skip: 'python3 is missing' };
 

@@ -7,8 +7,8 @@ import { rules as clusterRules } from '../../../../src/lab/teach/course/cluster/
 import * as stageRules from '../../../../src/lab/teach/course/stages/rules/index.ts';
 import { stages } from '../../../../src/lab/teach/course/stages.ts';
 import * as wireRules from '../../../../src/lab/teach/course/wire-rules.ts';
-import { anchorOf, sectionsOf } from '../../../guide/markdown.ts';
-import { repositoryFile } from '../../../process.ts';
+import { anchorOf, sectionsOf } from '../../../docs/guide/markdown.ts';
+import { repositoryFile } from '../../../support/process.ts';
 
 const rules = [
   ...Object.values(stageRules),

@@ -7,7 +7,7 @@ import type { Message, NodeProcess, Program } from '../../../../src/lab/teach/co
 import { Mistake } from '../../../../src/lab/teach/course/stage.ts';
 import { WireCheck } from '../../../../src/lab/teach/course/wire.ts';
 import { keepRunning } from '../../../../src/lab/teach/course/wire-rules.ts';
-import { repositoryFile } from '../../../process.ts';
+import { repositoryFile } from '../../../support/process.ts';
 
 /** A text that stands exactly once in the source, and what takes its place. */
 export type Replacement = readonly [find: string, replace: string];

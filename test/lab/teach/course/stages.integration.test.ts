@@ -9,7 +9,7 @@ import * as rules from '../../../../src/lab/teach/course/stages/rules/index.ts';
 import { is } from '../../../../src/lab/teach/course/stages/scene/messages.ts';
 import { show } from '../../../../src/lab/teach/course/stages/scene/store.ts';
 import { stages } from '../../../../src/lab/teach/course/stages.ts';
-import { deepTest, deepUnless, isDeep } from '../../../tiers.ts';
+import { deepTest, deepUnless, isDeep } from '../../../support/tiers.ts';
 import { byThePages } from './by-the-pages.ts';
 import { mistakes } from './mistakes/index.ts';
 import { reseeded, shortRaft } from './short-raft.ts';

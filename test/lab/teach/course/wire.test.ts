@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { Mistake } from '../../../../src/lab/teach/course/stage.ts';
 import { forms, WireCheck } from '../../../../src/lab/teach/course/wire.ts';
 import * as rules from '../../../../src/lab/teach/course/wire-rules.ts';
-import { anchorOf, sectionsOf } from '../../../guide/markdown.ts';
-import { repositoryFile } from '../../../process.ts';
+import { anchorOf, sectionsOf } from '../../../docs/guide/markdown.ts';
+import { repositoryFile } from '../../../support/process.ts';
 
 const page = readFileSync(repositoryFile('docs/learn/course/wire.md'), 'utf8');
 

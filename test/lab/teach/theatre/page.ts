@@ -1,8 +1,8 @@
 /** The page that is committed: what it is made of, and where it is. */
 
 import { renderTheatre } from '../../../../src/lab/teach/theatre-page/theatre.ts';
-import { repositoryFile } from '../../../process.ts';
 import { readScenarios } from '../../../scenarios/collection.ts';
+import { repositoryFile } from '../../../support/process.ts';
 
 export const theatreFile: string = repositoryFile('docs/learn/theatre/index.html');
 

@@ -9,7 +9,7 @@ import { flightsOf } from '../../../../src/lab/teach/theatre/flights.ts';
 import { Session } from '../../../../src/lab/teach/theatre/session.ts';
 import { epilogueOf, stepsOf } from '../../../../src/lab/teach/theatre/steps.ts';
 import { readScenarios } from '../../../scenarios/collection.ts';
-import { isDeep } from '../../../tiers.ts';
+import { isDeep } from '../../../support/tiers.ts';
 
 const election = ['cluster n1 n2 n3', 'timeout n1', 'settle', 'propose n1 x', 'settle', ''].join(
   '\n',

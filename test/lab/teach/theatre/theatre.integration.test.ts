@@ -6,9 +6,14 @@ import { pathToFileURL } from 'node:url';
 import { playScenario } from '../../../../src/lab/simulate/scenario/run.ts';
 import { parseScript } from '../../../../src/lab/simulate/scenario/script.ts';
 import { guides } from '../../../../src/lab/teach/theatre/programme.ts';
-import { Chromium, type Page, type Viewport, withoutChromium } from '../../../browser/chromium.ts';
 import { readScenario } from '../../../scenarios/collection.ts';
-import { deepTest, deepUnless } from '../../../tiers.ts';
+import {
+  Chromium,
+  type Page,
+  type Viewport,
+  withoutChromium,
+} from '../../../support/browser/chromium.ts';
+import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import { theatreFile } from './page.ts';
 
 const skip = withoutChromium;

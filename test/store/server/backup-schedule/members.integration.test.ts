@@ -9,7 +9,7 @@ import { after, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { startStore } from '../../../../src/store/embedded/index.ts';
 import { newestFirst, parseBackupName } from '../../../../src/store/server/backup/names.ts';
-import { run } from '../../../process.ts';
+import { run } from '../../../support/process.ts';
 import { changesIn, StoreClient, writtenTo } from '../backups.ts';
 import { Members, post, program } from '../members.ts';
 import { put } from '../operator.ts';

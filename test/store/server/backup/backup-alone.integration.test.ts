@@ -9,7 +9,7 @@ import { after, test } from 'node:test';
 import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import { codes } from '../../../../src/rpc/grpc/status.ts';
 import { watchCreateRequest, watchRequest } from '../../../../src/store/api/watch.ts';
-import { run } from '../../../process.ts';
+import { run } from '../../../support/process.ts';
 import { changesIn } from '../backups.ts';
 import { post, program } from '../members.ts';
 import { Restorable, root } from '../restorable.ts';

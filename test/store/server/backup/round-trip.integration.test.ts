@@ -19,7 +19,7 @@ import { readBackup } from '../../../../src/store/server/backup/read-backup.ts';
 import { blockingScratch } from '../../../../src/store/server/backup/scratch.ts';
 import { sendFile } from '../../../../src/store/server/backup/send-file.ts';
 import { EngineVersions } from '../../../../src/store/server/state/engine-versions.ts';
-import { isDeep } from '../../../tiers.ts';
+import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory, versionsInMemory } from '../../mvcc/in-memory.ts';
 import { countIn, operationOf, putOf, rangeIn, rangeOf, txnOf } from '../../mvcc/requests.ts';
 

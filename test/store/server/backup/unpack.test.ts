@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { deflateRawSync, gzipSync } from 'node:zlib';
 import { readBackup } from '../../../../src/store/server/backup/read-backup.ts';
-import { Child } from '../../../process.ts';
+import { Child } from '../../../support/process.ts';
 import { program } from '../members.ts';
 import { directoryWith, fixture, newDirectory } from '../takeover/states.ts';
 

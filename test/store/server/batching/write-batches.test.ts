@@ -36,8 +36,8 @@ import {
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { MemoryDisk } from '../../../persistence/memory-disk.ts';
-import { repositoryFile } from '../../../process.ts';
-import { integrationTest } from '../../../tiers.ts';
+import { repositoryFile } from '../../../support/process.ts';
+import { integrationTest } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { countIn, operationOf, putOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';

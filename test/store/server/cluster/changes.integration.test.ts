@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { run } from '../../../process.ts';
+import { run } from '../../../support/process.ts';
 import { own } from '../../../transport/certificates.ts';
 import { Members, post, program } from '../members.ts';
 import { headerAt, keysAt, listed, put } from '../operator.ts';

@@ -13,7 +13,7 @@ import { membersOf } from '../../../../src/store/server/cluster/cluster-service.
 import { nextMembers } from '../../../../src/store/server/cluster/membership-sync.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
-import { repositoryFile, run } from '../../../process.ts';
+import { repositoryFile, run } from '../../../support/process.ts';
 import { Members, post } from '../members.ts';
 
 interface MemberMessage {

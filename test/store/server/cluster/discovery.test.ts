@@ -13,7 +13,7 @@ import { membersInDns, type Names } from '../../../../src/store/server/cluster/d
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { realHost } from '../../../../src/store/server/host.ts';
 import { restore } from '../../../../src/store/server/restore/restore.ts';
-import { hangMs } from '../../../process.ts';
+import { hangMs } from '../../../support/process.ts';
 import { Members } from '../members.ts';
 
 const empty = mkdtempSync(join(tmpdir(), 'discovery-'));

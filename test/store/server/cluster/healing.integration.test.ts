@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { changeBit } from '../../../library/damaged-site.ts';
-import { run } from '../../../process.ts';
+import { run } from '../../../support/process.ts';
 import { Members, program } from '../members.ts';
 import { headerAt, keysAt, put, untilVoters } from '../operator.ts';
 

@@ -8,7 +8,7 @@ import {
 } from '../../../../src/store/server/cluster/preferred-leader.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
-import { integrationTest } from '../../../tiers.ts';
+import { integrationTest } from '../../../support/tiers.ts';
 import { Members, post } from '../members.ts';
 import { headerAt } from '../operator.ts';
 

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { Child, hangMs, run } from '../../../process.ts';
+import { Child, hangMs, run } from '../../../support/process.ts';
 import { program } from '../members.ts';
 
 test('members and ctl reach each other at Unix sockets, with and without TLS', async () => {

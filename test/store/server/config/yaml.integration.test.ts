@@ -6,7 +6,7 @@ import { parseDocument, stringify } from 'yaml';
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/random.ts';
 import { YamlFault } from '../../../../src/store/server/config/yaml/cursor.ts';
 import { readYaml, type YamlNode } from '../../../../src/store/server/config/yaml/yaml.ts';
-import { isDeep } from '../../../tiers.ts';
+import { isDeep } from '../../../support/tiers.ts';
 
 function plain(node: YamlNode): unknown {
   if (node.kind === 'scalar') return node.text;

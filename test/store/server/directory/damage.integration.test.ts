@@ -23,7 +23,7 @@ import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { segmentsIn } from '../../../../src/store/server/directory/files.ts';
 import { logStoreDisk } from '../../../../src/store/server/directory/log-directory.ts';
 import { serve } from '../../../../src/store/server/serve.ts';
-import { run } from '../../../process.ts';
+import { run } from '../../../support/process.ts';
 import { post, program } from '../members.ts';
 import { keysAt } from '../operator.ts';
 

@@ -18,7 +18,7 @@ import { discardStore } from '../../../../src/store/server/cluster/discard.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { logStoreDisk } from '../../../../src/store/server/directory/log-directory.ts';
 import { prepareDirectory } from '../../../../src/store/server/start/prepare-directory.ts';
-import { repositoryFile, run } from '../../../process.ts';
+import { repositoryFile, run } from '../../../support/process.ts';
 import { StoreClient, writtenTo } from '../backups.ts';
 import { Members, post, program } from '../members.ts';
 import {

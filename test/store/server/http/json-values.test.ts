@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JsonValues } from '../../../../src/store/server/http/json-values.ts';
-import { hangMs } from '../../../process.ts';
+import { hangMs } from '../../../support/process.ts';
 
 function valuesIn(text: string, partBytes: number): unknown[] {
   const bytes = Buffer.from(text);

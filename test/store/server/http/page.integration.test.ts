@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { Chromium, type Page, withoutChromium } from '../../../browser/chromium.ts';
+import { Chromium, type Page, withoutChromium } from '../../../support/browser/chromium.ts';
 import { Members, post } from '../members.ts';
 
 const options = { skip: withoutChromium };

@@ -1,7 +1,7 @@
 /** Requests far above the usual limit, on three members. */
 
 import assert from 'node:assert/strict';
-import { deepTest } from '../../../tiers.ts';
+import { deepTest } from '../../../support/tiers.ts';
 import { Members, post } from '../members.ts';
 
 deepTest('a value of 30 MB reaches all members, and is there after a restart', async () => {

@@ -23,7 +23,7 @@ import { encodeUserCommand } from '../../../../src/store/server/machine/user-com
 import { Member } from '../../../../src/store/server/member/member.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { MemoryDisk } from '../../../persistence/memory-disk.ts';
-import { isDeep } from '../../../tiers.ts';
+import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';

@@ -6,7 +6,7 @@ import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { lockRequest, lockResponse } from '../../../../src/store/api/concurrency.ts';
 import { putRequest, putResponse } from '../../../../src/store/api/kv.ts';
 import * as api from '../../../../src/store/api/lease.ts';
-import { integrationTest } from '../../../tiers.ts';
+import { integrationTest } from '../../../support/tiers.ts';
 import { FarCluster, memberAt } from '../far-cluster.ts';
 
 const keepAlive = 'Lease/LeaseKeepAlive';

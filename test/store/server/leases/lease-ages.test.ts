@@ -13,7 +13,7 @@ import { type LeaseTime, LeaseTimes } from '../../../../src/store/server/leases/
 import type { LeaseExpiry } from '../../../../src/store/server/machine/lease-expiry.ts';
 import type { Member } from '../../../../src/store/server/member/member.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
-import { integrationTest } from '../../../tiers.ts';
+import { integrationTest } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 
 interface Running {

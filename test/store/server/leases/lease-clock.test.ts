@@ -9,7 +9,7 @@ import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
 import { wait } from '../../../../src/store/server/pauses.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
-import { countRetained } from '../../../retained.ts';
+import { countRetained } from '../../../support/retained.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { countIn, putOf } from '../../mvcc/requests.ts';
 

@@ -6,7 +6,7 @@ import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import { lockRequest, lockResponse, unlockRequest } from '../../../../src/store/api/concurrency.ts';
 import { rangeRequest, rangeResponse } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
-import { hangMs } from '../../../process.ts';
+import { hangMs } from '../../../support/process.ts';
 import { Members, post } from '../members.ts';
 
 test('a client that gives up at once does not get the lock', async () => {

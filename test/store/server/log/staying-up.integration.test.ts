@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
-import { Child } from '../../../process.ts';
+import { Child } from '../../../support/process.ts';
 import { Members, post, program } from '../members.ts';
 
 const put = async (port: number | undefined): Promise<number> =>

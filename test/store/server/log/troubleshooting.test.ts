@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { repositoryFile } from '../../../process.ts';
+import { repositoryFile } from '../../../support/process.ts';
 
 test('docs/store/troubleshooting.md has each warning of a member', () => {
   const folder = repositoryFile('src/store/server');

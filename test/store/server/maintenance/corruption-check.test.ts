@@ -11,7 +11,7 @@ import {
 } from '../../../../src/store/server/maintenance/corruption-check.ts';
 import type { Member } from '../../../../src/store/server/member/member.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
-import { deepTest } from '../../../tiers.ts';
+import { deepTest } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { Members, post } from '../members.ts';
 

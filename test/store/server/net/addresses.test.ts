@@ -20,7 +20,7 @@ import {
 } from '../../../../src/store/server/net/listener.ts';
 import type { Certificates } from '../../../../src/store/server/tls/certificates.ts';
 import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
-import { hangMs } from '../../../process.ts';
+import { hangMs } from '../../../support/process.ts';
 import { clientsOf } from './accounts.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'sockets-'));

@@ -7,7 +7,7 @@ import { after, test } from 'node:test';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { Clients } from '../../../../src/store/server/net/clients.ts';
 import { type ListenerOptions, listen } from '../../../../src/store/server/net/listener.ts';
-import { hangMs } from '../../../process.ts';
+import { hangMs } from '../../../support/process.ts';
 import { clientsOf, FakeSocket } from './accounts.ts';
 
 const parse = (...args: string[]) => parseMemberFlags(args, {});

@@ -13,7 +13,7 @@ import { connect as connectSecurely } from 'node:tls';
 import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
 import { CallNotBegun, GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import { putRequest, rangeRequest } from '../../../../src/store/api/kv.ts';
-import { run } from '../../../process.ts';
+import { run } from '../../../support/process.ts';
 import { Authority } from '../../client/certificates.ts';
 import { Members, program } from '../members.ts';
 

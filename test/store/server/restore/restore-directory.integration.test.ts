@@ -17,7 +17,7 @@ import { blockingScratch } from '../../../../src/store/server/backup/scratch.ts'
 import { sendFile } from '../../../../src/store/server/backup/send-file.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { restore } from '../../../../src/store/server/restore/restore.ts';
-import { run } from '../../../process.ts';
+import { run } from '../../../support/process.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 import { program } from '../members.ts';

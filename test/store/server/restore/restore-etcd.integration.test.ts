@@ -14,7 +14,7 @@ import {
   userAddRequest,
   userGrantRoleRequest,
 } from '../../../../src/store/api/auth.ts';
-import { Child, run } from '../../../process.ts';
+import { Child, run } from '../../../support/process.ts';
 import { StoreClient, writtenTo } from '../backups.ts';
 import { Members } from '../members.ts';
 

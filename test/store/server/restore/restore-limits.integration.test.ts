@@ -19,7 +19,7 @@ import { revisionKey } from '../../../../src/store/server/backup/schema.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { restore } from '../../../../src/store/server/restore/restore.ts';
 import { prepareDirectory } from '../../../../src/store/server/start/prepare-directory.ts';
-import { run } from '../../../process.ts';
+import { run } from '../../../support/process.ts';
 import { written } from '../../bolt/files.ts';
 import { changesIn, StoreClient } from '../backups.ts';
 import { Members, program } from '../members.ts';

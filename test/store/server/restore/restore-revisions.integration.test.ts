@@ -11,7 +11,7 @@ import { checkCommand } from '../../../../src/store/server/machine/check-command
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { restoreEnd, revisionAt } from '../../../../src/store/server/machine/restored-revision.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
-import { Child, hangMs, repositoryFile } from '../../../process.ts';
+import { Child, hangMs, repositoryFile } from '../../../support/process.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { changesIn, StoreClient } from '../backups.ts';
 import { Members, post } from '../members.ts';

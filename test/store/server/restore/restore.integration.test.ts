@@ -24,7 +24,7 @@ import {
   writeNewDirectory,
 } from '../../../../src/store/server/restore/new-directory.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
-import { repositoryFile, run } from '../../../process.ts';
+import { repositoryFile, run } from '../../../support/process.ts';
 import { StoreClient, takeBackup, writtenTo } from '../backups.ts';
 import { Members, post } from '../members.ts';
 

@@ -15,7 +15,7 @@ import {
   txnRequest,
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
-import { integrationTest } from '../../../tiers.ts';
+import { integrationTest } from '../../../support/tiers.ts';
 import { FarCluster, memberAt } from '../far-cluster.ts';
 import { Load, noSpace } from './load.ts';
 

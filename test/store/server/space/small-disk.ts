@@ -5,7 +5,7 @@ import { closeSync, mkdtempSync, openSync, rmSync, statfsSync, writeSync } from 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
-import { Child } from '../../../process.ts';
+import { Child } from '../../../support/process.ts';
 
 const unshare = ['--map-root-user', '--mount'];
 

@@ -10,7 +10,7 @@ import { commandKinds, commandOf } from '../../../../src/store/server/machine/co
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { MemoryDisk } from '../../../persistence/memory-disk.ts';
-import { isDeep } from '../../../tiers.ts';
+import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';

@@ -18,8 +18,8 @@ import { StoreMachine } from '../../../../src/store/server/machine/store-machine
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { newestFormat } from '../../../../src/store/server/state/records.ts';
 import { MemoryDisk } from '../../../persistence/memory-disk.ts';
-import { repositoryFile } from '../../../process.ts';
-import { isDeep } from '../../../tiers.ts';
+import { repositoryFile } from '../../../support/process.ts';
+import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { leaseLeasesResponse } from '../../../../src/store/api/lease.ts';
-import { repositoryFile, run } from '../../../process.ts';
+import { repositoryFile, run } from '../../../support/process.ts';
 import { StoreClient } from '../backups.ts';
 import { Members } from '../members.ts';
 

@@ -23,7 +23,7 @@ import { MemberState } from '../../../../src/store/server/state/member-state.ts'
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { disksAfter } from '../../../persistence/crash-harness.ts';
 import { type CrashPoint, recordDisk } from '../../../persistence/recorded-disk.ts';
-import { isDeep } from '../../../tiers.ts';
+import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf, rangeOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';

@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
-import { Child, hangMs } from '../../../process.ts';
+import { Child, hangMs } from '../../../support/process.ts';
 import { post } from '../members.ts';
 import { Writers } from '../writers.ts';
 import { type Call, calls, noSpace } from './errors.ts';

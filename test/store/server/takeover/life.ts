@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Child, type Ended, run } from '../../../process.ts';
+import { type Child, type Ended, run } from '../../../support/process.ts';
 import { StoreClient } from '../backups.ts';
 import { post, program } from '../members.ts';
 import { b64, killed, type Site, siteAt, started } from './etcd.ts';

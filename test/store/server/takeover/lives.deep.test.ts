@@ -13,7 +13,7 @@ import { b64, killed, sendEveryKind, siteAt, started } from './etcd.ts';
 import { Life } from './life.ts';
 import { newDirectory } from './states.ts';
 
-/** See test/etcd/build-others.sh. */
+/** See test/support/etcd/build-others.sh. */
 const releases = {
   '3.4.13': 'etcd-3.4.13',
   '3.5.0': 'etcd-3.5.0',

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
-import { run } from '../../../process.ts';
+import { run } from '../../../support/process.ts';
 import { program } from '../members.ts';
 import { newDirectory } from './states.ts';
 

@@ -12,7 +12,7 @@ import { readDirectory } from '../../../../src/store/server/backup/read-director
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { logStoreDisk } from '../../../../src/store/server/directory/log-directory.ts';
 import { type RestoreReport, restore } from '../../../../src/store/server/restore/restore.ts';
-import { repositoryFile } from '../../../process.ts';
+import { repositoryFile } from '../../../support/process.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'raftwright-takeover-'));
 after(() => rmSync(root, { recursive: true }));

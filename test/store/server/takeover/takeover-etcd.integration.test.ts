@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { run } from '../../../process.ts';
+import { run } from '../../../support/process.ts';
 import { StoreClient } from '../backups.ts';
 import { post, program } from '../members.ts';
 import { killed, sendEveryKind, siteAt, skip, started } from './etcd.ts';

@@ -9,7 +9,7 @@ import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
 import { readCertificates } from '../../../../src/store/server/tls/certificates.ts';
 import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
-import { repositoryFile, run } from '../../../process.ts';
+import { repositoryFile, run } from '../../../support/process.ts';
 import { foreign, own } from '../../../transport/certificates.ts';
 import { Authority } from '../../client/certificates.ts';
 import { Members } from '../members.ts';

@@ -14,7 +14,7 @@ import { StoreMachine } from '../../../../src/store/server/machine/store-machine
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import type { Watch } from '../../../../src/store/server/watches/watch-hub.ts';
 import { MemoryDisk } from '../../../persistence/memory-disk.ts';
-import { isDeep } from '../../../tiers.ts';
+import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { allAreNew } from '../all-are-new.ts';
 import { MachineInMemory } from '../machine-in-memory.ts';

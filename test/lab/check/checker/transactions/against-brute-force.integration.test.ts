@@ -14,7 +14,7 @@ import type {
   ListTransaction,
   RegisterTransaction,
 } from '../../../../../src/lab/check/checker/transactions/transaction.ts';
-import { isDeep } from '../../../../tiers.ts';
+import { isDeep } from '../../../../support/tiers.ts';
 import { seeded } from '../random.ts';
 import { hasStrictOrder } from './brute-force.ts';
 import { type Chance, simulated } from './histories.ts';

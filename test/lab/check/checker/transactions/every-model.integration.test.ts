@@ -14,7 +14,7 @@ import type {
   AnomalyName,
   ModelName,
 } from '../../../../../src/lab/check/checker/transactions/models.ts';
-import { isDeep } from '../../../../tiers.ts';
+import { isDeep } from '../../../../support/tiers.ts';
 import { seeded } from '../random.ts';
 import { drawnHistory } from './drawn-histories.ts';
 import { hasOrderOfVersions, type Order, type Rule } from './version-orders.ts';

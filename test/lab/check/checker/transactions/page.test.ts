@@ -8,7 +8,7 @@ import {
   modelNames,
   ruledOutBy,
 } from '../../../../../src/lab/check/checker/transactions/models.ts';
-import { repositoryFile } from '../../../../process.ts';
+import { repositoryFile } from '../../../../support/process.ts';
 import { everyOrderReport, exampleReports } from './page-examples.ts';
 
 const page = readFileSync(repositoryFile('docs/testing/transactions.md'), 'utf8');

@@ -11,7 +11,7 @@ import {
 } from '../../../../../src/lab/check/checker/transactions/check.ts';
 import { describeTransactions } from '../../../../../src/lab/check/checker/transactions/describe.ts';
 import type { Transaction } from '../../../../../src/lab/check/checker/transactions/transaction.ts';
-import { deepTest, isDeep } from '../../../../tiers.ts';
+import { deepTest, isDeep } from '../../../../support/tiers.ts';
 import { seeded } from '../random.ts';
 import { type Chance, simulated } from './histories.ts';
 

@@ -16,7 +16,7 @@ import type {
   RegisterTransaction,
   Transaction,
 } from '../../../../../src/lab/check/checker/transactions/transaction.ts';
-import { isDeep } from '../../../../tiers.ts';
+import { isDeep } from '../../../../support/tiers.ts';
 import { seeded } from '../random.ts';
 import { transaction } from './histories.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { repositoryFile } from '../../../../process.ts';
+import { repositoryFile } from '../../../../support/process.ts';
 import type { Mutant } from './mutants.ts';
 import type { Solution } from './solution.ts';
 

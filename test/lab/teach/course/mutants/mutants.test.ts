@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { integrationTest } from '../../../../tiers.ts';
+import { integrationTest } from '../../../../support/tiers.ts';
 import { harmless, misfits } from './harmless.ts';
 import { python } from './python.ts';
 import { type Solution, sourceOf } from './solution.ts';

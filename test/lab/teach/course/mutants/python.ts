@@ -9,7 +9,7 @@ import { type Failure, Mistake, type Stage } from '../../../../../src/lab/teach/
 import { stages } from '../../../../../src/lab/teach/course/stages.ts';
 import { WireCheck } from '../../../../../src/lab/teach/course/wire.ts';
 import { keepRunning } from '../../../../../src/lab/teach/course/wire-rules.ts';
-import { repositoryFile } from '../../../../process.ts';
+import { repositoryFile } from '../../../../support/process.ts';
 import { commonNeighbours, comparisons, mutantsOf, type Spelling } from './mutants.ts';
 import type { Host, Solution } from './solution.ts';
 

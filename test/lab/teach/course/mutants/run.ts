@@ -9,7 +9,7 @@ import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Worker } from 'node:worker_threads';
 import { choiceFlag, integerFlag } from '../../../../../src/cli/flags.ts';
-import { repositoryFile } from '../../../../process.ts';
+import { repositoryFile } from '../../../../support/process.ts';
 import type { Verdict } from './grader-thread.ts';
 import { harmless, listOf, misfits } from './harmless.ts';
 import type { Mutant } from './mutants.ts';

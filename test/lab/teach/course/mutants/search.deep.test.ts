@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { availableParallelism } from 'node:os';
-import { repositoryFile, run } from '../../../../process.ts';
-import { deepTest } from '../../../../tiers.ts';
+import { repositoryFile, run } from '../../../../support/process.ts';
+import { deepTest } from '../../../../support/tiers.ts';
 
 for (const file of ['raft.ts', 'raft.py']) {
   deepTest(`exactly the harmless mutants of ${file} survive`, async (t) => {

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import type { Failure, Stage } from '../../../../../src/lab/teach/course/stage.ts';
-import { repositoryFile } from '../../../../process.ts';
+import { repositoryFile } from '../../../../support/process.ts';
 import type { Mutant } from './mutants.ts';
 
 export interface Solution {

@@ -1,0 +1,162 @@
+/**
+ * Measures how many of the requests that could be answered are answered, for each kind of fault.
+ */
+
+import { linKv } from '../../src/lab/check/workloads/lin-kv.ts';
+import { type FaultKind, faultKinds } from '../../src/lab/ground/faults/nemesis.ts';
+import type { Latency } from '../../src/lab/ground/network/latency.ts';
+import type { BenchResult } from '../../src/lab/run/bench/bench-options.ts';
+import { repositoryFile } from '../support/process.ts';
+import { runOnce } from './bench-run.ts';
+import { type Benchmark, excerpt, figure } from './benchmark.ts';
+
+interface Preset {
+  readonly name: string;
+  readonly nodeCount: number;
+  readonly faults: readonly FaultKind[];
+  readonly intervalSeconds: number;
+  readonly rate: number;
+  readonly latency: Latency;
+  readonly seeds: readonly number[];
+}
+
+const timeLimitSeconds = 10;
+const noLatency: Latency = { meanMs: 0, distribution: 'constant' };
+
+/** Those of maelstrom/run with faults, and their like for three nodes; faults come oftener. */
+const presets: readonly Preset[] = [
+  // These two seeds give every shape of partition that cuts off one of three nodes.
+  { ...preset('partition3', 3, ['partition'], 3), seeds: [18, 20] },
+  preset('partition5', 5, ['partition'], 3),
+  preset('storm5', 5, ['partition'], 1),
+  preset('kill3', 3, ['kill'], 2),
+  preset('kill5', 5, ['kill'], 2),
+  preset('pause3', 3, ['pause'], 2),
+  preset('pause5', 5, ['pause'], 2),
+  preset('chaos5', 5, faultKinds, 2),
+  {
+    ...preset('slow5', 5, ['partition'], 3),
+    rate: 50,
+    latency: { meanMs: 20, distribution: 'exponential' },
+  },
+];
+
+function preset(
+  name: string,
+  nodeCount: number,
+  faults: readonly FaultKind[],
+  intervalSeconds: number,
+): Preset {
+  return { name, nodeCount, faults, intervalSeconds, rate: 100, latency: noLatency, seeds: [18] };
+}
+
+/** The columns for the page. The others are only printed. */
+const shown = [
+  'nodes',
+  'faults',
+  'could be answered',
+  'of these answered',
+  'longest time without an ok',
+];
+
+export const availability: Benchmark = {
+  name: 'availability',
+  title: 'Availability under faults',
+  async measure(print) {
+    const head = [
+      'preset',
+      'nodes',
+      'faults',
+      'verdict',
+      'invoked',
+      'could be answered',
+      'of these answered',
+      'longest time without an ok',
+      'messages for each operation',
+    ];
+    const rows: string[][] = [];
+    for (const each of presets) {
+      const results: BenchResult[] = [];
+      for (const seed of each.seeds) {
+        const result = await runPreset(each, seed);
+        results.push(result);
+        for (const line of describe(each, seed, result)) print(line);
+        refuseWrong(each, seed, result);
+      }
+      rows.push(rowOf(each, results));
+    }
+    return `Real processes of \`bin/lin-kv\` get 100 operations a second for ${timeLimitSeconds} s. The first row has two runs. The last has 50
+operations a second, and an exponential latency of 20 ms. The benchmark fails if a history is not linearizable.
+
+The bound is [what any protocol could have answered](testing/bench.md#what-could-have-been-answered). It allows no
+time for elections, so the share depends on the faults that a seed draws.
+
+${excerpt([head, ...rows], shown, print)}`;
+  },
+};
+
+function runPreset(
+  { nodeCount, faults, intervalSeconds, rate, latency }: Preset,
+  seed: number,
+): Promise<BenchResult> {
+  return runOnce({
+    workload: linKv,
+    consistencyModels: [],
+    bin: repositoryFile('bin/lin-kv'),
+    args: (dataDirectory) => (faults.includes('kill') ? ['--data-dir', dataDirectory] : []),
+    nodes: Array.from({ length: nodeCount }, (_, position) => `n${position}`),
+    timeLimitSeconds,
+    rate,
+    latency,
+    faults,
+    nemesisIntervalSeconds: intervalSeconds,
+    quietSeconds: 0,
+    seed,
+  });
+}
+
+/** @throws Error when what came out is no figure but a defect */
+function refuseWrong({ name }: Preset, seed: number, { verdict, reasons, bound }: BenchResult) {
+  const { answered } = bound.unattainable;
+  const wrong = verdict === 'invalid' ? [...reasons] : [];
+  if (answered > 0) wrong.push(`${answered} requests were answered that none could answer`);
+  if (wrong.length > 0) throw new Error(`${name}, seed ${seed}: ${wrong.join('\n')}`);
+}
+
+/** The result of a run, and the requests that it missed. */
+function describe({ name }: Preset, seed: number, { verdict, bound }: BenchResult): string[] {
+  const { attained, attainable, missed } = bound;
+  return [
+    `${name}, seed ${seed}: ${verdict}, ${attained} of ${attainable}`,
+    ...missed.map(
+      ({ node, fromMs, toMs, requests }) =>
+        `  missed: ${requests} at ${node}, invoked from ${fromMs} to ${toMs} ms`,
+    ),
+  ];
+}
+
+function rowOf(
+  { name, nodeCount, faults, intervalSeconds, latency }: Preset,
+  results: readonly BenchResult[],
+): string[] {
+  const sum = (of: (result: BenchResult) => number): number =>
+    results.reduce((total, result) => total + of(result), 0);
+  const invoked = sum(({ statistics }) => statistics.all.invoked);
+  const attainable = sum(({ bound }) => bound.attainable);
+  const attained = sum(({ bound }) => bound.attained);
+  const share = attained / attainable;
+  const longestMs = Math.max(...results.map(({ statistics }) => statistics.longestWithoutOkMs));
+  const servers = sum(({ statistics }) => statistics.messages.servers);
+  const verdicts = new Set(results.map(({ verdict }) => verdict));
+  return [
+    name,
+    String(nodeCount),
+    `${faults.join(', ')} every ${intervalSeconds} s${latency.meanMs > 0 ? ', with latency' : ''}`,
+    [...verdicts].join(', '),
+    figure(invoked),
+    figure(attainable),
+    (Math.floor(1000 * share) / 1000).toFixed(3),
+    `${figure(longestMs)} ms`,
+    figure(servers / invoked, 1),
+  ];
+}

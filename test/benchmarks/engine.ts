@@ -1,0 +1,123 @@
+/** Compares the storage engine with LevelDB, and with bare files. */
+
+import { execFileSync, fork } from 'node:child_process';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { createRandom, nextInteger } from '../../src/raft/index.ts';
+import { repositoryFile } from '../support/process.ts';
+import { answerOf, type Benchmark, figure, table } from './benchmark.ts';
+import type { EngineFigures } from './engine-child.ts';
+
+/** `KEYS=10000000` measures a larger engine. */
+const keys = Number(process.env['KEYS'] ?? 2_000_000);
+const entryBytes = 100;
+const cacheMebibytes = 64;
+
+function inChild<Answer>(kind: string, directory: string, count: number): Promise<Answer> {
+  const path = fileURLToPath(new URL('engine-child.js', import.meta.url));
+  // In proportion, so that as many reads find their block there.
+  const cache = (cacheMebibytes * count) / keys;
+  const args = [kind, directory, String(count), String(cache)];
+  return answerOf<Answer>(fork(path, args), `the ${kind} engine`);
+}
+
+function installNative(): void {
+  const manifest = repositoryFile('test/benchmarks/native-engine/package.json');
+  if (existsSync(join(dirname(manifest), 'node_modules'))) return;
+  // It comes with compiled programs.
+  const flags = ['ci', '--ignore-scripts', '--no-audit', '--no-fund'];
+  execFileSync('npm', flags, { cwd: dirname(manifest), stdio: 'ignore' });
+}
+
+interface BareFigures {
+  readonly writesPerSecond: number;
+  readonly readMicros: number;
+}
+
+/** As many bytes in one file: written from the beginning to the end, and read in random blocks. */
+async function bareFile(path: string): Promise<BareFigures> {
+  const block = Buffer.alloc(256 * 1024, 'x');
+  const bytes = keys * entryBytes;
+  const file = await open(path, 'w+');
+  try {
+    const startMs = performance.now();
+    for (let at = 0; at < bytes; at += block.length) await file.write(block, 0, block.length, at);
+    await file.sync();
+    const writtenMs = performance.now();
+    const random = createRandom(1);
+    const reads = 20_000;
+    for (let read = 0; read < reads; read++) {
+      await file.read(block, 0, 4096, 4096 * nextInteger(random, 0, Math.floor(bytes / 4096)));
+    }
+    return {
+      writesPerSecond: (1000 * keys) / (writtenMs - startMs),
+      readMicros: (1000 * (performance.now() - writtenMs)) / reads,
+    };
+  } finally {
+    await file.close();
+  }
+}
+
+const ratio = (one: number, other: number): string => figure(one / other, 2);
+
+/** Reads from the cache are synchronous in both engines. */
+function comparison(own: EngineFigures, native: EngineFigures): string {
+  const row = (title: string, show: (figures: EngineFigures) => string): string[] => [
+    title,
+    show(own),
+    show(native),
+  ];
+  return table([
+    ['', 'raftwright', 'LevelDB'],
+    row('random writes a second', (it) => figure(it.writesPerSecond)),
+    row('processor time of a write, all threads', (it) => `${figure(it.microsPerWrite, 1)} µs`),
+    row('read from the cache', (it) => `${figure(it.cachedReadMicros, 1)} µs`),
+    row('read from a file', (it) => `${figure(it.coldReadMicros)} µs`),
+    row('most memory of the process', (it) => `${figure(it.maxMebibytes)} MiB`),
+  ]);
+}
+
+export const engine: Benchmark = {
+  name: 'engine',
+  title: 'The storage engine',
+  async measure(print) {
+    installNative();
+    const directory = mkdtempSync(join(tmpdir(), 'raftwright-engine-'));
+    const run = async (kind: string, count: number): Promise<EngineFigures> => {
+      const figures = await inChild<EngineFigures>(
+        kind,
+        join(directory, `${kind}-${count}`),
+        count,
+      );
+      print(`${kind}, ${figure(count)} keys: ${JSON.stringify(figures)}`);
+      return figures;
+    };
+    try {
+      const few = await run('own', keys / 10);
+      const own = await run('own', keys);
+      const readyMs = await inChild<number>('open', join(directory, `own-${keys}`), keys);
+      rmSync(join(directory, `own-${keys}`), { recursive: true });
+      const native = await run('native', keys);
+      const bare = await bareFile(join(directory, 'bare'));
+      const cachedGrowth = ratio(own.cachedReadMicros, few.cachedReadMicros);
+      const coldGrowth = ratio(own.coldReadCpuMicros, few.coldReadCpuMicros);
+      return `${figure(keys)} keys of 16 bytes with values of 84 bytes are written in random order, 100 at a time. Both engines have a
+cache of 64 MiB and memtables of 16 MiB, and do not compress. LevelDB (\`classic-level\`) also writes a log, without
+sync; this engine relies on Raft's. Most reads from a file hit the system's cache.
+
+${comparison(own, native)}
+
+For each byte of data, the engine writes ${figure(own.writeAmplification, 1)} bytes to the disk, and keeps ${figure(own.spaceAmplification, 2)}. It blocks the event loop for at
+most ${figure(own.pauseMs, 1)} ms of processor time. A new process opens it and reads a key in ${figure(readyMs)} ms. When keys and cache grow tenfold
+to this size, a read from the cache takes ${cachedGrowth} times the processor time, and a read from a file ${coldGrowth} times.
+
+The baseline is a bare file, written in order at ${figure(bare.writesPerSecond)} such entries a second. A random read of it through the
+thread pool of Node.js takes ${figure(bare.readMicros)} µs. The engine can be faster, because it does quick reads in the calling thread.`;
+    } finally {
+      rmSync(directory, { recursive: true, force: true });
+    }
+  },
+};

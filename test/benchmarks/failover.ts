@@ -1,0 +1,179 @@
+/**
+ * Measures how long a cluster is without answers after losing its leader, and how often it elects
+ * a new leader without need.
+ */
+
+import type { Latency } from '../../src/lab/ground/network/latency.ts';
+import { type Answer, LiveCluster } from '../maelstrom/live-cluster.ts';
+import { type Benchmark, excerpt, figure, median } from './benchmark.ts';
+
+const losses = ['killed', 'cut off'] as const;
+type Loss = (typeof losses)[number];
+
+const head = [
+  'nodes',
+  'latency',
+  'leader',
+  'times',
+  'median, ms',
+  'p90, ms',
+  'longest, ms',
+  'median in round trips',
+  'all back: median, ms',
+  'all back: longest, ms',
+];
+
+/** The columns for the page. The others are only printed. */
+const shown = ['nodes', 'latency', 'leader', 'median, ms', 'longest, ms', 'all back: median, ms'];
+
+interface Series {
+  readonly nodeCount: number;
+  readonly latency: Latency;
+  readonly losses: readonly Loss[];
+}
+
+const constant = (meanMs: number): Latency => ({ meanMs, distribution: 'constant' });
+const exponential = (meanMs: number): Latency => ({ meanMs, distribution: 'exponential' });
+
+/** One after the other: without latency, a failover is as fast as the processors. */
+const fast: readonly Series[] = [3, 5].flatMap((nodeCount) =>
+  losses.map((loss) => ({ nodeCount, latency: constant(0), losses: [loss] })),
+);
+/** At the same time: they wait most of theirs. */
+const slow: readonly Series[] = [
+  constant(20),
+  exponential(20),
+  constant(100),
+  exponential(100),
+].map((latency) => ({ nodeCount: 3, latency, losses }));
+
+/** How often the leader goes, in each series. */
+const times = 10;
+
+const quietSeconds = 15;
+const quiet: readonly Latency[] = [constant(0), ...slow.map(({ latency }) => latency)];
+
+/** Writes a second at each node: enough to see the moment, and little to do. */
+const writesPerSecond = { fast: 100, slow: 20 };
+
+/** The pause between two losses, plus 10 round trips, in which the nodes measure round trips again. */
+const restMs = 1000;
+
+/** Nothing is waited for longer than this. */
+const mostMs = 20_000;
+
+export const failover: Benchmark = {
+  name: 'failover',
+  title: 'Failover',
+  async measure(print) {
+    const found: Outages[] = [];
+    for (const series of fast) found.push(await measure(series));
+    found.push(...(await Promise.all(slow.map(measure))));
+    const rows = [...fast, slow].flat().map((series, at) => {
+      const { outagesMs = [], returnsMs = [] } = found[at] ?? {};
+      const row = rowOf(series, outagesMs, returnsMs);
+      print(`${row.join(', ')}: ${outagesMs.map((ms) => figure(ms)).join(' ')}`);
+      return row;
+    });
+    const elections = await Promise.all(quiet.map(electionsInQuiet));
+    print(
+      quiet.map((latency, at) => `${describe(latency)}: ${elections[at]} elections`).join('\n'),
+    );
+    return `The leader of a cluster of real processes is killed or cut off, ${times} times for each row. The table shows the time
+until another node answers a new write. Each node gets ${writesPerSecond.fast} writes a second, or ${writesPerSecond.slow} with latency. *All back* is the
+time from the return of the lost node until every node has answered a write.
+
+${excerpt([head, ...rows], shown, print)}
+
+Three nodes also run for ${quietSeconds} s without a failure, at each of these latencies. Elections in those runs: ${figure(elections.reduce((sum, count) => sum + count))}.`;
+  },
+};
+
+interface Outages {
+  /** From the loss until a write that was invoked afterwards was answered at another node. */
+  readonly outagesMs: number[];
+  /** From when the lost node was started, or heard again, until every node answered a write. */
+  readonly returnsMs: number[];
+}
+
+async function measure({ nodeCount, latency, losses }: Series): Promise<Outages> {
+  const live = await LiveCluster.start({ nodeCount, latency });
+  const outagesMs: number[] = [];
+  const returnsMs: number[] = [];
+  try {
+    const perSecond = writesPerSecond[latency.meanMs === 0 ? 'fast' : 'slow'];
+    live.load(perSecond * nodeCount, ['write']);
+    for (let time = 0; time < times; time++) {
+      // No two losses come at the same moment of a heartbeat.
+      await live.wait(restMs + 20 * latency.meanMs + time * 7);
+      const loss = losses[time % losses.length] ?? 'killed';
+      outagesMs.push(await within(live, loseLeader(live, loss)));
+      if (loss === 'killed') live.processes.startAll();
+      else live.network.heal();
+      returnsMs.push(await within(live, live.settle(live.nodes)));
+    }
+  } finally {
+    await live.stop();
+  }
+  return { outagesMs, returnsMs };
+}
+
+/** How long it takes, if it takes no longer than is waited for. */
+async function within(live: LiveCluster, happening: Promise<unknown>): Promise<number> {
+  const { nowMs } = live;
+  await Promise.race([happening, live.wait(mostMs)]);
+  return live.nowMs - nowMs;
+}
+
+/** Resolves when a write that was invoked afterwards is answered at another node. */
+function loseLeader(live: LiveCluster, loss: Loss): Promise<Answer> {
+  const { leader, nowMs } = live;
+  if (loss === 'killed') live.processes.kill([leader]);
+  else live.isolate(leader);
+  return new Promise((resolve) => {
+    live.onAnswer = (answer) => {
+      const isAfter = answer.invokedMs > nowMs && answer.node !== leader;
+      if (isAfter && answer.reply?.type === 'write_ok') resolve(answer);
+    };
+  });
+}
+
+/** Those after the first. */
+async function electionsInQuiet(latency: Latency): Promise<number> {
+  const live = await LiveCluster.start({ nodeCount: 3, latency });
+  try {
+    const before = live.elections.length;
+    live.load(20, ['write']);
+    await live.wait(quietSeconds * 1000);
+    return live.elections.length - before;
+  } finally {
+    await live.stop();
+  }
+}
+
+function rowOf(
+  { nodeCount, latency, losses }: Series,
+  outagesMs: readonly number[],
+  returnsMs: readonly number[],
+): string[] {
+  const sorted = outagesMs.toSorted((a, b) => a - b);
+  const p90 = sorted[Math.ceil(0.9 * sorted.length) - 1] ?? Number.NaN;
+  const roundTripMs = 2 * latency.meanMs;
+  const middle = median(sorted);
+  return [
+    String(nodeCount),
+    describe(latency),
+    losses.join(' or '),
+    String(outagesMs.length),
+    figure(middle),
+    figure(p90),
+    figure(sorted.at(-1) ?? Number.NaN),
+    roundTripMs === 0 ? '' : figure(middle / roundTripMs, 1),
+    figure(median(returnsMs)),
+    figure(Math.max(...returnsMs)),
+  ];
+}
+
+function describe({ meanMs, distribution }: Latency): string {
+  return meanMs === 0 ? 'none' : `${meanMs} ms, ${distribution}`;
+}

@@ -1,0 +1,216 @@
+/**
+ * Measures the cost of operations with a stable leader: one-way delays, and messages between
+ * servers.
+ */
+
+import type { Envelope, NetworkEvent } from '../../src/lab/ground/network/maelstrom-network.ts';
+import type { Body } from '../../src/maelstrom/message.ts';
+import { parsePackets } from '../../src/maelstrom/peer-packets.ts';
+import { LiveCluster } from '../maelstrom/live-cluster.ts';
+import { type Benchmark, excerpt, figure, median, table } from './benchmark.ts';
+
+type Type = 'read' | 'write';
+const standings = ['leader', 'follower'] as const;
+type Standing = (typeof standings)[number];
+
+/**
+ * How many delays a protocol needs where. Kinds of reads that the node program is told to serve by
+ * its arguments get rows of their own, in a run of their own.
+ */
+const kinds: readonly {
+  readonly name: string;
+  readonly type: Type;
+  readonly args: readonly string[];
+  readonly needed: { readonly [standing in Standing]: number };
+}[] = [
+  { name: 'write', type: 'write', args: [], needed: { leader: 2, follower: 4 } },
+  {
+    name: 'linearizable read',
+    type: 'read',
+    args: [],
+    needed: { leader: 2, follower: 2 },
+  },
+  {
+    name: 'read by lease',
+    type: 'read',
+    args: ['--lease-reads'],
+    needed: { leader: 0, follower: 2 },
+  },
+];
+
+const delayMs = 20;
+const delayedRate = 20;
+const delayedSeconds = 10;
+
+const countedSeconds = 4;
+/** Operations a second. */
+const countedRates: readonly number[] = [0, 10, 1000];
+
+/** The columns of the delays for the page. The others are only printed. */
+const shown = ['operation', 'at', 'bound', 'delays'];
+
+export const latency: Benchmark = {
+  name: 'latency',
+  title: 'Delays and messages of an operation',
+  async measure(print) {
+    const delays = await measureDelays(print);
+    const counts = [];
+    for (const nodeCount of [3, 5]) {
+      for (const rate of countedRates) counts.push(await countMessages(nodeCount, rate));
+    }
+    return `${delays}\n\n${describeCounts(counts, print)}`;
+  },
+};
+
+/** From a request's arrival at its node until the reply leaves that node, as the network sees it. */
+class Watch {
+  readonly #arrivedMs = new Map<number, { readonly atMs: number; readonly type: string }>();
+  readonly durations = new Map<string, number[]>();
+  leader = (): string => '';
+  isOn = false;
+  operations = 0;
+  serverMessages = 0;
+
+  note(event: NetworkEvent, { message: { src, dest, body } }: Envelope, nowMs: number): void {
+    if (!this.isOn) return;
+    if (event === 'send' && src !== 'client' && dest !== 'client') this.serverMessages++;
+    if (event === 'receive' && src === 'client' && body.msg_id !== undefined) {
+      this.operations++;
+      this.#arrivedMs.set(body.msg_id, { atMs: nowMs, type: body.type });
+    }
+    if (event === 'send' && dest === 'client' && body.in_reply_to !== undefined) {
+      const arrived = this.#arrivedMs.get(body.in_reply_to);
+      if (arrived === undefined || body.type !== `${arrived.type}_ok`) return;
+      const standing: Standing = src === this.leader() ? 'leader' : 'follower';
+      const name = `${arrived.type} ${standing}`;
+      this.durations.set(name, [...(this.durations.get(name) ?? []), nowMs - arrived.atMs]);
+    }
+  }
+}
+
+async function measureDelays(print: (line: string) => void): Promise<string> {
+  const head = ['operation', 'at', 'operations', 'bound', 'delays', 'median', 'messages for each'];
+  const rows: string[][] = [head];
+  let elections = 0;
+  for (const flags of new Set(kinds.map(({ args }) => args.join(' ')))) {
+    const those = kinds.filter(({ args }) => args.join(' ') === flags);
+    const watch = new Watch();
+    const live = await LiveCluster.start({
+      nodeCount: 3,
+      latency: { meanMs: delayMs, distribution: 'constant' },
+      args: those[0]?.args ?? [],
+      onMessage: (...seen) => watch.note(...seen),
+    });
+    watch.leader = () => live.leader;
+    try {
+      await live.wait(2000);
+      watch.isOn = true;
+      live.load(delayedRate, ['read', 'write']);
+      await live.wait(delayedSeconds * 1000);
+    } finally {
+      await live.stop();
+    }
+    elections += live.elections.length - 1;
+    for (const { name, type, needed } of those) {
+      for (const standing of standings) {
+        const durations = watch.durations.get(`${type} ${standing}`) ?? [];
+        const ms = median(durations);
+        const delays = ms / delayMs;
+        const least = needed[standing];
+        rows.push([
+          name,
+          standing,
+          figure(durations.length),
+          figure(least),
+          figure(delays, 2),
+          `${figure(ms, 1)} ms`,
+          figure(watch.serverMessages / watch.operations, 1),
+        ]);
+      }
+    }
+  }
+  const leaders =
+    elections === 0 ? 'No run changed its leader.' : `**The leader changed ${elections} times.**`;
+  return `Three nodes get ${delayedRate} operations a second, and each message between servers takes one *delay* of ${delayMs} ms. The table
+shows the median time from a request's arrival until its reply. The bound is a round trip to a majority, except
+under the leader's lease; a follower must also forward a write. ${leaders}
+
+${excerpt(rows, shown, print)}`;
+}
+
+interface MessageCounts {
+  readonly nodeCount: number;
+  readonly rate: number;
+  readonly operations: number;
+  readonly messages: number;
+  readonly byType: ReadonlyMap<string, number>;
+  /** What stood in bundles. */
+  readonly parts: ReadonlyMap<string, number>;
+}
+
+/**
+ * A bundle counts as one message. With five nodes, the leader sends a single operation to four
+ * others and needs the two fastest answers. Asking fewer would save messages, but each operation
+ * would wait for the chosen nodes.
+ */
+async function countMessages(nodeCount: number, rate: number): Promise<MessageCounts> {
+  const byType = new Map<string, number>();
+  const parts = new Map<string, number>();
+  const count = (counts: Map<string, number>, type: string): void =>
+    void counts.set(type, (counts.get(type) ?? 0) + 1);
+  let isOn = false;
+  let operations = 0;
+  const live = await LiveCluster.start({
+    nodeCount,
+    latency: { meanMs: 0, distribution: 'constant' },
+    onMessage(event, { message: { src, dest, body } }) {
+      if (!isOn || event !== 'send' || dest === 'client') return;
+      if (src === 'client') operations++;
+      else count(byType, body.type);
+      for (const type of partTypes(body)) count(parts, type);
+    },
+  });
+  try {
+    if (rate > 0) live.load(rate, ['read', 'write']);
+    await live.wait(1500);
+    isOn = true;
+    await live.wait(countedSeconds * 1000);
+    isOn = false;
+  } finally {
+    await live.stop();
+  }
+  const messages = [...byType.values()].reduce((sum, count) => sum + count, 0);
+  return { nodeCount, rate, operations, messages, byType, parts };
+}
+
+function partTypes(body: Body): string[] {
+  if (body.type !== 'bundle') return [];
+  return parsePackets(body).map((packet) =>
+    packet.kind === 'direct' ? packet.payload.type : packet.kind,
+  );
+}
+
+function describeCounts(counts: readonly MessageCounts[], print: (line: string) => void): string {
+  const rows = counts.map(({ nodeCount, rate, operations, messages, byType, parts }) => {
+    const per = operations === 0 ? countedSeconds : operations;
+    const list = (types: ReadonlyMap<string, number>): string =>
+      [...types]
+        .filter(([, count]) => count / per >= 0.005)
+        .toSorted(([, a], [, b]) => b - a)
+        .map(([type, count]) => `${type} ${figure(count / per, 2)}`)
+        .join(', ');
+    const unit = operations === 0 ? 'a second' : 'for each operation';
+    print(`${nodeCount} nodes, rate ${rate}, ${unit}: ${list(byType)}; in bundles: ${list(parts)}`);
+    return [
+      nodeCount,
+      rate === 0 ? 'none' : `${figure(rate)} a second`,
+      operations === 0 ? '' : figure(messages / operations, 2),
+      figure(messages / countedSeconds),
+    ];
+  });
+  const head = ['nodes', 'operations', 'messages for each', 'messages a second'];
+  return `The next table counts messages between servers, without latency. Half of the operations are reads, and they go to
+all nodes in turn. Under load, many operations share a message.
+
+${table([head, ...rows])}`;
+}

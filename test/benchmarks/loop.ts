@@ -1,0 +1,174 @@
+/** Compares a node's loop from stdin to stdout with a minimal loop. */
+
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
+import { LinKvWorkload, linKvProtocol } from '../../src/lab/check/workloads/lin-kv.ts';
+import { createRandom } from '../../src/raft/index.ts';
+import { type Benchmark, excerpt, figure, median } from './benchmark.ts';
+import { cpuMsOf } from './cpu-time.ts';
+
+const loops = ['bare', 'node', 'promises'] as const;
+type Loop = (typeof loops)[number];
+
+const batchSizes = [1, 10, 100];
+const rounds = 5;
+const roundMs = 400;
+
+/** The number of batches in flight, so that the child does not wait for this process. */
+const batchesInFlight = 3;
+
+interface Round {
+  readonly messagesPerSecond: number;
+  readonly messages: number;
+  readonly cpuMs: number;
+}
+
+/** A child with one of the loops, which is fed one batch after the other. */
+class FedLoop {
+  readonly #child: ChildProcess & { stdin: NodeJS.WritableStream; stdout: NodeJS.ReadableStream };
+  #onOutput: (chunk: Buffer) => void = () => {};
+
+  constructor(loop: Loop) {
+    const script = fileURLToPath(new URL('loop-child.js', import.meta.url));
+    this.#child = spawn(process.execPath, [script, loop], { stdio: ['pipe', 'pipe', 'inherit'] });
+    this.#child.stdout.on('data', (chunk: Buffer) => this.#onOutput(chunk));
+    this.#child.on('exit', (status) => {
+      if (status !== 0) throw new Error(`the loop ${loop} ended with status ${status}`);
+    });
+  }
+
+  async start(): Promise<void> {
+    const body = { type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1'] };
+    const line = `${JSON.stringify({ id: 0, src: 'c0', dest: 'n1', body })}\n`;
+    await this.answersTo(Buffer.from(line), 1);
+  }
+
+  /** What it says to a batch. */
+  async answersTo(batch: Buffer, size: number): Promise<readonly unknown[]> {
+    const chunks: Buffer[] = [];
+    await new Promise<void>((resolve) => {
+      let missing = size;
+      this.#onOutput = (chunk) => {
+        chunks.push(chunk);
+        missing -= countLines(chunk);
+        if (missing <= 0) resolve();
+      };
+      this.#child.stdin.write(batch);
+    });
+    const lines = Buffer.concat(chunks).toString().trimEnd().split('\n');
+    return lines.map((line) => JSON.parse(line));
+  }
+
+  async run(batch: Buffer, size: number, ms: number): Promise<Round> {
+    const cpuBeforeMs = cpuMsOf(this.#child.pid);
+    const startMs = performance.now();
+    let [sent, answered] = [0, 0];
+    await new Promise<void>((resolve) => {
+      const send = (): void => {
+        sent += size;
+        this.#child.stdin.write(batch);
+      };
+      this.#onOutput = (chunk) => {
+        answered += countLines(chunk);
+        const isOver = performance.now() - startMs >= ms;
+        while (!isOver && sent - answered <= (batchesInFlight - 1) * size) send();
+        if (isOver && sent === answered) resolve();
+      };
+      for (let batches = 0; batches < batchesInFlight; batches++) send();
+    });
+    const seconds = (performance.now() - startMs) / 1000;
+    const cpuMs = cpuMsOf(this.#child.pid) - cpuBeforeMs;
+    return { messagesPerSecond: answered / seconds, messages: answered, cpuMs };
+  }
+
+  async stop(): Promise<void> {
+    this.#child.stdin.end();
+    await once(this.#child, 'close');
+  }
+}
+
+function countLines(chunk: Buffer): number {
+  let lines = 0;
+  for (let at = chunk.indexOf(10); at >= 0; at = chunk.indexOf(10, at + 1)) lines++;
+  return lines;
+}
+
+/** Requests as the bench sends them. */
+function batchOf(size: number): Buffer {
+  const workload = new LinKvWorkload(5, 20, createRandom(1));
+  const lines = Array.from({ length: size }, (_, at) => {
+    const body = { msg_id: 1000 + at, ...linKvProtocol.toRequest(workload.next(at % 20)) };
+    return `${JSON.stringify({ id: 100_000 + at, src: `c${at % 20}`, dest: 'n1', body })}\n`;
+  });
+  return Buffer.from(lines.join(''));
+}
+
+async function measure(print: (line: string) => void): Promise<string> {
+  const fed = new Map(loops.map((loop) => [loop, new FedLoop(loop)] as const));
+  for (const loop of fed.values()) await loop.start();
+  await agree([...fed.values()]);
+  const rows: string[][] = [];
+  for (const size of batchSizes) {
+    const batch = batchOf(size);
+    const results = new Map(loops.map((loop) => [loop, [] as Round[]] as const));
+    for (const loop of fed.values()) await loop.run(batch, size, 2 * roundMs);
+    for (let round = 0; round < rounds; round++) {
+      for (const [loop, child] of fed) {
+        results.get(loop)?.push(await child.run(batch, size, roundMs));
+      }
+    }
+    rows.push(row(size, results));
+    print((rows.at(-1) ?? []).join('  '));
+  }
+  for (const loop of fed.values()) await loop.stop();
+  return text(rows, print);
+}
+
+/** @throws AssertionError when one says anything else than another: its speed would mean nothing */
+async function agree(all: readonly FedLoop[]): Promise<void> {
+  const size = 100;
+  const batch = batchOf(size);
+  const answers = await Promise.all(all.map((loop) => loop.answersTo(batch, size)));
+  for (const each of answers) assert.deepEqual(each, answers[0]);
+}
+
+/**
+ * Ratios use processor time, because rates on a busy machine depend on the scheduler. With one
+ * request a write, nearly all of the time is the kernel's: a read, a write and a wait.
+ */
+function row(size: number, results: ReadonlyMap<Loop, readonly Round[]>): string[] {
+  const of = (loop: Loop): readonly Round[] => results.get(loop) ?? [];
+  const rate = (loop: Loop): number =>
+    median(of(loop).map(({ messagesPerSecond }) => messagesPerSecond));
+  /** Microseconds a message; in steps that are long, so all rounds together. */
+  const cpu = (loop: Loop): number => (1000 * sum(loop, 'cpuMs')) / sum(loop, 'messages');
+  const sum = (loop: Loop, what: 'cpuMs' | 'messages'): number =>
+    of(loop).reduce((total, round) => total + round[what], 0);
+  return [
+    String(size),
+    ...loops.map((loop) => figure(rate(loop))),
+    ...loops.map((loop) => figure(cpu(loop), 1)),
+    ...(['node', 'promises'] as const).map((loop) => figure(cpu('bare') / cpu(loop), 2)),
+  ];
+}
+
+/** The columns for the page. The others are only printed. */
+const shown = ['requests a write', 'node/s', 'node µs', 'async µs', 'bare µs'];
+
+function text(rows: readonly (readonly string[])[], print: (line: string) => void): string {
+  const rates = ['requests a write', 'bare/s', 'node/s', 'async/s'];
+  const cpu = ['bare µs', 'node µs', 'async µs', 'bare : node', 'bare : async'];
+  return `A \`MaelstromNode\` answers lin-kv requests at once; *async* has handlers that return promises. The baseline, *bare*,
+only splits lines, and calls \`JSON.parse\` and \`JSON.stringify\`. The three take turns for ${rounds} rounds of ${roundMs} ms. Times
+are processor time for a request, kernel included.
+
+${excerpt([[...rates, ...cpu], ...rows], shown, print)}`;
+}
+
+export const loop: Benchmark = {
+  name: 'loop',
+  title: 'The loop from stdin to stdout',
+  measure,
+};

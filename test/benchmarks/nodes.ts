@@ -1,0 +1,176 @@
+/** Measures the throughput and the latency of whole nodes, as processes in the bench. */
+
+import { availableParallelism } from 'node:os';
+import { fileURLToPath } from 'node:url';
+import { repositoryFile } from '../support/process.ts';
+import { type Benchmark, excerpt, figure, median } from './benchmark.ts';
+import { DrivenCluster, type LoadFigures, type Mix } from './driven-cluster.ts';
+
+const mixes: readonly Mix[] = ['mixed', 'writes'];
+const nodeCounts = [3, 5];
+
+/** For each node: enough for nobody to wait for a client. */
+const clientsPerNode = 100;
+
+const warmUpSeconds = 2;
+const saturatedSeconds = 4;
+const openLoopSeconds = 3;
+const openLoopParts = [0.5, 0.9];
+
+interface Measured {
+  readonly nodeCount: number;
+  readonly mix: Mix;
+  readonly saturated: LoadFigures;
+  /** At each of the parts of saturation. */
+  readonly openLoop: readonly LoadFigures[];
+  /** The same load on nodes that do nothing. */
+  readonly idle: LoadFigures;
+}
+
+async function measureCluster(nodeCount: number, mix: Mix): Promise<Measured> {
+  const linKv = { nodeCount, bin: repositoryFile('bin/lin-kv'), args: ['--in-memory'] };
+  const bareLoop = fileURLToPath(new URL('loop-child.js', import.meta.url));
+  const nothing = { nodeCount, bin: process.execPath, args: [bareLoop, 'bare'] };
+  const concurrency = clientsPerNode * nodeCount;
+  const load = { mix, rate: Number.POSITIVE_INFINITY, concurrency };
+
+  const idleCluster = new DrivenCluster(nothing);
+  await idleCluster.start();
+  await idleCluster.run({ ...load, seconds: 1 });
+  const idle = await idleCluster.run({ ...load, seconds: warmUpSeconds });
+  await idleCluster.stop();
+
+  const cluster = new DrivenCluster(linKv);
+  await cluster.start();
+  await cluster.run({ ...load, seconds: warmUpSeconds });
+  const saturated = await cluster.run({ ...load, seconds: saturatedSeconds });
+  const openLoop: LoadFigures[] = [];
+  for (const part of openLoopParts) {
+    const rate = part * saturated.operationsPerSecond;
+    openLoop.push(await cluster.run({ ...load, rate, seconds: openLoopSeconds }));
+  }
+  await cluster.stop();
+  return { nodeCount, mix, saturated, openLoop, idle };
+}
+
+async function measure(print: (line: string) => void): Promise<string> {
+  const results: Measured[] = [];
+  for (const nodeCount of nodeCounts) {
+    for (const mix of mixes) {
+      const measured = await measureCluster(nodeCount, mix);
+      results.push(measured);
+      print([...saturationRow(measured), ...latencyRow(measured)].join('  '));
+    }
+  }
+  return text(results, print);
+}
+
+const saturationHead = [
+  'nodes',
+  'operations',
+  'op/s',
+  'leader µs/op',
+  'follower µs/op',
+  'bench µs/op',
+  'bench, % of one processor',
+  'op/s, if alone on the processors',
+  'messages/op',
+  'bench alone, op/s',
+  'bench alone : with nodes',
+];
+
+/** The columns for the page. The others are only printed. */
+const saturationShown = [
+  'nodes',
+  'operations',
+  'op/s',
+  'bench alone, op/s',
+  'leader µs/op',
+  'follower µs/op',
+];
+
+/**
+ * An operation costs the processor time of bench and nodes together, which gives the rate "if alone
+ * on the processors". The bench has one thread, and does not limit the nodes while it uses less than
+ * one processor.
+ */
+function saturationRow({ nodeCount, mix, saturated, idle }: Measured): string[] {
+  const { operationsPerSecond, nodeCpuUs, benchCpuUs, benchShare, messagesPerOperation } =
+    saturated;
+  const [leader = 0, ...followers] = nodeCpuUs.toSorted((a, b) => b - a);
+  const all = nodeCpuUs.reduce((sum, us) => sum + us, benchCpuUs);
+  return [
+    String(nodeCount),
+    mix,
+    figure(operationsPerSecond),
+    figure(leader, 1),
+    figure(median(followers), 1),
+    figure(benchCpuUs, 1),
+    figure(100 * benchShare),
+    figure((1e6 * availableParallelism()) / all),
+    figure(messagesPerOperation, 1),
+    figure(idle.operationsPerSecond),
+    figure(idle.operationsPerSecond / operationsPerSecond, 1),
+  ];
+}
+
+const latencyHead = [
+  'nodes',
+  'operations',
+  'saturated: median',
+  'saturated: p99',
+  ...openLoopParts.flatMap((part) =>
+    ['reached', 'median', 'p99'].map((what) => `${100 * part} % load: ${what}`),
+  ),
+  'unanswered',
+];
+
+const latencyShown = [
+  'nodes',
+  'operations',
+  'saturated: median',
+  'saturated: p99',
+  '50 % load: median',
+  '50 % load: p99',
+];
+
+/**
+ * At saturation, the latency is the number of clients divided by the rate. Below it, no operation
+ * starts while all clients wait, so the reached rate can be lower than the intended one.
+ */
+function latencyRow({ nodeCount, mix, saturated, openLoop }: Measured): string[] {
+  const loads = [saturated, ...openLoop];
+  const latencies = (load: LoadFigures): string[] =>
+    [0.5, 0.99].map((part) => figure(quantile(load, part), 1));
+  const reached = ({ operationsPerSecond }: LoadFigures): string =>
+    `${figure((100 * operationsPerSecond) / saturated.operationsPerSecond)} %`;
+  return [
+    String(nodeCount),
+    mix,
+    ...latencies(saturated),
+    ...openLoop.flatMap((load) => [reached(load), ...latencies(load)]),
+    String(loads.reduce((sum, { unanswered }) => sum + unanswered, 0)),
+  ];
+}
+
+function quantile({ latenciesMs }: LoadFigures, part: number): number {
+  return latenciesMs[Math.floor(part * latenciesMs.length)] ?? Number.NaN;
+}
+
+function text(results: readonly Measured[], print: (line: string) => void): string {
+  return `Processes of \`bin/lin-kv\`, with their logs in memory, share ${availableParallelism()} processors with the bench. Each node has ${clientsPerNode} clients,
+which send a request as soon as they have an answer. *Mixed* is the lin-kv workload, half of it reads. The
+baseline, *bench alone*, has nodes that answer at once. Processor time includes the kernel.
+
+${excerpt([saturationHead, ...results.map(saturationRow)], saturationShown, print)}
+
+Latency in milliseconds at the clients, at that rate and with random arrivals at half of it:
+
+${excerpt([latencyHead, ...results.map(latencyRow)], latencyShown, print)}`;
+}
+
+export const nodes: Benchmark = {
+  name: 'nodes',
+  title: 'Nodes as processes, under load',
+  measure,
+};

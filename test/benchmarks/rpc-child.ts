@@ -1,0 +1,40 @@
+/** A server that answers each gRPC call with its request, as a child process. It sends its port. */
+
+import { createServer as createHttp2Server } from 'node:http2';
+import { type AddressInfo, createServer, type Server } from 'node:net';
+import { isGrpc, type Method, serveCall } from '../../src/rpc/grpc/server.ts';
+import { Connection } from '../../src/rpc/http2/connection.ts';
+
+const methods: ReadonlyMap<string, Method> = new Map<string, Method>([
+  ['/test.Test/Echo', { kind: 'unary', handle: (bytes, call) => call.reply(Buffer.from(bytes)) }],
+]);
+
+function own(): Server {
+  return createServer((socket) => {
+    new Connection(socket, {
+      isServer: true,
+      onStream: (stream, headers) =>
+        isGrpc(headers) ? serveCall(stream, headers, { methods, maxMessageBytes: 2 ** 21 }) : null,
+    });
+  });
+}
+
+/** The same with the HTTP/2 of Node.js. The message keeps its prefix. */
+function ofNodejs(): Server {
+  const server = createHttp2Server();
+  server.on('stream', (stream) => {
+    const parts: Buffer[] = [];
+    stream.on('data', (part: Buffer) => parts.push(part));
+    stream.on('end', () => {
+      const headers = { ':status': 200, 'content-type': 'application/grpc' };
+      stream.respond(headers, { waitForTrailers: true });
+      stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
+      stream.end(Buffer.concat(parts));
+    });
+  });
+  return server as unknown as Server;
+}
+
+const server = process.argv[2] === 'node:http2' ? ofNodejs() : own();
+server.listen(0, '127.0.0.1', () => process.send?.((server.address() as AddressInfo).port));
+process.on('disconnect', () => process.exit());

@@ -1,0 +1,65 @@
+/** Compares the store's gRPC server with one on the HTTP/2 of Node.js. */
+
+import { fork } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { GrpcClient } from '../../src/rpc/grpc/client.ts';
+import { answerOf, type Benchmark, figure, median } from './benchmark.ts';
+import { cpuMsOf } from './cpu-time.ts';
+
+const kinds = ['src/rpc', 'node:http2'] as const;
+const rounds = 3;
+const roundMs = 1500;
+const connections = 8;
+const callsAtOnce = 16;
+
+export const rpc: Benchmark = {
+  name: 'rpc',
+  title: 'gRPC calls',
+  async measure(print) {
+    const children = kinds.map((kind) =>
+      fork(fileURLToPath(new URL('rpc-child.js', import.meta.url)), [kind]),
+    );
+    const perSecond: Record<(typeof kinds)[number], number[]> = { 'src/rpc': [], 'node:http2': [] };
+    try {
+      const ports = await Promise.all(children.map((child) => answerOf<number>(child, 'a server')));
+      for (let round = 0; round <= rounds; round++) {
+        for (const [at, kind] of kinds.entries()) {
+          const pid = children[at]?.pid;
+          const cpuMs = cpuMsOf(pid);
+          const calls = await load(ports[at] ?? 0);
+          const rate = (1000 * calls) / (cpuMsOf(pid) - cpuMs);
+          print(`${kind}: ${figure(rate)} calls per processor second`);
+          // The first round warms up.
+          if (round > 0) perSecond[kind].push(rate);
+        }
+      }
+    } finally {
+      for (const child of children) child.kill();
+    }
+    const own = median(perSecond['src/rpc']);
+    const other = median(perSecond['node:http2']);
+    return `The store's gRPC server answers ${figure(own)} calls per processor second, ${figure(own / other, 1)} times the ${figure(other)} of a server on
+\`node:http2\`. These are medians of ${rounds} rounds, with ${callsAtOnce} open calls of 256 bytes on each of ${connections} connections.`;
+  },
+};
+
+/** Returns how many calls were answered. */
+async function load(port: number): Promise<number> {
+  const endMs = performance.now() + roundMs;
+  const request = Buffer.alloc(256, 'x');
+  let calls = 0;
+  const clients = await Promise.all(
+    Array.from({ length: connections }, () => GrpcClient.connect(port)),
+  );
+  const caller = async (client: GrpcClient): Promise<void> => {
+    while (performance.now() < endMs) {
+      await client.unary('/test.Test/Echo', request);
+      calls++;
+    }
+  };
+  await Promise.all(
+    clients.flatMap((client) => Array.from({ length: callsAtOnce }, () => caller(client))),
+  );
+  for (const client of clients) client.close();
+  return calls;
+}

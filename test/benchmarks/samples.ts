@@ -1,0 +1,69 @@
+/** What the samples of nodes cost a saturated cluster. */
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { repositoryFile } from '../support/process.ts';
+import { type Benchmark, figure, median, table } from './benchmark.ts';
+import { DrivenCluster, type LoadFigures, type LoadPlan } from './driven-cluster.ts';
+
+const nodeCount = 3;
+const pairs = 20;
+const load: LoadPlan = { mix: 'mixed', rate: Infinity, concurrency: 60, seconds: 8 };
+
+type Pair = readonly [sampled: LoadFigures, plain: LoadFigures];
+
+const nodesUs = ({ nodeCpuUs }: LoadFigures): number => nodeCpuUs.reduce((a, b) => a + b);
+
+export const samples: Benchmark = {
+  name: 'samples',
+  title: 'The cost of samples',
+  async measure(print) {
+    const measured: Pair[] = [];
+    for (let pair = 1; pair <= pairs; pair++) {
+      const figures = await measurePair(pair % 2 === 0);
+      print(figures.map((it) => `${figure(it.operationsPerSecond)}/s`).join(' against '));
+      measured.push(figures);
+    }
+    const row = (name: string, read: (figures: LoadFigures) => number): string[] => {
+      const ratios = measured.map(([sampled, plain]) => read(sampled) / read(plain));
+      const range = [Math.min(...ratios), Math.max(...ratios)].map((it) => figure(it, 3));
+      return [name, figure(median(ratios), 3), range.join(' to ')];
+    };
+    const rows = [
+      ['with samples, divided by without', 'median', 'range'],
+      row('operations a second', (it) => it.operationsPerSecond),
+      row('processor time for an operation: nodes', nodesUs),
+      // One process drives both clusters.
+      row('the same with clients and network', (it) => nodesUs(it) + it.benchCpuUs / 2),
+    ];
+    return `Two warm clusters of ${nodeCount} nodes run at the same time for ${load.seconds} s, one with \`--metrics-samples off\`. Each has ${load.concurrency} lin-kv
+clients that never pause. The ratios are of ${pairs} such pairs.
+
+${table(rows)}`;
+  },
+};
+
+/** Both clusters run at once, so that other work on the machine slows them alike. */
+async function measurePair(isSampledFirst: boolean): Promise<Pair> {
+  const folder = mkdtempSync(join(tmpdir(), 'raftwright-samples-'));
+  const clusterWith = (wish: string, run: string): DrivenCluster =>
+    new DrivenCluster({
+      nodeCount,
+      bin: repositoryFile('bin/lin-kv'),
+      args: ['--metrics-samples', wish],
+      env: { RAFTWRIGHT_RUN: `${run}-${folder.slice(-6)}` },
+    });
+  const sampled = clusterWith(folder, 'sampled');
+  const plain = clusterWith('off', 'plain');
+  try {
+    for (const cluster of isSampledFirst ? [sampled, plain] : [plain, sampled])
+      await cluster.start();
+    const runBoth = (): Promise<Pair> => Promise.all([sampled.run(load), plain.run(load)]);
+    await runBoth();
+    return await runBoth();
+  } finally {
+    await Promise.all([sampled.stop(), plain.stop()]);
+    rmSync(folder, { recursive: true });
+  }
+}

@@ -1,0 +1,50 @@
+/** Drives test/benchmarks/load, which uses a cluster through etcd's Go client, as Kubernetes and most other users do. */
+
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { buildLoad } from './go-programs.ts';
+import type { StoreCluster } from './store-cluster.ts';
+import type { Sizes, StoreWorkload } from './store-workloads.ts';
+
+export type Order =
+  | { readonly name: 'fill'; readonly seed: number; readonly keys: number; readonly sizes: Sizes }
+  | { readonly name: 'empty' }
+  | (StoreWorkload & { readonly ms: number; readonly sizes: Sizes });
+
+export interface Round {
+  /** Of the operations that succeeded. */
+  readonly waitsMs: readonly number[];
+  /** The errors of the operations that the store refused or did not answer. */
+  readonly failures: readonly string[];
+  readonly elapsedMs: number;
+}
+
+export class StoreLoad {
+  readonly #cluster: StoreCluster;
+  readonly #child;
+  readonly #lines: AsyncIterator<string>;
+
+  /** A cluster with TLS also gets users. */
+  constructor(cluster: StoreCluster) {
+    const flags = cluster.tls ? ['-tls', cluster.tls.directory] : [];
+    const urls = cluster.ports.map((_, at) => cluster.url(at));
+    this.#cluster = cluster;
+    this.#child = spawn(buildLoad(), [...flags, ...urls], { stdio: ['pipe', 'pipe', 'inherit'] });
+    this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
+  }
+
+  /** @throws Error when the store has given a wrong answer, or a member has ended */
+  async run(order: Order): Promise<Round> {
+    this.#child.stdin.write(`${JSON.stringify(order)}\n`);
+    // The Go client would wait for ever for a member that has ended.
+    const timer = setInterval(() => this.#cluster.isWhole || this.close(), 1000);
+    const { done, value } = await this.#lines.next();
+    clearInterval(timer);
+    if (done) throw new Error(`the load or a member has ended during ${order.name}`);
+    return { waitsMs: [], failures: [], ...JSON.parse(value) };
+  }
+
+  close(): void {
+    this.#child.kill();
+  }
+}

@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { excerpt, table } from './benchmark.ts';
+import { withRun, withSection } from './page.ts';
+import { settle } from './settle.ts';
+import { type MeasuredRound, mainThreadTable, resultTable } from './store-figures.ts';
+
+const figures = (
+  waitsMs: readonly number[],
+  cpuMs: number,
+  failures: string[] = [],
+): MeasuredRound[] => [
+  {
+    waitsMs,
+    cpuMs,
+    mainThreadsMs: [cpuMs / 8, cpuMs / 2],
+    failures,
+    elapsedMs: 1000,
+    memoryBytes: 1e6,
+  },
+];
+
+test('a ratio is above 1 where the store is better, and a paced workload counts by its waits', () => {
+  const text = resultTable([
+    { name: 'busy', isPaced: false, own: figures([1, 3], 1), peer: figures([5], 4, ['lost']) },
+    { name: 'calm', isPaced: true, own: figures([8], 1), peer: figures([1], 2) },
+  ]);
+  const rows = text.split('\n').slice(2, 5);
+  assert.deepEqual(
+    rows.map((row) => row.split(' | ').slice(1, 3)),
+    [
+      ['2.00', '8.00'],
+      ['0.13', '2.00'],
+      ['**0.50**', '**4.00**'],
+    ],
+  );
+  assert.match(text, /Failed operations in busy: 0 \/ 1\.$/);
+});
+
+test('the range of a ratio compares only rounds of the same run', () => {
+  const own = [...figures([1], 1), ...figures([1], 10)];
+  const peer = [...figures([1], 2), ...figures([1], 30)];
+  const text = resultTable([{ name: 'busy', isPaced: false, own, peer }]);
+  assert.ok(text.includes('| busy | 1.00 | 2.00 to 3.00 |'), text);
+});
+
+test('the busiest main thread bounds the rate', () => {
+  const own = figures([1, 1], 1);
+  const text = mainThreadTable([{ name: 'busy', isPaced: false, own, peer: own }]);
+  assert.equal(text.split('\n').at(-1), '| busy | 250 | 4,000 |');
+});
+
+test('work after a round counts until the members are idle', async () => {
+  const members = { cpuMs: 1000 };
+  const periods = [900, 300, 20];
+  const wait = async (): Promise<void> => {
+    members.cpuMs += periods.shift() ?? 500;
+  };
+  assert.equal(await settle(members, wait), 2200);
+  await assert.rejects(settle(members, wait), /still busy 120 s after the load/);
+});
+
+test('a section replaces only the one with its heading', () => {
+  const page =
+    '# Page\n\n## Store as it grows\n\na\n\n## Store\n\nb\n\n### Part\n\nc\n\n## Last\n\nd\n';
+  assert.equal(withSection(page, '## Store\n\nnew\n'), page.replace('b\n\n### Part\n\nc', 'new'));
+  assert.equal(withSection(page, '## Other\n\ne\n'), `${page}\n## Other\n\ne\n`);
+});
+
+test('a whole run replaces the commit and machine of the introduction, and nothing else', () => {
+  const run = (name: string): string => `- Commit: ${name}\n- Machine: ${name}`;
+  const page = (name: string): string =>
+    `# Page\n\nby hand\n\n${run(name)}\n\n## By hand\n\n${run('other')}\n`;
+  assert.equal(withRun(page('old'), run('new')), page('new'));
+});
+
+test('an excerpt has the given columns, and the whole table is printed', () => {
+  const rows = [
+    ['a', 'b', 'c'],
+    [1, 2, 3],
+  ];
+  const printed: string[] = [];
+  const print = (line: string): void => void printed.push(line);
+  assert.equal(excerpt(rows, ['c', 'a'], print), '| c | a |\n|---|---|\n| 3 | 1 |');
+  assert.deepEqual(printed, [table(rows)]);
+  assert.throws(() => excerpt(rows, ['d'], print), /no column "d"/);
+});

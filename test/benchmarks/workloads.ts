@@ -1,0 +1,77 @@
+/** Runs every workload while nodes are killed and partitioned, and reports verdict and cost. */
+
+import type { BenchWorkload } from '../../src/lab/check/workloads/bench-workload.ts';
+import { workloads as allWorkloads } from '../../src/lab/check/workloads/index.ts';
+import type { FaultKind } from '../../src/lab/ground/faults/nemesis.ts';
+import type { BenchResult } from '../../src/lab/run/bench/bench-options.ts';
+import { repositoryFile } from '../support/process.ts';
+import { runOnce } from './bench-run.ts';
+import { type Benchmark, excerpt, figure } from './benchmark.ts';
+
+const nodes: readonly string[] = ['n0', 'n1', 'n2', 'n3', 'n4'];
+const faults: readonly FaultKind[] = ['partition', 'kill'];
+const intervalSeconds = 2;
+const timeLimitSeconds = 8;
+const rate = 100;
+const seed = 18;
+/** Each workload is held to those of them that it knows. */
+const models: readonly string[] = ['linearizable', 'strict-serializable'];
+
+/** The columns for the page. The others are only printed. */
+const shown = ['workload', 'could be answered', 'of these answered', 'median'];
+
+export const workloads: Benchmark = {
+  name: 'workloads',
+  title: 'Every workload under faults',
+  async measure(print) {
+    const head = [
+      ...['workload', 'verdict', 'operations', 'could be answered', 'of these answered'],
+      ...['median', 'p99', 'messages for each operation'],
+    ];
+    const rows: string[][] = [];
+    for (const workload of allWorkloads) {
+      const result = await runWorkload(workload);
+      print(`${workload.name}: ${result.verdict}`);
+      if (result.verdict === 'invalid') throw new Error(result.reasons.join('\n'));
+      rows.push(rowOf(workload, result));
+    }
+    return `Five real processes of \`bin/raft-node\`, with data directories, get ${rate} requests a second from ${4 * nodes.length} clients for ${timeLimitSeconds} s,
+with partitions and kills every ${intervalSeconds} s. The benchmark fails if a history is invalid, and demands linearizability or
+strict serializability where it can be checked. One node could make ids alone, but raftwright takes them from the
+log, so a node that is cut off has none.
+
+${excerpt([head, ...rows], shown, print)}`;
+  },
+};
+
+function runWorkload(workload: BenchWorkload): Promise<BenchResult> {
+  return runOnce({
+    workload,
+    consistencyModels: workload.consistencyModels.filter((model) => models.includes(model)),
+    bin: repositoryFile('bin/raft-node'),
+    args: (dataDirectory) => ['--machine', workload.name, '--data-dir', dataDirectory],
+    nodes,
+    timeLimitSeconds,
+    rate,
+    latency: { meanMs: 0, distribution: 'constant' },
+    faults,
+    nemesisIntervalSeconds: intervalSeconds,
+    quietSeconds: 3,
+    seed,
+  });
+}
+
+function rowOf({ name }: BenchWorkload, { verdict, statistics, bound }: BenchResult): string[] {
+  const { all, messages } = statistics;
+  const share = bound.attainable === 0 ? 0 : bound.attained / bound.attainable;
+  return [
+    name,
+    verdict,
+    figure(all.invoked),
+    figure(bound.attainable),
+    (Math.floor(1000 * share) / 1000).toFixed(3),
+    all.latencyMs === null ? '–' : `${figure(all.latencyMs.median, 1)} ms`,
+    all.latencyMs === null ? '–' : `${figure(all.latencyMs.p99)} ms`,
+    figure(messages.serverMessagesPerOperation, 1),
+  ];
+}

@@ -1,0 +1,67 @@
+/** Each example runs as its reader would run it, and prints what examples/README.md shows. */
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { type Ended, hangMs, repositoryFile, run } from '../../support/process.ts';
+import { deepUnless } from '../../support/tiers.ts';
+import { shownIn } from './shown.ts';
+
+const shown = shownIn('examples/README.md');
+
+const examples = readdirSync(repositoryFile('examples'))
+  .filter((name) => name.endsWith('.ts'))
+  .map((name) => name.slice(0, -'.ts'.length));
+
+test('the page shows every example and no other', () => {
+  assert.deepEqual(shown.map(({ name }) => name).sort(), [...examples].sort());
+});
+
+for (const { name, command, output } of shown) {
+  // This one runs until it has found the bug.
+  const register = deepUnless(name !== 'find-the-bug');
+  register(
+    `${name} ends with status 0, and prints what its page shows`,
+    {
+      timeout: hangMs,
+    },
+    async (t) => {
+      const store = mkdtempSync(join(tmpdir(), 'raftwright-examples-'));
+      t.after(() => rmSync(store, { recursive: true }));
+      const words = command.map((word) =>
+        /^(bin|dist|examples)\//.test(word) ? repositoryFile(word) : word,
+      );
+      if (words[0] === 'node') words[0] = process.execPath;
+      const play = (...more: readonly string[]) =>
+        run('/bin/sh', ['-c', [...words, ...more].join(' ')]);
+      const playLonger = async (seconds: number): Promise<Ended> => {
+        const ended = await play('--store', store, '--time-limit', `${seconds}`);
+        // On a busy machine there may be too little to judge by, or nodes that start too slowly.
+        const isTooShort = ended.status === 2 || ended.stdout.includes('did not answer init');
+        return isTooShort && seconds < 100 ? playLonger(2 * seconds) : ended;
+      };
+      const { status, stdout, stderr } = await (words[1] === 'test' ? playLonger(4) : play());
+      assert.match(stdout, output, stderr);
+      assert.equal(stderr.replace(/^\S+ n1: data in .*\n/, ''), '');
+      assert.equal(status, 0);
+    },
+  );
+}
+
+test('examples import nothing but what the package exports', () => {
+  const files = readdirSync(repositoryFile('examples'), { recursive: true, encoding: 'utf8' });
+  for (const file of files.filter((name) => name.endsWith('.ts'))) {
+    const text = readFileSync(repositoryFile(`examples/${file}`), 'utf8');
+    for (const [, from = ''] of text.matchAll(/ from '([^']+)'/g)) {
+      assert.match(from, /^(node:|raftwright$|raftwright\/)/, `${file} imports ${from}`);
+    }
+  }
+});
+
+test('a replicated counter with a machine of its own takes twenty lines', () => {
+  const text = readFileSync(repositoryFile('examples/counter.ts'), 'utf8');
+  const code = text.split('\n').filter((line) => !/^\s*(\/\/.*|\/?\*.*)?$/.test(line));
+  assert.ok(code.length <= 20, `${code.length} lines`);
+});

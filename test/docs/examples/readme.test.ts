@@ -1,0 +1,97 @@
+/** The commands and the program of README.md run as they are written, so each product runs from end to end. */
+
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { freePort, freePorts } from '../../../src/lab/run/bench/free-ports.ts';
+import { Child, repositoryFile, run } from '../../support/process.ts';
+
+const sections = readFileSync(repositoryFile('README.md'), 'utf8').split(/^## /m);
+
+/** The text below a heading, and its block of code. */
+function door(heading: string): { readonly text: string; readonly code: string } {
+  const text = sections.find((section) => section.startsWith(heading)) ?? '';
+  const [, code] = /^```\w*\n([\s\S]*?)\n```/m.exec(text) ?? [];
+  assert.ok(code !== undefined, `README.md has code below "${heading}"`);
+  return { text, code };
+}
+
+/** Returns a function that starts a command in an empty directory that has `bin`, as a clone has. */
+function shell(t: TestContext, env: Record<string, string> = {}): (command: string) => Child {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-readme-'));
+  symlinkSync(repositoryFile('bin'), join(directory, 'bin'));
+  const children: Child[] = [];
+  t.after(async () => {
+    for (const child of children) child.process.kill();
+    await Promise.all(children.map(({ ended }) => ended));
+    rmSync(directory, { recursive: true });
+  });
+  return (command) => {
+    const child = new Child('sh', ['-c', `cd "$0" && exec ${command}`, directory], env);
+    children.push(child);
+    return child;
+  };
+}
+
+test('the command for Maelstrom shows metrics under the bench, and its run is valid', async (t) => {
+  const port = await freePort();
+  const { code } = door('Run it under Maelstrom');
+  const bench = shell(t)(code.replace('maelstrom', 'bin/raftwright').replace('9500', `${port}`));
+  const get = (path: string): Promise<string> =>
+    fetch(`http://127.0.0.1:${port}${path}`).then(
+      (response) => response.text(),
+      () => '',
+    );
+  const hasServedAll = (metrics: string): boolean =>
+    ['read', 'write', 'cas'].every((op) =>
+      new RegExp(`op="${op}",code="ok"} ([3-9]|\\d\\d)`).test(metrics),
+    );
+  while (!hasServedAll(await get('/metrics'))) {
+    assert.equal(bench.process.exitCode, null, bench.stdout + bench.stderr);
+    await setTimeout(100);
+  }
+  assert.match(await get('/'), /<html/);
+  bench.process.kill('SIGINT');
+  const { status, stdout } = await bench.ended;
+  assert.match(stdout, /^VALID: /m);
+  assert.equal(status, 0);
+});
+
+test('the course starts, and its grader explains what the skeleton lacks', async (t) => {
+  const start = shell(t);
+  assert.equal((await start(door('Learn Raft').code).ended).status, 0);
+  const { status, stdout } = await start('bin/raftwright course check my-raft').ended;
+  assert.match(stdout, /^Stage +0 .* passed[\s\S]*01-a-single-node\.md/m);
+  assert.equal(status, 1);
+});
+
+test('the program has at most ten lines, and prints what its comment says', async () => {
+  const { code } = door('Use it in Node.js');
+  assert.ok(code.split('\n').length <= 10);
+  const [, output] = /console\.log\(.*\); \/\/ (.*)/.exec(code) ?? [];
+  // Inside of the package, so that its own name leads to it.
+  const directory = repositoryFile('dist/readme-page');
+  mkdirSync(directory, { recursive: true });
+  const file = join(directory, 'store.mjs');
+  writeFileSync(file, code);
+  const { status, stdout, stderr } = await run(process.execPath, [file]);
+  assert.deepEqual([status, stdout, stderr], [0, `${output}\n`, '']);
+});
+
+test('the store starts, and keeps what ctl puts', async (t) => {
+  const [clients = '', peers = ''] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+  const start = shell(t, {
+    ETCD_LISTEN_CLIENT_URLS: clients,
+    ETCD_LISTEN_PEER_URLS: peers,
+    ETCDCTL_ENDPOINTS: clients,
+    ETCDCTL_COMMAND_TIMEOUT: '600',
+  });
+  const { text, code } = door('Run it instead of etcd');
+  await start(code).until(({ stderr }) => stderr.includes('ready to serve client requests'));
+  const [, put = ''] = /`(bin\/raftwright ctl put .*?)`/.exec(text) ?? [];
+  assert.equal((await start(put).ended).stdout, 'OK\n');
+  assert.equal((await start('bin/raftwright ctl get greeting').ended).stdout, 'greeting\nhello\n');
+});

@@ -1,0 +1,26 @@
+/** Programs with their output, as a page shows them. */
+
+import { readFileSync } from 'node:fs';
+import { repositoryFile } from '../../support/process.ts';
+
+export interface Shown {
+  /** The name of the program. */
+  readonly name: string;
+  readonly command: readonly string[];
+  readonly output: RegExp;
+}
+
+/** Each block of a page that begins with a command. An ellipsis stands for anything, also for lines. */
+export function shownIn(page: string): readonly Shown[] {
+  const text = readFileSync(repositoryFile(page), 'utf8');
+  return [...text.matchAll(/```\n\$ (.*)\n([^`]*)```/g)].map(([, command = '', output = '']) => ({
+    name: /examples\/(?:(?:bin|store)\/)?([a-z-]+)/.exec(command)?.[1] ?? command,
+    command: command.split(' '),
+    output: patternOf(output),
+  }));
+}
+
+function patternOf(output: string): RegExp {
+  const parts = output.split('…').map((part) => part.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&'));
+  return new RegExp(`^${parts.join('[\\s\\S]*')}$`);
+}

@@ -1,0 +1,32 @@
+/** The programs of examples/store, with this store, and with etcd where it is installed. */
+
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { test } from 'node:test';
+import { needsEtcd, startEtcd } from '../../store/client/stores.ts';
+import { Members } from '../../store/server/members.ts';
+import { repositoryFile, run } from '../../support/process.ts';
+import { shownIn } from './shown.ts';
+
+const shown = shownIn('examples/store/README.md');
+
+test('the page shows every program and no other', () => {
+  const files = readdirSync(repositoryFile('examples/store')).filter((name) => /\.ts$/.test(name));
+  assert.deepEqual(shown.map(({ name }) => `${name}.ts`).sort(), files.sort());
+});
+
+async function runAll(endpoint: string): Promise<void> {
+  for (const { name, command, output } of shown) {
+    const program = repositoryFile(command[1] ?? '');
+    const { status, stdout, stderr } = await run(process.execPath, [program, endpoint]);
+    assert.match(stdout, output, `${name}: ${stderr}`);
+    assert.deepEqual([status, stderr], [0, ''], name);
+  }
+}
+
+test('each program prints what its page shows', async () => {
+  const { ports } = await Members.start(3);
+  await runAll(`127.0.0.1:${ports[0]}`);
+});
+
+test('so it does with etcd', needsEtcd, async () => runAll(await startEtcd()));

@@ -1,0 +1,62 @@
+/** Runs the scenario runner or the command line with one defect of the museum. */
+
+import { readFileSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
+import { build, type Plugin } from 'esbuild';
+import type { ScenarioRun } from '../../../src/lab/simulate/scenario/run.ts';
+import { type Exhibit, mutate } from '../../search/museum/exhibit.ts';
+import { repositoryFile } from '../../support/process.ts';
+
+export type Runner = new () => ScenarioRun;
+
+const made = new Map<number, Promise<Runner>>();
+
+/** @throws Error when no scenario runs the file that the exhibit changes. */
+export function runnerWith(exhibit: Exhibit): Promise<Runner> {
+  const runner = made.get(exhibit.number) ?? makeRunner(exhibit);
+  made.set(exhibit.number, runner);
+  return runner;
+}
+
+async function makeRunner(exhibit: Exhibit): Promise<Runner> {
+  const module = await importWith(exhibit, 'src/lab/simulate/scenario/run.ts');
+  if (module === null) {
+    throw new Error(
+      `no scenario runs src/${exhibit.file}, which exhibit ${exhibit.number} changes`,
+    );
+  }
+  return module['ScenarioRun'] as Runner;
+}
+
+/** The exports of a file, rebuilt with all its imports; null when none of them has the bug. */
+export async function importWith(
+  exhibit: Exhibit,
+  file: string,
+): Promise<{ readonly [name: string]: unknown } | null> {
+  const changed = repositoryFile(`src/${exhibit.file}`);
+  let isReached = false;
+  const defect: Plugin = {
+    name: 'defect',
+    setup(bundle) {
+      bundle.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+        if (path !== changed) return null;
+        isReached = true;
+        return { contents: mutate(exhibit, readFileSync(path, 'utf8')), loader: 'ts' };
+      });
+    },
+  };
+  const { outputFiles } = await build({
+    entryPoints: [repositoryFile(file)],
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    write: false,
+    plugins: [defect],
+    // The bundle has no file of its own, but src/common/version.ts must find package.json.
+    define: { 'import.meta.url': JSON.stringify(pathToFileURL(repositoryFile(file)).href) },
+  });
+  const [output] = outputFiles;
+  if (!isReached || output === undefined) return null;
+  const code = Buffer.from(output.contents).toString('base64');
+  return import(`data:text/javascript;base64,${code}`);
+}

@@ -1,0 +1,76 @@
+/** Every link leads somewhere: those between pages, and those in messages, help and comments. */
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { test } from 'node:test';
+import { repositoryFile } from '../support/process.ts';
+import { anchorOf, linksOf, sectionsOf } from './guide/markdown.ts';
+
+const read = (file: string): string => readFileSync(repositoryFile(file), 'utf8');
+
+const files = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
+  cwd: repositoryFile('.'),
+  encoding: 'utf8',
+})
+  .split('\n')
+  .filter((file) => statSync(repositoryFile(file), { throwIfNoEntry: false })?.isFile());
+const pages = files.filter((file) => file.endsWith('.md'));
+
+/** `make api` writes this folder, and git ignores it. */
+const isGenerated = (file: string): boolean => /^docs\/api\b/.test(file);
+
+function leadsSomewhere(file: string, anchor: string | null): boolean {
+  if (!existsSync(repositoryFile(file))) return isGenerated(file);
+  if (anchor === null || !file.endsWith('.md')) return true;
+  return sectionsOf(read(file)).some(({ title }) => anchorOf(title) === anchor);
+}
+
+const targetsOf = (page: string) =>
+  linksOf(read(page)).map(({ file, anchor }) => ({
+    file: file === '' ? page : join(dirname(page), file),
+    anchor,
+  }));
+
+test('links between pages lead to a file, and to a heading in it', () => {
+  assert.ok(pages.length > 50, 'the pages were found');
+  const dead = pages.flatMap((page) =>
+    targetsOf(page)
+      .filter(({ file, anchor }) => !leadsSomewhere(file, anchor))
+      .map(({ file, anchor }) => `${page}: ${file}#${anchor ?? ''}`),
+  );
+  assert.deepEqual(dead, []);
+});
+
+test('the index of the manual links to each page, or to the first page of its folder', () => {
+  const listed = targetsOf('docs/README.md').map(({ file }) => file);
+  const isListed = (page: string): boolean =>
+    listed.includes(page) || listed.includes(join(dirname(page), 'README.md'));
+  const missing = pages.filter((page) => /^docs\/(?!README)/.test(page) && !isListed(page));
+  assert.deepEqual(missing, []);
+});
+
+/** `docs/a.md`, `docs/a.md#heading`, `"Heading" in docs/a.md`, or `docs/a.md, "Heading"`. */
+const mention =
+  /(?:"(?<before>[^"\n]+)" in )?(?<![\w./-])(?<file>docs\/[\w./-]*\w)(?![\w./-]*\$)(?:#(?<anchor>[\w-]+)|, "(?<after>[^"\n]+)")?/g;
+
+test('messages, help and comments name only pages and headings that exist', () => {
+  // This file and the tests of the guide's checks name pages that do not exist.
+  const inventing = ['test/docs/links.test.ts', 'test/docs/guide/mechanism.test.ts'];
+  const mentions = files
+    .filter((source) => !inventing.includes(source))
+    .flatMap((source) =>
+      [...read(source).matchAll(mention)].map(({ 0: text, groups = {} }) => {
+        const heading = groups['anchor'] ?? groups['before'] ?? groups['after'];
+        const anchor = heading === undefined ? null : anchorOf(heading);
+        return { source, text, file: groups['file'] ?? '', anchor };
+      }),
+    );
+  assert.ok(mentions.length > 100, 'the mentions were found');
+  const dead = mentions.filter(({ file, anchor }) => !leadsSomewhere(file, anchor));
+  assert.deepEqual(
+    dead.map(({ source, text }) => `${source}: ${text}`),
+    [],
+  );
+});

@@ -1,0 +1,155 @@
+/**
+ * Machines for the commands of the manual. Each is a directory with its own ports. The commands run in a
+ * real shell; those that administer a machine are passed to this process.
+ */
+
+import assert from 'node:assert/strict';
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { Child, type Ended, hangMs, repositoryFile } from '../../support/process.ts';
+
+const standIns = ['systemctl', 'journalctl', 'useradd', 'chown', 'git', 'make'];
+
+/** Each stand-in prints its arguments, and waits until this process has done its work. */
+const prelude = standIns.map((name) => `${name}() { echo "@${name} $*"; read -r done; }`);
+
+/** A slow machine needs longer than `etcdctl` waits by default. `member add` ignores the variables for these flags. */
+const patience = `alias etcdctl='etcdctl --dial-timeout=${hangMs}ms --command-timeout=${hangMs}ms'`;
+
+export const isReady = ({ stderr }: Child): boolean =>
+  stderr.includes('ready to serve client requests');
+
+export class Machine {
+  readonly #root: string;
+  readonly #ports: ReadonlyMap<string, number>;
+  #member: Child | null = null;
+  /** The inodes of the files and directories that belong to the service's user. */
+  readonly #owned = new Set<number>();
+
+  /** @param ports stand for the addresses in the manual */
+  constructor(root: string, ports: ReadonlyMap<string, number>) {
+    this.#root = root;
+    this.#ports = ports;
+    this.#create();
+  }
+
+  #create(): void {
+    for (const path of ['etc/raftwright', 'etc/systemd/system', 'opt', 'var/lib', 'root']) {
+      mkdirSync(this.path(path), { recursive: true });
+    }
+  }
+
+  path(path: string): string {
+    return join(this.#root, path);
+  }
+
+  /** A text of the manual, with the paths of this machine and local addresses. */
+  local(text: string): string {
+    return text
+      .replace(/(?<![\w/])\/(etc|opt|var)\//g, (path) => this.path(path))
+      .replace(/10\.\d+\.0\.\d+(:\d+)?/g, (address, port) => {
+        assert.ok(port === undefined || this.#ports.has(address), `${address} is unknown`);
+        return port === undefined ? '127.0.0.1' : `127.0.0.1:${this.#ports.get(address)}`;
+      });
+  }
+
+  write(path: string, text: string): void {
+    writeFileSync(this.path(path), this.local(text));
+  }
+
+  /** Starts commands in the home directory. The shell ends at the first one that fails. */
+  shell(commands: string, env: Record<string, string> = {}): Child {
+    const lines = [...prelude, patience, `cd ${this.path('root')}`, this.local(commands)];
+    return new Child('sh', ['-ec', lines.join('\n')], { no_proxy: '127.0.0.1', ...env });
+  }
+
+  async attempt(commands: string): Promise<Ended> {
+    const shell = this.shell(commands);
+    const requests = (): string[] => shell.lines.filter((line) => line.startsWith('@'));
+    for (let done = 0; ; done++) {
+      await shell.until(() => requests().length > done).catch(() => {});
+      const request = requests()[done];
+      if (request === undefined) return shell.ended;
+      try {
+        await this.#administer(request.slice(1));
+      } catch (error) {
+        shell.process.kill('SIGKILL');
+        throw error;
+      }
+      shell.write('\n');
+    }
+  }
+
+  /** Resolves to what the commands print. */
+  async run(commands: string): Promise<string> {
+    const { status, stdout, stderr } = await this.attempt(commands);
+    assert.equal(status, 0, `${commands}\n${stdout}\n${stderr}`);
+    return stdout;
+  }
+
+  async #administer(command: string): Promise<void> {
+    const last = command.split(' ').at(-1) ?? '';
+    if (command === 'systemctl stop raftwright') await this.stop('SIGTERM');
+    else if (/^systemctl (start|enable --now)( --no-block)? raftwright$/.test(command))
+      this.#start();
+    else if (command === 'systemctl restart raftwright') await this.#restart();
+    else if (command === 'journalctl -u raftwright') await this.#member?.until(isReady);
+    else if (command.startsWith('git clone ')) symlinkSync(repositoryFile(''), last);
+    else if (command.startsWith('chown ')) this.#own(command, last);
+    else assert.match(command, /^(useradd|make|git -C \S+ pull)\b/);
+  }
+
+  #own(command: string, path: string): void {
+    const found = statSync(path);
+    assert.match(command, found.isDirectory() ? /^chown -R raftwright\b/ : /^chown raftwright\b/);
+    this.#owned.add(found.ino);
+  }
+
+  /** Does what the unit says. */
+  #start(): void {
+    const unit = readFileSync(this.path('etc/systemd/system/raftwright.service'), 'utf8');
+    const setting = (name: string): string =>
+      this.local(new RegExp(`^${name}=(.*)$`, 'm').exec(unit)?.[1] ?? '');
+    const state = this.path(`var/lib/${setting('StateDirectory')}`);
+    if (!existsSync(state)) {
+      mkdirSync(state);
+      this.#owned.add(statSync(state).ino);
+    }
+    for (const path of [state, this.path('etc/raftwright/member.key')]) {
+      assert.ok(this.#owned.has(statSync(path).ino), `the service cannot read ${path}`);
+    }
+    const lines = readFileSync(setting('EnvironmentFile'), 'utf8').matchAll(/^(\w+)=(.*)$/gm);
+    const env = Object.fromEntries([...lines].map(([, name, value]) => [name, value]));
+    const [program = '', ...args] = setting('ExecStart').split(' ');
+    this.#member ??= new Child(program, args, env);
+  }
+
+  /** Waits for the member, because an operator would repeat the next command until it answers. */
+  async #restart(): Promise<void> {
+    await this.stop('SIGTERM');
+    this.#start();
+    await this.#member?.until(isReady);
+  }
+
+  async stop(signal: NodeJS.Signals): Promise<void> {
+    this.#member?.process.kill(signal);
+    await this.#member?.ended;
+    this.#member = null;
+  }
+
+  /** An empty machine takes the place of this one. */
+  async lose(): Promise<void> {
+    await this.stop('SIGKILL');
+    rmSync(this.#root, { recursive: true });
+    this.#owned.clear();
+    this.#create();
+  }
+}

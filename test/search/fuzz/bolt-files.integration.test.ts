@@ -1,0 +1,34 @@
+/** bbolt files, as backups have them. */
+
+import assert from 'node:assert/strict';
+import { nextInteger } from '../../../src/raft/index.ts';
+import { BoltFault } from '../../../src/store/bolt/index.ts';
+import { contentsOf, written } from '../../store/bolt/files.ts';
+import { several } from './generators.ts';
+import { fuzz } from './harness.ts';
+import { mutateBytes } from './mutators.ts';
+
+fuzz<Uint8Array>({
+  name: 'a spoilt bbolt file is refused, or read to its end',
+  file: import.meta.url,
+  seeds: 250,
+  generate(random) {
+    const sizes = several(random, 100, () => nextInteger(random, 0, 400));
+    const entries = sizes.map((size, at): [string, string] => [
+      String(at).padStart(5, '0'),
+      'x'.repeat(size),
+    ]);
+    const file = written([
+      ['a', entries],
+      ['b', []],
+    ]);
+    return mutateBytes(random, file);
+  },
+  check(bytes) {
+    try {
+      contentsOf(Buffer.from(bytes));
+    } catch (error) {
+      assert.ok(error instanceof BoltFault, `refused by ${String(error)}`);
+    }
+  },
+});

@@ -1,0 +1,159 @@
+/** The parsers of the engine's files: blocks, footers and manifests. */
+
+import assert from 'node:assert/strict';
+import { Block, BlockBuilder } from '../../../src/lsm/block.ts';
+import { decodeManifest, encodeManifest } from '../../../src/lsm/manifest.ts';
+import { decodeFooter, encodeFooter } from '../../../src/lsm/table-format.ts';
+import { crc32c } from '../../../src/persistence/crc32c.ts';
+import { nextInteger, type Random } from '../../../src/raft/index.ts';
+import { happens, several } from './generators.ts';
+import { fuzz } from './harness.ts';
+import { mutateBytes } from './mutators.ts';
+
+function someBytes(random: Random, most: number): Uint8Array {
+  const length = nextInteger(random, 0, most + 1);
+  if (length > 100 || happens(random, 0.5)) {
+    return new Uint8Array(length).fill(nextInteger(random, 0, 256));
+  }
+  return Uint8Array.from({ length }, () => nextInteger(random, 0, 256));
+}
+
+const compare = (a: Uint8Array, b: Uint8Array): number => Buffer.compare(a, b);
+
+/** Sorted keys, each once. */
+function someKeys(random: Random, most: number): Uint8Array[] {
+  const beginning = someBytes(random, 30);
+  const keys = several(random, most, () => Buffer.concat([beginning, someBytes(random, 9)]));
+  return keys.sort(compare).filter((key, at) => at === 0 || !key.equals(keys[at - 1] as Buffer));
+}
+
+interface Item {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly isDeletion: boolean;
+}
+
+function blockOf(items: readonly Item[]): Uint8Array {
+  const builder = new BlockBuilder();
+  for (const { key, value, isDeletion } of items) {
+    builder.add(key, 0, key.length, value, 0, value.length, isDeletion);
+  }
+  const out = new Uint8Array(builder.maxBytes);
+  return out.slice(0, builder.finish(out, 0));
+}
+
+function someItems(random: Random): Item[] {
+  const most = happens(random, 0.03) ? 70_000 : 100;
+  return someKeys(random, 40).map((key) => {
+    const isDeletion = happens(random, 0.2);
+    return { key, value: isDeletion ? new Uint8Array(0) : someBytes(random, most), isDeletion };
+  });
+}
+
+function keyOf(block: Block, at: number): Uint8Array {
+  const { bytes, prefixAt, keysAt } = block;
+  const rest = bytes.subarray(keysAt + block.keyStart(at), keysAt + block.keyEnd(at));
+  return Buffer.concat([bytes.subarray(prefixAt, keysAt), rest]);
+}
+
+fuzz<Item[]>({
+  name: 'a block has what was added to it, and finds each key',
+  file: import.meta.url,
+  seeds: 400,
+  generate: someItems,
+  check(items) {
+    if (items.length === 0) return;
+    const block = new Block(blockOf(items));
+    assert.equal(block.count, items.length);
+    for (const [at, { key, value, isDeletion }] of items.entries()) {
+      assert.equal(compare(keyOf(block, at), key), 0, 'another key');
+      assert.equal(compare(block.value(at), value), 0, 'another value');
+      assert.equal(block.isDeletion(at), isDeletion);
+      assert.equal(block.firstFrom(key), at);
+      assert.ok(block.hasAt(at, key));
+      const next = Buffer.concat([key, Buffer.of(0)]);
+      const after = items.findIndex((item) => compare(item.key, next) >= 0);
+      assert.equal(block.firstFrom(next), after === -1 ? items.length : after);
+    }
+  },
+});
+
+fuzz<Uint8Array>({
+  name: 'spoilt bytes are no block, or one that can be read',
+  file: import.meta.url,
+  seeds: 1500,
+  generate(random) {
+    const items = someItems(random);
+    return items.length === 0 ? someBytes(random, 40) : mutateBytes(random, blockOf(items));
+  },
+  check(bytes) {
+    const block = orNull(() => new Block(bytes));
+    if (block === null) return;
+    for (let at = 0; at < block.count; at++) {
+      const key = keyOf(block, at);
+      assert.ok(block.value(at).length <= bytes.length);
+      assert.ok(block.firstFrom(key) <= block.count);
+    }
+  },
+});
+
+/** The result, or null if the bytes are refused. Any other failure is an error of the parser. */
+function orNull<Result>(parse: () => Result): Result | null {
+  try {
+    return parse();
+  } catch (error) {
+    assert.ok(error instanceof RangeError, `refused by ${String(error)}`);
+    return null;
+  }
+}
+
+function someManifest(random: Random): Uint8Array {
+  const number = (): number => nextInteger(random, 0, happens(random, 0.2) ? 2 ** 32 : 300);
+  const levels = Array.from({ length: nextInteger(random, 1, 5) }, () =>
+    several(random, 5, () => ({
+      number: happens(random, 0.1) ? 2 ** 52 : number(),
+      bytes: number(),
+      entries: number(),
+      deletions: number(),
+      checksum: number(),
+      smallest: someBytes(random, 20),
+      largest: someBytes(random, 20),
+    })),
+  );
+  const position = { index: number(), metadata: someBytes(random, 30) };
+  return encodeManifest({ nextNumber: number(), position, levels });
+}
+
+fuzz<Uint8Array>({
+  name: 'a manifest is what it was; spoilt bytes are refused',
+  file: import.meta.url,
+  seeds: 1500,
+  generate(random) {
+    const bytes = someManifest(random);
+    if (happens(random, 0.3)) return bytes;
+    const spoilt = mutateBytes(random, bytes);
+    // With a right checksum, the parser itself must notice.
+    if (happens(random, 0.7) && spoilt.length > 8) spoilt.writeUInt32LE(crc32c(spoilt, 8), 4);
+    return spoilt;
+  },
+  check(bytes) {
+    const manifest = orNull(() => decodeManifest(bytes));
+    if (manifest !== null) assert.equal(compare(encodeManifest(manifest), bytes), 0);
+  },
+});
+
+fuzz<Uint8Array>({
+  name: 'a footer is what it was; spoilt bytes are refused',
+  file: import.meta.url,
+  seeds: 1000,
+  generate(random) {
+    const number = (): number => nextInteger(random, 0, 2 ** 32);
+    const footer = { filterAt: number(), indexAt: number(), entries: number(), checksum: number() };
+    const bytes = encodeFooter(footer);
+    return happens(random, 0.3) ? bytes : mutateBytes(random, bytes);
+  },
+  check(bytes) {
+    const footer = orNull(() => decodeFooter(bytes));
+    if (footer !== null) assert.equal(compare(encodeFooter(footer), bytes), 0);
+  },
+});

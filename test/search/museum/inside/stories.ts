@@ -1,0 +1,14 @@
+/** Runs in a build: the tests of several files in one process. */
+
+import { test } from 'node:test';
+
+const files = process.argv.slice(2);
+
+async function load(): Promise<void> {
+  for (const file of files) await import(`../../../${file}`);
+}
+
+const loading = load();
+// Otherwise --test-force-exit ends the process when the tests of the first files are over.
+if (files.length > 1) test('all files are loaded', () => loading);
+await loading;

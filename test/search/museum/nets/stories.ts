@@ -1,0 +1,102 @@
+/** The unit tests: of the core, the replica, the file store and the state machines, and of the store. */
+
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { runNode } from '../child.ts';
+import { type Build, isOfIdentity, isOfServer, type Net } from '../net.ts';
+
+/** A net of its own. */
+const excluded = 'persistence/file-store-crashes.integration.test.js';
+
+/** Of one story, and of all; some are told on a real disk. */
+const processorSeconds = 600;
+const processorSecondsOfAll = 3000;
+/** None of these uses a disk. */
+const processorSecondsOfStore = 120;
+
+/** @param places folders of test, or files in them without their ending */
+function testsOf(
+  name: string,
+  places: readonly string[],
+  reaches: (file: string) => boolean,
+  secondsOfAll: number,
+): Net {
+  return {
+    name,
+    what: `the tests of ${places.map((place) => `test/${place}`).join(', ')}`,
+    isRandom: false,
+    reaches,
+    async run(build, { known, isQuick }) {
+      const { file, name } = parseStory(known);
+      const isNarrow = isQuick && file !== null;
+      const { stdout, isSuccess, end } = await runNode(
+        build,
+        [
+          '--test-reporter=tap',
+          // What a failed test leaves behind may go on for ever.
+          '--test-force-exit',
+          ...(isNarrow ? [`--test-name-pattern=^${escaped(name)}$`] : []),
+          'dist/test/search/museum/inside/stories.js',
+          ...(isNarrow ? [`${file}.js`] : places.flatMap((place) => filesOf(build, place))),
+        ],
+        { processorSeconds: isNarrow ? processorSeconds : secondsOfAll },
+      );
+      const failed = failedStories(stdout);
+      const best = failed.find((story) => story === known) ?? failed[0] ?? end;
+      if (best === null && !isSuccess) throw new Error(`no test was run:\n${stdout}`);
+      return best === null ? null : { by: best };
+    },
+  };
+}
+
+export const stories: Net = testsOf(
+  'stories',
+  ['machine', 'raft', 'replica', 'persistence'],
+  (file) => !isOfServer(file) && !isOfIdentity(file),
+  processorSecondsOfAll,
+);
+
+/** Other tests of test/store/server start processes, which takes long. */
+export const storeStories: Net = testsOf(
+  'stories of the store',
+  [
+    ...['store/mvcc', 'store/server/leases/lease-clock', 'store/server/machine/store-machine'],
+    ...['store/server/cluster/reconfiguration', 'store/server/watches/watch-hub'],
+  ],
+  isOfServer,
+  processorSecondsOfStore,
+);
+
+export const identityStories: Net = testsOf(
+  'stories of identity',
+  ['identity/founding.integration', 'identity/losses.integration', 'transport/tcp-lives'],
+  isOfIdentity,
+  processorSeconds,
+);
+
+/** "raft/reads.test: a read waits" is a test of test/raft/reads.test.ts. */
+function parseStory(story: string | null): { file: string | null; name: string } {
+  const [, file, name] = /^(\S+\.test): (.+)$/.exec(story ?? '') ?? [];
+  return { file: file ?? null, name: name ?? '' };
+}
+
+function escaped(text: string): string {
+  return text.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&');
+}
+
+function filesOf({ directory }: Build, place: string): string[] {
+  const path = join(directory, 'dist/test', place);
+  if (existsSync(`${path}.test.js`)) return [`${place}.test.js`];
+  return readdirSync(path)
+    .map((name) => `${place}/${name}`)
+    .filter((file) => file.endsWith('.test.js') && file !== excluded)
+    .sort();
+}
+
+/** From the reporter's lines: "not ok 3 - name", and below it the location. */
+function failedStories(tap: string): string[] {
+  const failed = tap.matchAll(
+    /^not ok \d+ - (.+)\n[\s\S]*?location: '(.*?\/dist\/test\/(.*?)\.js)/gm,
+  );
+  return [...failed].map(([, name, , file]) => `${file}: ${name}`);
+}

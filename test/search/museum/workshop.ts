@@ -1,0 +1,137 @@
+/** Builds all exhibits at once; each changed file is compiled next to the original. */
+
+import { execFile } from 'node:child_process';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { repositoryFile } from '../../support/process.ts';
+import { type Exhibit, mutate } from './exhibit.ts';
+import type { Build } from './net.ts';
+
+const run = promisify(execFile);
+
+/** `raft/reads.ts` with exhibit 3 in it is compiled as `raft/reads.exhibit-3.ts`. */
+function nameOf({ file, number }: Exhibit, ending: string): string {
+  return file.replace(/\.ts$/, `.exhibit-${number}${ending}`);
+}
+
+/** A defect may leave an import without a use; otherwise it has to be sound TypeScript. */
+const configuration = {
+  extends: './repository.json',
+  compilerOptions: {
+    rootDir: '.',
+    outDir: 'dist',
+    declaration: false,
+    isolatedDeclarations: false,
+    noUnusedLocals: false,
+    noUnusedParameters: false,
+  },
+  include: ['src', 'test'],
+};
+
+export class Workshop {
+  readonly #directory: string;
+  #builds = 0;
+  /** Without a defect, and not in use. */
+  readonly #idle: Build[] = [];
+
+  private constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  /**
+   * Compiles the project and the exhibits.
+   *
+   * @throws MovedExhibit when an exhibit does not fit the source any more.
+   * @throws Error with what the compiler says, when one does not compile.
+   */
+  static async open(exhibits: readonly Exhibit[]): Promise<Workshop> {
+    const directory = mkdtempSync(join(tmpdir(), 'museum-'));
+    const workshop = new Workshop(directory);
+    process.once('exit', () => workshop.close());
+    try {
+      for (const folder of ['src', 'test', 'course']) {
+        cpSync(repositoryFile(folder), join(directory, folder), { recursive: true });
+      }
+      for (const exhibit of exhibits) {
+        const text = readFileSync(join(directory, 'src', exhibit.file), 'utf8');
+        writeFileSync(join(directory, 'src', nameOf(exhibit, '.ts')), mutate(exhibit, text));
+      }
+      await workshop.#compile();
+    } catch (error) {
+      workshop.close();
+      throw error;
+    }
+    return workshop;
+  }
+
+  async #compile(): Promise<void> {
+    const at = (name: string): string => join(this.#directory, name);
+    symlinkSync(repositoryFile('node_modules'), at('node_modules'));
+    cpSync(repositoryFile('package.json'), at('package.json'));
+    cpSync(repositoryFile('tsconfig.json'), at('repository.json'));
+    writeFileSync(at('tsconfig.json'), JSON.stringify(configuration));
+    const compiler = repositoryFile('node_modules/typescript/bin/tsc');
+    const args = [compiler, '--project', this.#directory, '--pretty', 'false'];
+    await run(process.execPath, args, { cwd: this.#directory }).catch(({ stdout }) => {
+      throw new Error(`an exhibit is not sound TypeScript:\n${stdout}`);
+    });
+  }
+
+  /** Lends a build with this defect, or without any. */
+  async withBuild<T>(exhibit: Exhibit | null, use: (build: Build) => Promise<T>): Promise<T> {
+    // To copy all files for each exhibit takes longer than to catch it.
+    const build = this.#idle.pop() ?? this.#makeBuild();
+    const place = (name: string, file: string): void =>
+      cpSync(join(this.#directory, 'dist/src', name), join(build.directory, 'dist/src', file));
+    const file = exhibit?.file.replace(/\.ts$/, '.js') ?? null;
+    try {
+      if (exhibit !== null && file !== null) place(nameOf(exhibit, '.js'), file);
+      return await use(build);
+    } finally {
+      if (file !== null) place(file, file);
+      this.#idle.push(build);
+    }
+  }
+
+  #makeBuild(): Build {
+    const directory = join(this.#directory, `build-${++this.#builds}`);
+    cpSync(join(this.#directory, 'dist'), join(directory, 'dist'), {
+      recursive: true,
+      filter: (path) => !path.includes('.exhibit-'),
+    });
+    // The scripts of pages are compiled in another way.
+    const scripts = ['lab/show', 'observe'].map((folder) => `dist/src/${folder}/pages/browser`);
+    for (const name of ['package.json', 'bin', ...scripts]) {
+      cpSync(repositoryFile(name), join(directory, name), { recursive: true });
+    }
+    // Not bundled, so that a changed file takes effect.
+    mkdirSync(join(directory, 'dist/programs'));
+    for (const [program, file] of [
+      ['raftwright', 'main'],
+      ['raft-node', 'cli/raft-node'],
+      ['jumping-clock', 'lab/run/store/jumping-clock'],
+      ['failing-disk', 'lab/run/store/failing-disk'],
+    ]) {
+      const text = `export * from '../src/${file}.js';\n`;
+      writeFileSync(join(directory, `dist/programs/${program}.js`), text);
+    }
+    for (const name of ['src', 'test', 'docs']) {
+      symlinkSync(repositoryFile(name), join(directory, name));
+    }
+    return { directory };
+  }
+
+  close(): void {
+    rmSync(this.#directory, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,48 @@
+/** The settings in deploy/ are valid, and agree with each other. containers.deep.test.ts runs them. */
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { parseMemberFlags } from '../../../src/store/server/config/flags.ts';
+import { repositoryFile } from '../../support/process.ts';
+import { composeContainers, deployFile, plainContainer, pods, probeOf } from './files.ts';
+
+const members = [...composeContainers, ...pods(), ...pods({ 'cluster-state': 'existing' })];
+
+test('each container has valid flags, and its data in its volume', () => {
+  for (const { command, env, volumePath } of [plainContainer, ...members]) {
+    const { dataDir, remarks } = parseMemberFlags(command.slice(2), env);
+    assert.ok(dataDir.startsWith(`${volumePath}/`), dataDir);
+    assert.deepEqual(remarks, []);
+  }
+});
+
+test('each member of three rejoins, and tells the name by which others reach it', () => {
+  for (const { command, env, host } of members) {
+    const flags = parseMemberFlags(command.slice(2), env);
+    assert.deepEqual(flags.advertisePeerUrls, [`http://${host}:2380`]);
+    assert.deepEqual(flags.advertiseClientUrls, [`http://${host}:2379`]);
+    assert.deepEqual([flags.initialCluster.size, flags.isRejoining], [3, true]);
+  }
+});
+
+test('the probes that kill a pod need no quorum', () => {
+  assert.deepEqual([probeOf('startup'), probeOf('liveness')], ['2381/livez', '2381/livez']);
+});
+
+test('the StatefulSet leaves the version of the image to its user', () => {
+  assert.ok(deployFile('kubernetes.yaml').includes('/raftwright:VERSION\n'));
+});
+
+test('the unit is also where scripts for version 0.2.0 look for it', () => {
+  const unit = readFileSync(repositoryFile('systemd/raftwright.service'), 'utf8');
+  assert.equal(unit, deployFile('raftwright.service'));
+});
+
+test('the build of the image gets the sources of every program', () => {
+  const allowed = deployFile('Dockerfile.dockerignore').split('\n');
+  const build = readFileSync(repositoryFile('build/bundle.js'), 'utf8');
+  const folders = new Set([...build.matchAll(/: 'dist\/(\w+)\//g)].map(([, folder]) => folder));
+  assert.ok(folders.has('src'), 'the programs were found');
+  for (const folder of folders) assert.ok(allowed.includes(`!${folder}`), folder);
+});

@@ -1,0 +1,120 @@
+/**
+ * A real Prometheus on the loopback interface, using monitoring/prometheus.yml with short
+ * intervals.
+ */
+
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
+import { freePort } from '../../../src/lab/run/bench/free-ports.ts';
+import { hangMs, repositoryFile } from '../../support/process.ts';
+
+export interface Series {
+  readonly metric: { readonly [label: string]: string };
+  readonly value: number;
+}
+
+export class Prometheus {
+  readonly #process: ChildProcess;
+  readonly #directory: string;
+  readonly #base: string;
+  #said = '';
+
+  private constructor(process: ChildProcess, directory: string, port: number) {
+    this.#process = process;
+    this.#directory = directory;
+    this.#base = `http://127.0.0.1:${port}/api/v1/`;
+    process.stderr?.on('data', (chunk: Buffer) => {
+      this.#said += chunk.toString();
+    });
+  }
+
+  /** Resolves when it answers. `prepare` may put blocks into the data directory first. */
+  static async start(prepare: (data: string) => void = () => {}): Promise<Prometheus> {
+    const directory = mkdtempSync(join(tmpdir(), 'raftwright-prometheus-'));
+    mkdirSync(join(directory, 'targets'));
+    const config = readFileSync(repositoryFile('monitoring/prometheus.yml'), 'utf8');
+    const hasty = config.replace(/(scrape|evaluation)_interval: 5s/g, '$1_interval: 250ms');
+    assert.notEqual(hasty, config);
+    writeFileSync(join(directory, 'prometheus.yml'), hasty);
+    copyFileSync(repositoryFile('monitoring/alerts.yml'), join(directory, 'alerts.yml'));
+    prepare(join(directory, 'data'));
+    const port = await freePort();
+    const flags = [
+      `--config.file=${join(directory, 'prometheus.yml')}`,
+      `--storage.tsdb.path=${join(directory, 'data')}`,
+      `--web.listen-address=127.0.0.1:${port}`,
+      '--storage.tsdb.retention.time=100y',
+      '--log.level=warn',
+    ];
+    const child = spawn('prometheus', flags, { stdio: ['ignore', 'ignore', 'pipe'] });
+    const prometheus = new Prometheus(child, directory, port);
+    await prometheus.until('it answers', () =>
+      prometheus.get('status/buildinfo').catch(() => null),
+    );
+    return prometheus;
+  }
+
+  /** Where nodes write that they are there. */
+  get targets(): string {
+    return join(this.#directory, 'targets');
+  }
+
+  async stop(): Promise<void> {
+    if (this.#process.exitCode === null) {
+      const ended = once(this.#process, 'exit');
+      this.#process.kill('SIGKILL');
+      await ended;
+    }
+    rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 });
+  }
+
+  /** The `data` of an answer of the HTTP API. */
+  async get(path: string): Promise<unknown> {
+    const response = await fetch(this.#base + path, { signal: AbortSignal.timeout(hangMs) });
+    const { status, data, error } = (await response.json()) as {
+      readonly status: string;
+      readonly data: unknown;
+      readonly error?: string;
+    };
+    assert.equal(status, 'success', `${path}: ${error}`);
+    return data;
+  }
+
+  async query(expression: string, atSeconds?: number): Promise<readonly Series[]> {
+    const time = atSeconds === undefined ? '' : `&time=${atSeconds}`;
+    const data = await this.get(`query?query=${encodeURIComponent(expression)}${time}`);
+    const { result } = data as {
+      readonly result: readonly {
+        readonly metric: Series['metric'];
+        readonly value: readonly [number, string];
+      }[];
+    };
+    return result.map(({ metric, value }) => ({ metric, value: Number(value[1]) }));
+  }
+
+  /** The one value of an expression; undefined when there is none. */
+  async value(expression: string): Promise<number | undefined> {
+    const [series] = await this.query(expression);
+    return series?.value;
+  }
+
+  /** Resolves with what `ask` finds, as soon as that is something. */
+  async until<Found>(
+    what: string,
+    ask: () => Promise<Found | null | undefined | false>,
+  ): Promise<Found> {
+    const endMs = performance.now() + hangMs;
+    for (;;) {
+      const found = await ask();
+      if (found !== null && found !== undefined && found !== false) return found;
+      const isOver = performance.now() > endMs || this.#process.exitCode !== null;
+      assert.ok(!isOver, `not in ${hangMs} ms: ${what}\n${this.#said}`);
+      await wait(50);
+    }
+  }
+}

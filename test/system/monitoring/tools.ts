@@ -1,0 +1,24 @@
+/** Finds Debian's Prometheus and promtool for the tests. */
+
+import { spawnSync } from 'node:child_process';
+import { hangMs } from '../../support/process.ts';
+
+/** Why tests that need them are skipped; false when they are there. For the option `skip`. */
+export const withoutPrometheus: string | false = ['prometheus', 'promtool'].every(
+  (tool) => spawnSync(tool, ['--version']).status === 0,
+)
+  ? false
+  : 'prometheus is not installed: make tools';
+
+export interface Verdict {
+  readonly isGood: boolean;
+  readonly said: string;
+}
+
+export function promtool(...args: readonly string[]): Verdict {
+  const { status, stdout, stderr } = spawnSync('promtool', args, {
+    encoding: 'utf8',
+    timeout: hangMs,
+  });
+  return { isGood: status === 0, said: `${stdout}\n${stderr}` };
+}

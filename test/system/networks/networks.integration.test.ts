@@ -1,0 +1,102 @@
+/**
+ * The promises of docs/store/networks.md, with real processes and real TCP, and without timer flags. The tests mostly
+ * wait, so they run side by side. `make deep` runs each one on each network, with three and five members.
+ */
+
+import assert from 'node:assert/strict';
+import { describe, type TestContext, test } from 'node:test';
+import { earlierVersion, releases } from '../../store/server/earlier-version.ts';
+import { hangMs } from '../../support/process.ts';
+import { isDeep } from '../../support/tiers.ts';
+import { calmly } from './calm.ts';
+import { Cluster, eventually, ownStore } from './cluster.ts';
+import { alarmsOf, askDoctor, namesSlowLink, showsRoundTrips } from './doctor.ts';
+import { type Link, whyNoEmulator } from './emulator.ts';
+import {
+  assertSentOnce,
+  catchUp,
+  coordinate,
+  failOver,
+  replaceMember,
+  settleSnapshots,
+  shortLog,
+  writeLarge,
+} from './scenarios.ts';
+
+const networks = {
+  far: { roundTripMs: 600 },
+  thin: { megabits: 1 },
+  lossy: { roundTripMs: 50, loss: 0.02 },
+  'far, thin and lossy': { roundTripMs: 600, megabits: 1, loss: 0.02 },
+} satisfies Record<string, Link>;
+
+type Network = keyof typeof networks;
+
+type Body = (t: TestContext, size: number, link: Link) => Promise<void>;
+
+/** @param usual the clusters that `make integration` tests */
+function onEach(title: string, usual: readonly (readonly [number, Network])[], body: Body): void {
+  const all = [3, 5].flatMap((size) =>
+    Object.keys(networks).map((network) => [size, network as Network] as const),
+  );
+  for (const [size, network] of isDeep ? all : usual) {
+    test(`${size} members, ${network}: ${title}`, { timeout: hangMs }, (t) =>
+      body(t, size, networks[network]),
+    );
+  }
+}
+
+const withoutElection =
+  (steps: (cluster: Cluster, link: Link) => Promise<void>): Body =>
+  (t, size, link) =>
+    Cluster.with({ size, link }, (cluster) => calmly(t, cluster, link, () => steps(cluster, link)));
+
+const catchesUp =
+  (by: 'entries' | 'snapshot'): Body =>
+  (t, size, link) =>
+    Cluster.with({ size, link: {}, flags: by === 'snapshot' ? shortLog : [] }, (cluster) =>
+      calmly(t, cluster, {}, async () => {
+        const missingBytes = 2_000_000;
+        const settle = by === 'snapshot' ? settleSnapshots : undefined;
+        assertSentOnce((await catchUp(cluster, link, missingBytes, settle)).bytes, missingBytes);
+        const metrics = await cluster.metrics(size - 1);
+        const installed = by === 'snapshot' ? 1 : 0;
+        assert.ok(metrics.includes(`snapshots_installed_total{result="installed"} ${installed}\n`));
+      }),
+    );
+
+const release = await earlierVersion(releases['0.3.0']);
+
+/** Member 1 runs 0.3.0, which is not at home on these networks. It must follow, and not disturb. */
+const mixed: Body = (t, size, link) =>
+  Cluster.with({ size, link, programs: [ownStore, [release, 'serve']] }, (cluster) =>
+    calmly(t, cluster, link, async () => {
+      await cluster.client(2).put('key', 'written');
+      assert.equal(await cluster.client(1).get('key'), 'written');
+      for (const doctor of [undefined, release]) {
+        await eventually(async () => {
+          const alarms = alarmsOf(await askDoctor(cluster, doctor));
+          assert.deepEqual(alarms, ['The members run different versions']);
+        });
+      }
+    }),
+  );
+
+describe('the store on slow networks', { concurrency: 7, skip: whyNoEmulator() }, () => {
+  onEach(
+    'leases, locks and watches work at followers, and the doctor shows round trips',
+    [[3, 'far, thin and lossy']],
+    withoutElection((cluster, link) =>
+      coordinate(cluster).then(() => showsRoundTrips(cluster, link)),
+    ),
+  );
+  onEach('a large write is sent once', [[3, 'thin']], withoutElection(writeLarge));
+  onEach('a member is replaced', [[5, 'far']], withoutElection(replaceMember));
+  onEach('a member catches up by entries', [[3, 'lossy']], catchesUp('entries'));
+  onEach('a member catches up by a snapshot', [[3, 'thin']], catchesUp('snapshot'));
+  onEach('a minority fails', [], (_, size, link) => Cluster.with({ size, link }, failOver));
+  onEach('a member of 0.3.0 takes part', [[3, 'far']], mixed);
+  test('the doctor names a link that is too slow, and its remedy helps', { timeout: hangMs }, () =>
+    Cluster.with({ size: 3, link: {}, flags: ['--preferred-leader', 'n0'] }, namesSlowLink),
+  );
+});

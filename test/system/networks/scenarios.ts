@@ -1,0 +1,151 @@
+/** What the store promises on slow networks, as steps for a cluster whose member 0 leads. None depends on a time. */
+
+import assert from 'node:assert/strict';
+import {
+  memberAddRequest,
+  memberAddResponse,
+  memberListRequest,
+  memberListResponse,
+  memberUpdateRequest,
+} from '../../../src/store/api/maintenance.ts';
+import { type Cluster, eventually, peerUrlOf, randomText } from './cluster.ts';
+import type { Link } from './emulator.ts';
+
+/** A member receives at most this many times the bytes that it lacks. */
+const maxOverhead = 1.2;
+
+const lastOf = ({ running }: Cluster): number => running.length - 1;
+
+/** A lock at one follower outlasts a younger lease that nobody renews, and then passes to another follower. */
+export async function coordinate(cluster: Cluster): Promise<void> {
+  const ttlSeconds = 10;
+  const [first, second, leaving] = [1, lastOf(cluster), 1].map((at) => cluster.client(at));
+  assert.ok(first && second && leaving);
+  const watch = second.watch({ prefix: 'state/' });
+  await watch.ready;
+  const lock = await first.lock('lock', { ttlSeconds });
+  const waiting = second.lock('lock', { ttlSeconds });
+  // If the first lock is lost, that is the failure to report.
+  waiting.catch(() => {});
+  await leaving.put('state/leased', '', await leaving.lease(ttlSeconds));
+  leaving.close();
+  await first.put('state/plain', 'written');
+  assert.equal(await second.get('state/plain'), 'written');
+
+  const events: string[] = [];
+  for await (const { kind, key } of watch) if (events.push(`${kind} ${key}`) === 3) break;
+  assert.deepEqual(events, ['put state/leased', 'put state/plain', 'delete state/leased']);
+  assert.notEqual(await second.entry(lock.key), undefined, 'the renewed lock has ended');
+  assert.equal(lock.signal.reason, undefined);
+  await lock.release();
+  assert.ok((await waiting).fencingToken > lock.fencingToken);
+}
+
+/** A follower forwards a value that needs seconds on the link, while another one holds a lock. */
+export async function writeLarge(cluster: Cluster): Promise<void> {
+  const last = lastOf(cluster);
+  const value = randomText(500_000);
+  const lock = await cluster.client(last).lock('lock', { ttlSeconds: 10 });
+  const before = await cluster.network.bytesTo(last);
+  await cluster.client(1).put('large', value);
+  await cluster.untilServing(last);
+  assertSentOnce((await cluster.network.bytesTo(last)) - before, value.length);
+  assert.ok((await cluster.client(last).get('large')) === value);
+  assert.equal(lock.signal.reason, undefined);
+}
+
+/** With these flags, the leader's log no longer has what `catchUp` writes. */
+export const shortLog: readonly string[] = ['--snapshot-count', '10'];
+
+/** Waits until a leader with `shortLog` has no snapshot due. A new snapshot would replace the one that it sends. */
+export function settleSnapshots(cluster: Cluster): Promise<void> {
+  const writer = cluster.client(0);
+  return eventually(async () => {
+    const metrics = await cluster.metrics(0);
+    const gauge = (name: string): number =>
+      Number.parseInt(metrics.split(`\n${name} `)[1] ?? '', 10);
+    const entries = gauge('raft_last_log_index') - gauge('raft_snapshot_last_index');
+    // Each member draws its own count, from 7 to 10.
+    if (entries >= 7 && entries < 10) await writer.put('filler', '');
+    return entries < 7;
+  });
+}
+
+/**
+ * The last member misses some writes, and returns behind a slow link.
+ *
+ * @returns the bytes that it has received, and the time from its start until it has caught up
+ */
+export async function catchUp(
+  cluster: Cluster,
+  link: Link,
+  missingBytes: number,
+  beforeReturn?: (cluster: Cluster) => Promise<void>,
+): Promise<{ readonly bytes: number; readonly ms: number }> {
+  const [last, writer, count] = [lastOf(cluster), cluster.client(0), 50];
+  await cluster.kill(last);
+  await cluster.network.set(link, last);
+  for (let at = 0; at < count; at++)
+    await writer.put(`key/${at}`, randomText(missingBytes / count));
+  await beforeReturn?.(cluster);
+  const [before, startMs] = [await cluster.network.bytesTo(last), performance.now()];
+  await cluster.start(last);
+  await cluster.untilServing(last);
+  const ms = performance.now() - startMs;
+  const bytes = (await cluster.network.bytesTo(last)) - before;
+  assert.equal(await cluster.client(last).count({ prefix: 'key/' }), count);
+  return { bytes, ms };
+}
+
+export function assertSentOnce(bytes: number, missingBytes: number): void {
+  assert.ok(bytes <= maxOverhead * missingBytes, `${bytes} bytes were sent for ${missingBytes}`);
+}
+
+/** A new member replaces member 1. Followers take all requests. */
+export async function replaceMember(cluster: Cluster): Promise<void> {
+  const [asked, added] = [lastOf(cluster), lastOf(cluster) + 1];
+  /** Like etcd, the store refuses a change until members have been connected for a while, or have caught up. */
+  const patiently = async (change: () => Promise<Buffer>): Promise<Buffer> => {
+    let outcome: Promise<Buffer> = Promise.resolve(Buffer.alloc(0));
+    await eventually(() => {
+      outcome = change();
+      return outcome.catch(({ message }) => !/unhealthy cluster|in sync with/.test(message));
+    });
+    return await outcome;
+  };
+  await cluster.client(asked).put('before', 'written');
+  const addition = { peerURLs: [peerUrlOf(added)], isLearner: true };
+  const { member } = memberAddResponse.decode(
+    await patiently(() => cluster.call(asked, 'Cluster/MemberAdd', memberAddRequest, addition)),
+  );
+  await cluster.start(added);
+  const change = (method: string, ID = 0n): Promise<Buffer> =>
+    patiently(() => cluster.call(asked, `Cluster/${method}`, memberUpdateRequest, { ID }));
+  await change('MemberPromote', member?.ID);
+  await change('MemberRemove', await cluster.idOf(1));
+  await cluster.kill(1);
+
+  await cluster.untilServing(added);
+  assert.equal(await cluster.client(added).get('before'), 'written');
+  const list = { linearizable: true };
+  const { members } = memberListResponse.decode(
+    await cluster.call(added, 'Cluster/MemberList', memberListRequest, list),
+  );
+  assert.deepEqual(
+    members.flatMap(({ peerURLs, isLearner }) => (isLearner ? [] : peerURLs)).sort(),
+    cluster.running.map(peerUrlOf),
+  );
+}
+
+/** The largest minority fails, with the leader. The others elect a new one, and keep a write. */
+export async function failOver(cluster: Cluster): Promise<void> {
+  const { running } = cluster;
+  const [minority, client] = [
+    running.slice(0, running.length >> 1),
+    cluster.client(lastOf(cluster)),
+  ];
+  await client.put('before', 'written');
+  await Promise.all(minority.map((at) => cluster.kill(at)));
+  await eventually(() => client.put('after', 'written'));
+  for (const at of cluster.running) assert.equal(await cluster.client(at).get('before'), 'written');
+}

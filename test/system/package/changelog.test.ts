@@ -1,0 +1,48 @@
+/** CHANGELOG.md has the same form for each version. */
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { version } from '../../../src/common/version.ts';
+import { repositoryFile } from '../../support/process.ts';
+
+/** The parts of a text that begin with a heading of this level. */
+function partsOf(text: string, marks: string): { title: string; body: string }[] {
+  const [, ...parts] = text.split(RegExp(`^${marks} `, 'm'));
+  return parts.map((part) => {
+    const [title = '', ...lines] = part.split('\n');
+    return { title, body: lines.join('\n').trim() };
+  });
+}
+
+const versions = partsOf(readFileSync(repositoryFile('CHANGELOG.md'), 'utf8'), '##');
+
+test("the first version is the package's, and each older one names its commit", () => {
+  const [first, ...older] = versions.map(({ title }) => title);
+  assert.match(first ?? '', /^\S+ \((unreleased|commit [\da-f]{7,})\)$/);
+  assert.equal(first?.split(' ')[0], version);
+  for (const title of older) assert.match(title, /^\d+\.\d+\.\d+ \(commit [\da-f]{7,}\)$/);
+  assert.equal(older.at(-1), '0.1.0 (commit 020f429)');
+});
+
+test('a version has Security and its upgrade steps, and then Fixed, Added and Changed', () => {
+  for (const { title, body } of versions) {
+    const first = /^0\.[1-4]\./.test(title) ? ['Upgrade', 'Security'] : ['Security', 'Upgrade'];
+    const found = partsOf(body, '###').map((section) => section.title);
+    const expected = [...first, 'Fixed', 'Added', 'Changed'].filter((name) => found.includes(name));
+    assert.deepEqual(found, expected, title);
+    assert.ok(body.startsWith('### '), title);
+    assert.equal(found.includes('Upgrade'), !title.startsWith('0.1.0 '), title);
+  }
+});
+
+test('each change takes one line', () => {
+  const lines = versions
+    .flatMap(({ body }) => partsOf(body, '###'))
+    .filter(({ title }) => title !== 'Upgrade')
+    .flatMap(({ body }) => body.split('\n'));
+  for (const line of lines) {
+    const withoutLinks = line.replaceAll(/\[(.*?)\]\(.*?\)/g, '$1');
+    assert.match(withoutLinks, /^- .{1,120}$/);
+  }
+});

@@ -1,0 +1,139 @@
+/** The tarball has all files for running and compiling, and few others. */
+
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join, normalize } from 'node:path';
+import { test } from 'node:test';
+import { repositoryFile } from '../../support/process.ts';
+import { deepTest } from '../../support/tiers.ts';
+import { pack } from './packed.ts';
+
+interface Manifest {
+  readonly bin: { readonly [name: string]: string };
+  readonly exports: {
+    readonly [path: string]: string | { readonly types: string; readonly default: string };
+  };
+}
+
+const manifest: Manifest = JSON.parse(readFileSync(repositoryFile('package.json'), 'utf8'));
+const tarball = pack();
+const packed = new Set(tarball.files.map(({ path }) => path));
+const read = (path: string): string => readFileSync(repositoryFile(path), 'utf8');
+
+/** A file, and all that it imports, or starts as a worker, in turn. Every one of them is packed. */
+function reached(from: readonly string[], isTypes: boolean): ReadonlySet<string> {
+  const found = new Set<string>();
+  const visit = (path: string, importer: string): void => {
+    if (found.has(path)) return;
+    assert.ok(packed.has(path), `${importer} needs ${path}, which is not packed`);
+    found.add(path);
+    const links = /(?:from |import |import\(|new URL\()['"](\.[^'"]*[^'"/])['"]/g;
+    for (const [, link = ''] of read(path).matchAll(links)) {
+      const target = normalize(join(dirname(path), link));
+      visit(isTypes ? target.replace(/\.ts$/, '.d.ts') : target, path);
+    }
+  };
+  for (const path of from) visit(normalize(path), 'package.json');
+  return found;
+}
+
+/** Not in the manifest: it is run where it lies. */
+const presets = 'maelstrom/run';
+const entries = Object.values(manifest.exports).filter((target) => typeof target !== 'string');
+const programs = reached(
+  [...Object.values(manifest.bin), presets, ...entries.map((entry) => entry.default)],
+  false,
+);
+const types = reached(
+  entries.map((entry) => entry.types),
+  true,
+);
+
+test('every folder that is packed has a program that a command or an entry uses', () => {
+  /** Scripts of pages are read by name: src/observe/pages/page.ts. */
+  const isPageScript = (path: string): boolean =>
+    /^dist\/src\/(observe|lab)\/pages\/browser\/\w+\.js$/.test(path);
+  /** What has types alone compiles to a comment. */
+  const isEmpty = (path: string): boolean =>
+    read(path)
+      .replaceAll(/\/\*[\s\S]*?\*\/|\/\/.*/g, '')
+      .trim() === 'export {};';
+  const folders = new Set([...programs].map((path) => dirname(path)));
+  for (const path of packed) {
+    if (!path.endsWith('.js') || folders.has(dirname(path)) || isPageScript(path)) continue;
+    // What types alone are taken from.
+    if (types.has(path.replace(/\.js$/, '.d.ts'))) continue;
+    assert.ok(isEmpty(path), `nobody uses ${path}`);
+  }
+});
+
+test('types are packed of no folder that no entry mentions', () => {
+  const folders = new Set([...types].map((path) => dirname(path)));
+  for (const path of packed) {
+    if (path.endsWith('.d.ts')) assert.ok(folders.has(dirname(path)), `nobody mentions ${path}`);
+  }
+});
+
+test('every command is packed, and so is every page of docs that commands name', () => {
+  for (const path of [...Object.values(manifest.bin), presets])
+    assert.ok(packed.has(normalize(path)), path);
+  const named = [...programs]
+    .filter((path) => path.startsWith('dist/programs/'))
+    .flatMap((path) => [...read(path).matchAll(/\bdocs\/[\w/-]+\.md/g)].map(([page]) => page));
+  assert.ok(named.length > 0);
+  for (const page of named) assert.ok(packed.has(page), `${page} is not packed`);
+});
+
+const isReferenceWritten = existsSync(repositoryFile('docs/api'));
+const reference = { skip: isReferenceWritten ? false : '`make api` has not been run' };
+
+deepTest('the API reference is packed, though git ignores it', reference, () => {
+  for (const path of Object.keys(manifest.exports)) {
+    const name = path === '.' ? 'raftwright' : path.slice(2);
+    if (!name.endsWith('.json')) assert.ok(packed.has(`docs/api/${name}.md`), name);
+  }
+});
+
+test('every link in a packed page leads to a packed file', () => {
+  const pages = [...packed].filter((path) => path.endsWith('.md'));
+  const folders = new Set([...packed].flatMap((path) => foldersOf(path)));
+  const links = pages.flatMap((page) =>
+    [...read(page).matchAll(/\]\(([^)\s#]+)[^)\s]*\)|(?:src|srcset|href)="([^"#]+)/g)]
+      .map(([, markdown, html]) => decodeURIComponent(markdown ?? html ?? ''))
+      .filter((link) => !/^[a-z]+:/.test(link))
+      .map((link) => ({ page, link, target: normalize(join(dirname(page), link, '.')) })),
+  );
+  assert.ok(links.length > 500, 'the links were found');
+  const dead = links.filter(({ target }) => !packed.has(target) && !folders.has(target));
+  assert.deepEqual(dead, []);
+});
+
+/** The folders that a file lies in, from the root on. */
+function foldersOf(path: string): readonly string[] {
+  const names = dirname(path).split('/');
+  return names.map((_, at) => names.slice(0, at + 1).join('/'));
+}
+
+test('nothing else is packed', () => {
+  const rules = [
+    /^(README\.md|LICENSE|CHANGELOG\.md|CONTRIBUTING\.md|package\.json)$/,
+    /^bin\/[\w-]+$/,
+    /^(course|deploy|docs|examples|maelstrom|monitoring|src)\//,
+    /^test\/(guide\/failing-run|museum\/exhibits|scenarios|lab\/nodes)\//,
+    /^test\/(guide|museum)\/README\.md$/,
+    /^test\/lab\/(checker\/transactions\/reports|exploration\/worlds)\.md$/,
+    /^dist\/src\/(?!lab\/theatre\/)[\w/-]+\.(js|d\.ts)$/,
+    /^dist\/programs\/[\w-]+\.js$/,
+  ];
+  for (const path of packed)
+    assert.ok(
+      rules.some((rule) => rule.test(path)),
+      path,
+    );
+});
+
+test('the tarball is below 5.1 MB, and below 18 MB when it is unpacked', () => {
+  assert.ok(tarball.size < 5.1e6, `${tarball.size} bytes`);
+  const unpacked = tarball.files.reduce((sum, { size }) => sum + size, 0);
+  assert.ok(unpacked < 18e6, `${unpacked} bytes`);
+});

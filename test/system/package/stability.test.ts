@@ -1,0 +1,37 @@
+/** docs/stability.md covers every entry of the package, and names no others. */
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { exitStatus } from '../../../src/cli/exit-status.ts';
+import { repositoryFile } from '../../support/process.ts';
+
+const read = (path: string): string => readFileSync(repositoryFile(path), 'utf8');
+const promise = read('docs/stability.md');
+const manifest: {
+  readonly exports: { readonly [path: string]: unknown };
+  readonly engines: { readonly node: string };
+} = JSON.parse(read('package.json'));
+
+test('docs/stability.md says since which version each entry exists, and names no other', () => {
+  const promised = [...promise.matchAll(/^\| `(raftwright[\w./]*)` \| (\d+\.\d+\.\d+) \|/gm)];
+  const entries = Object.keys(manifest.exports).map((path) => path.replace(/^\./, 'raftwright'));
+  assert.deepEqual(promised.map(([, entry]) => entry).sort(), entries.sort());
+  for (const [, entry, since] of promised) {
+    assert.ok(read('CHANGELOG.md').includes(`\n## ${since} (`), `${entry} since ${since}`);
+  }
+});
+
+test('docs/stability.md names every command', () => {
+  const commands = [...read('src/main.ts').matchAll(/^ {2}\['(\w+)', async/gm)];
+  assert.ok(commands.length > 10, 'the commands were found');
+  const [, section = ''] = /## Commands([^#]*)/.exec(promise) ?? [];
+  for (const [, name] of commands) assert.match(section, RegExp(`[\` ]${name}\``));
+});
+
+test('docs/stability.md names the oldest Node.js that may be used, and every exit status', () => {
+  const oldest = manifest.engines.node.replace('>=', '');
+  assert.ok(promise.includes(`Node.js ${oldest} or newer`));
+  const [, statuses = ''] = /Exit statuses are stable: ([\s\S]*?)\. What/.exec(promise) ?? [];
+  for (const status of Object.values(exitStatus)) assert.match(statuses, RegExp(`\\b${status} `));
+});

@@ -1,0 +1,57 @@
+/** The version stands in package.json alone, and every program has it from there. */
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { build } from 'esbuild';
+import { repositoryFile } from '../../support/process.ts';
+import { temporaryDirectory } from './packed.ts';
+
+const readJson = (path: string) => JSON.parse(readFileSync(repositoryFile(path), 'utf8'));
+const manifest: {
+  readonly version: string;
+  readonly exports: { readonly [path: string]: string | { readonly default: string } };
+} = readJson('package.json');
+const { version } = manifest;
+
+test("npm's lock file has the version of package.json", () => {
+  const lock = readJson('package-lock.json');
+  assert.deepEqual([lock.version, lock.packages[''].version], [version, version]);
+});
+
+test('the programs print the version without reading package.json, and without a warning', () => {
+  const copy = temporaryDirectory();
+  for (const folder of ['bin', 'dist/programs']) {
+    cpSync(repositoryFile(folder), join(copy, folder), { recursive: true });
+  }
+  writeFileSync(join(copy, 'package.json'), '{ "type": "module" }');
+  const printed = (program: string, ...args: string[]): string => {
+    const command = [join(copy, 'bin', program), ...args, '--version'];
+    const { stdout, stderr } = spawnSync(process.execPath, command, { encoding: 'utf8' });
+    assert.equal(stderr, '');
+    return stdout;
+  };
+  assert.equal(printed('raftwright'), `raftwright ${version}\n`);
+  assert.equal(printed('raft-node'), `raft-node of raftwright ${version}\n`);
+  assert.ok(printed('raftwright', 'serve').endsWith(`\nraftwright Version: ${version}\n`));
+});
+
+test('no entry of the library needs package.json, so users can bundle it', async () => {
+  const entryPoints = Object.values(manifest.exports).flatMap((target) =>
+    typeof target === 'string' ? [] : repositoryFile(target.default),
+  );
+  const { metafile } = await build({
+    entryPoints,
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    outdir: 'unwritten',
+    write: false,
+    metafile: true,
+  });
+  const inputs = Object.keys(metafile.inputs);
+  assert.ok(inputs.some((path) => path.includes('src/common/')));
+  assert.ok(!inputs.some((path) => path.endsWith('src/common/version.js')));
+});

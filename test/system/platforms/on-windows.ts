@@ -1,0 +1,157 @@
+/**
+ * What users do on Windows. `windows.deep.test.ts` runs this file under Wine. On Windows itself, run it after the build:
+ * `node dist/test/system/platforms/on-windows.js`. It needs Python.
+ */
+
+import assert from 'node:assert/strict';
+import { execSync } from 'node:child_process';
+import { appendFileSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { startNode, TcpNetwork } from '../../../src/library/index.ts';
+import { nodeDisk } from '../../../src/persistence/index.ts';
+import { startCluster, startStore } from '../../../src/store/embedded/index.ts';
+import { Sum } from '../../library/cluster.ts';
+import { changeBit, firstOf } from '../../library/damaged-site.ts';
+import { Child, hangMs, repositoryFile, run } from '../../support/process.ts';
+import { freeAddresses, until } from '../../transport/tcp-world.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'raftwright Zoë '));
+after(() => rmSync(root, { recursive: true }));
+
+const patient = { timeoutMs: hangMs, log() {} };
+const raftwright = (...args: string[]) =>
+  run(process.execPath, [repositoryFile('bin/raftwright'), ...args]);
+
+/** The arguments of Node.js for a program that has `startStore`. */
+function programOf(body: string): string[] {
+  const entry = new URL('../../../src/store/embedded/index.js', import.meta.url);
+  return ['--input-type=module', '-e', `import { startStore } from '${entry}';\n${body}`];
+}
+
+test('three nodes keep their state in snapshots and logs', async () => {
+  const addresses = await freeAddresses('a', 'b', 'c');
+  const nodes = Object.keys(addresses);
+  for (const total of [50, 100]) {
+    const start = (id: string) =>
+      startNode({
+        id,
+        nodes,
+        machine: () => new Sum(),
+        storage: { directory: join(root, 'nodes', id) },
+        network: new TcpNetwork({ addresses }),
+        settings: { snapshotEntries: 10 },
+      });
+    const all = await Promise.all(nodes.map(start));
+    for (let at = 0; at < 50; at++) await all[at % 3]?.command(1, { timeoutMs: hangMs });
+    assert.equal(await all[0]?.query('sum', { timeoutMs: hangMs }), total);
+    await Promise.all(all.map((node) => node.stop()));
+  }
+});
+
+test('a file is replaced when its reader has closed it', async () => {
+  for (const name of ['old', 'new']) writeFileSync(join(root, name), name);
+  const [disk, reader] = [nodeDisk(root), await open(join(root, 'old'))];
+  setTimeout(() => reader.close(), 50);
+  await disk.rename('new', 'old');
+  assert.equal(String(await disk.read('old')), 'new');
+});
+
+test('a directory takes one store at a time, and a killed one blocks nobody', async () => {
+  const options = { ...patient, directory: join(root, 'one', 'data') };
+  const other = new Child(
+    process.execPath,
+    programOf(`const { client } = await startStore(${JSON.stringify(options)});
+      await client.put('kept', 'yes');
+      console.log('written');`),
+  );
+  await other.until(({ stdout }) => stdout.includes('written'));
+  await assert.rejects(startStore(options), /in use by process \d+/);
+  other.process.kill();
+  await other.ended;
+  // Windows soon gives the id of a process to another one.
+  appendFileSync(join(options.directory, 'lock'), `\n${process.ppid}  1\n`);
+  await using store = await startStore(options);
+  assert.equal(await store.client.get('kept'), 'yes');
+  await assert.rejects(startStore(options), /in use by process \d+ \(this one\)/);
+});
+
+test('a store with its keys on disk takes backups, which restore', async () => {
+  const [directory, backups] = [join(root, 'tables'), join(root, 'backups')];
+  const flags = ['--keys-in-memory-bytes=0', '--memtable-bytes=16K', '--snapshot-count=20'];
+  {
+    await using store = await startStore({ ...patient, directory, flags });
+    for (let at = 0; at < 300; at++) await store.client.put(`k${at % 100}`, `${at}`.repeat(300));
+  }
+  {
+    const schedule = { directory: backups, intervalMs: 100 };
+    await using _ = await startStore({ ...patient, directory, flags, backups: schedule });
+    await until('a backup is there', () => readdirSync(root).includes('backups'));
+    await until('it is whole', () => readdirSync(backups).some((name) => name.endsWith('.db')));
+  }
+  for (const source of [backups, directory]) {
+    const restored = `${source} restored`;
+    const { status, stderr } = await raftwright('restore', source, '--data-dir', restored);
+    assert.equal(status, 0, stderr);
+    await using store = await startStore({ ...patient, directory: restored });
+    assert.equal(await store.client.get('k99'), '299'.repeat(300));
+  }
+});
+
+test('a member heals a damaged log from the others', async () => {
+  const peers = await freeAddresses('a', 'b', 'c');
+  const lines: string[] = [];
+  const log = ({ msg }: { readonly msg: string }): void => void lines.push(msg);
+  const start = (name: string) =>
+    startStore({ ...patient, name, peers, log, flags: ['--rejoin'], directory: join(root, name) });
+  await using a = await start('a');
+  await using b = await start('b');
+  await using c = await start('c');
+  await Promise.all([a.ready, b.ready, c.ready]);
+  await a.client.put('key', 'kept');
+  await changeBit(firstOf(join(root, 'a'), '.wal'), 250);
+  await until('a sets its files aside', () => lines.some((line) => /files aside/.test(line)));
+  assert.equal(await a.client.get('key'), 'kept');
+});
+
+test('stores for tests start and stop, and a program may exit without stopping one', async () => {
+  await using cluster = await startCluster(3, patient);
+  await cluster.client.put('key', 'value');
+  await assert.rejects(startStore({ listen: 'unix://store' }), /lacks on Windows/);
+  const exiting = programOf('await startStore(); process.exit();');
+  const { status, stderr } = await run(process.execPath, exiting, { TEMP: root });
+  assert.deepEqual([status, stderr], [0, '']);
+});
+
+async function assertPasses(stage: number, ...words: string[]): Promise<void> {
+  const flags = ['--up-to', `${stage}`, '--hang-timeout', `${hangMs / 1000}`];
+  const { status, stdout, stderr } = await raftwright('course', 'check', ...flags, ...words);
+  assert.equal(status, 0, stdout + stderr);
+}
+
+for (const language of ['python', 'javascript']) {
+  test(`the skeleton for ${language} passes stage 0, with the command that is printed`, async () => {
+    const directory = join(root, language);
+    const { stdout } = await raftwright('course', 'start', directory, '--language', language);
+    const [, line = ''] = /Check your program with: (.*)/.exec(stdout) ?? [];
+    assert.match(execSync(`${line} --stage 0`, { encoding: 'utf8' }), /Stage 0 passes/);
+  });
+}
+
+test('the course takes a solution, a command, a command line and a batch file', async () => {
+  await assertPasses(3, repositoryFile('course/raft.py'));
+  const program = repositoryFile('bin/short-raft');
+  writeFileSync(join(root, 'run.cmd'), `@node "${program}"\r\n`);
+  await assertPasses(0, '--', 'node', program);
+  await assertPasses(0, `node "${program}"`);
+  await assertPasses(0, join(root, 'run'));
+});
+
+test('the course ends a program that hangs', async () => {
+  const file = join(root, 'loop.mjs');
+  writeFileSync(file, 'for (;;);');
+  const { status, stdout } = await raftwright('course', 'check', '--hang-timeout=1', file);
+  assert.deepEqual([status, /endless\s+loop/.test(stdout)], [1, true], stdout);
+});

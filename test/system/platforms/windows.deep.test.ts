@@ -1,0 +1,35 @@
+/** Runs `on-windows.ts` with the Node.js and the Python for Windows, under Wine. `make deep` installs them. */
+
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { openSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { repositoryFile } from '../../support/process.ts';
+import { deepTest } from '../../support/tiers.ts';
+import { temporaryDirectory } from '../package/packed.ts';
+
+deepTest('the course, startStore and startNode work under Wine', (t) => {
+  const [directory, programs] = [temporaryDirectory(), repositoryFile('.tools/windows')];
+  const env = {
+    PATH: process.env['PATH'],
+    HOME: directory,
+    LANG: 'C.UTF-8',
+    WINEPATH: `Z:${programs.replaceAll('/', '\\')}`,
+    WINEDEBUG: '-all',
+    // Otherwise Wine offers to download .NET and a browser, and waits in its debugger after a crash.
+    WINEDLLOVERRIDES: 'mscoree,mshtml,winedbg.exe=',
+  };
+  execFileSync('wine', ['winecfg', '-v', 'win10'], { env, stdio: 'ignore' });
+  // Under Wine, Node.js cannot write to a pipe of Linux.
+  const path = join(directory, 'output');
+  const output = openSync(path, 'w');
+  const tests = repositoryFile('dist/test/system/platforms/on-windows.js');
+  const args = [join(programs, 'node.exe'), '--test-reporter=spec', tests];
+  const { status } = spawnSync('wine', args, { env, stdio: ['ignore', output, output] });
+  // This ends the processes of this test's own Wine, whose files are below HOME.
+  spawnSync('wineserver', ['--kill'], { env });
+  const report = readFileSync(path, 'utf8');
+  assert.equal(status, 0, report);
+  assert.match(report, /pass [1-9]/);
+  t.diagnostic(report);
+});

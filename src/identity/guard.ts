@@ -18,7 +18,7 @@
 import type { Disk } from '../persistence/disk.ts';
 import type { ScrubStep } from '../persistence/file-damage.ts';
 import { readIdentity } from '../persistence/identity.ts';
-import type { StoredLog } from '../persistence/store.ts';
+import type { StoredLog } from '../persistence/log-store.ts';
 import { asNodeId, hasQuorum, membersOf, type NodeId, type RaftView } from '../raft/index.ts';
 import type { Cancel, Clock, Observer, PeerMessage, Replica } from '../replica/index.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';

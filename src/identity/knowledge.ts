@@ -1,6 +1,6 @@
 /** What a guard knows and concludes. It has no clock, disk or connections. */
 
-import type { StoredLog } from '../persistence/store.ts';
+import type { StoredLog } from '../persistence/log-store.ts';
 import type { NodeId, RaftView } from '../raft/index.ts';
 import type { PeerMessage, PeerMessageKind } from '../replica/index.ts';
 import { admissions, type Change, claims, hasRole, rejoiningStep, vacancies } from './admission.ts';

@@ -5,8 +5,8 @@ import {
   type Disk,
   type FileDamage,
   FileStore,
+  type LogStore,
   MemoryStore,
-  type Store,
   type StoredState,
 } from '../persistence/index.ts';
 import { withLoading } from '../persistence/with-loading.ts';
@@ -17,7 +17,7 @@ import { type LoggedCommand, loggedCommandFormat } from './logged-command.ts';
 import { type CommonOptions, clusterOf, type Storage } from './node-options.ts';
 
 /** A store, with a function to close it if it needs one. */
-export type ClosableLogStore = Store<LoggedCommand> & { close?(): Promise<void> };
+export type ClosableLogStore = LogStore<LoggedCommand> & { close?(): Promise<void> };
 
 /** @param disk that of `storage.directory` */
 export function createLogStore(
@@ -48,10 +48,10 @@ export function createLogStore(
 
 /** The same store, whose contents are checked before anything else uses them. */
 export function checkedWhenLoaded(
-  store: Store<LoggedCommand>,
+  store: LogStore<LoggedCommand>,
   storage: Storage,
   check: (stored: StoredState<LoggedCommand>) => void,
-): Store<LoggedCommand> {
+): LogStore<LoggedCommand> {
   const { loadLog } = store;
   const explained = (error: unknown): never => {
     throw withDirectory(error, storage);
@@ -75,7 +75,7 @@ export function checkedWhenLoaded(
 }
 
 /** Reads the beginning of a snapshot, up to the end of its ledger. */
-async function beginningOf(store: Store<LoggedCommand>, index: LogIndex): Promise<Uint8Array> {
+async function beginningOf(store: LogStore<LoggedCommand>, index: LogIndex): Promise<Uint8Array> {
   const snapshot = await store.openSnapshot?.(index);
   if (!snapshot) throw new Error(`the store has lost the snapshot at ${index}`);
   try {

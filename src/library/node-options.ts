@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import type { RejoinRole, Standing } from '../identity/index.ts';
 import type { StateMachine } from '../machine/machine.ts';
-import type { Store, StoreRepair } from '../persistence/index.ts';
+import type { LogStore, StoreRepair } from '../persistence/index.ts';
 import type { RoleChange, Settings } from '../raft/index.ts';
 import type { Clock, Outcome } from '../replica/index.ts';
 import type { Network } from '../transport/index.ts';
@@ -23,7 +23,7 @@ export type Storage =
   /** In its own directory, which is created if necessary. */
   | { readonly directory: string; readonly segmentBytes?: number }
   /** In your own store. `raftwright/storage` has rules to test it. */
-  | { readonly store: Store<LoggedCommand> };
+  | { readonly store: LogStore<LoggedCommand> };
 
 /** The options of `startNode`. */
 export interface NodeOptions<Command, Query, Result, Snapshot> {

@@ -9,7 +9,7 @@
 import { finished } from '../common/finished.ts';
 import { messageOf } from '../common/message-of.ts';
 import { restoringOf } from '../machine/snapshot-parts.ts';
-import type { SnapshotMeta, Store, StoredLog, StoredState } from '../persistence/index.ts';
+import type { LogStore, SnapshotMeta, StoredLog, StoredState } from '../persistence/index.ts';
 import { withLoading } from '../persistence/with-loading.ts';
 import { asLogIndex, asNodeId, asTerm, type HardState, membershipOf } from '../raft/index.ts';
 import { BackupFault } from './backup-format.ts';
@@ -38,9 +38,9 @@ const first = asLogIndex(1);
 
 /** Adds the backup's state to the store when that is loaded, unless it has data already. */
 export function withStartingState(
-  store: Store<LoggedCommand>,
+  store: LogStore<LoggedCommand>,
   starting: StartingState,
-): Store<LoggedCommand> {
+): LogStore<LoggedCommand> {
   const { loadLog } = store;
   return withLoading(store, {
     async load(): Promise<StoredState<LoggedCommand>> {
@@ -56,7 +56,11 @@ export function withStartingState(
   });
 }
 
-async function begun(store: Store<LoggedCommand>, log: Log, starting: StartingState): Promise<Log> {
+async function begun(
+  store: LogStore<LoggedCommand>,
+  log: Log,
+  starting: StartingState,
+): Promise<Log> {
   const { hardState, snapshot, entries } = log;
   const { backup, id } = starting;
   if (hardState.currentTerm > 0 || hardState.votedFor !== null) return log;
@@ -72,7 +76,7 @@ async function begun(store: Store<LoggedCommand>, log: Log, starting: StartingSt
 
 async function beginWith(
   file: OpenBackup,
-  store: Store<LoggedCommand>,
+  store: LogStore<LoggedCommand>,
   log: Log,
   { id, nodes, machineVersion, machine, ledger }: StartingState,
 ): Promise<Log> {
@@ -119,7 +123,7 @@ function termOf(hash: Buffer): SnapshotMeta['term'] {
 }
 
 async function inTerm(
-  store: Store<LoggedCommand>,
+  store: LogStore<LoggedCommand>,
   log: Log,
   currentTerm: SnapshotMeta['term'],
 ): Promise<Log> {
@@ -130,7 +134,7 @@ async function inTerm(
   return { ...log, hardState };
 }
 
-function wholeSnapshot(store: Store<LoggedCommand>): Promise<Uint8Array> {
+function wholeSnapshot(store: LogStore<LoggedCommand>): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     store.readSnapshot(first, 0, Number.POSITIVE_INFINITY, (part) => {
       if (part === null) reject(new Error(`the store has lost the snapshot at ${first}`));

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import type { SessionCommand } from '../machine/session-command.ts';
 import type { FileStore } from '../persistence/file-store.ts';
 import { identityFile } from '../persistence/identity.ts';
-import type { Store } from '../persistence/store.ts';
+import type { LogStore } from '../persistence/log-store.ts';
 import { unsyncedDisk } from '../persistence/unsynced-disk.ts';
 import { withLoading } from '../persistence/with-loading.ts';
 import { errorCodes, RpcError } from './errors.ts';
@@ -21,7 +21,7 @@ import { createNodeData, findNodeData, type Run, removeData, removeEndedRuns } f
 import { type StoredWorkload, workloadStore } from './workload-store.ts';
 
 interface RunStore<Command> {
-  readonly store: Store<SessionCommand<Command>>;
+  readonly store: LogStore<SessionCommand<Command>>;
   /** Whether an earlier start of the node has created it. */
   readonly isFound: boolean;
 }
@@ -90,7 +90,10 @@ function earlierData(node: MaelstromNode, run: Run): string | null {
 }
 
 /** Creates the store at once, so that a kill during the warm-up leaves one. */
-async function created<Command>(store: FileStore<Command>, path: string): Promise<Store<Command>> {
+async function created<Command>(
+  store: FileStore<Command>,
+  path: string,
+): Promise<LogStore<Command>> {
   try {
     const empty = await store.load();
     return withLoading(store, { load: async () => empty });

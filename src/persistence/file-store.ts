@@ -4,19 +4,19 @@ import { checkOptionsOf, type OptionKinds } from '../common/options.ts';
 import type { LogIndex, SnapshotChunk, SnapshotMeta } from '../raft/index.ts';
 import { failStopDisk } from './fail-stop-disk.ts';
 import { damageOf, type ScrubStep } from './file-damage.ts';
+import type {
+  LogStore,
+  OpenSnapshot,
+  SnapshotPart,
+  StoredLog,
+  StoredState,
+  StoreWrite,
+} from './log-store.ts';
 import { type FileStoreOptions, type OpenedStore, openStore } from './opening.ts';
 import { StoreRefusal } from './refusal.ts';
 import type { LogUsage } from './segment-sizes.ts';
 import type { LogWrite, SegmentedLog } from './segmented-log.ts';
 import type { SnapshotFiles } from './snapshot-files.ts';
-import type {
-  OpenSnapshot,
-  SnapshotPart,
-  Store,
-  StoredLog,
-  StoredState,
-  StoreWrite,
-} from './store.ts';
 
 const optionKinds: OptionKinds<FileStoreOptions<never>> = {
   disk: 'object',
@@ -62,7 +62,7 @@ const maxSegmentBytes = 1024 ** 3;
  * Writes that arrive during a sync go into the next one together. After the first failure, every
  * write fails until the store is opened again.
  */
-export class FileStore<Command> implements Store<Command> {
+export class FileStore<Command> implements LogStore<Command> {
   readonly #options: FileStoreOptions<Command>;
   #log: SegmentedLog<Command> | null = null;
   #snapshots: SnapshotFiles | null = null;
@@ -189,7 +189,7 @@ export class FileStore<Command> implements Store<Command> {
     this.#queue({ kind: 'read', read });
   }
 
-  /** See `Store`. */
+  /** See `LogStore`. */
   openSnapshot(index: LogIndex): Promise<OpenSnapshot | null> {
     const { snapshots } = this.#opened();
     return new Promise((resolve) => {

@@ -29,16 +29,17 @@ export type { Disk, DiskFile, ReadableFile } from './disk.ts';
 export type { FileDamage, ScrubStep } from './file-damage.ts';
 export { FileStore } from './file-store.ts';
 export type { CommandFormat } from './log-record.ts';
+export type {
+  LogStore,
+  LogStore as Store,
+  OpenSnapshot,
+  SnapshotPart,
+  StoredLog,
+  StoredState,
+  StoreWrite,
+} from './log-store.ts';
 export { MemoryStore } from './memory.ts';
 export { type DiskObserver, type NodeDiskOptions, nodeDisk } from './node-disk.ts';
 export type { FileStoreOptions, StoreRepair } from './opening.ts';
 export { type StoreProblem, StoreRefusal } from './refusal.ts';
 export type { LogUsage } from './segment-sizes.ts';
-export type {
-  OpenSnapshot,
-  SnapshotPart,
-  Store,
-  StoredLog,
-  StoredState,
-  StoreWrite,
-} from './store.ts';

@@ -5,8 +5,8 @@
  */
 
 import type { Entry, HardState, LogIndex, Membership, SnapshotMeta, Term } from '../raft/index.ts';
+import type { StoreWrite } from './log-store.ts';
 import { type RecordBatch, readU64, writeU64 } from './record.ts';
-import type { StoreWrite } from './store.ts';
 
 /** Converts commands to bytes and back. */
 export interface CommandFormat<Command> {

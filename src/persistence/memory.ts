@@ -1,12 +1,12 @@
 import type { LogIndex, SnapshotMeta } from '../raft/index.ts';
-import type { SnapshotPart, Store, StoredState, StoreWrite } from './store.ts';
+import type { LogStore, SnapshotPart, StoredState, StoreWrite } from './log-store.ts';
 import { StoredContents } from './stored-contents.ts';
 
 /**
  * A store in memory. Its contents survive the replica but not the process. After a restart, the
  * node must not come back under its old name, because it has forgotten its votes and its log.
  */
-export class MemoryStore<Command> implements Store<Command> {
+export class MemoryStore<Command> implements LogStore<Command> {
   readonly #contents = new StoredContents<Command>();
 
   async load(): Promise<StoredState<Command>> {

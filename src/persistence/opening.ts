@@ -16,6 +16,7 @@ import {
 } from './identity.ts';
 import type { LogReading, SegmentReading } from './log-reading.ts';
 import { addSegmentStart, type CommandFormat } from './log-record.ts';
+import type { StoredLog } from './log-store.ts';
 import { headerBytes, RecordBatch } from './record.ts';
 import { StoreRefusal } from './refusal.ts';
 import { scrubStore } from './scrubbing.ts';
@@ -24,7 +25,6 @@ import { SegmentSizes } from './segment-sizes.ts';
 import { SegmentedLog, segmentBytesOf } from './segmented-log.ts';
 import { isSnapshotFile } from './snapshot-file.ts';
 import { SnapshotFiles } from './snapshot-files.ts';
-import type { StoredLog } from './store.ts';
 import { contentsOf, missingIdentity, readStore, refusalOf } from './store-reading.ts';
 
 /** The rest of a torn write, which was cut off after a crash. It was never reported as durable. */

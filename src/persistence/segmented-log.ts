@@ -18,12 +18,12 @@ import {
   type CommandFormat,
   type SnapshotReference,
 } from './log-record.ts';
+import type { StoreWrite } from './log-store.ts';
 import { type ChainEnd, overheadBytes, RecordBatch } from './record.ts';
 import { lastIndexAfterTruncation } from './replay.ts';
 import { prepareSegment, segmentName } from './segment-file.ts';
 import type { SegmentMarks } from './segment-marks.ts';
 import type { LogUsage, SegmentSizes } from './segment-sizes.ts';
-import type { StoreWrite } from './store.ts';
 
 /** A write for the log. Queued writes are made durable together. */
 export type LogWrite<Command> =

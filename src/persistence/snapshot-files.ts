@@ -8,9 +8,9 @@ import type { SnapshotChunk, SnapshotMeta } from '../raft/index.ts';
 import type { Disk, DiskReading } from './disk.ts';
 import { damageOf, type FileDamage, type ScrubStep } from './file-damage.ts';
 import type { SnapshotReference } from './log-record.ts';
+import type { OpenSnapshot, SnapshotPart } from './log-store.ts';
 import { isSystemRefusal, StoreRefusal } from './refusal.ts';
 import { partBytes, SnapshotReader, SnapshotWriter, snapshotFileSuffix } from './snapshot-file.ts';
-import type { OpenSnapshot, SnapshotPart } from './store.ts';
 
 export const temporarySuffix = '.tmp';
 

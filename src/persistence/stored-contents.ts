@@ -1,4 +1,4 @@
-/** A model in memory of what a store holds, and how writes change it: see `Store`. */
+/** A model in memory of what a store holds, and how writes change it: see `LogStore`. */
 
 import type {
   Entry,
@@ -8,7 +8,7 @@ import type {
   SnapshotMeta,
   Term,
 } from '../raft/index.ts';
-import type { SnapshotPart, StoredState, StoreWrite } from './store.ts';
+import type { SnapshotPart, StoredState, StoreWrite } from './log-store.ts';
 
 export class StoredContents<Command> implements StoredState<Command> {
   hardState: HardState = { currentTerm: 0 as Term, votedFor: null };

@@ -1,11 +1,11 @@
 /** A store whose loading does something in addition. */
 
-import type { Store } from './store.ts';
+import type { LogStore } from './log-store.ts';
 
 export function withLoading<Command>(
-  store: Store<Command>,
-  loading: Pick<Store<Command>, 'load' | 'loadLog'>,
-): Store<Command> {
+  store: LogStore<Command>,
+  loading: Pick<LogStore<Command>, 'load' | 'loadLog'>,
+): LogStore<Command> {
   const { openSnapshot, saveSnapshotParts } = store;
   return {
     ...loading,

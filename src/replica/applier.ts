@@ -4,7 +4,7 @@
  */
 
 import type { SteppingMachine } from '../machine/machine.ts';
-import type { SnapshotPart, Store } from '../persistence/store.ts';
+import type { LogStore, SnapshotPart } from '../persistence/log-store.ts';
 import type { CommandEntry, Entry, LogIndex, SnapshotMeta } from '../raft/index.ts';
 import type { Clock } from './clock.ts';
 import type { Observer } from './observer.ts';
@@ -20,7 +20,7 @@ const longestMs = 5;
 /** What an applier needs. */
 export interface ApplierOptions<Command, Query, Result> {
   readonly machine: SteppingMachine<Command, Query, Result, Uint8Array>;
-  readonly store: Store<Command>;
+  readonly store: LogStore<Command>;
   readonly clock: Clock;
   readonly observer?: Observer;
   readonly wantsSnapshot?: (index: LogIndex) => boolean;
@@ -38,7 +38,7 @@ interface Taking {
 
 export class Applier<Command, Query, Result> {
   readonly #machine: SteppingMachine<Command, Query, Result, Uint8Array>;
-  readonly #store: Store<Command>;
+  readonly #store: LogStore<Command>;
   readonly #clock: Clock;
   readonly #observer: Observer;
   readonly #wantsSnapshot: (index: LogIndex) => boolean;

@@ -7,7 +7,7 @@
  * Numbers have their lowest byte first. The files follow each other in the order of the manifest.
  */
 
-import type { OpenSnapshot } from '../persistence/store.ts';
+import type { OpenSnapshot } from '../persistence/log-store.ts';
 
 const mark = Uint8Array.from('rwfiles1', (character) => character.charCodeAt(0));
 export const headBytes: number = mark.length + 4;

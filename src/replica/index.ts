@@ -36,13 +36,14 @@
 export type * from '../machine/machine.ts';
 export type { SessionCommand, SessionOwner, SessionResult } from '../machine/session-command.ts';
 export type {
+  LogStore,
+  LogStore as Store,
   OpenSnapshot,
   SnapshotPart,
-  Store,
   StoredLog,
   StoredState,
   StoreWrite,
-} from '../persistence/store.ts';
+} from '../persistence/log-store.ts';
 export type * from '../raft/index.ts';
 export { asLogIndex, asNodeId, asTerm, defaultSettings, membershipOf } from '../raft/index.ts';
 

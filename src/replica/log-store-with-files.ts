@@ -8,13 +8,13 @@
 
 import type { MachineFiles, StateFiles } from '../machine/machine.ts';
 import type {
+  LogStore,
   OpenSnapshot,
   SnapshotPart,
-  Store,
   StoredLog,
   StoredState,
   StoreWrite,
-} from '../persistence/store.ts';
+} from '../persistence/log-store.ts';
 import type { LogIndex, SnapshotMeta } from '../raft/index.ts';
 import { ArrivingFiles, type KnownBytes } from './arriving-files.ts';
 import { headBytes, headOf, partsOf, tailOf } from './files-format.ts';
@@ -36,8 +36,8 @@ export interface RestorableSnapshot extends OpenSnapshot {
   openFiles?(): Promise<void>;
 }
 
-export class StoreWithFiles<Command> implements Store<Command> {
-  readonly #store: Store<Command>;
+export class StoreWithFiles<Command> implements LogStore<Command> {
+  readonly #store: LogStore<Command>;
   readonly #files: MachineFiles;
   readonly #arriving: ArrivingFiles;
   #current: Current | null = null;
@@ -47,7 +47,7 @@ export class StoreWithFiles<Command> implements Store<Command> {
   #waiting: (() => void)[] | null = null;
   #failure: Error | null = null;
 
-  constructor(store: Store<Command>, files: MachineFiles) {
+  constructor(store: LogStore<Command>, files: MachineFiles) {
     this.#store = store;
     this.#files = files;
     this.#arriving = new ArrivingFiles(files);

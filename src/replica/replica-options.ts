@@ -1,7 +1,7 @@
 import { checkOptionsOf, type OptionKinds } from '../common/options.ts';
 import type { SteppingMachine } from '../machine/machine.ts';
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
-import type { Store } from '../persistence/store.ts';
+import type { LogStore } from '../persistence/log-store.ts';
 import type {
   LogIndex,
   Membership,
@@ -62,7 +62,7 @@ export interface ReplicaOptions<Command, Query, Result> {
   /** While this returns true, the core gets no ticks, so the node cannot campaign. Default: never. */
   readonly isHeld?: (core: RaftView) => boolean;
   /** Stores the term, vote, log and snapshots. `Replica.start` loads it. */
-  readonly store: Store<SessionCommand<Command>>;
+  readonly store: LogStore<SessionCommand<Command>>;
   /** Sends messages to other nodes. Pass messages from them to `Replica.receive`. */
   readonly transport: Transport<SessionCommand<Command>, SessionResult<Result>>;
   /** `realClock`, or your own clock on virtual time. */

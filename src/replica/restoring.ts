@@ -1,7 +1,7 @@
 /** Restores a machine from a snapshot, part by part if both the store and the machine can. */
 
 import type { StateMachine } from '../machine/machine.ts';
-import type { Store, StoredLog } from '../persistence/store.ts';
+import type { LogStore, StoredLog } from '../persistence/log-store.ts';
 import type { LogIndex } from '../raft/index.ts';
 import { type RestorableSnapshot, StoreWithFiles } from './log-store-with-files.ts';
 import type { Observer } from './observer.ts';
@@ -15,7 +15,7 @@ type Machine = Pick<
 >;
 
 interface Loading<Command> {
-  readonly store: Store<Command>;
+  readonly store: LogStore<Command>;
   readonly machine: Machine;
   readonly observer?: Observer;
 }
@@ -52,7 +52,7 @@ export async function load<Command>({
 
 /** Opens a snapshot to read it in parts. Null if it must be read as a whole. */
 export function openSnapshot(
-  store: Pick<Store<never>, 'openSnapshot'>,
+  store: Pick<LogStore<never>, 'openSnapshot'>,
   machine: Machine,
   index: LogIndex,
 ): Promise<RestorableSnapshot | null> | null {

@@ -9,7 +9,7 @@
  */
 
 import type { Guard } from '../identity/index.ts';
-import type { StoredLog } from '../persistence/store.ts';
+import type { StoredLog } from '../persistence/log-store.ts';
 import { withLoading } from '../persistence/with-loading.ts';
 import { asNodeId, membershipOf } from '../raft/index.ts';
 import {

@@ -12,9 +12,9 @@ import {
   bytesFormat,
   LocalNetwork,
   type LoggedCommand,
+  type LogStore,
   OperationError,
   type RaftNode,
-  type Store,
   startNode,
 } from '../../src/library/index.ts';
 import type { Text } from '../../src/library/text.ts';
@@ -121,7 +121,10 @@ test('backups stay in the directory of their node, whatever their names', async 
 });
 
 /** Fails every operation from a certain one on. */
-function failingFrom(operation: number, store: MemoryStore<LoggedCommand>): Store<LoggedCommand> {
+function failingFrom(
+  operation: number,
+  store: MemoryStore<LoggedCommand>,
+): LogStore<LoggedCommand> {
   let count = 0;
   const isOver = (done: (failure: Error) => void): boolean => {
     if (++count < operation) return false;

@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { type LoggedCommand, startNode } from '../../src/library/index.ts';
 import { Registry, serveMetrics } from '../../src/observe/metrics/index.ts';
-import { MemoryStore, type Store } from '../../src/persistence/index.ts';
+import { type LogStore, MemoryStore } from '../../src/persistence/index.ts';
 import { leaderOf, passing, Sum, type SumCluster, type SumNode, startSums } from './cluster.ts';
 
 interface Watched extends SumCluster {
@@ -184,7 +184,7 @@ test('a node that starts again takes its own place in the registry, also after a
   const probe = async (name: string): Promise<string> =>
     await (await fetch(`http://127.0.0.1:${server.port}/${name}`)).text();
   const store = new MemoryStore<LoggedCommand>();
-  const refusing: Store<LoggedCommand> = Object.create(store, {
+  const refusing: LogStore<LoggedCommand> = Object.create(store, {
     load: { value: () => Promise.reject(new Error('in use')) },
   });
   const clock = new VirtualClock();

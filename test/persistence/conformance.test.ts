@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import {
   type FailingStoreHarness,
   failingStoreConformance,
+  type LogStore,
   MemoryStore,
-  type Store,
   type StoreHarness,
   type StoreRule,
   storeConformance,
@@ -18,7 +18,7 @@ import { inParts, wrongAboutParts } from './wrong-parts.ts';
 import { wrongWriters } from './wrong-writers.ts';
 
 /** The medium is the store itself, which nothing can harm. */
-function keptHarness(store: Store<string>): StoreHarness {
+function keptHarness(store: LogStore<string>): StoreHarness {
   return {
     async open() {
       return store;

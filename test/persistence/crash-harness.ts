@@ -20,7 +20,7 @@ import {
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { LogStoreModel } from '../../src/lab/simulate/raft/log-store-model.ts';
 import type { Disk } from '../../src/persistence/disk.ts';
-import type { Store, StoredState, StoreWrite } from '../../src/persistence/store.ts';
+import type { LogStore, StoredState, StoreWrite } from '../../src/persistence/log-store.ts';
 import {
   asLogIndex,
   asNodeId,
@@ -31,7 +31,7 @@ import {
 } from '../../src/raft/index.ts';
 import { type ComingWrite, type CrashPoint, recordDisk } from './recorded-disk.ts';
 
-export type OpenStore = (disk: Disk) => Store<string>;
+export type OpenStore = (disk: Disk) => LogStore<string>;
 
 /** What is asked of a store. */
 export interface StoreUser {
@@ -127,7 +127,7 @@ async function problemAfter(
 /** What was loaded is gone on with; that is held as well, and all of it. */
 async function problemOfGoingOn(
   open: OpenStore,
-  store: Store<string>,
+  store: LogStore<string>,
   model: LogStoreModel<string>,
   loaded: StoredState<string>,
   disk: SimulatedDisk,

@@ -3,8 +3,12 @@
  * crash loses them. It can be told to fail. Its medium is a memory store.
  */
 
-import { type FailingStoreHarness, MemoryStore, type Store } from '../../src/persistence/index.ts';
-import type { StoredState, StoreWrite } from '../../src/persistence/store.ts';
+import {
+  type FailingStoreHarness,
+  type LogStore,
+  MemoryStore,
+} from '../../src/persistence/index.ts';
+import type { StoredState, StoreWrite } from '../../src/persistence/log-store.ts';
 import { partsOf } from '../../src/persistence/stored-contents.ts';
 import type { SnapshotMeta } from '../../src/raft/index.ts';
 
@@ -28,7 +32,7 @@ export class Medium {
   }
 }
 
-export class DelayedStore implements Store<string> {
+export class DelayedStore implements LogStore<string> {
   protected readonly medium: Medium;
   protected waiting: { readonly write: Write; readonly done: Done }[] = [];
   protected hasFailed = false;
@@ -74,7 +78,7 @@ export class DelayedStore implements Store<string> {
   }
 
   readSnapshot(
-    ...[index, offset, maxBytes, done]: Parameters<Store<string>['readSnapshot']>
+    ...[index, offset, maxBytes, done]: Parameters<LogStore<string>['readSnapshot']>
   ): void {
     this.medium.kept.readSnapshot(index, offset, maxBytes, (part) =>
       setImmediate(() => done(part)),

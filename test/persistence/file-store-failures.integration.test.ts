@@ -6,7 +6,7 @@ import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { noFaults } from '../../src/lab/simulate/raft/faults.ts';
 import type { FileFaults } from '../../src/lab/simulate/raft/node-log-store.ts';
 import { SimulatedFileStore } from '../../src/lab/simulate/raft/simulated-file-store.ts';
-import type { StoredState, StoreWrite } from '../../src/persistence/store.ts';
+import type { StoredState, StoreWrite } from '../../src/persistence/log-store.ts';
 import {
   asLogIndex,
   asNodeId,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { StoreWrite } from '../../src/persistence/log-store.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
-import type { StoreWrite } from '../../src/persistence/store.ts';
 import { asLogIndex, asNodeId, asTerm, type Entry, membershipOf } from '../../src/raft/index.ts';
 
 function entry(index: number, term: number): Entry<string> {

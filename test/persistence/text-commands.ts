@@ -1,7 +1,7 @@
 /** Stores with texts as commands: their encoding, and waiting for a write. */
 
 import type { CommandFormat } from '../../src/persistence/log-record.ts';
-import type { Store, StoreWrite } from '../../src/persistence/store.ts';
+import type { LogStore, StoreWrite } from '../../src/persistence/log-store.ts';
 
 export const textFormat: CommandFormat<string> = {
   encode: (command) => new TextEncoder().encode(command),
@@ -17,7 +17,7 @@ export const nothing: StoreWrite<never> = {
 
 /** Writes these parts, and resolves with what is reported. */
 export function persist(
-  store: Store<string>,
+  store: LogStore<string>,
   parts: Partial<StoreWrite<string>>,
 ): Promise<Error | null> {
   return new Promise((resolve) => store.write({ ...nothing, ...parts }, resolve));

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { FileStore } from '../../src/persistence/file-store.ts';
+import type { StoredState, StoreWrite } from '../../src/persistence/log-store.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
-import type { StoredState, StoreWrite } from '../../src/persistence/store.ts';
 import {
   asLogIndex,
   asNodeId,

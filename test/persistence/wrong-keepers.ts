@@ -1,6 +1,6 @@
 /** Stores with errors in snapshots, which appear even without crashes. */
 
-import type { MemoryStore, SnapshotPart, Store } from '../../src/persistence/index.ts';
+import type { LogStore, MemoryStore, SnapshotPart } from '../../src/persistence/index.ts';
 import type { SnapshotMeta } from '../../src/raft/index.ts';
 import {
   asIndex,
@@ -16,7 +16,7 @@ import {
 
 /** The same snapshot with all its parts since the last complete one, whatever their offsets. */
 function gathering(isAnew: (chunk: Chunk, before: Chunk | null) => boolean) {
-  return (inner: MemoryStore<string>): Store<string> => {
+  return (inner: MemoryStore<string>): LogStore<string> => {
     let before: Chunk | null = null;
     return like(inner, {
       write(write, done) {
@@ -185,7 +185,10 @@ const wrongReaders: readonly Wrong[] = [
   }),
 ];
 
-function compacting(defect: string, compact: (inner: Store<string>, index: number) => void): Wrong {
+function compacting(
+  defect: string,
+  compact: (inner: LogStore<string>, index: number) => void,
+): Wrong {
   return {
     defect,
     create: (inner) => like(inner, { compact: (index) => compact(inner, index) }),

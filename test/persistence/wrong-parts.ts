@@ -1,6 +1,6 @@
 /** A memory store with snapshots in parts, and versions of it with errors in them. */
 
-import type { MemoryStore, OpenSnapshot, Store } from '../../src/persistence/index.ts';
+import type { LogStore, MemoryStore, OpenSnapshot } from '../../src/persistence/index.ts';
 import { like, type Wrong } from './wrong-store.ts';
 
 function openSnapshot(data: Uint8Array): OpenSnapshot {
@@ -13,8 +13,8 @@ function openSnapshot(data: Uint8Array): OpenSnapshot {
 
 export function inParts(
   inner: MemoryStore<string>,
-  other: Partial<Store<string>> = {},
-): Store<string> {
+  other: Partial<LogStore<string>> = {},
+): LogStore<string> {
   return like(inner, {
     async loadLog() {
       const { snapshot, ...log } = await inner.load();
@@ -35,7 +35,10 @@ export function inParts(
   });
 }
 
-const wrong = (defect: string, other: (inner: MemoryStore<string>) => Partial<Store<string>>) => ({
+const wrong = (
+  defect: string,
+  other: (inner: MemoryStore<string>) => Partial<LogStore<string>>,
+) => ({
   defect,
   create: (inner: MemoryStore<string>) => inParts(inner, other(inner)),
 });

@@ -1,6 +1,11 @@
 /** Creates a store with a single error. */
 
-import type { MemoryStore, Store, StoredState, StoreWrite } from '../../src/persistence/index.ts';
+import type {
+  LogStore,
+  MemoryStore,
+  StoredState,
+  StoreWrite,
+} from '../../src/persistence/index.ts';
 import type { Entry, HardState, SnapshotMeta } from '../../src/raft/index.ts';
 
 export type Write = StoreWrite<string>;
@@ -9,11 +14,11 @@ export type Done = (failure: Error | null) => void;
 
 export interface WrongStore<Inner> {
   readonly defect: string;
-  readonly create: (inner: Inner) => Store<string>;
+  readonly create: (inner: Inner) => LogStore<string>;
 }
 
 /** A store that does what another does, apart from what is given. */
-export function like(inner: Store<string>, other: Partial<Store<string>>): Store<string> {
+export function like(inner: LogStore<string>, other: Partial<LogStore<string>>): LogStore<string> {
   return {
     load: () => inner.load(),
     write: (write, done) => inner.write(write, done),
@@ -81,11 +86,11 @@ export function loading(
   };
 }
 
-export type Read = Parameters<Store<string>['readSnapshot']>;
+export type Read = Parameters<LogStore<string>['readSnapshot']>;
 
 export function reading(
   defect: string,
-  read: (inner: Store<string>, ...read: Read) => void,
+  read: (inner: LogStore<string>, ...read: Read) => void,
 ): Wrong {
   return {
     defect,

@@ -7,8 +7,8 @@ import { EncodedSnapshots } from '../../src/machine/encoded-snapshots.ts';
 import { KeyValueMachine } from '../../src/machine/key-value.ts';
 import { keyValueSnapshotFormat } from '../../src/machine/key-value-wire.ts';
 import type { SteppingMachine } from '../../src/machine/machine.ts';
+import type { LogStore } from '../../src/persistence/log-store.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
-import type { Store } from '../../src/persistence/store.ts';
 import {
   asLogIndex,
   asNodeId,
@@ -36,7 +36,7 @@ function withKeys(
   const machine = new KeyValueMachine();
   for (let key = 0; key < keys; key++) machine.apply({ kind: 'write', key, value: 'before' });
   const saved: { readonly meta: SnapshotMeta; readonly data: Uint8Array }[] = [];
-  const store: Store<unknown> = new MemoryStore();
+  const store: LogStore<unknown> = new MemoryStore();
   const save = store.saveSnapshot.bind(store);
   store.saveSnapshot = (meta, data, done) => {
     saved.push({ meta, data });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../src/machine/machine.ts';
-import type { SnapshotPart, Store, StoreWrite } from '../../src/persistence/store.ts';
+import type { LogStore, SnapshotPart, StoreWrite } from '../../src/persistence/log-store.ts';
 import { asLogIndex, type SnapshotMeta } from '../../src/raft/index.ts';
 import { ArrivingFiles } from '../../src/replica/arriving-files.ts';
 import { headBytes, headOf, tailOf } from '../../src/replica/files-format.ts';
@@ -22,7 +22,7 @@ test('a file that is gone because of a newer snapshot is no failure of the disk'
   const inner = {
     saveSnapshot: (_meta: SnapshotMeta, _data: Uint8Array, done: Done) => done(null),
     write: (_write: StoreWrite<string>, done: Done) => done(null),
-  } as Partial<Store<string>> as Store<string>;
+  } as Partial<LogStore<string>> as LogStore<string>;
   const store = new StoreWithFiles(inner, {
     save: async () => files,
   } as Partial<MachineFiles> as MachineFiles);
@@ -52,7 +52,7 @@ test('a file that is gone because of a newer snapshot is no failure of the disk'
 test('the files of a snapshot that may be stored stay until the next one is', async () => {
   const released: number[] = [];
   let index = 0;
-  const inner: Partial<Store<string>> = {
+  const inner: Partial<LogStore<string>> = {
     saveSnapshot: (_meta, _data, done) => done(index === 2 ? new Error('the sync failed') : null),
   };
   const filesAt = (at: number): Partial<StateFiles> => ({
@@ -60,7 +60,7 @@ test('the files of a snapshot that may be stored stay until the next one is', as
     release: () => void released.push(at),
   });
   const files: Partial<MachineFiles> = { save: async () => filesAt(index) as StateFiles };
-  const store = new StoreWithFiles(inner as Store<string>, files as MachineFiles);
+  const store = new StoreWithFiles(inner as LogStore<string>, files as MachineFiles);
   for (const expected of [[], [], [1, 2]]) {
     const meta = { index: ++index } as SnapshotMeta;
     await new Promise((resolve) => store.saveSnapshot(meta, Uint8Array.of(7), resolve));
@@ -133,7 +133,7 @@ test('an unfinished snapshot is discarded when the node has come as far by itsel
   const inner = {
     saveSnapshot: (_meta: SnapshotMeta, _data: Uint8Array, done: Done) => done(null),
     write: (_write: StoreWrite<string>, done: Done) => done(null),
-  } as Partial<Store<string>> as Store<string>;
+  } as Partial<LogStore<string>> as LogStore<string>;
   const store = new StoreWithFiles(inner, machine as unknown as MachineFiles);
   const tail = tailOf(Uint8Array.of(1));
   const data = Buffer.concat([headOf(tail.length), tail]);

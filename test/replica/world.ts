@@ -5,8 +5,8 @@ import { NodeClock } from '../../src/lab/ground/time/node-clock.ts';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import type { SessionCommand } from '../../src/machine/session-command.ts';
 import { type SessionLimits, SessionMachine } from '../../src/machine/sessions.ts';
+import type { LogStore } from '../../src/persistence/log-store.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
-import type { Store } from '../../src/persistence/store.ts';
 import { asNodeId, membershipOf, type Settings } from '../../src/raft/index.ts';
 import {
   type Observer,
@@ -41,7 +41,7 @@ export class Sum {
 
 export type SumReplica = Replica<number, 'sum', number>;
 export type SumMessage = ReplicaMessage<number, number>;
-export type SumStore = Store<SessionCommand<number>>;
+export type SumStore = LogStore<SessionCommand<number>>;
 /** Keeps what a sum's replica writes. */
 export class SumMemoryStore extends MemoryStore<SessionCommand<number>> {}
 

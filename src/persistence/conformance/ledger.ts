@@ -1,6 +1,6 @@
 /** Records what a store was given and what it has reported, and so what a load may return. */
 
-import type { StoredState, StoreWrite } from '../store.ts';
+import type { StoredState, StoreWrite } from '../log-store.ts';
 import { partsOf, StoredContents } from '../stored-contents.ts';
 import { loadFault, type Snapshot } from './load-fault.ts';
 

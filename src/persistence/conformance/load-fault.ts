@@ -1,7 +1,7 @@
 /** Checks whether a store has loaded what it must hold. */
 
 import type { Entry, SnapshotMeta } from '../../raft/index.ts';
-import type { StoredState } from '../store.ts';
+import type { StoredState } from '../log-store.ts';
 import type { StoredContents } from '../stored-contents.ts';
 import { firstDifference, shownEntry, shownMeta, shownValue } from './shown.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import type { Entry } from '../../raft/index.ts';
-import type { StoreWrite } from '../store.ts';
+import type { StoreWrite } from '../log-store.ts';
 import { type StoreRule, storeRule } from './rule.ts';
 import {
   bytes,

@@ -1,7 +1,7 @@
 /** Rules for stores that also save and read snapshots in parts. Other stores always pass. */
 
 import type { LogIndex, SnapshotMeta } from '../../raft/index.ts';
-import type { OpenSnapshot, Store, StoredLog } from '../store.ts';
+import type { LogStore, OpenSnapshot, StoredLog } from '../log-store.ts';
 import { type StoreRule, storeRule } from './rule.ts';
 import { bytes, chunk, commands, hardState, metaAt, text } from './samples.ts';
 import { firstDifference, shownEntry, shownMeta, shownValue } from './shown.ts';
@@ -14,7 +14,7 @@ function shownLog({ hardState, snapshot, entries }: StoredLog<string>): string {
   return [...lines, ...entries.map(shownEntry)].join('\n');
 }
 
-function open(store: Store<string>, index: number): Promise<OpenSnapshot | null> {
+function open(store: LogStore<string>, index: number): Promise<OpenSnapshot | null> {
   return store.openSnapshot?.(index as LogIndex) ?? Promise.resolve(null);
 }
 
@@ -37,7 +37,7 @@ async function assertData(snapshot: OpenSnapshot | null, expected: Uint8Array): 
 }
 
 function save(
-  store: Store<string>,
+  store: LogStore<string>,
   meta: SnapshotMeta,
   parts: Iterable<Uint8Array>,
 ): Promise<Error | null> {

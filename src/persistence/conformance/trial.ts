@@ -4,7 +4,7 @@
  */
 
 import type { LogIndex, SnapshotMeta } from '../../raft/index.ts';
-import type { SnapshotPart, Store, StoredState, StoreWrite } from '../store.ts';
+import type { LogStore, SnapshotPart, StoredState, StoreWrite } from '../log-store.ts';
 import type { StoredContents } from '../stored-contents.ts';
 import { Ledger } from './ledger.ts';
 import { firstDifference } from './shown.ts';
@@ -12,7 +12,7 @@ import { firstDifference } from './shown.ts';
 /** Gives the rules stores on one medium: a directory, a bucket, an object. */
 export interface StoreHarness {
   /** Opens a store on the medium, which is empty at first. Only one store is open at a time. */
-  open(): Promise<Store<string>>;
+  open(): Promise<LogStore<string>>;
   /** Closes the open store normally. No write is in progress. */
   close(): Promise<void>;
   /**
@@ -36,12 +36,12 @@ export const nothing: StoreWrite<string> = {
 export class Trial<Harness extends StoreHarness = StoreHarness> {
   readonly harness: Harness;
   readonly #ledger = new Ledger();
-  #store: Store<string>;
+  #store: LogStore<string>;
   #life = 1;
   /** A fault of the store that was found where no caller could be told. It is thrown later. */
   #fault: string | null = null;
 
-  private constructor(harness: Harness, store: Store<string>) {
+  private constructor(harness: Harness, store: LogStore<string>) {
     this.harness = harness;
     this.#store = store;
   }
@@ -58,7 +58,7 @@ export class Trial<Harness extends StoreHarness = StoreHarness> {
     return this.#ledger.reported;
   }
 
-  get store(): Store<string> {
+  get store(): LogStore<string> {
     return this.#store;
   }
 

@@ -1,7 +1,7 @@
 /** The messages of a process that writes to a store, line by line. */
 
 import type { Ledger, Pending } from '../../../src/persistence/conformance/ledger.ts';
-import type { StoredState, StoreWrite } from '../../../src/persistence/store.ts';
+import type { StoredState, StoreWrite } from '../../../src/persistence/log-store.ts';
 import type { SnapshotMeta } from '../../../src/raft/index.ts';
 
 export type StoreEvent =

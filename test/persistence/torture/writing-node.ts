@@ -15,8 +15,8 @@ import {
   noop,
 } from '../../../src/persistence/conformance/samples.ts';
 import { FileStore } from '../../../src/persistence/file-store.ts';
+import type { StoreWrite } from '../../../src/persistence/log-store.ts';
 import { nodeDisk } from '../../../src/persistence/node-disk.ts';
-import type { StoreWrite } from '../../../src/persistence/store.ts';
 import { createRandom, nextInteger } from '../../../src/raft/index.ts';
 import { nothing, textFormat } from '../text-commands.ts';
 import { encodeEvent } from './events.ts';

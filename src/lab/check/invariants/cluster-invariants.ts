@@ -8,7 +8,7 @@
  * statements wherever possible.
  */
 
-import type { StoreWrite } from '../../../persistence/store.ts';
+import type { StoreWrite } from '../../../persistence/log-store.ts';
 import type { Effect, Input, RaftView, SnapshotMeta } from '../../../raft/index.ts';
 import type { PeerMessage } from '../../../replica/transport.ts';
 import { CommittedLog } from './committed-log.ts';

@@ -3,7 +3,7 @@
  * It is updated for every write that reaches the disk, without relying on the store.
  */
 
-import type { StoreWrite } from '../../../persistence/store.ts';
+import type { StoreWrite } from '../../../persistence/log-store.ts';
 
 export class DurableLog {
   currentTerm = 0;

@@ -13,7 +13,7 @@ import {
   ReplayDifference,
   TraceFault,
 } from '../../../observe/trace/index.ts';
-import type { StoreWrite } from '../../../persistence/store.ts';
+import type { StoreWrite } from '../../../persistence/log-store.ts';
 import { partsOf } from '../../../persistence/stored-contents.ts';
 import type { Effect, Input, PersistEffect } from '../../../raft/index.ts';
 import { ClusterInvariants } from './cluster-invariants.ts';

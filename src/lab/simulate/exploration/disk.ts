@@ -1,6 +1,6 @@
 /** The content of a node's disk that survives a crash. */
 
-import type { SnapshotPart } from '../../../persistence/store.ts';
+import type { SnapshotPart } from '../../../persistence/log-store.ts';
 import type { Effect, Entry, HardState, LogIndex, SnapshotMeta } from '../../../raft/index.ts';
 import { DrivenDisk } from '../scenario/driver.ts';
 

@@ -3,7 +3,7 @@
  * is not before the last acknowledged write.
  */
 
-import type { StoredState, StoreWrite } from '../../../persistence/store.ts';
+import type { StoredState, StoreWrite } from '../../../persistence/log-store.ts';
 import { partsOf, StoredContents } from '../../../persistence/stored-contents.ts';
 import type { Entry, HardState, LogIndex, SnapshotMeta } from '../../../raft/index.ts';
 import { isSameValue } from '../../check/invariants/same-value.ts';

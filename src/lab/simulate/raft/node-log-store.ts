@@ -1,6 +1,6 @@
 /** The store of a simulated node and its disk. Both survive the node's restarts. */
 
-import type { Store, StoredState } from '../../../persistence/store.ts';
+import type { LogStore, StoredState } from '../../../persistence/log-store.ts';
 import type { SimulatedDiskFaults } from '../../ground/disk/simulated-disk.ts';
 
 /** The faults of file stores and of their disks. */
@@ -21,7 +21,7 @@ export interface FileFaults extends SimulatedDiskFaults {
   readonly diskRoomBytes: number;
 }
 
-export interface NodeLogStore<Command> extends Omit<Store<Command>, 'load'> {
+export interface NodeLogStore<Command> extends Omit<LogStore<Command>, 'load'> {
   /** Sets its faults from now on. */
   setFaults(faults: FileFaults): void;
   /**

@@ -5,8 +5,8 @@
  */
 
 import { FileStore } from '../../../persistence/file-store.ts';
+import type { SnapshotPart, StoredState, StoreWrite } from '../../../persistence/log-store.ts';
 import type { FileStoreOptions } from '../../../persistence/opening.ts';
-import type { SnapshotPart, StoredState, StoreWrite } from '../../../persistence/store.ts';
 import { nextFraction, type Random, type SnapshotMeta } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { mountDisk } from '../../ground/disk/mounted-disk.ts';

@@ -5,8 +5,13 @@
  * The medium is the store for the data that survives; lost writes never reach it.
  */
 
+import type {
+  LogStore,
+  SnapshotPart,
+  StoredState,
+  StoreWrite,
+} from '../../../persistence/log-store.ts';
 import { MemoryStore } from '../../../persistence/memory.ts';
-import type { SnapshotPart, Store, StoredState, StoreWrite } from '../../../persistence/store.ts';
 import { partsOf } from '../../../persistence/stored-contents.ts';
 import { nextFraction, nextInteger, type Random, type SnapshotMeta } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
@@ -36,7 +41,7 @@ interface Pending<Command> {
   readonly done: (failure: Error | null) => void;
 }
 
-export class SimulatedLogStore<Command> implements Store<Command> {
+export class SimulatedLogStore<Command> implements LogStore<Command> {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #witness: DiskWitness<Command>;

@@ -4,7 +4,7 @@
  * message, a write, an applied command.
  */
 
-import type { Store } from '../../../persistence/store.ts';
+import type { LogStore } from '../../../persistence/log-store.ts';
 import type { RaftView } from '../../../raft/index.ts';
 import type { Clock, Observer } from '../../../replica/index.ts';
 import type { AnyBody, NetworkMessage } from '../../ground/network/maelstrom-network.ts';
@@ -161,7 +161,7 @@ export class SimulatedNode<Command, B extends AnyBody> {
     return false;
   }
 
-  #storeOf(life: Life<B>): Store<Command> {
+  #storeOf(life: Life<B>): LogStore<Command> {
     const { store } = this.#options;
     return {
       load: () => store.load(() => this.#acts(life)),

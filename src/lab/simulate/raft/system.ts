@@ -4,7 +4,7 @@
  */
 
 import type { CommandFormat } from '../../../persistence/log-record.ts';
-import type { Store } from '../../../persistence/store.ts';
+import type { LogStore } from '../../../persistence/log-store.ts';
 import type { NodeId } from '../../../raft/index.ts';
 import type { Clock, ControlOutcome, Observer } from '../../../replica/index.ts';
 import type { LogEntry } from '../../check/invariants/node-watch.ts';
@@ -22,7 +22,7 @@ export interface NodeContext<Command, B extends AnyBody> {
   /** The seed of the node's random generator, different in each life. */
   readonly seed: number;
   readonly clock: Clock;
-  readonly store: Store<Command>;
+  readonly store: LogStore<Command>;
   readonly observer: Observer;
   readonly onApplied: OnApplied;
   /** Called when the node has failed, or sent a message that no node may send. */

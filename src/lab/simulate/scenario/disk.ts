@@ -6,7 +6,7 @@
  * may be on disk. Parts of an incomplete snapshot are useless after a crash.
  */
 
-import type { StoreWrite } from '../../../persistence/store.ts';
+import type { StoreWrite } from '../../../persistence/log-store.ts';
 import { partsOf } from '../../../persistence/stored-contents.ts';
 import type { Entry, HardState } from '../../../raft/index.ts';
 import { type DiskWork, DrivenDisk, type StoredSnapshot } from './driver.ts';

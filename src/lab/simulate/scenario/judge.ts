@@ -3,7 +3,7 @@
  * It is off when the script forges messages, or starts with logs that no run could produce.
  */
 
-import type { StoreWrite } from '../../../persistence/store.ts';
+import type { StoreWrite } from '../../../persistence/log-store.ts';
 import {
   type Effect,
   type Input,

@@ -1,6 +1,6 @@
 /** A node of a scenario: one core with its disk and its state machine. */
 
-import type { StoreWrite } from '../../../persistence/store.ts';
+import type { StoreWrite } from '../../../persistence/log-store.ts';
 import {
   asNodeId,
   asTerm,

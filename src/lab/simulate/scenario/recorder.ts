@@ -12,7 +12,7 @@ import {
   traceVersion,
 } from '../../../observe/trace/format.ts';
 import { summaryOf } from '../../../observe/trace/summary.ts';
-import type { StoreWrite } from '../../../persistence/store.ts';
+import type { StoreWrite } from '../../../persistence/log-store.ts';
 import type { Effect, Input, Message, RaftOptions, RaftView } from '../../../raft/index.ts';
 import { isolatedBy } from '../../ground/network/reach.ts';
 import type { Happening } from './events.ts';

@@ -6,7 +6,7 @@
  * commands, forwarding between replicas, and time itself; ticks are what is left of it.
  */
 
-import type { StoreWrite } from '../../../persistence/store.ts';
+import type { StoreWrite } from '../../../persistence/log-store.ts';
 import { partsOf } from '../../../persistence/stored-contents.ts';
 import type { Effect, Input, Message, PersistEffect } from '../../../raft/index.ts';
 import type { Plan } from '../raft/plan.ts';

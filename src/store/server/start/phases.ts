@@ -7,7 +7,7 @@ import {
   type DiskObserver,
   type FileDamage,
   FileStore,
-  type Store,
+  type LogStore,
 } from '../../../persistence/index.ts';
 import { withLoading } from '../../../persistence/with-loading.ts';
 import type { RoleChange } from '../../../raft/index.ts';
@@ -258,7 +258,7 @@ export async function startRaft(
 const withFittingSnapshots = ({
   logStore,
   volumes,
-}: Parts['storage']): Store<SessionCommand<Uint8Array>> => ({
+}: Parts['storage']): LogStore<SessionCommand<Uint8Array>> => ({
   ...withLoading(logStore, { load: () => logStore.load(), loadLog: () => logStore.loadLog() }),
   saveSnapshotParts: (meta, parts, done) =>
     logStore.saveSnapshotParts(meta, volumes.data.ifFitting(parts), done),

@@ -9,12 +9,12 @@ import type { NodeContext } from '../../../../src/lab/simulate/raft/system.ts';
 import type { Violation } from '../../../../src/lab/simulate/raft/violation.ts';
 import type { LoggedCommand } from '../../../../src/maelstrom/lin-kv.ts';
 import type { Body } from '../../../../src/maelstrom/message.ts';
-import type { Store, StoreWrite } from '../../../../src/persistence/store.ts';
+import type { LogStore, StoreWrite } from '../../../../src/persistence/log-store.ts';
 import { deepTest } from '../../../support/tiers.ts';
 
 type Context = NodeContext<LoggedCommand, Body>;
 type System = typeof linKvSystem;
-type LinKvStore = Store<LoggedCommand>;
+type LinKvStore = LogStore<LoggedCommand>;
 type Write = StoreWrite<LoggedCommand>;
 
 /** The first violation that a few seeds show. */

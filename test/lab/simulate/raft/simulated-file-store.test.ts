@@ -7,7 +7,7 @@ import { noFaults } from '../../../../src/lab/simulate/raft/faults.ts';
 import { LogStoreModel } from '../../../../src/lab/simulate/raft/log-store-model.ts';
 import type { FileFaults } from '../../../../src/lab/simulate/raft/node-log-store.ts';
 import { SimulatedFileStore } from '../../../../src/lab/simulate/raft/simulated-file-store.ts';
-import type { StoredState, StoreWrite } from '../../../../src/persistence/store.ts';
+import type { StoredState, StoreWrite } from '../../../../src/persistence/log-store.ts';
 import { asLogIndex, asTerm, createRandom, type Entry } from '../../../../src/raft/index.ts';
 import { textFormat } from '../../../persistence/text-commands.ts';
 

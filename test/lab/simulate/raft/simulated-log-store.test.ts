@@ -7,7 +7,7 @@ import {
   type DiskFaults,
   SimulatedLogStore,
 } from '../../../../src/lab/simulate/raft/simulated-log-store.ts';
-import type { StoreWrite } from '../../../../src/persistence/store.ts';
+import type { StoreWrite } from '../../../../src/persistence/log-store.ts';
 import {
   asLogIndex,
   asNodeId,

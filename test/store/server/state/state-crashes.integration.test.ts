@@ -11,7 +11,7 @@ import { nothingSurvives } from '../../../../src/lab/ground/disk/survival.ts';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import type { Disk } from '../../../../src/persistence/disk.ts';
 import { FileStore } from '../../../../src/persistence/index.ts';
-import type { SnapshotPart, Store, StoreWrite } from '../../../../src/persistence/store.ts';
+import type { LogStore, SnapshotPart, StoreWrite } from '../../../../src/persistence/log-store.ts';
 import { asLogIndex, asTerm, createRandom, type SnapshotMeta } from '../../../../src/raft/index.ts';
 import { load, openSnapshot, restoreParts, withFiles } from '../../../../src/replica/restoring.ts';
 import { putRequest } from '../../../../src/store/api/kv.ts';
@@ -59,7 +59,7 @@ class Node {
   readonly machine: StoreMachine;
   readonly #state: MemberState;
   readonly #files: FileStore<Uint8Array>;
-  readonly #logStore: Store<Uint8Array>;
+  readonly #logStore: LogStore<Uint8Array>;
   index = 0;
 
   private constructor(disks: Disks) {

@@ -51,7 +51,7 @@ export interface SnapshotPart {
  * Keeps a replica's durable data. `storeConformance` tests whether a store fulfils this contract.
  * Neither side changes data that it has passed to the other.
  */
-export interface Store<Command> {
+export interface LogStore<Command> {
   /**
    * Returns everything that is durable. For a new store this is the initial state: term 0, no vote,
    * no snapshot, no entries. It is called first, and once in each run of a node.

@@ -33,7 +33,7 @@ const imports: Import[] = sources.flatMap(({ file, text }) =>
 
 /** The folders within lab, observe and store have rules of their own. */
 const folderOf = (file: string): string =>
-  /^(?:(?:lab|observe|store)\/)?[\w-]+(?=\/)/.exec(file)?.[0] ?? '';
+  /^(?:(?:lab\/(?!cli|ground)\w+|lab|observe|store)\/)?[\w-]+(?=\/)/.exec(file)?.[0] ?? '';
 
 interface Rule {
   readonly values: readonly string[];
@@ -141,10 +141,10 @@ const product: { readonly [folder: string]: Rule } = {
 
 /** What these folders of the laboratory may import. All others may import all but commands. */
 const laboratory: { readonly [folder: string]: Rule } = {
-  'lab/check/checker': { values: ['common'] },
+  'lab/check/checker': { values: ['common', 'lab/ground'] },
   'lab/check/specification': { values: [] },
   'lab/show/pages': {
-    values: ['observe/pages', 'lab/check/checker', 'node:'],
+    values: ['observe/pages', 'lab/ground', 'lab/check/checker', 'node:'],
     types: ['observe/trace', 'raft'],
   },
 };
@@ -244,6 +244,26 @@ test('a write reaches the keys only through the machine: the member does not imp
   }
 });
 
+/** The folders of src/lab from the ground upwards, and its entry in the package. */
+const labFloors = ['ground', 'check', 'show', 'simulate', 'run', 'teach', 'cli', 'simulator.ts'];
+
+const withinLab = imports.filter(
+  ({ from, to }) => from.startsWith('lab/') && to.startsWith('lab/'),
+);
+
+test('no folder of the laboratory imports from a higher floor', () => {
+  assert.deepEqual(readdirSync(repositoryFile('src/lab')).sort(), labFloors.toSorted());
+  const heightOf = (file: string): number => labFloors.indexOf(file.split('/')[1] ?? '');
+  for (const { from, to } of withinLab)
+    assert.ok(heightOf(to) <= heightOf(from), `src/${from} must not import ${to}`);
+});
+
+test('the folders on a floor of the laboratory do not import each other in a circle', () => {
+  const partOf = (file: string): string => file.split('/', 3).join('/');
+  const arrows = withinLab.map(({ from, to }) => ({ from: partOf(from), to: partOf(to) }));
+  assertNoCircle(arrows.filter(({ from, to }) => from !== to));
+});
+
 test('no file imports itself by a detour', () => assertNoCircle(imports));
 
 const pure: readonly string[] = [
@@ -268,13 +288,13 @@ test('the core and the machines are pure: no clock, no chance, no I/O', () => {
 
 test('time and chance come in at one place each', () => {
   // A page in a browser has the browser's.
-  const isForBrowsers = /(pages\/browser|^lab\/theatre)\//;
+  const isForBrowsers = /(pages\/browser|^lab\/teach\/theatre)\//;
   const where = (pattern: RegExp) =>
     sources
       .filter(({ file, text }) => !isForBrowsers.test(file) && pattern.test(text))
       .map(({ file }) => file);
   // The library for calls stands alone, and no simulation uses the files of Windows.
-  const timers = ['common/timers.ts', 'replica/clock.ts', 'persistence/windows-files.ts'];
+  const timers = ['common/timers.ts', 'persistence/windows-files.ts', 'replica/clock.ts'];
   assert.deepEqual(where(/\bsetTimeout\(|\bsetInterval\(/), timers);
   // Only signed tokens, certificates, metrics and the first revision after a restore need the time of day.
   const timeOfDay = ['common/time-of-day.ts', 'observe/metrics/wall-clock.ts'];

@@ -7,6 +7,7 @@ import { parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
 import { samplesFolder } from '../../observe/samples/sample.ts';
 import { makeDirectories } from '../../persistence/make-directories.ts';
+import { plural } from '../ground/counts.ts';
 import { isBenchRun, readBenchRun } from '../run/recorded/bench-run.ts';
 import { RunFiles } from '../run/recorded/files.ts';
 import { type FoundRun, findRun } from '../run/recorded/find-run.ts';
@@ -14,7 +15,6 @@ import { readMaelstromRun } from '../run/recorded/maelstrom-run.ts';
 import { RunFault } from '../run/recorded/run-fault.ts';
 import { samplesAsOpenMetrics } from '../run/recorded/samples-openmetrics.ts';
 import { storeCallsName } from '../run/store/report.ts';
-import { plural } from '../show/pages/report/words.ts';
 import type { RunRecord } from '../show/runs/run-record.ts';
 import { writeRunPages } from '../show/runs/write-run-pages.ts';
 

@@ -6,6 +6,8 @@
  * operations for each key.
  */
 
+import type { Observation } from '../../ground/workload/observation.ts';
+
 /**
  * A key or a value of the store: `null`, or the canonical text of anything else.
  *
@@ -36,9 +38,6 @@ export interface Moment {
  * client does not know. `open`: the history has no end of it.
  */
 export type Outcome = 'ok' | 'fail' | 'info' | 'open';
-
-/** What a definite failure says about the register at some time while the operation ran. */
-export type Observation = 'precondition-failed' | 'key-does-not-exist';
 
 interface OperationBase {
   /** Position among the operations of its key, in order of invocation, from 0. */

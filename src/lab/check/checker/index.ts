@@ -10,7 +10,7 @@
  * ```
  */
 
-export { observationOf } from '../../ground/workload/observation.ts';
+export { type Observation, observationOf } from '../../ground/workload/observation.ts';
 export type { AnsweredCall, Call } from './calls.ts';
 export {
   type CheckOptions,
@@ -52,7 +52,6 @@ export {
   type KeyHistory,
   MalformedHistory,
   type Moment,
-  type Observation,
   type Operation,
   type Outcome,
   type ReadOperation,

@@ -1,11 +1,11 @@
 /** Reads the histories that Jepsen, Maelstrom and Knossos leave behind: `history.edn`. */
 
-import { observationOf } from '../../ground/workload/observation.ts';
+import { type Observation, observationOf } from '../../ground/workload/observation.ts';
 import { Clients } from './clients.ts';
 import { canonicalEdn, type Edn } from './edn.ts';
 import { type EdnEvent, readEdnEvents } from './edn-events.ts';
 import { fieldNumber, fieldsOf, fieldWord, processIn, showEdn, wordIn } from './event-fields.ts';
-import { type History, MalformedHistory, type Observation, type Value } from './history.ts';
+import { type History, MalformedHistory, type Value } from './history.ts';
 import { demandOperations, type EventValue, type HistoryEvent, Pairing } from './pairing.ts';
 
 /** An event of a client, before it is known what its value means. */

@@ -1,9 +1,9 @@
 /** Reads this project's own history format: one JSON event a line. */
 
-import { observationOf } from '../../ground/workload/observation.ts';
+import { type Observation, observationOf } from '../../ground/workload/observation.ts';
 import { Clients } from './clients.ts';
 import { plainWord } from './event-fields.ts';
-import { type History, MalformedHistory, type Observation, type Value } from './history.ts';
+import { type History, MalformedHistory, type Value } from './history.ts';
 import type { JsonEvent } from './json-events.ts';
 import { canonicalLosslessJson, type LosslessJson, parseLosslessJson } from './lossless-json.ts';
 import { demandOperations, type EventValue, type HistoryEvent, Pairing } from './pairing.ts';

@@ -1,5 +1,6 @@
 /** Pairs the events of a history, invocations and completions, into operations. */
 
+import type { Observation } from '../../ground/workload/observation.ts';
 import { EventOrder } from './event-order.ts';
 import {
   type CasOperation,
@@ -7,7 +8,6 @@ import {
   type KeyHistory,
   MalformedHistory,
   type Moment,
-  type Observation,
   type Operation,
   type Outcome,
   type ReadOperation,

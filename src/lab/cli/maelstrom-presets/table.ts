@@ -2,7 +2,7 @@
 
 import { join, relative } from 'node:path';
 import { shellWord } from '../../../common/shell-word.ts';
-import { plural } from '../../show/pages/report/words.ts';
+import { plural } from '../../ground/counts.ts';
 import { raftwright } from './command.ts';
 import { isAtLimit, isGood, type Outcome } from './outcome.ts';
 import { whyBeyondRaft } from './preset.ts';

@@ -1,6 +1,7 @@
 /** Finds errors that reveal the value of a register. */
 
-import type { Observation } from '../../check/checker/history.ts';
+/** What a definite failure says about the register at some time while the operation ran. */
+export type Observation = 'precondition-failed' | 'key-does-not-exist';
 
 /**
  * What an error tells, by Maelstrom's code or name: 22, precondition-failed, a cas found a value

@@ -1,7 +1,7 @@
 /** The pages of a run of the bench, written when it is over. */
 
+import { plural } from '../../ground/counts.ts';
 import type { HistoryEvent } from '../../ground/history/history.ts';
-import { plural } from '../../show/pages/report/words.ts';
 import { noTraceOfNodes, recordOfHistory } from '../../show/runs/history-record.ts';
 import { openRunTrace } from '../../show/runs/open-trace.ts';
 import { readSamples } from '../../show/runs/read-samples.ts';

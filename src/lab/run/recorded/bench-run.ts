@@ -6,6 +6,7 @@ import { MalformedHistory } from '../../check/checker/index.ts';
 import type { BenchWorkload, Judgement } from '../../check/workloads/bench-workload.ts';
 import { findWorkload, workloads } from '../../check/workloads/index.ts';
 import { linKv } from '../../check/workloads/lin-kv.ts';
+import { plural } from '../../ground/counts.ts';
 import {
   type AnswersAlone,
   availabilityBound,
@@ -18,7 +19,6 @@ import {
   completedOperations,
   computeStatistics,
 } from '../../ground/history/statistics.ts';
-import { plural } from '../../show/pages/report/words.ts';
 import { noTraceOfNodes, recordOfHistory } from '../../show/runs/history-record.ts';
 import { openRunTrace } from '../../show/runs/open-trace.ts';
 import { readSamples } from '../../show/runs/read-samples.ts';

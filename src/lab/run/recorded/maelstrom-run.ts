@@ -6,6 +6,7 @@ import { clientTimeoutMs } from '../../../maelstrom/client-timeout.ts';
 import { MalformedHistory } from '../../check/checker/index.ts';
 import type { BenchWorkload, Judgement } from '../../check/workloads/bench-workload.ts';
 import { findWorkload } from '../../check/workloads/index.ts';
+import { plural } from '../../ground/counts.ts';
 import {
   availabilityBound,
   type JudgedOperation,
@@ -17,7 +18,6 @@ import {
   completedOperations,
   computeStatistics,
 } from '../../ground/history/statistics.ts';
-import { plural } from '../../show/pages/report/words.ts';
 import { recordOfHistory } from '../../show/runs/history-record.ts';
 import { readSamples } from '../../show/runs/read-samples.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';

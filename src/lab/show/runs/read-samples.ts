@@ -10,7 +10,7 @@ import {
   type SamplesByNode,
   samplesFolder,
 } from '../../../observe/samples/sample.ts';
-import { plural } from '../pages/report/words.ts';
+import { plural } from '../../ground/counts.ts';
 
 export interface RunSamples {
   /** Empty if no node has left a sample. */

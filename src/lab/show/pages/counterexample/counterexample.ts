@@ -6,7 +6,8 @@
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { renderPage } from '../../../../observe/pages/page.ts';
-import { formatTime, plural } from '../report/words.ts';
+import { plural } from '../../../ground/counts.ts';
+import { formatTime } from '../report/words.ts';
 import type { BadKey, CounterexampleInput, ShownDeadEnd, ShownOperation } from './input.ts';
 import { timeline } from './timeline.ts';
 

@@ -1,6 +1,7 @@
 /** The figures of a run: tiles, a table for each kind of operation, and explanations. */
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
+import { grouped, plural } from '../../../ground/counts.ts';
 import {
   type Bound,
   type Outcome,
@@ -8,7 +9,7 @@ import {
   type ReportInput,
   type ReportOperation,
 } from './input.ts';
-import { formatMs, grouped, outcomeWords, percent, plural } from './words.ts';
+import { formatMs, outcomeWords, percent } from './words.ts';
 
 /** The figures that one looks for first. */
 export function tiles({ figures, bound, operations }: ReportInput): string {

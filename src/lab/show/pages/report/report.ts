@@ -4,13 +4,14 @@ import { momentSection } from '../../../../observe/pages/cluster/section.ts';
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { renderPage } from '../../../../observe/pages/page.ts';
 import { faultClass, faultWord } from '../../../../observe/pages/timeline.ts';
+import { grouped } from '../../../ground/counts.ts';
 import { drawn, isMissed, outcomes, reportData } from './data.ts';
 import { distribution } from './distribution.ts';
 import { errorTable, figuresTable, remarks, tiles } from './figures.ts';
 import { type Link, type Outcome, outcomeOf, type ReportInput } from './input.ts';
 import { reportStyle } from './style.ts';
 import { faultTable, leaderTable, messageTable, missedTable, operationTables } from './tables.ts';
-import { grouped, outcomeWords } from './words.ts';
+import { outcomeWords } from './words.ts';
 
 /** One self-contained HTML page. */
 export function renderReport(input: ReportInput): string {

@@ -3,10 +3,11 @@
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import type { Fault, NodeLane } from '../../../../observe/pages/timeline.ts';
 import { faultClass, faultWord } from '../../../../observe/pages/timeline.ts';
+import { grouped } from '../../../ground/counts.ts';
 import { cut, isMissed } from './data.ts';
 import type { Bound, ReportInput, ReportOperation } from './input.ts';
 import { reigns } from './lanes.ts';
-import { formatMs, formatTime, grouped } from './words.ts';
+import { formatMs, formatTime } from './words.ts';
 
 /** Tables are cut there; the files of the run have the rest. */
 const maxRows = 200;

@@ -25,15 +25,6 @@ export function percent(share: number): string {
   return `${(Math.floor(1000 * share + 1e-9) / 10).toFixed(1)} %`;
 }
 
-export function plural(count: number, thing: string): string {
-  return `${grouped(count)} ${thing}${count === 1 ? '' : 's'}`;
-}
-
-/** Digits in groups of three, by a narrow space that does not break. */
-export function grouped(count: number): string {
-  return String(count).replace(/\B(?=(\d{3})+(?!\d))/g, '\u202f');
-}
-
 /** The least of 1, 2, 5, 10, 20, 50, … times a power of ten that is not below a positive value. */
 export function niceCeiling(value: number): number {
   const power = 10 ** Math.floor(Math.log10(value));

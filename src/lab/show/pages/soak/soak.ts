@@ -2,7 +2,8 @@
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { renderPage } from '../../../../observe/pages/page.ts';
-import { formatTime, grouped, plural } from '../report/words.ts';
+import { grouped, plural } from '../../../ground/counts.ts';
+import { formatTime } from '../report/words.ts';
 
 export interface SoakInput {
   readonly verdict: 'valid' | 'invalid' | 'unknown';

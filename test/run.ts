@@ -1,9 +1,10 @@
 /** `node dist/test/run.js test|integration|deep [FOLDER|FILE…]` runs a tier of tests, or a part of it. */
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { repositoryFile } from './support/process.ts';
+import { partOf, parts } from './support/runner/parts.ts';
 import { runFiles } from './support/runner/run-files.ts';
 import { select, type TestFile, type Tier, tiers } from './support/runner/selection.ts';
 
@@ -42,11 +43,14 @@ const [name, ...only] = process.argv.slice(2);
 const tier = tiers.find((tier) => tier === name) ?? refuse(`Name a tier: ${tiers.join(', ')}`);
 const limit = Number(process.env['LIMIT'] || limitSeconds[tier]);
 if (!(limit > 0 && limit <= 1e6)) refuse('LIMIT must be a number of seconds, from 1 to 1000000');
-const selection = select(tier, only, testFiles());
+const part = process.env['PART'] || null;
+if (part !== null && !parts.includes(part)) refuse(`PART must be one of: ${parts.join(', ')}`);
+const files = testFiles().filter(({ path }) => part === null || partOf(path) === part);
+const selection = select(tier, only, files);
 if (selection.kind === 'refused') refuse(selection.reason);
 
 prepareEnvironment(tier);
-await runFiles(
+const times = await runFiles(
   selection.paths.map((path) => repositoryFile(`dist/test/${path.replace(/ts$/, 'js')}`)),
   {
     limitSeconds: limit,
@@ -54,3 +58,7 @@ await runFiles(
     maySkip: (reason) => process.platform !== 'linux' || reason.startsWith('it needs root'),
   },
 );
+const lines = times
+  .toSorted((a, b) => b.seconds - a.seconds)
+  .map(({ file, seconds }) => `${seconds.toFixed(1)} s\t${file}\n`);
+writeFileSync(repositoryFile('dist/test-times.txt'), lines.join(''));

@@ -13,12 +13,20 @@ export interface Rules {
   readonly maySkip: (reason: string) => boolean;
 }
 
+export interface FileTime {
+  readonly file: string;
+  readonly seconds: number;
+}
+
 /**
  * Sets the exit code if a test fails.
  *
  * @param files absolute paths
  */
-export async function runFiles(files: readonly string[], rules: Rules): Promise<void> {
+export async function runFiles(
+  files: readonly string[],
+  rules: Rules,
+): Promise<readonly FileTime[]> {
   const hang = new AbortController();
   // Many tests wait for their child processes, so one more file runs than there are processors.
   const events = run({ files, concurrency: availableParallelism() + 1, signal: hang.signal });
@@ -31,10 +39,16 @@ export async function runFiles(files: readonly string[], rules: Rules): Promise<
     const timer = setTimeout(() => hang.abort(new Error(reason)), rules.limitSeconds * 1000);
     timers.set(file, timer.unref());
   });
-  events.on('test:complete', ({ name }) => clearTimeout(timers.get(name)));
+  const times: FileTime[] = [];
+  events.on('test:complete', ({ name, details }) => {
+    if (!timers.has(name)) return;
+    clearTimeout(timers.get(name));
+    times.push({ file: relative('', name), seconds: details.duration_ms / 1000 });
+  });
 
   for await (const text of report(events as AsyncIterable<TestEvent>, rules.maySkip)) {
     process.stdout.write(text);
   }
   if (hang.signal.aborted) console.log(`\nThe run was stopped. ${hang.signal.reason.message}`);
+  return times;
 }

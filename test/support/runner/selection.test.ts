@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { partOf } from './parts.ts';
 import { select, type Tier } from './selection.ts';
 
 const files = [
@@ -40,4 +41,9 @@ test('a name that selects nothing is refused, with the command that runs it', ()
   assert.match(selected('test', 'store/tls'), /Run `make integration ONLY=store\/tls`/);
   assert.match(selected('integration', 'store/churn'), /Run `make deep ONLY=store\/churn`/);
   assert.match(selected('integration', 'raft/log'), /Run `make test ONLY=raft\/log`/);
+});
+
+test('a file belongs to the first part that names it, and a new folder to the last', () => {
+  const paths = ['lab/teach/course/a.test.ts', 'lab/run/store/a.test.ts', 'new/a.test.ts'];
+  assert.deepEqual(paths.map(partOf), ['course', 'lab', 'core']);
 });

@@ -1,0 +1,18 @@
+/** The parts of `make deep`. Each test file belongs to exactly one. docs/CONTRIBUTING.md has their times. */
+
+/** A file belongs to the first part whose pattern matches its path below test/. */
+const patterns = {
+  course: /^lab\/teach\//,
+  simulation: /^lab\/simulate\//,
+  lab: /^lab\//,
+  museum: /^search\/museum\//,
+  store: /^store\//,
+  system: /^(system|docs)\//,
+  core: /^/,
+};
+
+export const parts: readonly string[] = Object.keys(patterns);
+
+export function partOf(path: string): string | undefined {
+  return Object.entries(patterns).find(([, pattern]) => pattern.test(path))?.[0];
+}

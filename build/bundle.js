@@ -1,40 +1,17 @@
-/** After the compiler: bundles the scripts of pages, and the programs in bin, which so start fast. */
+/** Bundles the scripts of pages, the programs of bin, and the entries of the package. The last two share their code. */
 
-import { readFile, rm } from 'node:fs/promises';
-import { dirname, posix, relative, resolve, sep } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { basename } from 'node:path';
 import { build } from 'esbuild';
-import { saveBytecode } from '../dist/src/cli/compiled-bundle.js';
-
-const programs = resolve('dist/programs');
-
-/** Lets bundled modules find the files beside their originals, unless these are bundled too. */
-const urls = {
-  name: 'urls',
-  setup({ onLoad }) {
-    onLoad({ filter: /dist[\\/]src[\\/].*\.js$/ }, async ({ path }) => {
-      const place = relative(programs, dirname(path)).replaceAll(sep, '/');
-      const text = await readFile(path, 'utf8');
-      const contents = text.replace(/new URL\('(.*?)', import\.meta\.url\)/g, (call, file) =>
-        file.endsWith('soak-worker.js')
-          ? call
-          : `new URL('${posix.join(place, file)}', import.meta.url)`,
-      );
-      return { contents };
-    });
-  },
-};
-
-/** Writes the version into the programs, so that they do not need package.json. */
-const version = {
-  name: 'version',
-  setup({ onLoad }) {
-    onLoad({ filter: /dist[\\/]src[\\/]common[\\/]version\.js$/ }, async () => {
-      const manifest = JSON.parse(await readFile('package.json', 'utf8'));
-      return { contents: `export const version = '${manifest.version}';` };
-    });
-  },
-};
+import {
+  editing,
+  forNode,
+  manifest,
+  programs,
+  withBufferImport,
+  withUrls,
+  withVersion,
+} from './plugins.js';
 
 await build({
   entryPoints: [
@@ -50,54 +27,58 @@ await build({
   logLevel: 'warning',
 });
 
+const entries = Object.values(manifest.exports)
+  .filter((entry) => typeof entry !== 'string')
+  .map((entry) => [
+    basename(entry.default, '.js'),
+    entry.types.replace(/^\.\/dist\/types\/(.*)\.d\.ts$/, 'src/$1.ts'),
+  ]);
+
 // The names of shared chunks change with their content.
-await rm(programs, { recursive: true, force: true });
+rmSync(programs, { recursive: true, force: true });
 
-const forNode = { bundle: true, platform: 'node', target: 'node20.19', logLevel: 'warning' };
-
-await build({
+const { outputFiles } = await build({
   ...forNode,
   entryPoints: {
-    'raftwright-modules': 'dist/src/main.js',
-    'raft-node-modules': 'dist/src/cli/raft-node.js',
-    'maelstrom-presets': 'dist/src/lab/cli/maelstrom-presets/main.js',
-    'member-thread': 'dist/src/store/thread/main.js',
-    'short-raft': 'dist/course/raft.js',
-    'soak-worker': 'dist/src/lab/simulate/raft/soak-worker.js',
-    'store-soak-worker': 'dist/src/lab/simulate/store/store-soak-worker.js',
-    'jumping-clock': 'dist/src/lab/run/store/jumping-clock.js',
-    'failing-disk': 'dist/src/lab/run/store/failing-disk.js',
+    ...Object.fromEntries(entries),
+    'raftwright-modules': 'src/main.ts',
+    'raft-node-modules': 'src/cli/raft-node.ts',
+    'maelstrom-presets': 'src/lab/cli/maelstrom-presets/main.ts',
+    'member-thread': 'src/store/thread/main.ts',
+    'short-raft': 'course/raft.ts',
+    'message-cost-thread': 'src/lab/run/bench/message-cost-thread.ts',
+    'soak-worker': 'src/lab/simulate/raft/soak-worker.ts',
+    'store-soak-worker': 'src/lab/simulate/store/store-soak-worker.ts',
+    'jumping-clock': 'src/lab/run/store/jumping-clock.ts',
+    'failing-disk': 'src/lab/run/store/failing-disk.ts',
   },
-  // Each command of `raftwright` stays a file of its own.
+  // An entry, or a command of `raftwright`, loads only the code that it needs.
   splitting: true,
   format: 'esm',
-  inject: ['build/node-globals.js'],
   outdir: programs,
-  plugins: [version, urls],
+  plugins: [editing(withVersion, withUrls, withBufferImport)],
+  write: false,
 });
 
+/** esbuild renames a class that mentions itself to `_Name`. Its option `keepNames` would slow down each closure. */
+function withClassNames(text) {
+  const renamed = new Set(Array.from(text.matchAll(/^var (\w+) = class _\1\b/gm), ([, name]) => name));
+  return text.replace(/\b_([A-Z]\w*)/g, (word, name) => (renamed.has(name) ? name : word));
+}
+
+mkdirSync(programs);
+for (const { path, text } of outputFiles) writeFileSync(path, withClassNames(text));
+
 /**
- * Also builds a program as one file, and compiles it in advance. The package leaves that out, because bytecode fits
- * only one version of Node.js.
+ * Writes the start of a program. It prefers the file of bytecode.js, which only a clone has.
  *
- * @param isCovered an expression that says whether the file has all code for `main(...args)`
+ * @param isCovered an expression that says whether that file has all code for `main(...args)`
  */
-async function compile(name, entry, isCovered = 'true', plugins = []) {
-  const outfile = resolve(programs, `${name}.cjs`);
-  await build({
-    ...forNode,
-    entryPoints: [entry],
-    format: 'cjs',
-    define: { 'import.meta.url': 'bundleUrl' },
-    supported: { 'dynamic-import': false },
-    outfile,
-    plugins: [version, urls, ...plugins],
-  });
-  saveBytecode(pathToFileURL(outfile));
-  await build({
+function writeLauncher(name, isCovered) {
+  return build({
     ...forNode,
     stdin: {
-      contents: `import { runBundle } from './dist/src/cli/compiled-bundle.js';
+      contents: `import { runBundle } from './src/cli/compiled-bundle.ts';
         const bundle = new URL('${name}.cjs', import.meta.url);
         export async function main(...args) {
           const hasBundle = ${isCovered} && process.getBuiltinModule('node:fs').existsSync(bundle);
@@ -107,19 +88,9 @@ async function compile(name, entry, isCovered = 'true', plugins = []) {
     },
     external: [`./${name}-modules.js`],
     format: 'esm',
-    outfile: resolve(programs, `${name}.js`),
+    outfile: `${programs}/${name}.js`,
   });
 }
 
-const onlyServe = {
-  name: 'only-serve',
-  setup({ onResolve }) {
-    onResolve({ filter: /-command\.js$/ }, ({ path, kind }) =>
-      kind === 'dynamic-import' && !path.endsWith('/serve-command.js') ? { external: true } : null,
-    );
-  },
-};
-
-// A test starts many nodes at once, and an upgrade waits for each member.
-await compile('raft-node', 'dist/src/cli/raft-node.js');
-await compile('raftwright', 'dist/src/main.js', "args[0][0] === 'serve'", [onlyServe]);
+await writeLauncher('raft-node', 'true');
+await writeLauncher('raftwright', "args[0][0] === 'serve'");

@@ -1,5 +1,5 @@
 /**
- * Builds what the package needs, without tests, for `npm pack` and for an install from git. Package managers run this
+ * Builds what the package needs, without checks, for `npm pack` and for an install from git. Package managers run this
  * twice for one install, so it does nothing if the programs are built from the same sources.
  */
 
@@ -26,6 +26,7 @@ if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== digest) {
   rmSync('dist/tsconfig.tsbuildinfo', { force: true });
   const compile = ['node_modules/typescript/bin/tsc', '--project', 'build/tsconfig.package.json'];
   execFileSync(process.execPath, compile, { stdio: 'inherit' });
+  await import('./types.js');
   await import('./bundle.js');
   writeFileSync(stamp, digest);
 }

@@ -18,7 +18,7 @@ function bytecodeFile(bundle: URL): URL {
 /** Uses the saved bytecode, if there is any and V8 accepts it. */
 export function compileBundle(bundle: URL): Script {
   const file = bytecodeFile(bundle);
-  // Three globals are parameters, for the reason in node-globals.js.
+  // Three globals are parameters, because Node.js defines them by getters, which V8 calls at each use.
   const parameters = 'module, require, bundleUrl, Buffer, performance, process';
   return new vm.Script(
     `(function (${parameters}) {'use strict';${readFileSync(bundle, 'utf8')}})`,

@@ -30,7 +30,10 @@ export const entries = Object.keys(exports)
   .filter((path) => typeof exports[path] !== 'string')
   .sort((a, b) => place(a) - place(b))
   .map((path) => {
-    const file = resolve(root, exports[path].types.replace(/^\.\/dist\/(.*)\.d\.ts$/, '$1.ts'));
+    const file = resolve(
+      root,
+      exports[path].types.replace(/^\.\/dist\/types\/(.*)\.d\.ts$/, 'src/$1.ts'),
+    );
     return {
       path: path.replace(/^\./, 'raftwright'),
       page: path === '.' ? 'raftwright' : path.slice(2),

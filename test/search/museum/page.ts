@@ -87,7 +87,7 @@ function cell(net: string, finding: Finding | undefined): string {
     return finding.missedIn === null ? '–' : `not in ${finding.missedIn.toLocaleString('en')}`;
   }
   if (net === 'rules' && finding.by.includes('/')) {
-    return `[${finding.by}](../scenarios/${finding.by}.txt)`;
+    return `[${finding.by}](../../scenarios/${finding.by}.txt)`;
   }
   return finding.by;
 }

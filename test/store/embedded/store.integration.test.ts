@@ -44,7 +44,7 @@ test('stores of one process are separate, and other clients reach each at its en
 /** Runs a program whose temporary files go to a directory of their own. */
 async function runProgram(t: TestContext, body: string): Promise<string> {
   const TMPDIR = scratch(t);
-  const entry = repositoryFile('dist/src/store/embedded/index.js');
+  const entry = repositoryFile('dist/programs/entry-store.js');
   const program = `import { startCluster, startStore } from ${JSON.stringify(entry)};\n${body}`;
   const args = ['--input-type=module', '-e', program];
   const { status, stdout, stderr } = await run(process.execPath, args, { TMPDIR });
@@ -272,7 +272,7 @@ test('an option without a value, which leaves the store unsafe, gives a warning'
 });
 
 test('a bundle that contains the package says what to do', async (t) => {
-  const entry = JSON.stringify(repositoryFile('dist/src/store/embedded/index.js'));
+  const entry = JSON.stringify(repositoryFile('dist/programs/entry-store.js'));
   const contents = `import { startStore } from ${entry};
     startStore().catch(({ code, message }) => console.log(code, message));`;
   for (const [format, file] of [

@@ -42,7 +42,7 @@ test('the unit is also where scripts for version 0.2.0 look for it', () => {
 test('the build of the image gets the sources of every program', () => {
   const allowed = deployFile('Dockerfile.dockerignore').split('\n');
   const build = readFileSync(repositoryFile('build/bundle.js'), 'utf8');
-  const folders = new Set([...build.matchAll(/: 'dist\/(\w+)\//g)].map(([, folder]) => folder));
+  const folders = new Set([...build.matchAll(/': '(\w+)\//g)].map(([, folder]) => folder));
   assert.ok(folders.has('src'), 'the programs were found');
   for (const folder of folders) assert.ok(allowed.includes(`!${folder}`), folder);
 });

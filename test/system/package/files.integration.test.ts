@@ -41,7 +41,12 @@ function reached(from: readonly string[], isTypes: boolean): ReadonlySet<string>
 const presets = 'maelstrom/run';
 const entries = Object.values(manifest.exports).filter((target) => typeof target !== 'string');
 const programs = reached(
-  [...Object.values(manifest.bin), presets, ...entries.map((entry) => entry.default)],
+  [
+    ...Object.values(manifest.bin),
+    presets,
+    'bin/short-raft',
+    ...entries.map((entry) => entry.default),
+  ],
   false,
 );
 const types = reached(
@@ -49,28 +54,29 @@ const types = reached(
   true,
 );
 
-test('every folder that is packed has a program that a command or an entry uses', () => {
-  /** Scripts of pages are read by name: src/observe/pages/page.ts. */
-  const isPageScript = (path: string): boolean =>
-    /^dist\/src\/(observe|lab)\/pages\/browser\/\w+\.js$/.test(path);
-  /** What has types alone compiles to a comment. */
-  const isEmpty = (path: string): boolean =>
-    read(path)
-      .replaceAll(/\/\*[\s\S]*?\*\/|\/\/.*/g, '')
-      .trim() === 'export {};';
-  const folders = new Set([...programs].map((path) => dirname(path)));
-  for (const path of packed) {
-    if (!path.endsWith('.js') || folders.has(dirname(path)) || isPageScript(path)) continue;
-    // What types alone are taken from.
-    if (types.has(path.replace(/\.js$/, '.d.ts'))) continue;
-    assert.ok(isEmpty(path), `nobody uses ${path}`);
-  }
+test('an entry or a command uses each packed script and declaration', () => {
+  const built = [...packed].filter((path) => path.startsWith('dist/'));
+  assert.deepEqual(
+    built.filter((path) => !programs.has(path) && !types.has(path)),
+    [],
+  );
 });
 
-test('types are packed of no folder that no entry mentions', () => {
-  const folders = new Set([...types].map((path) => dirname(path)));
-  for (const path of packed) {
-    if (path.endsWith('.d.ts')) assert.ok(folders.has(dirname(path)), `nobody mentions ${path}`);
+test('the pure entries import nothing of Node.js', () => {
+  const pure = ['raft', 'machine', 'replica', 'checker'].map(
+    (name) => `dist/programs/entry-${name}.js`,
+  );
+  for (const path of reached(pure, false)) assert.doesNotMatch(read(path), /"node:/, path);
+});
+
+test('each bundled entry exports what its source does, with the same names of classes and functions', async () => {
+  const namesIn = async (path: string) =>
+    Object.entries<{ readonly name?: string }>(await import(repositoryFile(path))).map(
+      ([key, value]) => `${key}: ${value.name}`,
+    );
+  for (const entry of entries) {
+    const compiled = entry.types.replace(/types\/(.*)\.d\.ts$/, 'src/$1.js');
+    assert.deepEqual(await namesIn(entry.default), await namesIn(compiled));
   }
 });
 
@@ -116,14 +122,11 @@ function foldersOf(path: string): readonly string[] {
 
 test('nothing else is packed', () => {
   const rules = [
-    /^(README\.md|LICENSE|CHANGELOG\.md|CONTRIBUTING\.md|package\.json)$/,
-    /^bin\/[\w-]+$/,
-    /^(course|deploy|docs|examples|maelstrom|monitoring|src)\//,
-    /^test\/(guide\/failing-run|museum\/exhibits|scenarios|lab\/nodes)\//,
-    /^test\/(guide|museum)\/README\.md$/,
-    /^test\/lab\/(checker\/transactions\/reports|exploration\/worlds)\.md$/,
-    /^dist\/src\/(?!lab\/theatre\/)[\w/-]+\.(js|d\.ts)$/,
-    /^dist\/programs\/[\w-]+\.js$/,
+    /^(README\.md|LICENSE|CHANGELOG\.md|package\.json)$/,
+    /^(bin|course|deploy|dist|docs|examples|maelstrom|monitoring)\//,
+    // The guide reads these.
+    /^(src\/raft|test\/docs\/guide\/failing-run|test\/scenarios)\//,
+    /^test\/.*\.md$/,
   ];
   for (const path of packed)
     assert.ok(

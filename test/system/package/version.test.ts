@@ -42,16 +42,15 @@ test('no entry of the library needs package.json, so users can bundle it', async
   const entryPoints = Object.values(manifest.exports).flatMap((target) =>
     typeof target === 'string' ? [] : repositoryFile(target.default),
   );
-  const { metafile } = await build({
+  const { outputFiles } = await build({
     entryPoints,
     bundle: true,
     format: 'esm',
     platform: 'node',
     outdir: 'unwritten',
     write: false,
-    metafile: true,
+    logLevel: 'error',
   });
-  const inputs = Object.keys(metafile.inputs);
-  assert.ok(inputs.some((path) => path.includes('src/common/')));
-  assert.ok(!inputs.some((path) => path.endsWith('src/common/version.js')));
+  assert.equal(outputFiles.length, entryPoints.length);
+  for (const { text, path } of outputFiles) assert.ok(!text.includes('/package.json'), path);
 });

@@ -5,12 +5,12 @@
 
 import type { Script } from 'node:vm';
 
-// An import would also load all that these modules export lazily.
+// An `import` would also load the lazy exports of these modules.
 const { existsSync, readFileSync, writeFileSync } = process.getBuiltinModule('node:fs');
 const { fileURLToPath } = process.getBuiltinModule('node:url');
 const vm = process.getBuiltinModule('node:vm');
 
-/** Any other Node.js finds no bytecode, and compiles the source. */
+/** The name includes the version and platform, so another Node.js finds no bytecode and compiles the source. */
 function bytecodeFile(bundle: URL): URL {
   return new URL(`${bundle}.${process.version}-${process.platform}-${process.arch}.bytecode`);
 }

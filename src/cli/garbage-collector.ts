@@ -19,7 +19,7 @@ export function tuneGarbageCollector(): void {
 
 const mebibyte = 2 ** 20;
 
-/** From this budget on, the garbage that V8 allows is only a small part of it. */
+/** With a memory budget of at least this size, V8's garbage is only a small part of the budget. */
 const roomyBytes = 768 * mebibyte;
 
 /** Sets the garbage collector up for a store with this memory budget, in bytes. */

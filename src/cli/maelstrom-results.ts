@@ -1,10 +1,10 @@
 /**
- * Finds the directory of the test that a Maelstrom process is running, which it tells no node.
+ * Finds the directory of the test that a Maelstrom process is running. Maelstrom does not pass it to nodes.
  *
- * With `--test-count`, one process runs several tests, one after the other. The directory of each
- * test is named after its start time. Maelstrom opens the node's log there before it starts or
- * restarts the node, and closes it when the node has ended. So the newest test with an open log is
- * the right one. (Maelstrom's process.clj, start-node!, and db.clj; Jepsen's store.clj, path)
+ * With `--test-count`, one process runs several tests, one after the other. The directory of each test is named after
+ * its start time. Maelstrom opens the node's log there before it starts or restarts the node, and closes it when the
+ * node has ended. So the newest test with an open log is the right one. (Maelstrom's process.clj, start-node!, and
+ * db.clj; Jepsen's store.clj, path)
  */
 
 import { readdirSync, readlinkSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { basename, dirname, join } from 'node:path';
 
 const lsofWaitMs = 20_000;
 
-/** Null if the process has no open log of a node, or if /proc does not tell. */
+/** Finds the test's directory through /proc. Null if /proc is unreadable, or the process has no node log open. */
 export function resultsByProc(pid: number): string | null {
   const directory = `/proc/${pid}/fd`;
   const attempt = <T>(action: () => T): T | [] => {
@@ -29,11 +29,11 @@ export function resultsByProc(pid: number): string | null {
   );
 }
 
-/** For systems without /proc, such as macOS. */
+/** Finds the test's directory with lsof, on systems without /proc such as macOS. */
 export async function resultsByLsof(pid: number): Promise<string | null> {
   const { execFile } = await import('node:child_process');
   const flags = ['-n', '-P', '-p', String(pid), '-Fn'];
-  // lsof also fails if it has listed most files. In the C locale, it escapes all but ASCII.
+  // lsof may exit with an error even after listing most files. In the C locale, it escapes non-ASCII characters.
   const options = { env: { PATH: process.env['PATH'] }, timeout: lsofWaitMs };
   const listing = await new Promise<string>((resolve) => {
     execFile('lsof', flags, options, (_error, stdout) => resolve(stdout));

@@ -92,7 +92,7 @@ const maelstromWarmUpMs = 4000;
 /** The nodes share the processors. More than this many need those seconds just to start. */
 const maxWarmingNodes = 7;
 
-/** Runs a rehearsal, unless the node has data from an earlier start: its clients wait for it. */
+/** Warms up with a rehearsal. A restarted node skips it, because its clients are already waiting. */
 async function warmUp(node: MaelstromNode, flags: NodeFlags): Promise<void> {
   const { dataDir, warmUpMs } = flags;
   const isRestarted = dataDir !== null && existsSync(directoryOf(node, dataDir));

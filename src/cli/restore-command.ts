@@ -169,7 +169,7 @@ function nextRevision(from: number, bump: number | null): string {
   return '. The first start raises the revision';
 }
 
-/** Empty if the clock seems right, or does not matter. */
+/** A warning about this machine's clock. Empty if the clock seems right, or does not matter. */
 function clockWarning(
   source: string,
   { from, bumpRevision, choice }: NonNullable<DryRunReport['outcome']>,

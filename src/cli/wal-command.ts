@@ -79,7 +79,7 @@ export async function walCommand(args: readonly string[]): Promise<number> {
   }
 }
 
-/** For damage that ends the examination, such as a file that the system cannot read. */
+/** Reports damage that ends the examination, such as an unreadable file. */
 function sayUnreadable(damage: FileDamage, args: readonly string[]): number {
   const finding = {
     problem: 'damaged',

@@ -19,11 +19,11 @@ import { realFiles } from '../store/server/directory/text-files.ts';
 import { type WithTables, withTables } from './wal-tables.ts';
 
 export interface DirectoryExamination extends WithTables {
-  /** The damage of files that a start writes again. */
+  /** Damage to files that the next start rewrites. */
   readonly harmless: readonly Damage[];
-  /** Whether it is the directory of a member of the store. */
+  /** Whether the directory belongs to a member of the store. */
   readonly isOfStore: boolean;
-  /** How many members its cluster has. Null for a node that cannot rejoin, or if no file says it. */
+  /** The size of the cluster. Null if the node cannot rejoin, or if no file records the size. */
   readonly memberCount: number | null;
 }
 
@@ -34,7 +34,7 @@ export async function examineDirectory(disk: Disk): Promise<DirectoryExamination
   const { identity } = examination;
   const isOfStore = existsSync(join(path, membersFile)) || (hasState && !isOfLibrary(identity));
   const [findings, harmless]: [Damage[], Damage[]] = [[...examination.findings], []];
-  /** Undefined after damage. */
+  /** Runs `read`. If it finds damage, adds the damage to `list` and returns undefined. */
   const reading = async <Read>(
     list: Damage[],
     read: () => Read | Promise<Read>,
@@ -67,7 +67,7 @@ export async function examineDirectory(disk: Disk): Promise<DirectoryExamination
     await reading(harmless, async () => readManifest(tables, await tables.list()));
   }
   for (const finding of pointerDamage(path).map((damage) => findingOf(damage, path))) {
-    // Without its path, the log only seems to be missing.
+    // If the pointer to the log is damaged, the log only seems to be missing.
     if (finding.file === logPointer) findings.splice(0, findings.length, finding);
     else harmless.push(finding);
   }

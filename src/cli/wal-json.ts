@@ -35,7 +35,7 @@ export function examinationJson(
   ].map((value) => JSON.stringify(value));
 }
 
-/** The store, if only its damage is known. */
+/** The JSON for a store that is too damaged to examine. */
 export const unreadableJson = (finding: Damage): string =>
   JSON.stringify({ kind: 'store', isSound: false, findings: [withMessage(finding)] });
 

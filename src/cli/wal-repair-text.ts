@@ -98,7 +98,7 @@ export function adviceLines(
   ];
 }
 
-/** For the files that a node can get back without a repair. */
+/** Advice for the files that a node can recover without a repair. */
 const localRemedies = new Map([
   [
     stateFile,
@@ -113,7 +113,7 @@ const localRemedies = new Map([
   ],
 ]);
 
-/** How to go on without this directory. */
+/** Advice on how to continue without this directory. */
 function safeLines({ memberCount, isOfStore }: DirectoryExamination): string[] {
   if (memberCount === 1) {
     return [

@@ -1,7 +1,7 @@
 /**
- * What a busy node does once for all events of a turn of the event loop. It does so in phases, and what
- * one phase leaves for a later one is done in the same turn. With an immediate for each phase, the loop
- * would go round between them, and a peer would get several writes instead of one.
+ * Batches a busy node's work at the end of a turn of the event loop. The work runs in phases, all within the same turn.
+ * With one immediate per phase, the loop would run between the phases, and a peer would get several writes instead of
+ * one.
  */
 
 // Not the global one, because the fake timers of a program's test would hold all data back.
@@ -42,7 +42,7 @@ export const writing: Phase = new Phase();
 
 let isDue = false;
 
-/** Lets a write go with the others of this turn. If no phase has work, `otherwise` schedules it. */
+/** Batches a write with the other writes of this turn. If no phase has work, `otherwise` schedules it. */
 export function withOtherWrites(write: Action, otherwise: (write: Action) => void): void {
   if (isDue) writing.add(write);
   else otherwise(write);

@@ -22,7 +22,7 @@ export class Lookups {
   readonly #clock: Timers;
   /** Attempts share the lookup that is under way. Otherwise a slow name server would get an ever longer queue. */
   readonly #running = new Map<string, ReturnType<Ask>>();
-  /** An answer may come too late for its attempt, so it is used for as long as it has taken. */
+  /** An answer may come too late for its attempt, so it is cached for as long as its lookup took. */
   readonly #found = new Map<string, { untilMs: number; answer: readonly string[] }>();
 
   constructor(budget: SideWork, clock: Timers) {
@@ -30,7 +30,7 @@ export class Lookups {
     this.#clock = clock;
   }
 
-  /** Resolves to the first answer. Only the system decides that there is none. */
+  /** Resolves to the first answer. Only the system's resolver can fail the lookup. */
   async find(key: string, system: Ask, direct: Ask): ReturnType<Ask> {
     const sinceMs = this.#clock.now();
     for (const [it, { untilMs }] of this.#found) if (untilMs <= sinceMs) this.#found.delete(it);
@@ -69,7 +69,7 @@ export async function nameOf(address: string): Promise<string> {
   return name;
 }
 
-/** For the options of `net.connect`. */
+/** The `lookup` option for `net.connect`. */
 export const lookup: LookupFunction = (host, { all, hints }, callback) => {
   const withFamily = (address: string): LookupAddress => ({ address, family: isIP(address) });
   addressesOf(host, hints).then(
@@ -79,7 +79,7 @@ export const lookup: LookupFunction = (host, { all, hints }, callback) => {
   );
 };
 
-/** Each question has its own, because a resolver reads resolv.conf only once. */
+/** Each query gets a new resolver, because a resolver reads resolv.conf only once. */
 const newResolver = () => new dns.promises.Resolver({ timeout: 5000, tries: 1 });
 
 async function askDirectly(host: string): Promise<string[]> {
@@ -95,7 +95,7 @@ async function askDirectly(host: string): Promise<string[]> {
     const isAbsent = answers.every(
       (it) => it.status === 'rejected' && [dns.NOTFOUND, dns.NODATA].includes(it.reason.code),
     );
-    // After silence, the next domain might have another host of this name.
+    // Try the next search domain only if the name does not exist. After a timeout, it could yield a different host.
     if (!isAbsent) return answers.flatMap((it) => (it.status === 'fulfilled' ? it.value : []));
   }
   return [];

@@ -10,6 +10,6 @@ export function latin1(bytes: Uint8Array, from: number, to: number): string {
   return String.fromCharCode.apply(null, codes);
 }
 
-/** The same memory as a Buffer. */
+/** Views the bytes as a Buffer, without copying them. */
 export const asBuffer = (bytes: Uint8Array): Buffer =>
   bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -1,10 +1,11 @@
 /** Delta debugging, after Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002. */
 
 /**
- * Tries to do without halves, then quarters, and in the end single items.
+ * Tries to remove halves, then quarters, and finally single items.
  *
- * @param items what is left at the moment
- * @param attempt resolves to whether the failure remains with these items. If so, `items` must shrink to them, or to fewer
+ * @param items returns the remaining items
+ * @param attempt resolves to whether the failure remains with these items. If so, `items` must shrink to them, or to
+ *   fewer
  */
 export async function leaveOutParts<Item>(
   items: () => readonly Item[],

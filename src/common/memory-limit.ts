@@ -17,7 +17,7 @@ const hierarchies = [
   {
     line: /^\d+:(?:\w+,)*memory(?:,\w+)*:(.*)$/m,
     root: '/sys/fs/cgroup/memory',
-    // The second file also knows the groups that a container cannot see.
+    // memory.stat also covers the parent groups that a container cannot see.
     files: ['memory.limit_in_bytes', 'memory.stat'],
   },
 ];

@@ -12,7 +12,7 @@ export function onAbort(signal: AbortSignal, action: () => void): () => void {
   return () => signal.removeEventListener('abort', action);
 }
 
-/** Like `AbortSignal.any`, which on Node.js 20 leaves memory behind in a signal that lives on. */
+/** Replaces `AbortSignal.any`, which on Node.js 20 leaks memory in a long-lived signal. */
 export async function withAnySignal<Result>(
   signals: readonly AbortSignal[],
   use: (signal: AbortSignal) => Promise<Result>,

@@ -12,9 +12,9 @@ export interface SettingMention {
   readonly kind: 'setting';
   /** The name of the flag, without dashes. */
   readonly name: string;
-  /** The value to give it. True turns a switch on, and null leaves the value to the reader. */
+  /** The flag's value. True turns a switch on, and null leaves the value to the reader. */
   readonly value: string | true | null;
-  /** Whether a word such as "its" or "the same" comes before it. */
+  /** Whether a word such as "its" or "the same" comes before the name. */
   readonly hasDeterminer: boolean;
 }
 
@@ -85,7 +85,7 @@ export const etcdctl: Phrase = new Phrase([{ kind: 'program', name: 'etcdctl' }]
 export const ctl: Phrase = new Phrase([{ kind: 'program', name: 'raftwright ctl' }]);
 export const raftwright: Phrase = new Phrase([{ kind: 'program', name: 'raftwright' }]);
 
-/** For advice that differs in more than names. */
+/** Advice whose wording for operators and for programmers differs in more than names. */
 export const either = (choice: { readonly operator: Text; readonly programmer: Text }): Phrase =>
   new Phrase([{ kind: 'choice', ...choice }]);
 

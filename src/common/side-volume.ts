@@ -34,7 +34,7 @@ const laneOf = (name: string | number): Lane =>
 export class SideVolume {
   readonly path: string;
   readonly #options: SideVolumeOptions;
-  /** All paths on a device have one lane. A path has its own until its device is known. */
+  /** Paths on the same device share a lane. A path has a lane of its own until its device is known. */
   #lane: Lane;
   #locating: Promise<void> | null = null;
   #locatedMs = Number.NEGATIVE_INFINITY;
@@ -46,7 +46,7 @@ export class SideVolume {
     this.#lane = laneOf(path);
   }
 
-  /** Runs work in its turn, however long that takes: see `SideWork.run`. */
+  /** Queues work, without a deadline: see `SideWork.run`. */
   async run<Result>(work: () => Promise<Result>): Promise<Result> {
     const { budget, clock, deviceOf } = this.#options;
     if (clock.now() - this.#locatedMs >= deviceMs) {
@@ -81,7 +81,7 @@ export class SideVolume {
     });
   }
 
-  /** The reason why work is late. */
+  /** Builds the error that explains why work is late. */
   hanging(): Hanging {
     const { budget, limitMs } = this.#options;
     const what =

@@ -32,7 +32,7 @@ export const newCells = (): BigUint64Array => new BigUint64Array(new SharedArray
 const cell = { hasWorkers: 3, lastWaiter: 4 } as const;
 const markOf = (thread: number): bigint => BigInt(thread + 1) << 32n;
 
-/** How often a thread looks whether another one has freed a slot, in milliseconds. */
+/** How often a thread checks whether another one has freed a slot, in milliseconds. */
 const pollMs = 2;
 
 /** The budget, as one JavaScript thread sees it. */
@@ -40,7 +40,7 @@ export class SideWork {
   readonly #timers: Timers;
   readonly #cells: BigUint64Array;
   readonly #mark: bigint;
-  /** The oldest is first. */
+  /** The calls that wait for a slot, oldest first. */
   readonly #waiting = new Set<{ readonly lane: Lane; readonly begin: (slot: number) => void }>();
   #cancelPoll = (): void => {};
   #isYielding = false;
@@ -64,14 +64,14 @@ export class SideWork {
     } finally {
       Atomics.store(this.#cells, slot, 0n);
       const waiter = Atomics.exchange(this.#cells, cell.lastWaiter, 0n);
-      // A busy thread would take its slot again before any other looks.
+      // Yield to a waiting thread. Otherwise a busy thread would retake its slot before the other one polls.
       this.#isYielding ||= waiter !== 0n && waiter !== this.#mark;
       if (this.#isYielding) this.#pollAfter(2 * pollMs);
       else this.#admit();
     }
   }
 
-  /** Runs each step of a check of the scrub as brief work. */
+  /** Runs each step of a scrub as brief side work. */
   async *steps<Step>(source: AsyncIterable<Step>): AsyncIterable<Step> {
     const steps = source[Symbol.asyncIterator]();
     const next = () => this.run(briefLane, () => steps.next());
@@ -82,13 +82,12 @@ export class SideWork {
     }
   }
 
-  /** How many slots the calls of a lane with an id have, in all threads. */
+  /** The number of slots that a lane holds across all threads. The lane must have an id. */
   heldBy({ slots, id }: Lane): number {
     const idAt = (slot: number): bigint => BigInt.asUintN(32, Atomics.load(this.#cells, slot));
     return id === 0 ? 0 : slots.filter((slot) => idAt(slot) === BigInt(id)).length;
   }
 
-  /** The slots that a thread has. */
   slotsOf(thread: number): number[] {
     const markAt = (slot: number): bigint => (Atomics.load(this.#cells, slot) >> 32n) << 32n;
     return briefLane.slots.filter((slot) => markAt(slot) === markOf(thread));
@@ -120,7 +119,7 @@ export class SideWork {
     const own = this.#mark | BigInt(lane.id);
     const slot = lane.slots.find((it) => Atomics.compareExchange(this.#cells, it, 0n, own) === 0n);
     if (slot === undefined) return null;
-    // The check comes second, so that two threads cannot both pass it.
+    // Check after taking the slot, so that two threads cannot both pass.
     if (this.heldBy(lane) <= 1) return slot;
     Atomics.store(this.#cells, slot, 0n);
     return null;

@@ -54,7 +54,7 @@ export function ipv6Host(text: string): string | null {
   return isIPv6(host) ? host : null;
 }
 
-/** Ends the message about an address that cannot be read. Empty if it has no zone. */
+/** A hint on the syntax of zones, for the error about a malformed address. Empty if the address has no zone. */
 export const zoneHint = (address: string): string =>
   /\[.*%/.test(address)
     ? '. A zone is written as in [fe80::1%25eth0], and Node.js allows only letters, digits, "-" and "." in it'
@@ -78,7 +78,7 @@ export function urlAddress(
   return host ? { host, port: port === '' ? null : Number(port) } : null;
 }
 
-/** For people: the path, or host and port. */
+/** Formats an address for messages: the path, or host and port. */
 export const addressText = ({ host, port, path }: SocketAddress): string =>
   path ?? (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
 
@@ -86,7 +86,7 @@ export const addressText = ({ host, port, path }: SocketAddress): string =>
 export const authorityOf = ({ host, port }: SocketAddress): string =>
   addressText({ host: host.replace('%', '%25'), port });
 
-/** The host for `listen` and `connect`. A zone may be the number of an interface, but only on Windows for Node.js. */
+/** The host for `listen` and `connect`. A zone may be an interface number, which Node.js accepts only on Windows. */
 export function systemHost(host: string): string {
   if (isWindows()) return host;
   return host.replace(/(?<=%)\d+$/, (zone) => {

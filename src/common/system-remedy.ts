@@ -32,7 +32,7 @@ const remedies: { readonly [code: string]: string } = {
   EIO: 'check the disk: "dmesg" shows its errors',
 };
 
-/** The failed system call that is an error, or has caused it. */
+/** Finds the error of a system call in `error` or its causes. */
 export function systemErrorOf(error: unknown): NodeJS.ErrnoException | null {
   if (!(error instanceof Error)) return null;
   const { code = '', syscall } = error as NodeJS.ErrnoException;

@@ -25,7 +25,7 @@ export interface Timers {
 
 const { setTimeout: set, clearTimeout: clear } = process.getBuiltinModule('node:timers');
 
-/** For state of the whole process, which the fake timers of one test must not stop. */
+/** Real timers for process-wide state, which the fake timers of one test must not stop. */
 export const systemTimers: Timers = {
   now: () => performance.now(),
   after(ms, action) {

@@ -23,7 +23,7 @@ import { type Binding, bindingOf, type ClusterRecord, isSameClaim, unbound } fro
 /** How long a member must have been silent before another directory replaces it, in milliseconds. */
 const silenceMs = 5000;
 
-/** The silence also lasts at least this many election timeouts, because the leader seldom asks an idle member. */
+/** The silence must also last this many election timeouts, because the leader seldom contacts an idle member. */
 const silentTimeouts = 3;
 
 /** The claims of connected members whose names are vacant. Any admitted node may add them. */
@@ -33,7 +33,7 @@ export function claims(record: ClusterRecord, core: RaftView, heard: Heard): Bin
     const isVacant = binding.directory === null && binding.since.index <= core.commitIndex;
     const isMember = [committedMembership(core), membershipOf(core)].every(hasMember(node));
     if (!isVacant || !isMember || greeting?.loss !== null) return [];
-    // The connection of a dead holder may outlast its removal. A claim for it would block that of its successor.
+    // A dead member's connection may outlast its removal. A claim for its directory would block its successor's claim.
     const told = bindingOf(greeting.cluster, node);
     if (told?.directory === greeting.directory && told.generation < binding.generation) return [];
     return [{ ...binding, directory: greeting.directory, since: commitPosition(core) }];
@@ -49,7 +49,7 @@ export function admissions(saved: ClusterRecord, core: RaftView, heard: Heard): 
   const hasSaved = (claim: Binding, voter: string): boolean => {
     if (voter === core.id) return true;
     const greeting = heard.get(voter);
-    // 0.2.0 saves no claims. Such a cluster is not protected yet.
+    // 0.2.0 saves no claims, so a cluster with such a member is not protected yet.
     if (greeting === null) return true;
     if (greeting === undefined || bindingOf(saved, voter)?.isAdmitted !== true) return false;
     return greeting.loss === null && isSameClaim(claim, bindingOf(greeting.cluster, claim.node));

@@ -63,7 +63,7 @@ export class Candidacy {
     return this.contents === 'empty' ? lossOfEmpty(self, [...this.#clusters.values()]) : null;
   }
 
-  /** Takes the greeting of a peer that is no stranger. */
+  /** Records the greeting of a peer that is not from another cluster. */
   hear(peer: string, greeting: Greeting | null): void {
     if (!greeting?.cluster) this.#clusters.delete(peer);
     else if (this.#clusters.has(peer) || this.#clusters.size < maxRemembered) {

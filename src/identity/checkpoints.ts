@@ -1,4 +1,4 @@
-/** The connections of a node, with the greeting that has come over each. */
+/** The connections of a node, each with the peer's greeting. */
 
 import type { Checkpoint, GatedConnection } from '../transport/gate.ts';
 import { type Greeting, type Heard, parseGreeting } from './greeting.ts';
@@ -28,7 +28,7 @@ interface Handlers {
   greeting(checkpoint: OwnCheckpoint): string;
   /** @throws Error saying why the peer is refused */
   hear(checkpoint: OwnCheckpoint, greeting: Greeting | null): void;
-  /** A connection has ended over which the peer had answered. */
+  /** Called when a connection closes, if the peer had answered on it. */
   onClosed?(): void;
 }
 

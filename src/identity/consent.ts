@@ -15,9 +15,9 @@ import type { ClusterRecord } from './record.ts';
 
 /** What a damaged node needs in order to set its files aside. */
 export interface Consent {
-  /** The damage, for people. */
+  /** A description of the damage. */
   readonly damage: string;
-  /** Its next directory begins with this record, so it can neither found a cluster nor join another one. */
+  /** The node's next directory starts with this record, so it can neither found a cluster nor join another one. */
   readonly cluster: ClusterRecord;
 }
 

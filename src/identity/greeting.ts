@@ -4,7 +4,7 @@ import { check, count, type Fields, flag, object } from '../raft/parsing/fields.
 import type { TermRecord } from './history.ts';
 import type { Binding, ClusterRecord, Position } from './record.ts';
 
-/** What a node wants to be after it has replaced its previous incarnation. */
+/** The role that a node asks for when it replaces its previous incarnation. */
 export type RejoinRole = 'voter' | 'learner';
 
 /**
@@ -16,26 +16,26 @@ export type RejoinRole = 'voter' | 'learner';
  */
 export type Contents = 'empty' | 'restored' | 'unidentified';
 
-/** What a node tells about damage: see consent.ts. */
+/** A node's report about damage: see consent.ts. */
 export interface Health {
-  /** The damage that it has met. */
+  /** The damage that the node has found in its files. */
   readonly damage: string | null;
-  /** Whether its disk fails to read a file. False before 0.5.0. */
+  /** Whether the node's disk fails to read a file. False before 0.5.0. */
   readonly isUnreadable: boolean;
   /** The voters, for a damaged node that cannot read them in its log. Empty if none is connected, and before 0.5.0. */
   readonly voters: readonly string[];
-  /** Whether it asks for the consent to set its files aside. */
+  /** Whether the node asks for consent to set its files aside. */
   readonly isPetitioning: boolean;
-  /** The runs of the petitioners for which it has found all its files sound. Null before 0.4.0. */
+  /** The runs of the petitioners for which the node has found all its files sound. Null before 0.4.0. */
   readonly checked: readonly string[] | null;
-  /** The runs of the petitioners to which it consents, as the leader. */
+  /** The runs of the petitioners to which the node consents, as the leader. */
   readonly consents: readonly string[];
 }
 
 export interface Greeting extends Health {
   /** Random for each process. */
   readonly run: string;
-  /** Rises with each change, except of marks. Two connections carry greetings, so old ones may come late. */
+  /** Increases with each change other than of marks. Greetings use two connections, so they can be reordered. */
   readonly version: number;
   /** The id of the node's directory. */
   readonly directory: string;

@@ -1,14 +1,14 @@
 /**
- * Keeps strangers, and members that have forgotten, out of Raft.
+ * Keeps nodes of other clusters, and members that have lost data, out of Raft.
  *
- * Raft is safe if each node keeps its promises, and a name always means the same node. But people reuse
- * names and addresses, and disks are wiped, rolled back and copied. So a guard stands between a replica and
- * its network, and knows members by their data:
+ * Raft is safe if each node keeps its promises, and a name always means the same node. But people reuse names and
+ * addresses, and disks are wiped, rolled back and copied. So a guard stands between a replica and its network, and
+ * identifies members by their data:
  *
  * - A cluster has a random id (founding.ts), and so has each directory.
  * - The members record which directory holds each name, and how far it has come (record.ts).
- * - Nodes exchange their records when they connect (greeting.ts). Messages pass only between directories
- *   that the same cluster has admitted (admission.ts), and that lack nothing (verdicts.ts).
+ * - Nodes exchange their records when they connect (greeting.ts). Messages pass only between directories that the same
+ *   cluster has admitted (admission.ts), and that lack nothing (verdicts.ts).
  *
  * A node with damaged files asks the others before it gives them up (consent.ts).
  *
@@ -51,8 +51,8 @@ export interface GuardOptions {
   /** The file cannot be saved; null when that is over. It is tried again. */
   readonly onSaveFailed: (error: Error | null) => void;
   /**
-   * Reads all files of the node, because a damaged member asks whether they are sound. It calls `noteFiles` before it
-   * resolves, if they are not. Default: the node has no files that could be damaged.
+   * Reads all files of the node, because a damaged member asks whether they are sound. On damage, it must call
+   * `noteFiles` before it resolves. Default: the node has no files that could be damaged.
    */
   readonly checkFiles?: () => Promise<void>;
 }
@@ -60,7 +60,7 @@ export interface GuardOptions {
 /** How often marks are told and saved while they change, in milliseconds. */
 const tickMs = 250;
 
-/** A node that is a cluster by itself first waits this long, in case members that it has forgotten call it. */
+/** A single-node cluster first waits this long. It may have lost its record of other members, who would connect. */
 const listeningTicks = 2;
 
 /** How soon a leader looks again while a removed member is being told of its removal, in milliseconds. */
@@ -200,7 +200,7 @@ export class Guard implements Gate {
     return node === this.#options.node ? damage : (damageOfPeers.get(node) ?? null);
   }
 
-  /** Asks the others whether this damaged node may set its files aside. It goes on voting meanwhile. */
+  /** Asks the others whether this damaged node may set its files aside. The node keeps voting meanwhile. */
   petition(onConsent: (consent: Consent) => void): void {
     this.#health.onConsent = onConsent;
     this.#lookAfter(0);
@@ -223,7 +223,7 @@ export class Guard implements Gate {
     });
   }
 
-  /** Whether other members have trouble with their files, and no voter is better off. */
+  /** Whether another member has damaged or unreadable files, and no other voter is intact. */
   get isTroubleShared(): boolean {
     const greetings = [...this.#checkpoints.heard().values()];
     const hasOthers = greetings.some((greeting) => greeting?.damage || greeting?.isUnreadable);
@@ -241,7 +241,7 @@ export class Guard implements Gate {
       .map(({ peer }) => peer);
   }
 
-  /** Whether a peer runs, and says that it lacks the data that it had. */
+  /** Whether a connected peer reports that it has lost data. */
   hasLostData(node: string): boolean {
     const greeting = this.#checkpoints.heard().get(node);
     return Boolean(greeting?.loss) && greeting?.damage === null;

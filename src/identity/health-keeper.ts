@@ -1,4 +1,4 @@
-/** What a running node knows about damage, its own and that of the others, and its part in petitions: see consent.ts. */
+/** Tracks the damage of a running node and of its peers, and handles petitions: see consent.ts. */
 
 import { hasQuorum, type RaftView } from '../raft/index.ts';
 import { type Consent, hasConsented } from './consent.ts';
@@ -8,7 +8,7 @@ import { hasMember, membershipOf } from './positions.ts';
 import { bindingOf } from './record.ts';
 
 export interface HealthKeeperOptions {
-  /** Resolves when all files have been read after the call. It reports damage before that. */
+  /** Reads all files again, and reports any damage before it resolves. */
   readonly checkFiles: () => Promise<void>;
   readonly onChecked: () => void;
 }
@@ -17,7 +17,7 @@ export class HealthKeeper {
   readonly #options: HealthKeeperOptions;
   /** For the run of each petitioner: whether the check for it has ended. */
   readonly #checks = new Map<string, { isOver: boolean }>();
-  /** What each member has last told of its damage. It may have stopped since. */
+  /** The damage that each member last reported. The member may have stopped since. */
   readonly damageOfPeers: Map<string, string> = new Map();
   damage: string | null = null;
   isUnreadable = false;
@@ -61,12 +61,12 @@ export class HealthKeeper {
         check.isOver = true;
         this.#options.onChecked();
       },
-      // The system has refused a read. The next look begins again.
+      // A read failed. The next call of `follow` restarts the check.
       () => this.#checks.delete(run),
     );
   }
 
-  /** For this node's greeting. */
+  /** The health report for this node's greeting. */
   health(heard: Heard, knowledge: Knowledge, core: RaftView | null): Health {
     const checked = [...this.#checks].flatMap(([run, { isOver }]) => (isOver ? [run] : []));
     // A petitioner is damaged, so it has checked nothing.

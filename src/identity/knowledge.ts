@@ -40,7 +40,7 @@ import { lossOf, type Self, strangeness } from './verdicts.ts';
 export type Standing =
   /** Its votes and acknowledgements count. */
   | { readonly kind: 'admitted' }
-  /** They take part, but nothing is checked, because some member runs 0.2.0. */
+  /** Nodes take part without identity checks, because some member runs 0.2.0. */
   | { readonly kind: 'unidentified' }
   /** The node waits for a majority of the first members. */
   | { readonly kind: 'founding' }

@@ -18,7 +18,7 @@ import { bindingOf, type ClusterRecord, mergeRecords } from './record.ts';
 import { examineState } from './state-file.ts';
 import { strangeness } from './verdicts.ts';
 
-/** What a damaged directory still says about its node. Each is null if it is lost. */
+/** The identity that can still be read from a damaged directory. A lost field is null. */
 export interface Remains {
   readonly identity: Identity | null;
   readonly cluster: ClusterRecord | null;
@@ -38,19 +38,19 @@ export interface PetitionOptions {
   /** The cluster's name on the network. */
   readonly name: string;
   readonly remains: Remains;
-  /** The damage, for people. */
+  /** A description of the damage. */
   readonly damage: string;
   /** False: the node only tells the others of its damage, so that they can report it. */
   readonly isPetitioning: boolean;
   readonly network: Network;
   readonly clock: Clock;
-  /** Random. */
+  /** A random id of this run. */
   readonly run: string;
   /** Called regularly with the reason why there is no consent yet. */
   readonly onWaiting: (obstacle: string) => void;
 }
 
-/** How often a petition looks at the time, in milliseconds. */
+/** The interval of a petition's timer. */
 const tickMs = 250;
 
 /**
@@ -59,11 +59,11 @@ const tickMs = 250;
  */
 const patienceMs = 30_000;
 
-/** A node that only tells of its damage waits this long for the others, in milliseconds. */
+/** A node that only reports its damage waits this long for the others. */
 const tellingMs = 1000;
 
 export class Petition implements Gate {
-  /** As a member has last told them; null if none has. */
+  /** The voters, as last reported by a member. Null before the first report. */
   voters: readonly string[] | null = null;
   readonly #options: PetitionOptions;
   readonly #checkpoints = new Checkpoints();
@@ -85,7 +85,7 @@ export class Petition implements Gate {
       version: 1,
       directory: identity?.store ?? bindingOf(cluster, node)?.directory ?? run,
       contents: 'empty',
-      // Its marks show the others whether they have lost data too.
+      // The marks in this record let the others detect that they have lost data too.
       cluster,
       proposal: null,
       pledge: null,
@@ -128,7 +128,7 @@ export class Petition implements Gate {
     return consent;
   }
 
-  /** Ends it without a consent. */
+  /** Ends the petition without consent. */
   stop(): void {
     this.#end(null);
   }

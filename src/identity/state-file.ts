@@ -39,7 +39,7 @@ export async function examineState(disk: Disk): Promise<GuardState | Damage> {
   const { format: stated = 0, state, checksum } = file;
   const isWhole = state !== undefined && checksum === checksumOf(state);
   if (isWhole && stated === format) return state;
-  // The checksum of a later format must cover its number, to differ from a changed digit.
+  // A later format must include its number in the checksum. Otherwise it looks like a corrupted digit.
   if (isWhole) return { ...damage, what: 'the number of its format has changed' };
   if (!(stated > format)) return { ...damage, what: 'its checksum is wrong' };
   const what = `it is of format ${stated}, and this version knows those up to ${format}`;

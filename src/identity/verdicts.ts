@@ -1,8 +1,8 @@
 /**
  * The reasons for which a node refuses a peer, or itself.
  *
- * A node judges by itself whether it has forgotten something, because only it knows its log at that moment.
- * It sends no message on a connection before it has merged the other side's record.
+ * A node checks itself for lost data, because only it knows its log at that moment. It sends no message on a connection
+ * before it has merged the other side's record.
  */
 
 import type { Contents, Greeting } from './greeting.ts';

@@ -31,7 +31,7 @@ export class Backups<Query> {
    * Writes the state to a file. It includes everything that was completed before the call.
    *
    * @param limits how long it may take until the leader has confirmed the state
-   * @returns how the question to the leader ended; only `done` has written the file
+   * @returns the outcome of that confirmation. The file is written only if it is `done`
    * @throws Error when the file cannot be written
    */
   async write(path: string, limits: TimeLimits): Promise<Outcome<unknown>> {

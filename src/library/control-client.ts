@@ -11,7 +11,7 @@ import type { Cancel, Clock } from '../replica/index.ts';
 import type { Attempt, ControlMessage, ControlRequest } from './control-request.ts';
 import { doubts, type Failure, type failed, refusals, whyRefused } from './errors.ts';
 
-/** How often to look for a leader, and for a request to repeat, in milliseconds. */
+/** How often to check for a leader, and for requests to retry. */
 const lookMs = 100;
 
 export interface ControlClientOptions {

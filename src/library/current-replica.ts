@@ -23,7 +23,7 @@ export interface CurrentReplicaOptions {
   readonly clock: Clock;
   /** The status of a node that has had no replica yet. */
   readonly blank: RaftStatus;
-  /** Hears of the operations that end here, and not in a replica. */
+  /** Notified of operations that end here instead of in a replica. */
   readonly observer: Pick<Observer, 'onAnswered'>;
 }
 
@@ -32,7 +32,7 @@ export class CurrentReplica<Query> {
   #replica: TextReplica<Query> | null = null;
   /** What `status` returns while there is no replica. It has a reason when the node has stopped. */
   #lastStatus: RaftStatus;
-  /** Wakes the operations that wait for a replica, in their order. */
+  /** Callbacks that wake the operations waiting for a replica, in order of arrival. */
   readonly #waiting = new Set<() => void>();
 
   constructor(options: CurrentReplicaOptions) {
@@ -40,7 +40,7 @@ export class CurrentReplica<Query> {
     this.#lastStatus = options.blank;
   }
 
-  /** Null while the node waits for a new one. */
+  /** The replica, or null while the node waits for a new one. */
   get replica(): TextReplica<Query> | null {
     return this.#replica;
   }
@@ -52,7 +52,7 @@ export class CurrentReplica<Query> {
     this.#wake();
   }
 
-  /** Stops the replica, in order to replace it. Its operations that have surely not happened wait for the next one. */
+  /** Stops the replica, in order to replace it. Operations that definitely had no effect wait for the next one. */
   retire(): void {
     const replica = this.#replica;
     if (replica === null) return;

@@ -1,4 +1,4 @@
-/** A step from the discovery of damage to its end. */
+/** One step of a node's recovery from damage. */
 export interface DamageEvent {
   /**
    * - `found`: a file is damaged. The message says whether the node heals itself, or what a person must do.
@@ -13,6 +13,6 @@ export interface DamageEvent {
   readonly kind: 'found' | 'waiting' | 'setAside' | 'unreadable' | 'healed' | 'repaired';
   /** The damaged file, with the position in it if that is known. From `setAside` on, the folder with the old files. */
   readonly where: string;
-  /** For a log. */
+  /** A description for the program's log. */
   readonly message: string;
 }

@@ -1,4 +1,4 @@
-/** What a node says about damage to its files. */
+/** Reports damage to a node's files. */
 
 import { damageText, type FileDamage } from '../persistence/file-damage.ts';
 import type { ReadFailure } from '../persistence/read-failure.ts';

@@ -1,6 +1,6 @@
 /**
- * A replica with all that ends with it: its sessions, log store, guard, connection and background tasks. A node has one
- * incarnation, and one more each time that it heals.
+ * A replica and the parts that share its lifetime: its sessions, log store, guard, connection and background tasks. A
+ * node has one incarnation, and one more each time that it heals.
  */
 
 import { Ending } from '../common/ending.ts';
@@ -36,7 +36,7 @@ export interface Lasting<Query> {
   readonly node: CommonOptions;
   readonly machine: AnyTextMachine<Query>;
   readonly commandFormat: Format<unknown>;
-  /** Null for a node without one. */
+  /** Null if the node keeps no files. */
   readonly directory: NodeDirectory | null;
   readonly reports: DamageReports;
   readonly instruments: Instruments;
@@ -51,17 +51,17 @@ export interface IncarnationOptions<Query> extends Lasting<Query> {
   /** The backup with which an empty log begins, or null. */
   readonly backup: string | null;
   readonly observer: Observer;
-  /** The replica cannot continue. The callee must stop it. */
+  /** Called when the replica cannot continue. The callee must stop it. */
   readonly onHalted: (reason: string, cause?: unknown) => void;
   readonly onConsent: (consent: Consent) => void;
-  /** `watch` has examined the files. */
+  /** Called after `watch` has examined the files. */
   readonly onLook: () => void;
 }
 
 export class Incarnation<Query> {
   readonly ledger: LedgerMachine<Query>;
   readonly upkeep: Upkeep<Query>;
-  /** Both are null for a node without a directory. */
+  /** `guard` and `watch` are null for a node without a directory. */
   readonly guard: Guard | null = null;
   readonly watch: FileWatch | null = null;
   connection: Connection<LoggedCommand, LoggedResult> | null = null;
@@ -110,7 +110,7 @@ export class Incarnation<Query> {
     directory.ofMachine?.watch((damage) => this.watch?.noteDamage(damage));
   }
 
-  /** @throws see `startNode`. Call `close` also then */
+  /** @throws see `startNode`. Call `close` after a failure too */
   async start(): Promise<TextReplica<Query>> {
     const { node, machine, directory, instruments, clock, seed, backup } = this.#options;
     const { id, nodes, storage, network, machineVersion = 0, maxOpenRequests } = node;
@@ -175,7 +175,7 @@ export class Incarnation<Query> {
     };
   }
 
-  /** Closes all that is open. Returns the first failure of that, or null. */
+  /** Closes all open parts. Returns the first failure, or null. */
   close(): Promise<string | null> {
     return new Ending().end([
       async () => this.upkeep.stop(),

@@ -18,7 +18,7 @@ export interface LeaderControlsOptions {
     'status' | 'measures' | 'patienceMs' | 'changeMembership' | 'transferLeadership'
   >;
   readonly clock: Clock;
-  /** The node's option. It says how long a leader that is cut off waits to lead again. */
+  /** The node's option `timeoutMs`. It limits how long a leader that is cut off waits to lead again. */
   readonly timeoutMs: number | undefined;
   /** Whether the network has an address for a node, running or not. */
   readonly knows: (node: string) => boolean;
@@ -54,7 +54,7 @@ export class LeaderControls {
       case 'done':
         return null;
       case 'stopped':
-        // The replica of a node that heals stops too.
+        // The replica also stops when the node heals, and the node then keeps running.
         if (!this.#options.isStopped()) return failed('leadershipLost', true, lostOnTheWay);
         return failed('stopped', true, doubts.stopped);
       case 'refused': {

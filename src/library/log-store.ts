@@ -19,7 +19,7 @@ import { type CommonOptions, clusterOf, type Storage } from './node-options.ts';
 /** A store, with a function to close it if it needs one. */
 export type ClosableLogStore = LogStore<LoggedCommand> & { close?(): Promise<void> };
 
-/** @param disk that of `storage.directory` */
+/** @param disk the disk of `storage.directory` */
 export function createLogStore(
   options: CommonOptions,
   disk: Disk | undefined,
@@ -46,7 +46,7 @@ export function createLogStore(
   return store;
 }
 
-/** The same store, whose contents are checked before anything else uses them. */
+/** Wraps a store, so that its contents are checked when they are loaded. */
 export function checkedWhenLoaded(
   store: LogStore<LoggedCommand>,
   storage: Storage,

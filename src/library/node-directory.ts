@@ -1,4 +1,4 @@
-/** The files of a node with a directory, including those of its machine, as a whole. */
+/** All files of a node, including those of its machine. */
 
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
@@ -19,7 +19,7 @@ export class NodeDirectory {
   /** False if the machine has files that the node can neither check nor open again. */
   readonly isHealable: boolean;
   readonly damagedFiles: DamagedFiles;
-  /** Both are absolute, because the process may change its working directory. */
+  /** The paths are absolute, because the process may change its working directory. */
   readonly #home: string;
   readonly #others: readonly string[];
 
@@ -41,13 +41,13 @@ export class NodeDirectory {
   async unfinishedHealing(): Promise<string | null> {
     const folder = join(this.#home, damagedFolder);
     if (!existsSync(folder)) return null;
-    // The start says what is wrong with that file.
+    // Ignore errors here, because the start reports them.
     const state = await examineState(this.disk).catch(() => null);
     return state !== null && 'isRejoining' in state && state.isRejoining ? folder : null;
   }
 
   /**
-   * Returns the folder that has the files afterwards. Other files in the directories stay.
+   * Moves the node's files into a folder, and returns its path. Other files in the directories stay.
    *
    * @throws Error when the disk fails, or another process has taken a directory
    */

@@ -1,4 +1,4 @@
-/** Keeps one node object usable while its incarnations come and go: see startup/life-cycle.ts. */
+/** Keeps one node object usable across incarnations: see startup/life-cycle.ts. */
 
 import { Ending } from '../common/ending.ts';
 import { messageOf } from '../common/message-of.ts';
@@ -30,15 +30,15 @@ export class NodeLife<Query> {
   readonly replica: CurrentReplica<Query>;
   readonly ending: Ending = new Ending();
   readonly recovery: Recovery;
-  /** The one that runs, or the last one. */
+  /** The current incarnation, or the last one. */
   incarnation: Incarnation<Query> | null = null;
   readonly #options: NodeLifeOptions<Query>;
   readonly #cycle: LifeCycle;
-  /** What follows the incarnation, if the node goes on. */
+  /** The step after this incarnation, if the node keeps running. */
   #next: Step | null = null;
   #incarnations = 0;
   #running: Promise<void> | undefined;
-  /** The last one that the replica has reported. */
+  /** The last change of role that the replica has reported. */
   #role: RoleChange | null = null;
   #hasStarted = false;
   #onStarted = (): void => {};
@@ -156,7 +156,7 @@ export class NodeLife<Query> {
     const incarnation: Incarnation<Query> = new Incarnation({
       ...this.#options,
       seed: seed + count,
-      // The cluster has moved on since, and the file may be another one by now.
+      // A healing node ignores the backup: the cluster has newer data, and the file may have been replaced.
       backup: this.recovery.hasState ? (node.backup ?? null) : null,
       observer: this.#observer(),
       onHalted: (reason, cause) => this.#onHalted(incarnation, reason, cause),
@@ -185,7 +185,7 @@ export class NodeLife<Query> {
     return this.#next ?? { kind: 'stop' };
   }
 
-  /** The observers of a replica. They hear of a halt only if the node ends, and of each operation once. */
+  /** The observers of a replica. They are notified of each operation once, and of a halt only if the node stops. */
   #observer(): Observer {
     const { node, instruments } = this.#options;
     const {
@@ -201,7 +201,7 @@ export class NodeLife<Query> {
     return {
       ...rest,
       onAnswered: (kind, outcome, durationMs) => {
-        // Nodes write notes for themselves.
+        // Notes are internal commands, not operations of the program.
         const isNote = outcome.kind === 'done' && outcome.result === noted;
         const goesOn = this.#next !== null && isOfStop(outcome);
         if (!isNote && !goesOn) onAnswered(kind, outcome, durationMs);
@@ -237,7 +237,7 @@ export class NodeLife<Query> {
     }
   }
 
-  /** Stops the replica, if one runs, while the node goes on. */
+  /** Stops the replica, if one runs, but not the node. */
   #retire(next: Step): void {
     const { node, instruments } = this.#options;
     this.#next = next;
@@ -252,7 +252,7 @@ export class NodeLife<Query> {
   }
 }
 
-/** Keeps the class and the fields of the error, because programs use them. */
+/** Replaces an error's message. Its class and fields stay, because programs use them. */
 function withMessage(error: Error, message: string): Error {
   const stack = error.stack?.replace(error.message, () => message);
   return Object.assign(error, { message, stack });

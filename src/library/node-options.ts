@@ -144,7 +144,7 @@ export interface NodeObserver<Command = unknown, Result = unknown> {
    * the node has `rejoinAs`. Called only for a node with a directory and `TcpNetwork`.
    */
   onStanding?(standing: Standing): void;
-  /** A file is damaged, or a healing has made a step. Log each event: a person should check the disk. */
+  /** Called when a file is damaged, and at each step of healing. Log each event: a person should check the disk. */
   onDamage?(event: DamageEvent): void;
   /** The node has stopped because of a failure; see `RaftNode.stopped`. */
   onHalted?(reason: string): void;

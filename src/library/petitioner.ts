@@ -1,4 +1,4 @@
-/** What a node that is too damaged to run knows about itself. */
+/** Collects what a node needs for a petition when it is too damaged to run. */
 
 import { randomBytes } from 'node:crypto';
 import { readRemains } from '../identity/index.ts';

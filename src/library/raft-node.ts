@@ -62,7 +62,7 @@ export interface NodeParts<Command, Query, Result> {
   readonly backups: Pick<Backups<Query>, 'write'>;
   readonly controls: Pick<Controls, 'ask'>;
   readonly damage: () => DamageEvent | null;
-  /** The node's option. */
+  /** The node's option `timeoutMs`. */
   readonly timeoutMs: number | undefined;
   readonly maxCommandBytes: number;
 }

@@ -1,4 +1,4 @@
-/** Follows a node from the end of a damaged replica until the next one has caught up. */
+/** Tracks a node from the stop of a damaged replica until the next replica has caught up. */
 
 import type { Guard } from '../identity/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
@@ -6,7 +6,7 @@ import type { Cancel, Clock } from '../replica/index.ts';
 import type { FileWatch } from '../startup/file-watch.ts';
 import type { DamageReports } from './damage-reports.ts';
 
-/** How often to look whether the node has caught up, in milliseconds. */
+/** How often to check whether the node has caught up. */
 const lookMs = 100;
 
 interface Followed {
@@ -17,7 +17,7 @@ interface Followed {
 export class Recovery {
   /** False while the machine may be empty, or older than what the node has shown before. */
   hasState = true;
-  /** The version for commands until then, because an empty ledger would say 0. */
+  /** The command version to use while `hasState` is false, because an empty ledger would give 0. */
   commandVersion = 0;
   /** False until the node has its state, and has checked its files. */
   #isOver = true;
@@ -32,7 +32,7 @@ export class Recovery {
     this.#reports = reports;
   }
 
-  /** The machine is about to lose its state, which it has up to this index. */
+  /** Call this before the machine loses its state, which reaches up to `appliedIndex`. */
   begin(appliedIndex: number, commandVersion: number): void {
     this.#stopLooking();
     this.hasState = false;
@@ -41,7 +41,7 @@ export class Recovery {
     this.#appliedIndex = Math.max(this.#appliedIndex, appliedIndex);
   }
 
-  /** A replica has started. */
+  /** Call this when a new replica has started. */
   follow({ guard, watch }: Followed, replica: { status(): RaftStatus }): void {
     if (this.hasState || this.#isStopped || guard === null || watch === null) return;
     // A start does not read the tables of a machine. So it may have succeeded with damaged files.

@@ -26,15 +26,13 @@ import { bytesOf, faultOf, type Text } from './text.ts';
 import { TextMachine } from './text-machine.ts';
 
 /**
- * Starts a node of a cluster that replicates `machine`. Resolves when the stored data is loaded and
- * the node takes part. There may be no leader yet: see `RaftNode.ready`. A damaged node with
- * `rejoinAs` also starts, and waits for the others to heal.
+ * Starts a node of a cluster that replicates `machine`. Resolves when the stored data is loaded and the node takes
+ * part. There may be no leader yet: see `RaftNode.ready`. A damaged node with `rejoinAs` also starts, and waits for the
+ * others' consent to heal.
  *
  * @throws TypeError when the options or the machine are not valid
- * @throws StoreRefusal when the directory is in use, belongs to another node, or is damaged and
- * cannot heal
- * @throws Error when the node's name or address is in use, the directory cannot be used, or the
- * backup cannot be read
+ * @throws StoreRefusal when the directory is in use, belongs to another node, or is damaged and cannot heal
+ * @throws Error when the node's name or address is in use, the directory cannot be used, or the backup cannot be read
  */
 export async function startNode<Command, Query, Result, Snapshot>(
   options: NodeOptions<Command, Query, Result, Snapshot>,

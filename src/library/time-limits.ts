@@ -3,19 +3,19 @@
 import type { Replica } from '../replica/index.ts';
 import { defaultTimeoutMs } from './node-options.ts';
 
-/** In milliseconds: see `Replica.submit`. */
+/** The time limits of an operation: see `Replica.submit`. */
 export interface TimeLimits {
   readonly timeoutMs: number;
   readonly limitMs: number;
 }
 
-/** The part of the default time that is for queues and disks, in milliseconds. */
+/** The part of the default time limit that allows for queues and disks. */
 const workMs = 4000;
 
 /** While long messages move slowly between nodes, the default grows up to this, in milliseconds. */
 const slowMs = 60_000;
 
-/** A given time is exact. The default follows the network, and leaves time for two elections. */
+/** An explicit limit is used as given. The default adapts to the network, and leaves time for two elections. */
 export function timeLimits(
   givenMs: number | undefined,
   replica: Pick<Replica<never, never, never>, 'patienceMs'>,

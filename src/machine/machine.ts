@@ -58,7 +58,7 @@ export interface MachineFiles {
   save(): Promise<StateFiles | null>;
   /** Begins to receive files, or goes on with it. The present state stays as it is. */
   receive(manifest: Uint8Array): Promise<ReceivingFiles>;
-  /** Without it, `startNode` does not check these files, and its node does not heal itself. */
+  /** Lets `startNode` check the machine's files. Without this field, the node does not heal itself. */
   readonly healable?: HealableFiles;
 }
 

@@ -1,4 +1,4 @@
-/** The processes that have led to this one. */
+/** Lists the ancestors of this process. */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { isWindows } from '../common/is-windows.ts';
@@ -11,7 +11,7 @@ export interface Ancestor {
 
 type Description = readonly [parentPid: number, command: string];
 
-/** The parent comes first. Ends at a process that the system does not show. */
+/** Yields the parent first, and stops at a process that the system hides. */
 export function* ancestors(): Iterable<Ancestor> {
   if (isWindows()) return;
   const describe = existsSync('/proc/self/stat') ? fromProc : fromPs;
@@ -34,7 +34,7 @@ function fromProc(pid: number): Description {
 /** Maelstrom waits 10 s for the answer to `init`. */
 const maxWaitMs = 3000;
 
-/** The flags are those of POSIX. */
+/** Describes a process with `ps`, using only POSIX flags. */
 function fromPs(pid: number): Description {
   const { execFileSync } = process.getBuiltinModule('node:child_process');
   const line = execFileSync('ps', ['-o', 'ppid=', '-o', 'args=', '-p', `${pid}`], {

@@ -17,13 +17,13 @@ export interface Launcher {
   readonly kind: 'maelstrom' | 'bench' | 'unknown';
 }
 
-/** What a process can tell about its start. */
+/** The facts from which a process infers its launcher. */
 export interface Origin {
   /** The parent comes first. Empty if the system does not show them. */
   readonly ancestors: Iterable<Ancestor>;
   readonly parentPid: number;
   readonly hasRunName: boolean;
-  /** Maelstrom starts its nodes there. */
+  /** Maelstrom starts its nodes in the temporary directory. */
   readonly isInTemporaryDirectory: () => boolean;
 }
 

@@ -20,7 +20,7 @@ export interface RequestContext {
   readonly src: string;
   /** Whether the sender wants an answer. */
   readonly wantsReply: boolean;
-  /** Whether it was sent before `init`. Maelstrom keeps some messages for a node that is down. */
+  /** Whether the message was sent before `init`. Maelstrom keeps some messages for a node that is down. */
   readonly isOlderThanInit?: boolean;
 }
 
@@ -101,7 +101,7 @@ interface PendingRpc {
   readonly reject: (error: unknown) => void;
 }
 
-/** What `init` has told a node. */
+/** The contents of `init`. */
 interface Identity {
   readonly id: string;
   readonly nodeIds: readonly string[];

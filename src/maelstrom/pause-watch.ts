@@ -5,10 +5,10 @@
 
 import type { Cancel, Clock } from '../replica/index.ts';
 
-/** How often the process notes that it runs, in milliseconds. */
+/** The interval at which the process records that it is running. */
 const periodMs = 250;
 
-/** A longer gap is a pause, in milliseconds. */
+/** A gap longer than this counts as a pause. */
 const minPauseMs = 1000;
 
 /** How long the waiting requests take to arrive, in milliseconds. */

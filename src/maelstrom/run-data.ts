@@ -15,12 +15,12 @@ import { isProcess } from '../persistence/directory-lock.ts';
 
 export interface Run {
   readonly launcherPid: number;
-  /** Empty if the launcher gave it none. */
+  /** The name that the launcher gave to the run, or empty. */
   readonly name: string;
 }
 
 /**
- * The directory that the node's last first start has created; null if there is none.
+ * The directory that the node created in its latest test; null if there is none.
  *
  * @throws Error when the temporary directory cannot be used
  */
@@ -45,7 +45,7 @@ export function createNodeData(run: Run, node: string): string {
   return path;
 }
 
-/** Removes the data of all runs whose launcher has ended. A paused one has not. */
+/** Removes the data of all runs whose launcher has ended. A paused launcher counts as running. */
 export function removeEndedRuns(): void {
   const root = privateRoot();
   const ownNamespace = pidNamespace();
@@ -56,7 +56,7 @@ export function removeEndedRuns(): void {
   }
 }
 
-/** For a launcher that knows that its run has ended. */
+/** Removes the data of a run. Its launcher calls this at the end. */
 export function removeRun(run: Run): void {
   try {
     removeData(runDirectory(run));
@@ -65,7 +65,7 @@ export function removeRun(run: Run): void {
   }
 }
 
-/** What cannot be removed only uses space. Other nodes may be removing it at the same time. */
+/** Ignores failures: leftovers only use space, and other nodes may be removing them at the same time. */
 export function removeData(path: string): void {
   try {
     rmSync(path, { recursive: true, force: true });
@@ -78,7 +78,7 @@ export function runDirectory({ launcherPid, name }: Run): string {
   return join(privateRoot(), name === '' ? launcher : `${launcher}-${fileName(name)}`);
 }
 
-/** Any user can create this name in a shared /tmp, and could then read or replace the data. */
+/** The user's private root directory. In a shared /tmp, another user could create it first, to read or replace data. */
 function privateRoot(): string {
   const uid = process.geteuid?.();
   const root = resolve(tmpdir(), `raftwright-${uid}`);
@@ -92,10 +92,12 @@ function privateRoot(): string {
   throw new Error(`${root} is not a directory that only this user can change`);
 }
 
-/** The same on every Linux. (PROC_PID_INIT_INO in its proc_ns.h) */
+/** The inode of the host's PID namespace, on every Linux. (PROC_PID_INIT_INO in proc_ns.h) */
 const hostNamespace = '4026531836';
 
-/** Containers that share a temporary directory have the same process ids. Empty outside of one. */
+/**
+ * A suffix for the PID namespace, because containers may share /tmp and have the same process ids. Empty on the host.
+ */
 function pidNamespace(): string {
   try {
     const namespace = readlinkSync('/proc/self/ns/pid').replace(/\D/g, '');
@@ -105,7 +107,7 @@ function pidNamespace(): string {
   }
 }
 
-/** The oldest comes first. */
+/** The directories of a node's tests, oldest first. */
 function testsIn(directory: string): { name: string; number: number; pid: number }[] {
   return namesIn(directory)
     .flatMap((name) => {

@@ -22,11 +22,11 @@ import { type StoredWorkload, workloadStore } from './workload-store.ts';
 
 interface RunStore<Command> {
   readonly store: LogStore<SessionCommand<Command>>;
-  /** Whether an earlier start of the node has created it. */
+  /** Whether an earlier start of the node has created the store. */
   readonly isFound: boolean;
 }
 
-/** Segments are filled before use, and most runs write little. */
+/** Small, because segments are preallocated and most runs write little. */
 const segmentBytes = 1024 * 1024;
 
 /** Whether a test has killed the node earlier. A person may send a first `init` from any client. */
@@ -41,7 +41,7 @@ function launcherFor(node: MaelstromNode): Launcher | null {
 }
 
 /**
- * Null outside a test, or if the data cannot be kept. Memory is enough until the node is killed.
+ * The store for the run. Null outside a test, or if the data cannot be kept. Memory is enough until the node is killed.
  *
  * @throws RpcError when a restarted node has lost its data, because it could break its promises
  */
@@ -81,7 +81,7 @@ async function storeInFiles<Command>(
   return { store, isFound: found !== null };
 }
 
-/** Null at a first start. A run with a name has no data of other tests, whoever sends `init`. */
+/** The node's earlier data, or null at a first start. A named run has only one test, so `init` does not matter. */
 function earlierData(node: MaelstromNode, run: Run): string | null {
   const path = node.isRestarted || run.name !== '' ? findNodeData(run, node.id) : null;
   if (path !== null && existsSync(join(path, identityFile))) return path;

@@ -57,8 +57,8 @@ export interface ServeOptions<Command, Query, Result, Machine> {
    */
   readonly requestTimeoutMs?: number;
   /**
-   * Whether Maelstrom runs on this machine. Then no answer is sent that its delays, a pause or a
-   * restart may have made too late. Default: detected without `createStore`, and false with it.
+   * Whether Maelstrom runs on this machine. If so, the node drops answers that may be too late because of network
+   * delays, a pause or a restart. Default: detected without `createStore`, and false with it.
    */
   readonly isUnderMaelstrom?: boolean;
   readonly clock?: Clock;

@@ -49,7 +49,7 @@ export class DirectoryLock {
   /** Where the line is in the file, in bytes. */
   #position: number;
   #repaired: FileDamage | null = null;
-  /** Whether another process has come. It may have written, so this stays true after it has gone. */
+  /** Whether another process has claimed the directory. It may have written, so this stays true after it exits. */
   #isLost = false;
 
   private constructor(path: string, claim: Claim, socket: LivenessSocket | null, position: number) {
@@ -94,7 +94,7 @@ export class DirectoryLock {
   }
 
   /**
-   * Adds the line again if the file has lost it, and no other process has come meanwhile.
+   * Checks the lock. Restores this process's line if it is missing, and no other process has claimed the directory.
    *
    * @throws StoreRefusal when the directory does not belong to this process any more
    * @throws the system's error when the line finds no space
@@ -117,7 +117,7 @@ export class DirectoryLock {
     const [path, own] = [this.#path, this.#claim];
     // The socket is gone if the directory was replaced, or another host has taken it.
     if (this.#isLost || !existsSync(socketOf(path, own))) return false;
-    // What is left of this process's line still has its number, or its id and start.
+    // A damaged line of this process is recognized by its number, or by its process id and start time.
     const isOther = (claim: Claim): boolean =>
       claim.number !== own.number &&
       (claim.pid !== own.pid || claim.started !== own.started || existsSync(socketOf(path, claim)));

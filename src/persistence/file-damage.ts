@@ -14,8 +14,8 @@ export interface FileDamage {
 const isDamage = (problem?: string): boolean => problem === 'damaged' || problem === 'missing';
 
 /**
- * The damage that an error or one of its causes reports, or null. The errors of the log store and of the engine say
- * so in the same fields.
+ * The damage that an error or one of its causes reports, or null. The errors of the log store and of the engine use the
+ * same fields for it.
  */
 export function damageOf(error: unknown): FileDamage | null {
   if (!(error instanceof Error)) return null;
@@ -35,16 +35,16 @@ export const problemText = (problem: string, where: string, what: string): strin
 
 /** A step of a check of files that are in use. */
 export interface ScrubStep {
-  /** How many bytes it has read. */
+  /** The number of bytes read in this step. */
   readonly bytes: number;
-  /** The damage of a file that it has written again from memory. */
+  /** The damage of a file that this step has rewritten from memory. */
   readonly repaired?: FileDamage;
 }
 
 type Damaged = (problem: 'damaged' | 'missing', what: string) => Error;
 
 /**
- * What the error of a read means, for a file that must exist.
+ * Classifies the error from reading a file that must exist.
  *
  * @param damaged creates the error for a file that is gone
  */
@@ -55,7 +55,7 @@ export function errorOfRead(path: string, error: unknown, damaged: Damaged): unk
   return isOfDisk(error) ? new ReadFailure(path, error as Error) : error;
 }
 
-/** A read that fails for good restarts the replica, and may cost an election. So a disk that fails only some gets many. */
+/** Reads are retried generously, because giving up restarts the replica and may cost an election. */
 const readAttempts = 8;
 
 /** Reads a file that must exist, and repeats a read that the disk fails. @throws see `errorOfRead` */

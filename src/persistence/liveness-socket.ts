@@ -91,7 +91,7 @@ async function withShortPath<Result>(
   }
 }
 
-/** The same for each path to the directory, and another one for a copy of it. */
+/** The name of the pipe. It is the same for all paths to a directory, and differs for a copy. */
 function pipeFor(path: string): string {
   const { ino } = statSync(dirname(path), { bigint: true });
   return `\\\\.\\pipe\\raftwright-${ino}-${basename(path)}`;

@@ -27,7 +27,7 @@ export interface SegmentReading {
   readonly number: number;
   readonly fileBytes: number;
   readonly ending: SegmentEnding;
-  /** The last write to it, which may be in the system's memory only. */
+  /** The last write to the segment, which may be only in the page cache. */
   readonly lastWrite: { readonly from: number; readonly bytes: Uint8Array };
 }
 
@@ -109,10 +109,10 @@ export async function readLog<Command>(
 }
 
 /**
- * Tells a segment that was cut from one whose last write is torn. A crash never shortens a file.
+ * Distinguishes a truncated segment from one whose last write is torn. A crash never shortens a file.
  *
  * @param filledBytes the length that the file has had, according to its first record
- * @param hasNext whether a later segment exists. That is prepared only when this one has a durable record
+ * @param hasNext whether a later segment exists. The next segment is prepared only when this one has a durable record
  */
 function unlessCut(
   ending: SegmentEnding,

@@ -42,7 +42,7 @@ export interface SegmentStart {
   readonly node: string;
   readonly cluster: string;
   readonly segment: number;
-  /** The length that its file had at least, before any record. Earlier versions and repairs leave it out. */
+  /** The minimum length of the file, before any record was written. Earlier versions and repairs omit it. */
   readonly fileBytes?: number;
   readonly hardState: HardState;
   /** The last index in the segments before this one; 0 when they have no entries left. */

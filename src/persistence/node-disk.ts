@@ -96,7 +96,7 @@ export function nodeDisk(
 
 /** Creates a directory together with missing parents, and makes all of them durable. */
 export async function createDirectory(path: string): Promise<void> {
-  // A frozen file system stops even the `mkdir` of a directory that exists, so another thread tries first.
+  // On a frozen file system, even the `mkdir` of an existing directory blocks. So try it in the thread pool first.
   const first = await fs.promises.mkdir(path).then(
     () => resolve(path),
     () => makeDirectories(path),

@@ -52,7 +52,7 @@ export interface FileStoreOptions<Command> {
   readonly format: CommandFormat<Command>;
   /** The size of a segment of the log, unless one write is larger. Default: 8 MiB. */
   readonly segmentBytes?: number;
-  /** A smaller size for segments while the disk has little space. It is asked before each write. Default: none. */
+  /** A smaller size for segments while the disk has little space. Called before each write. Default: none. */
   readonly segmentLimit?: () => number;
   /** Creates the id of a new store. Default: 16 random bytes, in hexadecimal digits. */
   readonly createId?: () => string;
@@ -184,10 +184,9 @@ async function openCurrentSegment<Command>(
 }
 
 /**
- * Writes the last write again, because it may be in the system's memory only. If a sync has failed
- * for an earlier process, another sync would not bring the data to the disk, but another write
- * does. (Rebello and others, "Can Applications Recover from fsync Failures?", 2020)
- * The bytes are not read again, because the system may drop such data at any time.
+ * Writes the last write again, because it may be only in the page cache. If a sync has failed for an earlier process,
+ * another sync would not bring the data to the disk, but another write does. (Rebello and others, "Can Applications
+ * Recover from fsync Failures?", 2020) The bytes are not read again, because the system may drop such data at any time.
  */
 async function rewriteLast(file: DiskFile, { lastWrite }: SegmentReading): Promise<void> {
   await file.write(lastWrite.bytes, lastWrite.from);

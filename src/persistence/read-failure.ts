@@ -1,8 +1,8 @@
-/** A read that the system has failed. No byte was seen, so the file may be intact, and the next read may work. */
+/** A failed read call. No data was returned, so the file may be intact, and a retry may work. */
 
 import { systemCodeOf } from '../common/system-remedy.ts';
 
-/** Limits, permissions and wrong paths. They say nothing about the file or its disk. */
+/** Error codes for limits, permissions and wrong paths. They say nothing about the file or its disk. */
 const ofSetup: readonly string[] = [
   'EMFILE',
   'ENFILE',
@@ -20,7 +20,7 @@ export function isOfDisk(error: unknown): boolean {
 
 export class ReadFailure extends Error {
   readonly path: string;
-  /** Both are those of the system's error. */
+  /** `code` and `syscall` are copied from the system's error. */
   readonly code: string | undefined;
   readonly syscall: string;
 
@@ -32,7 +32,7 @@ export class ReadFailure extends Error {
   }
 }
 
-/** The failed read that is an error, or has caused it. */
+/** Finds a failed read in `error` or its causes. */
 export function readFailureOf(error: unknown): ReadFailure | null {
   if (error instanceof ReadFailure) return error;
   if (!(error instanceof Error)) return null;

@@ -46,7 +46,7 @@ export async function cutLog(found: Found, point: BreakingPoint): Promise<Repair
   const file = segmentName(point.segment);
   const old = examination.segments.find(({ number }) => number === point.segment);
   const oldBytes = old === undefined ? null : Buffer.from(await disk.read(file));
-  // A zero after the last record shows a start that the file was not cut.
+  // Keep a zero after the last record, so that the next start does not consider the file truncated.
   const length = old === undefined ? 0 : Math.max(old.fileBytes, point.offset + 1);
   const bytes = oldBytes?.subarray(0, point.offset) ?? Buffer.alloc(0);
   const later = examination.segments.filter(({ number }) => number > point.segment);

@@ -13,7 +13,7 @@ import type { SegmentExtent } from './segmented-log.ts';
 interface CheckedSegment {
   readonly disk: Disk;
   readonly segment: number;
-  /** Null when the log has given the segment up. */
+  /** The segment's current extent, or null once the log no longer needs it. */
   readonly extent: () => SegmentExtent | null;
   /** The checksum of the store's id. */
   readonly seed: number;
@@ -74,7 +74,7 @@ export class SegmentCheck {
         await file.close();
       }
     } catch (error) {
-      // Otherwise it was removed meanwhile.
+      // Ignore the error if the segment was removed meanwhile.
       if (this.#of.extent() !== null) throw error;
     }
   }
@@ -93,7 +93,7 @@ export class SegmentCheck {
     }
   }
 
-  /** Checks the bytes from `#offset` on, except for a header that they end in. */
+  /** Checks the bytes from `#offset` on, except for an incomplete header at the end. */
   #check(bytes: Buffer): void {
     const start = this.#offset;
     while (!this.#isComplete) {

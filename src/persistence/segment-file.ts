@@ -37,10 +37,10 @@ export async function fillWithZeros(file: DiskFile, from: number, to: number): P
 }
 
 /**
- * Like `fillWithZeros`, but accepts a full disk. A later write will report that. A sync may have failed, so
- * the caller must write all data again that was not durable before.
+ * Like `fillWithZeros`, but accepts a full disk. A later write will report that. A sync may have failed, so the caller
+ * must write all data again that was not durable before.
  *
- * @returns the length that the file has at least
+ * @returns the minimum length of the file
  */
 export async function fillIfPossible(file: DiskFile, from: number, to: number): Promise<number> {
   try {
@@ -55,7 +55,7 @@ export async function fillIfPossible(file: DiskFile, from: number, to: number): 
 
 export interface BlankSegment {
   readonly file: DiskFile;
-  /** The length that it has at least. */
+  /** The minimum length of the file. */
   readonly fileBytes: number;
 }
 

@@ -21,7 +21,7 @@ export class SegmentSizes {
     return [...this.#bytes.keys()].sort((a, b) => a - b);
   }
 
-  /** The size that a segment has at least. */
+  /** The minimum size of a segment. */
   of(segment: number): number {
     return this.#bytes.get(segment) ?? 0;
   }

@@ -65,11 +65,11 @@ export const segmentBytesOf = (
 
 /** What a segment must hold at this moment. Positions are in bytes. */
 export interface SegmentExtent {
-  /** Its records are durable up to here. Null if it is complete, and has a record that ends it. */
+  /** The end of the durable records. Null if the segment is complete, with its end record. */
   readonly durableBytes: number | null;
-  /** No write has begun from here on. */
+  /** No write has begun at or after this offset. */
   readonly touchedBytes: number;
-  /** The length that the file has at least. */
+  /** The minimum length of the file. */
   readonly fileBytes: number;
 }
 
@@ -125,7 +125,7 @@ export class SegmentedLog<Command> {
     return this.#sizes.usage;
   }
 
-  /** The numbers of its segments, in order, also of the one that is prepared. */
+  /** The numbers of the segments, in order, including the preallocated one. */
   get segments(): number[] {
     return this.#sizes.segments;
   }
@@ -289,7 +289,7 @@ export class SegmentedLog<Command> {
     const { disk } = this.#options;
     if (!(await before)) return false;
     try {
-      // If it is gone already, the later ones must still go.
+      // A missing segment must not stop the removal of later ones.
       await disk.remove(segmentName(segment)).catch((error: NodeJS.ErrnoException) => {
         if (error.code !== 'ENOENT') throw error;
       });

@@ -35,12 +35,12 @@ export async function scrubSmallFile(
   const bytes = written.length;
   const repaired = await differenceOf(disk, name, written);
   if (repaired === null) return { bytes };
-  // A start removes drafts of this name. It would take `store.json.tmp` for an unfinished store.
+  // A start removes temporary files of this name. It would mistake `store.json.tmp` for an unfinished store.
   await replaceSmallFile(disk, name, written, `${name}.repair.tmp`);
   return { bytes, repaired };
 }
 
-/** After a crash, the file has either its old or its new contents. */
+/** Replaces a file atomically: after a crash, it has either its old or its new contents. */
 export async function replaceSmallFile(
   disk: Disk,
   name: string,

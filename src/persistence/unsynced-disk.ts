@@ -1,6 +1,6 @@
 /**
- * A directory whose writes survive the process, but not the machine. The system has a write as
- * soon as the call returns, so a killed process loses nothing, and no sync is needed.
+ * A directory whose writes survive the process, but not the machine. The kernel has the data as soon as the call
+ * returns, so a killed process loses nothing, and no sync is needed.
  */
 
 import { constants } from 'node:fs';
@@ -9,7 +9,10 @@ import { join } from 'node:path';
 import type { Disk, DiskFile } from './disk.ts';
 import { nodeDisk, writeAllNow } from './node-disk.ts';
 
-/** Only for data that nothing reads after a crash of the machine, such as that of a test run. */
+/**
+ * A disk that never syncs. Use it only for data that nothing reads after a crash of the machine, such as that of a test
+ * run.
+ */
 export function unsyncedDisk(path: string): Disk {
   const flags = constants.O_RDWR | constants.O_CREAT;
   return {

@@ -24,7 +24,7 @@ const busyCodes = ['EPERM', 'EACCES', 'EBUSY'];
 /** The pauses between the attempts of a rename, in milliseconds. */
 const pausesMs = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000];
 
-/** On Windows, it waits for some seconds until readers have closed the files. */
+/** Renames a file. On Windows, retries for some seconds until readers have closed the files. */
 export async function rename(from: string, to: string): Promise<void> {
   for (const pauseMs of pausesMs) {
     try {
@@ -37,7 +37,7 @@ export async function rename(from: string, to: string): Promise<void> {
   await fs.promises.rename(from, to);
 }
 
-/** Like `rename`, but it can only wait for other threads and processes. */
+/** Like `rename`, but blocks, so readers in this thread cannot close their files meanwhile. */
 export function renameSync(from: string, to: string): void {
   for (const pauseMs of pausesMs) {
     try {

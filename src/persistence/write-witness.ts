@@ -43,7 +43,7 @@ export class WriteWitness {
     if (!hasBytesAt(this.#file, last.position, last.bytes)) {
       const what = 'what this process has written there before is gone';
       const refusal = new StoreRefusal('replaced', this.#file, what, this.#directory);
-      // The directory is still this process's, so the file has lost data.
+      // This process still owns the directory, so the file has lost data.
       refusal.cause = new StoreRefusal('damaged', this.#file, what, this.#directory);
       throw refusal;
     }

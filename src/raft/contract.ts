@@ -91,7 +91,7 @@ export type Input<Command> =
   | { readonly kind: 'peerUnreachable'; readonly peer: NodeId }
   /** A long message from a peer, or to it, is still moving. So the peer is alive. */
   | { readonly kind: 'peerAlive'; readonly peer: NodeId }
-  /** An answer of this peer may take this many ticks, because of its link. 0 withdraws that. */
+  /** An answer of this peer may take this many ticks, because of its link. 0 clears the measurement. */
   | { readonly kind: 'linkMeasured'; readonly peer: NodeId; readonly ticks: number };
 
 /**

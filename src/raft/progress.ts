@@ -15,8 +15,8 @@ import { asLogIndex, type LogIndex, later, type NodeId, type SnapshotMeta } from
 export const lightBytes = 4096;
 
 /**
- * A window begins with this many bytes, and grows by each large append that is accepted, as in TCP's slow start.
- * So little waits on a thin link, where it would be wasted after a change of leader.
+ * A window begins with this many bytes, and grows by each large append that is accepted, as in TCP's slow start. This
+ * keeps the queue short on a thin link, where queued data would be wasted after a change of leader.
  */
 const firstWindowBytes = 256 * 1024;
 

@@ -60,7 +60,9 @@ export function createSnapshots(latest: SnapshotMeta | null): Snapshots {
   };
 }
 
-/** The limits for a new snapshot grow by this factor while one is sent, which it would replace. */
+/**
+ * While a snapshot is being sent, the limits for the next one grow by this factor, because it would replace the first.
+ */
 const patienceWhileSending = 8;
 
 /** Whether a snapshot is being sent to a reachable follower. */
@@ -325,9 +327,8 @@ export function notePartAnswered(progress: Progress, message: SnapshotResponse):
 }
 
 /**
- * Reads and sends a part again if no answer comes in time; of a large part only the first byte. It
- * waits longer if the follower has answered nothing else sent since then, because the part may
- * still be on its way.
+ * Reads and sends a part again if no answer comes in time; for a large part, only its first byte. The wait is longer if
+ * the follower has answered nothing else sent since then, because the part may still be on its way.
  */
 export function tickSnapshot(
   { ticksSinceAnswer }: Progress,

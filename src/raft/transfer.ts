@@ -63,7 +63,7 @@ function bestSuccessor(state: RaftState<unknown>, leader: Leader): NodeId | null
   return readySuccessor(state, leader) ?? closest?.peer ?? null;
 }
 
-/** Tells the target to campaign once it has the complete log. Without it, it could not win. */
+/** Tells the target to campaign once it has the complete log. With a shorter log, it could not win. */
 export function advanceTransfer(state: RaftState<unknown>, leader: Leader): void {
   const { transfer } = leader;
   if (transfer === null || transfer.ticksSinceTold !== null) return;

@@ -13,7 +13,10 @@ export class KeptBytes {
     return this.#length;
   }
 
-  /** Copies the part. @param wholeLength how long the whole becomes, if that is known and paid for */
+  /**
+   * Copies the part.
+   * @param wholeLength the final length, if it is known and its memory is reserved
+   */
   add(part: Uint8Array, wholeLength = 0): void {
     const length = this.#length + part.length;
     if (length > this.#memory.length) {
@@ -28,7 +31,7 @@ export class KeptBytes {
     this.#length = length;
   }
 
-  /** Returns all bytes, and keeps none. */
+  /** Returns all bytes, and empties the buffer. */
   take(): Buffer {
     const all = this.#memory.subarray(0, this.#length);
     this.#memory = nothing;

@@ -36,8 +36,8 @@ export class Share {
   }
 
   /**
-   * For something small, which should not wait behind large things. It may exceed the share of its connection, and the
-   * pool by a quarter.
+   * Whether a small item fits. So that it need not wait behind large ones, it may exceed its connection's share, and
+   * the pool by a quarter.
    */
   hasRoomForSmall(bytes: number): boolean {
     return this.hasRoom(bytes) || this.pool.heldBytes + bytes <= 1.25 * this.pool.limitBytes;

@@ -1,6 +1,6 @@
 /**
  * The files that a node has set aside in order to heal. Each healing has a folder, such as
- * `damaged/2-2026-03-01T120000Z`, which looks like the directory before it. The names of these folders also tell how
+ * `damaged/2-2026-03-01T120000Z`, with the layout of the original directory. The names of these folders also tell how
  * often the node has healed.
  */
 
@@ -9,7 +9,7 @@ import { type Consent, stateFile, writeState } from '../identity/index.ts';
 import { writeAndClose } from '../persistence/closing.ts';
 import { type Folders, realFolders } from './folders.ts';
 
-/** In each directory of a node. */
+/** The folder for damaged files, in each directory of a node. */
 export const damagedFolder = 'damaged';
 
 /** A disk that damages more copies than this in one day must be replaced. */
@@ -17,7 +17,7 @@ export const healingsPerDay = 3;
 
 const dayMs = 24 * 3600_000;
 
-/** Says what the damage was. It is written last, so a folder without it is unfinished. */
+/** The file that describes the damage. It is written last, so a folder without it is unfinished. */
 const noteFile = 'damage.txt';
 
 interface Healing {
@@ -89,8 +89,8 @@ export class DamagedFiles {
   }
 
   /**
-   * Deletes the files of all healings but the last ones. Call it only while the node is admitted to its cluster: then
-   * a majority has committed that it needs nothing of them. Returns whether there were any.
+   * Deletes the files of all healings except the newest `kept`, and returns whether there were any. Call it only while
+   * the node is admitted to its cluster: a majority has then committed that it needs none of these files.
    *
    * @param kept 1, or 0 if the disk is short of space
    */
@@ -103,7 +103,7 @@ export class DamagedFiles {
         const files = (await this.#folders.namesIn(folder)).filter((file) => file !== noteFile);
         for (const file of files) await this.#folders.remove(join(folder, file));
         hasDeleted ||= files.length > 0;
-        // The note of a recent healing stays, because it counts.
+        // The note of a recent healing stays, because it counts towards `healingsPerDay`.
         if (!isRecent || directory !== this.#home) await this.#folders.remove(folder);
       }
     }

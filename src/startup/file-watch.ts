@@ -24,9 +24,9 @@ export interface FileWatchOptions
     Pick<Circumstances, 'isSupported' | 'mayRejoin'> {
   readonly diskOf: (folder: string) => Disk;
   readonly files: Pick<DamagedFiles, 'mayHeal' | 'deleteBut'>;
-  /** The callee ends the incarnation, so that its files can be set aside. */
+  /** Called when the others consent. The callee must end the incarnation, so that its files can be set aside. */
   readonly onConsent: (consent: Consent) => void;
-  /** The files of earlier healings are deleted. */
+  /** Called when the files of earlier healings have been deleted. */
   readonly onTidied?: () => void;
 }
 
@@ -34,7 +34,7 @@ export interface Watched {
   readonly guard: Guard;
   readonly replica: Pick<Replica<never, never, never>, 'status' | 'transferLeadership'>;
   readonly checks: readonly FileCheck[];
-  /** The conditions were examined, and the reactions follow. */
+  /** Called after each check of the conditions, before the node reacts to them. */
   readonly onLook: () => void;
   /** Damage that no checksum shows. */
   readonly otherDamage?: () => FileDamage | null;
@@ -95,7 +95,7 @@ export class FileWatch {
     if (this.#found !== null) return;
     this.#found = damage;
     this.#tell();
-    // Otherwise the next examination could be an hour away.
+    // Check now, because the next regular pass could be an hour away.
     void this.scrub.checkNow();
   }
 
@@ -130,7 +130,7 @@ export class FileWatch {
     return { damage, prospect, petition: { obstacle: guard.obstacle, waitedMs } };
   }
 
-  /** What follows in the life cycle when the replica has halted. */
+  /** The next step of the life cycle after the replica has halted. */
   stepAfter(cause: unknown): Step {
     const failure = readFailureOf(cause);
     if (failure !== null) return { kind: 'reread', failure };
@@ -140,7 +140,7 @@ export class FileWatch {
     return { kind: this.#foundMs !== null && damageOf(cause) !== null ? 'start' : 'stop' };
   }
 
-  /** The others must know at once, because a check for their petition may end now. The reactions can wait. */
+  /** Tells the peers at once, because a check for their petition may end now. The node's own reactions can wait. */
   #tell(): void {
     const watched = this.#watched;
     if (watched === null) return;

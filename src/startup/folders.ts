@@ -1,4 +1,4 @@
-/** What a healing needs from its machine: folders, and the time of day for their names. The simulator has its own. */
+/** The file system and the time of day that a healing uses. The simulator replaces them. */
 
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { timeOfDayMs } from '../common/time-of-day.ts';
@@ -7,11 +7,11 @@ import { nodeDisk } from '../persistence/node-disk.ts';
 import { rename } from '../persistence/windows-files.ts';
 
 export interface Folders {
-  /** A folder that does not exist has no names. */
+  /** Lists a folder. Empty if it does not exist. */
   namesIn(folder: string): Promise<string[]>;
   /** Creates a folder and its parents, unless they exist. */
   create(folder: string): Promise<unknown>;
-  /** Moves a file or a folder in one step. */
+  /** Moves a file or a folder atomically. */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file, or a folder with all that is in it. Does nothing if there is none. */
   remove(path: string): Promise<void>;

@@ -27,7 +27,7 @@ export type Step =
   | { readonly kind: 'start' }
   | { readonly kind: 'reread'; readonly failure: ReadFailure }
   | { readonly kind: 'awaitSpace'; readonly error: unknown }
-  /** `error` is that of a start. */
+  /** `error` is set if a start has failed. */
   | { readonly kind: 'petition'; readonly damage: FileDamage; readonly error?: unknown }
   | { readonly kind: 'setAside'; readonly consent: Consent }
   | { readonly kind: 'stop' };
@@ -37,9 +37,9 @@ export interface Petitioner extends Circumstances {
   /** The cluster's name on the network. */
   readonly name: string;
   readonly remains: Remains;
-  /** Random. */
+  /** A random id of this run. */
   readonly run: string;
-  /** Null if the node has none. */
+  /** Resolves to null if the node has no network. */
   network(): Promise<Network | null>;
 }
 
@@ -64,7 +64,7 @@ export interface LifeCycleOptions {
 
 const start = { kind: 'start' } as const;
 
-/** The pause before a start on a full disk doubles, unless the last one began more than `forgotten` ago. */
+/** The backoff between starts on a full disk. It doubles, and resets if the last pause began over `forgotten` ago. */
 const backoffMs = { least: 250, most: 8000, forgotten: 60_000 };
 
 export class LifeCycle {
@@ -89,7 +89,7 @@ export class LifeCycle {
     }
   }
 
-  /** No further step begins. The caller stops the incarnation, if one runs. */
+  /** Prevents further steps. The caller stops the incarnation, if one runs. */
   stop(): void {
     this.isStopped = true;
     this.#interrupt();
@@ -154,7 +154,7 @@ export class LifeCycle {
     let self = await petitioner();
     if (self === null) throw error;
     if (prospectOf(damage, self) !== 'heals') {
-      // The others can then report the damage. They also know better who votes.
+      // Tell the peers, so that they can report the damage. Their list of voters is also more reliable.
       const told = await this.#ask(self, damage, false).catch(() => null);
       self = { ...self, voters: told?.voters ?? self.voters };
     }

@@ -13,11 +13,11 @@ export type Prospect =
   | 'alone'
   /** The other voters are no majority. */
   | 'noMajority'
-  /** Like these two, but the node can start without the damaged file. */
+  /** Like `alone` or `noMajority`, but the node can start without the damaged file. */
   | 'dispensable'
   /** The network, or the files of the machine, do not support a healing. */
   | 'unsupported'
-  /** The files do not say whose they are. */
+  /** The files no longer identify their node. */
   | 'unknown';
 
 export interface Circumstances {

@@ -1,5 +1,5 @@
 /**
- * Reads all files of a running node again and again, so that damage is found before the data is needed, and while the
+ * Reads all files of a running node periodically, so that damage is found before the data is needed, and while the
  * other nodes still have it. (ZFS calls this a scrub.)
  */
 
@@ -27,7 +27,7 @@ export type FileCheck = (stepBytes: number) => AsyncIterable<ScrubStep>;
 
 export interface ScrubOptions {
   readonly clock: Clock;
-  /** Default: that of this process. */
+  /** Default: the budget of this process. */
   readonly budget?: SideWork;
   readonly pace?: ScrubPace;
   /** Called in each pass that finds damage. */
@@ -40,10 +40,10 @@ export interface ScrubOptions {
   readonly onFailure: (error: unknown) => void;
 }
 
-/** A step of a slow pass rests this many times as long as it took. So a busy or slow machine scrubs less. */
+/** In a slow pass, the pause after a step is this many times its duration. So a busy or slow machine scrubs less. */
 const stepRests = 9;
 
-/** A longer step has mostly waited for others, and counts as this long. In milliseconds. */
+/** The cap on a step's measured duration. A longer step has mostly waited for other work. */
 const longestStepMs = 20;
 
 /** The pause after a pass is this many times as long as its bytes take at the highest rate, but at most an hour. */
@@ -77,7 +77,7 @@ export class Scrub {
     return this.#passes;
   }
 
-  /** When the last of these has ended, by the clock. Null before the first. */
+  /** When the last pass ended that found all files intact. Null before the first. */
   get lastPassMs(): number | null {
     return this.#lastPassMs;
   }
@@ -92,8 +92,8 @@ export class Scrub {
   }
 
   /**
-   * Resolves after a pass without rests that begins after this call. Its damage is reported by then. A pass that fails
-   * is repeated, so this never resolves for files that were not read, and not after `stop`.
+   * Starts a new pass at full speed, and resolves when it has ended and reported any damage. A failed pass is repeated,
+   * so this never resolves with unread files. After `stop`, it does not resolve at all.
    */
   checkNow(): Promise<void> {
     return new Promise((resolve) => {
@@ -130,7 +130,7 @@ export class Scrub {
     }
   }
 
-  /** @returns whether it has read all files, or found damage */
+  /** @returns whether the pass has read all files, or found damage */
   async #pass(checks: readonly FileCheck[], isQuick: boolean): Promise<boolean> {
     const { clock, budget = sideWork, onDamage, onRepaired, onFailure } = this.#options;
     const { scrubStepBytes } = this.#pace;
@@ -169,7 +169,7 @@ export class Scrub {
     return (1000 * bytes) / this.#pace.scrubBytesPerSecond;
   }
 
-  /** `checkNow` and `stop` end it early. */
+  /** Pauses. `checkNow` and `stop` end the pause early. */
   async #rest(ms: number): Promise<void> {
     if (this.#isStopped) return;
     await new Promise<void>((resolve) => {

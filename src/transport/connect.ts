@@ -57,7 +57,7 @@ export interface Connection<Command, Result> {
   };
   /** Sends bytes that are not for the replica. They may be lost. */
   readonly tell: (to: string, bytes: Uint8Array) => void;
-  /** The figures of the link with a node, if the network has any. */
+  /** The measurements of the link with a node, if the network has any. */
   readonly measures: (node: string) => LinkMeasures | null;
   /** Whether the network has an address for a node, running or not. */
   readonly knows: (node: string) => boolean;

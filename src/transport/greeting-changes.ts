@@ -1,7 +1,7 @@
 /**
- * A busy node sends each peer its greeting four times a second, with a few other numbers each time. Among
- * five nodes, that would fill most of a shared link of 1 Mbit/s. So a greeting travels as a change: deflated
- * (RFC 1951), with the previous greeting of its connection as the dictionary.
+ * A busy node sends each peer its greeting four times a second, and only a few numbers change. Among five nodes, that
+ * would fill most of a shared link of 1 Mbit/s. So a greeting is sent as a delta: deflated (RFC 1951), with the
+ * previous greeting of its connection as the dictionary.
  */
 
 import { deflateRawSync, inflateRawSync } from 'node:zlib';

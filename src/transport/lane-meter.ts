@@ -1,20 +1,19 @@
 /**
- * The two ends of a lane, as far as they measure it. The receiver says in each pong how many bytes it has
- * got. So the sender learns its round trips and its backlog, including what waits in the kernel's buffers.
- * Neither end knows sockets, so the simulator uses them too.
+ * Measures a lane at both ends. Each pong has the number of bytes received. So the sender learns its round trips and
+ * its backlog, including the data in the kernel's buffers. The meters use no sockets, so the simulator shares them.
  */
 
 import { pingIntervalMs } from './tcp/options.ts';
 
 /** What the receiver of a lane tells its sender. */
 export interface Pong {
-  /** All that has arrived over this connection. */
+  /** The total bytes received on this connection. */
   readonly receivedBytes: number;
   /** A long message is arriving slowly. */
   readonly isSlow: boolean;
 }
 
-/** The most pings to remember. Later ones are not timed. */
+/** The maximum number of unanswered pings to remember. Later ones are not timed. */
 const maxPings = 1024;
 
 export class SendingMeter {
@@ -40,7 +39,7 @@ export class SendingMeter {
     this.#writtenBytes += bytes;
   }
 
-  /** The last bytes that were written are a ping. */
+  /** Records that a ping was just written. */
   notePing(nowMs: number): void {
     if (this.#pings.length < maxPings)
       this.#pings.push({ endBytes: this.#writtenBytes, atMs: nowMs });
@@ -58,25 +57,25 @@ export class SendingMeter {
 /** Pieces of a message that arrive closer together than this count as one, in milliseconds. */
 const pieceMs = 10;
 
-/** A message in up to this many pieces may only have met a busy process. */
+/** Up to this many pieces do not show a slow link, because a busy process can cause them too. */
 const quickPieces = 3;
 
 /** The time between pongs while a message arrives slowly, in milliseconds. */
 const slowPongMs = 50;
 
-/** What a chunk of a stream has brought. */
+/** A summary of a received chunk. */
 export interface Arrival {
   readonly bytes: number;
   readonly hasPing: boolean;
-  /** Whether a frame has ended in it. */
+  /** Whether a frame ends in the chunk. */
   readonly hasEnd: boolean;
-  /** Whether it ends within a frame. */
+  /** Whether the chunk ends within a frame. */
   readonly isUnfinished: boolean;
 }
 
 export class ReceivingMeter {
   #receivedBytes = 0;
-  /** Of the unfinished frame. */
+  /** The number of pieces of the unfinished frame. */
   #pieces = 0;
   #pieceAtMs = 0;
   #pongAtMs: number;

@@ -6,8 +6,8 @@ import type { TypedFields } from '../replica/relaying/packet-fields.ts';
 import type { Lane } from './network.ts';
 
 /**
- * These may be long or many. They share one lane, because an append must follow the one before, and a question
- * must follow its command.
+ * The types of messages that may be long or numerous. They share one lane, because an append must follow the one
+ * before, and a question must follow its command.
  */
 const bulkTypes: ReadonlySet<string> = new Set([
   'appendRequest',
@@ -22,10 +22,10 @@ const bulkTypes: ReadonlySet<string> = new Set([
  */
 export const patiencesToConnect = 4;
 
-/** The same on a fast network, in milliseconds. */
+/** The minimum wait for a direct link, which applies on a fast network. */
 const leastToConnectMs = 250;
 
-/** A link that has never been open may be far. */
+/** The patience for a link that has never been open, and so may be far. */
 const unknownPatienceMs = 1200;
 
 export interface LanesOptions {
@@ -54,9 +54,9 @@ export class Lanes {
     if (packet.kind === 'direct' || packet.origin !== this.#options.id) return lane;
     const receiver = packet.path.at(-1);
     if (!this.#isPremature(to, receiver) || lane === 'main') return lane;
-    // Nobody repeats an answer. Without it, the command would be forwarded and logged again.
+    // Never drop a response: it is not resent, so the command would be forwarded and logged again.
     if (type === 'forwardResponse' && receiver !== undefined) return lane;
-    // A short one would overtake what is still on the direct link.
+    // Even a short message must not overtake data that is still queued on the direct link.
     const directBytes = receiver === undefined ? 0 : this.#options.measures(receiver)?.waitingBytes;
     return isLong || (directBytes ?? 0) > longBytes ? null : lane;
   }

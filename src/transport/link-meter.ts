@@ -1,6 +1,6 @@
 /**
- * Measures the link with one peer: its round trips, and whether long messages take long. It knows no
- * sockets, so the simulator uses it too. docs/internals/protocol/links.md gives the reasons.
+ * Measures the link with one peer: its round trips, and whether long messages take long. The meter uses no sockets, so
+ * the simulator shares it. docs/internals/protocol/links.md gives the reasons.
  */
 
 import type { Clock, LinkMeasures } from '../replica/index.ts';
@@ -34,7 +34,7 @@ const slowMemoryMs = 10_000;
 /** The rate is a mean over about this time, in milliseconds. */
 const rateMs = 5000;
 
-/** A lane in which less waits may stand still for lack of data. */
+/** With a smaller backlog, a lane may be idle for lack of data, and not saturated. */
 const leastBacklogBytes = 1024;
 
 /** While one lane answers, the other may be silent this many times as long, because TCP may only be backing off. */
@@ -57,7 +57,7 @@ export class LinkMeter {
   #backlogSinceMs: number | null = null;
   /** The last pong of the bulk lane, if that lane has been full since. */
   #full: { readonly receivedBytes: number; readonly atMs: number } | null = null;
-  /** What the full lane has carried, and in which time. Older parts count less. */
+  /** The bytes that the saturated lane has carried, and the time that took. Older samples have less weight. */
   readonly #carried = { bytes: 0, ms: 0 };
 
   constructor(clock: Pick<Clock, 'now'>) {
@@ -69,7 +69,7 @@ export class LinkMeter {
     return this.#lanes;
   }
 
-  /** The connection has ended. The next may take another route, but the figures hold until it has its own. */
+  /** Call this when the connection ends. The estimates stay until the next connection has its own samples. */
   restart(): void {
     this.#lanes = createLanes();
     this.#samples = [];
@@ -90,7 +90,7 @@ export class LinkMeter {
     const usualMs = latest[(latest.length - 1) >> 1] ?? ms;
     this.#usualMs = usualMs;
     const telling = samples.filter((sample) => sample <= withLossMs(usualMs));
-    // The longest one does not count, because it may be a single stall of a process.
+    // Ignore the longest sample, because it may be a single stall of a process.
     this.#worstMs = Math.max(usualMs, telling.sort((a, b) => b - a)[1] ?? 0);
   }
 
@@ -138,7 +138,7 @@ export class LinkMeter {
     return Math.max(byRoundTrips, isSlow ? slowPatienceMs : 0);
   }
 
-  /** After this silence on both lanes the peer is gone, in milliseconds. */
+  /** The peer counts as gone after this much silence on both lanes. */
   get silenceMs(): number {
     return Math.max(silenceMs, 3 * this.#patienceMs);
   }

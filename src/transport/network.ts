@@ -38,7 +38,7 @@ export interface NetworkPlace {
   lost(peer: string): void;
   /** A long message from this peer, or to it, moves slowly. So the peer is alive, although its answers are late. */
   alive?(peer: string): void;
-  /** `Links.measures` may have new figures for this peer. */
+  /** `Links.measures` may have new measurements for this peer. */
   measured?(peer: string): void;
   /** The network has a new node, to which messages may be sent from now on. */
   added(peer: string): void;
@@ -64,7 +64,7 @@ export interface Links {
    * @param lane default: `main`. A network may ignore it
    */
   send(to: string, message: Uint8Array, lane?: Lane): void;
-  /** The figures of the link with a peer; null if there are none yet. */
+  /** The measurements of the link with a peer; null if there are none yet. */
   measures?(peer: string): LinkMeasures | null;
   /** Closes all connections. Resolves when nothing of the network keeps the process alive. */
   close(): Promise<void>;

@@ -98,7 +98,7 @@ function encodeCommand<Command>(
   return bytes;
 }
 
-/** Returns the position behind the field. */
+/** Writes a field, and returns the position after it. */
 function addField(at: number, field: number, value: number): number {
   header[at] = field;
   return writeLeb128(header, at + 1, value);

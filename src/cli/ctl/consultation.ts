@@ -59,7 +59,10 @@ interface Answer {
  */
 const graceShare = 0.4;
 
-/** They also have this many round trips of the farthest link: for TCP, TLS, a login, the call, and their own peers. */
+/**
+ * The grace time also includes this many round trips of the farthest link: for TCP, TLS, a login, the call, and the
+ * member's calls to its peers.
+ */
 const graceRoundTrips = 6;
 
 const empty = new Uint8Array(0);
@@ -73,7 +76,7 @@ export async function consult(session: Session): Promise<Consultation> {
   const ended = new Promise<void>((resolve) => {
     end = resolve;
   });
-  // The distance is known only when the connections are open.
+  // Round trips are known only once the connections are open.
   let cancel = after(session.timeoutMs, () => {
     cancel = after(session.distanceMs, end);
   });
@@ -126,7 +129,7 @@ export async function consult(session: Session): Promise<Consultation> {
   };
 }
 
-/** The longest round trip between members that an answer tells of, in milliseconds. */
+/** The longest round trip between members that an answer reports, in milliseconds. */
 export const farthestMs = ({ reports }: Pick<Answer, 'reports'>): number =>
   Math.max(0, ...reports.flatMap(({ links }) => links.map((link) => link.roundTripMicros / 1000)));
 

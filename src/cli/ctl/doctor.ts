@@ -23,7 +23,7 @@ interface Result extends Pick<Diagnosis, 'summary' | 'members' | 'links' | 'find
 /** An election should end within this time, in milliseconds. */
 const electionMs = 1000;
 
-/** On far links it also needs this many round trips: for the timeout, the pre-vote and the vote. */
+/** On far links an election also takes this many round trips: for the timeout, the pre-vote and the vote. */
 const electionRoundTrips = 6;
 
 export const doctorCommand: CtlCommand = {

@@ -19,7 +19,7 @@ export interface SessionFlags {
   readonly cert: string;
   readonly key: string;
   readonly timeoutMs: number;
-  /** Whether the user has set that limit. If not, it is longer on a far or thin link. */
+  /** Whether the user set the time limit. The default limit grows on a far or thin link. */
   readonly isStrict: boolean;
 }
 
@@ -53,7 +53,7 @@ export class Session {
     return new Channel(parsed, this.timeoutMs, this.#auth, this.#isStrict);
   }
 
-  /** What the distance to the farthest server adds to a time limit. */
+  /** The extra time that a call gets for the round trips to the farthest server. */
   get distanceMs(): number {
     return Math.max(0, ...[...this.#channels.values()].map(({ distanceMs }) => distanceMs));
   }

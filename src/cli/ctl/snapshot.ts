@@ -107,7 +107,7 @@ type Take = (blob: Buffer, remainingBytes: number) => void;
 async function receive(session: Session, signal: AbortSignal, take: Take): Promise<void> {
   const channel = session.channel();
   let hasBegun = false;
-  // As in etcd's client, a member that fails before it has sent anything is left for the next one.
+  // As in etcd's client, try the next member if one fails before it has sent anything.
   for (let triesLeft = session.endpoints.length; ; triesLeft--) {
     const error = await receiveOnce(channel, signal, (blob, remainingBytes) => {
       hasBegun = true;

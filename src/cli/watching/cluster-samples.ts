@@ -12,19 +12,19 @@ import { samplePath } from './sample-file.ts';
 
 export const samplesType = 'application/x-ndjson';
 
-/** The most samples in one answer, of all nodes together, in bytes. */
+/** The maximum size of one answer, for the samples of all nodes together. */
 const answerBytesMax = 4 * 1024 * 1024;
 
 /** How long a page waits for one node. */
 const patienceMs = 1000;
 
-/** How long a request to a silent node stays open. Meanwhile, the node gets no other. */
+/** How long a request to a silent node stays open. Meanwhile, the node gets no other request. */
 const silenceMaxMs = 20_000;
 
 export interface ClusterSamplesOptions {
   readonly node: string;
   readonly nodes: readonly string[];
-  /** Tells this cluster from others with the same names. */
+  /** Distinguishes this cluster from others with the same node names. */
   readonly run: string;
   /** The folder of the run's samples, or null. */
   readonly folder: string | null;

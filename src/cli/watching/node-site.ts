@@ -29,7 +29,7 @@ export interface TestRun extends Run {
   readonly samples: string | null;
 }
 
-/** Both are enough for the five minutes that a page shows of a small cluster. */
+/** Each limit holds the five minutes that a page shows, for a small cluster. */
 const keptSamplesLength = 1024 * 1024;
 const keptScrapesLength = 4 * 1024 * 1024;
 

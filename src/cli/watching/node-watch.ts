@@ -82,7 +82,7 @@ export class NodeWatch {
   }
 }
 
-/** In milliseconds since 1970. Setting the system's clock does not change it. */
+/** The time in milliseconds since 1970, unaffected by later changes of the system's clock. */
 export function nowMs(): number {
   return Math.round(performance.timeOrigin + performance.now());
 }

@@ -1,6 +1,6 @@
 /**
- * The HTTP ports of a cluster's nodes. A node normally listens at the base port plus its position.
- * Any node may have had to take another, so each notes its port in the run's temporary directory.
+ * The HTTP ports of a cluster's nodes. A node normally listens at the base port plus its position. That port may be
+ * taken, so each node records its port in the run's temporary directory.
  */
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -18,7 +18,9 @@ export function samplePath(folder: string, node: string): string {
   return join(folder, `${fileName(node)}.jsonl`);
 }
 
-/** No method throws. After a failure, the node logs it once and runs on without samples. */
+/**
+ * Appends samples to a file, and never throws. After a failure, the node logs it once and continues without samples.
+ */
 export class SampleFile {
   #state: State = { kind: 'waiting', lines: [] };
 

@@ -116,7 +116,7 @@ class Check {
     return mistake === null ? failure : { ...failure, mistake };
   }
 
-  /** Wrong pre-votes show first in the clusters of earlier stages, where they are hard to see. */
+  /** A wrong pre-vote first fails the cluster tests of earlier stages, where its cause is hard to see. */
   async #causeInPreVotes(stage: Stage, { mistake }: Failure): Promise<Failure | null> {
     const isOfCluster = Object.values<Rule>(clusterRules).includes(mistake.rule);
     const isChosen = stage !== preVote && this.#flags.stages.includes(preVote);

@@ -12,7 +12,7 @@ function isFile(path: string, mode: number): boolean {
   }
 }
 
-/** A name without a folder is a file of the working directory, or else a program in `PATH`. Others stay as they are. */
+/** Resolves a bare name in the working directory, and then in `PATH`. A path is returned unchanged. */
 export function findProgram(bin: string, searchPath: string = process.env['PATH'] ?? ''): string {
   if (basename(bin) !== bin || isFile(bin, constants.F_OK)) return bin;
   const paths = searchPath.split(delimiter).map((folder) => join(folder, bin));

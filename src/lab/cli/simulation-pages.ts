@@ -11,7 +11,7 @@ import { runSeed, type SeedResult, type SeedTask } from '../simulate/raft/run-se
 import { SimulationListener } from '../simulate/raft/simulation-pages.ts';
 import type { SimulationSummary } from './simulation-summary.ts';
 
-/** The most failed seeds that get pages. Each must run again for its pages. */
+/** The maximum number of failed seeds that get pages. Each of them must run again for that. */
 const maxWithPages = 10;
 
 /** Runs a seed and writes its pages. The links begin in the directory of all simulations. */

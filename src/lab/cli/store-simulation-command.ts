@@ -41,7 +41,7 @@ Exit status: 0 all valid, 1 a run was invalid, 2 a signal ended the command befo
 254 wrong flags.
 `;
 
-/** Elsewhere, `--store` is followed by the directory for results. */
+/** Whether `--store` selects the store's simulation. With a value, the flag names the directory for results. */
 export function isOfStore(args: readonly string[]): boolean {
   return args.some((arg, at) => arg === '--store' && (args[at + 1]?.startsWith('-') ?? true));
 }

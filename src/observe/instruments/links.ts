@@ -1,4 +1,4 @@
-/** What the network has measured on the links to the other nodes. */
+/** Metrics of the links to the other nodes. */
 
 import type { LinkMeasures } from '../../replica/index.ts';
 import type { Registry } from '../metrics/registry.ts';

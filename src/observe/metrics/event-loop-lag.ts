@@ -21,11 +21,10 @@ const statistics: readonly (readonly [name: string, words: string, read: Read])[
 ];
 
 /**
- * Registers how late the event loop runs what is due, named as prom-client names it. Like
- * prom-client's, the statistics cover the time since the previous scrape; unlike there, the interval
- * at which the monitor samples is subtracted, so that an idle process shows no lag rather than 10 ms
- * of it. The monitor wakes the process a hundred times a second, so it starts with the first scrape.
- * The returned function stops it.
+ * Registers the event loop's lag under prom-client's names, and returns a function that stops the monitor. As in
+ * prom-client, the statistics cover the time since the previous scrape. Unlike there, the sampling interval is
+ * subtracted, so that an idle process shows no lag instead of 10 ms. The monitor wakes the process a hundred times a
+ * second, so it starts only with the first scrape.
  */
 export function registerEventLoopLag(registry: Registry): () => void {
   const intervals = monitorEventLoopDelay({ resolution: resolutionMs });

@@ -3,8 +3,8 @@ import { registerEventLoopLag } from './event-loop-lag.ts';
 import type { Registry } from './registry.ts';
 
 /**
- * Registers the families of the JavaScript engine and its event loop, named as prom-client names
- * them, and starts what measures them. None of it keeps the process alive. The returned function stops it.
+ * Registers the metrics of V8 and the event loop under prom-client's names, and starts their monitors. The monitors do
+ * not keep the process alive. Returns a function that stops them.
  */
 export function registerNodejsFamilies(registry: Registry): () => void {
   registerVersion(registry);

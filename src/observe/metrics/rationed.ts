@@ -4,7 +4,7 @@ import { type Route, text } from './routes.ts';
 const perSecond = 2 * 1024 * 1024;
 const savedMax = 8 * perSecond;
 
-/** The cost of a request, apart from its reply. So a route answers 20 a second. */
+/** The fixed cost of a request, which limits a route to 20 requests a second. */
 const requestCost = perSecond / 20;
 
 const openRequestsMax = 8;

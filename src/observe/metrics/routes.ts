@@ -21,7 +21,7 @@ export interface Site {
   readonly routes: ReadonlyMap<string, Route>;
 }
 
-/** Answers a GET. `origin` is that header, or empty. */
+/** Answers a GET. `origin` is the request's Origin header, or empty. */
 export type Route = (request: {
   readonly query: URLSearchParams;
   readonly origin: string;

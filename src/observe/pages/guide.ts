@@ -41,7 +41,7 @@ function lessonOf(name: string): string {
   }
 }
 
-/** Knows only the Markdown that these chapters use. */
+/** Renders the subset of Markdown that these chapters use. */
 function htmlOf(markdown: string): string {
   const parts = markdown.replace(/^<!--.*-->$/gm, '').split(/^```.*\n/m);
   return parts

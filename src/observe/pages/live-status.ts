@@ -56,7 +56,7 @@ export interface LiveMember {
    * `none` was started with the others, and is no member.
    */
   readonly part: 'voter' | 'learner' | 'outgoing' | 'none';
-  /** The port of its pages; null when that is unknown. */
+  /** The port of the node's pages; null when that is unknown. */
   readonly port: number | null;
 }
 

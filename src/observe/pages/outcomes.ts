@@ -1,4 +1,4 @@
-/** Sorts a node's answers as Maelstrom does. Its `fail` is `no` and `fail` together. */
+/** Classifies a node's answers as Maelstrom does. Maelstrom's `fail` is `no` and `fail` together. */
 
 export const outcomeLooks = {
   ok: { name: 'ok', colour: 'ok' },
@@ -12,6 +12,6 @@ export function outcomeOfAnswer(type: string, code: string): keyof typeof outcom
   if (code === 'ok') return 'ok';
   // The key does not exist, or has another value.
   if (code === '20' || code === '22') return 'no';
-  // After a timeout or a crash, the request may still take effect. A read has none.
+  // After a timeout or a crash, the request may still take effect. A read has no effect.
   return (code === '0' || code === '13') && type !== 'read' ? 'info' : 'fail';
 }

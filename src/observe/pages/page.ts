@@ -19,7 +19,7 @@ export interface Page {
   readonly data?: unknown;
   /** Whether the script may talk to the server that the page is from. */
   readonly isLive?: boolean;
-  /** The only other servers that a live page may talk to, as a source of the policy. */
+  /** The only other servers that a live page may talk to, as a Content-Security-Policy source. */
   readonly otherServers?: string;
 }
 

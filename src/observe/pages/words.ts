@@ -1,4 +1,4 @@
-/** How pages say times, amounts and reasons. */
+/** Formats times, amounts and reasons for pages. */
 
 import type { LiveRoleChange, LiveStatus } from './live-status.ts';
 

@@ -61,7 +61,7 @@ const isSample = objectWith({
   heapBytes: isNumber,
 } satisfies { readonly [Field in keyof NodeSample]-?: Check });
 
-/** Null if the line is no sample. Unknown fields are allowed. */
+/** Parses a line, and allows unknown fields. Returns null if the line is not a sample. */
 export function parseSample(line: string): NodeSample | null {
   try {
     const value: unknown = JSON.parse(line);

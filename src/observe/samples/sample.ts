@@ -12,7 +12,7 @@ export const sampleIntervalMs = 500;
 
 export const sampleRoles = ['follower', 'preCandidate', 'candidate', 'leader', 'stopped'] as const;
 
-/** Totals count from the start of the process. */
+/** One sample. Its totals count from the start of the process. */
 export interface NodeSample extends NodeState {
   readonly node: string;
   /** The start of the process, in milliseconds since 1970. */
@@ -27,7 +27,7 @@ export interface NodeSample extends NodeState {
   readonly restoredIndex?: number;
   readonly appliedIndex: number;
   readonly snapshotIndex: number;
-  /** By follower. Empty except on a leader. */
+  /** The match index of each follower. Empty except on a leader. */
   readonly matchIndex: Counts;
   /** The changes of role so far, by reason. */
   readonly roleChanges: Counts;
@@ -35,7 +35,7 @@ export interface NodeSample extends NodeState {
   readonly messages: Counts;
   /** The lines that were sent to other nodes. Maelstrom counts each as one message. */
   readonly lines: number;
-  /** By the node at the other end of the direct link. */
+  /** The bytes on each direct link, by the node at its other end. */
   readonly sentBytes: Counts;
   readonly receivedBytes: Counts;
   /** The answered requests by type. `codes` counts them by Maelstrom's error code, or `ok`. */
@@ -68,14 +68,14 @@ export interface NodeState {
 /** Consecutive entries of one term. */
 export type TermRun = readonly [term: number, firstIndex: number, lastIndex: number];
 
-/** A name that is missing counts as 0. */
+/** Counts by name. A missing name counts as 0. */
 export interface Counts {
   readonly [name: string]: number;
 }
 
 /** A histogram. */
 export interface Durations {
-  /** Not cumulative. Bucket n ends at `bucketEndMs(n)`. Empty buckets at the end are left out. */
+  /** The counts, not cumulative. Bucket n ends at `bucketEndMs(n)`. Empty buckets at the end are left out. */
   readonly buckets: readonly number[];
   readonly sumMs: number;
 }

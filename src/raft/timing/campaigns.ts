@@ -10,7 +10,7 @@ import { retryInterval, shortInterval } from './adaptive-timeout.ts';
 import { crowdingOf, slowdown } from './backoff.ts';
 import { resetElectionTimer } from './election-timer.ts';
 
-/** Trials are at least this many heartbeats apart, also among two voters, who have no `slowdown`. */
+/** Trials are at least this many heartbeats apart, also among two voters, which have no `slowdown`. */
 const leastTrialFactor = 4;
 
 /** Advances the timer of the requests for votes, and returns whether to repeat them now. */

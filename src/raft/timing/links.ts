@@ -12,7 +12,7 @@ type Timed = Pick<RaftState<unknown>, 'electionTicks'> & {
   readonly links: Readonly<RaftState<unknown>['links']>;
 };
 
-/** How long an answer of this peer may take by the driver's measures, in ticks; 0 without any. */
+/** How long an answer of this peer may take by the driver's measurement, in ticks; 0 without one. */
 export function linkTicks({ links }: Timed, peer: NodeId): number {
   for (const link of links) if (link.peer === peer) return link.ticks;
   return 0;
@@ -34,9 +34,8 @@ export function noteLink(state: RaftState<unknown>, peer: NodeId, ticks: number)
 }
 
 /**
- * Bytes of a long message pass between this node and a peer. That keeps a follower's leader, and a
- * leader's quorum, as a heartbeat or its response would. It confirms no read and no lease, because
- * the bytes have no term yet.
+ * Records progress of a long message to or from a peer. Like a heartbeat or its response, this shows that the leader or
+ * follower is alive. It confirms no read and no lease, because the bytes have no term yet.
  */
 export function noteAlive(state: RaftState<unknown>, peer: NodeId): void {
   const { role } = state;
@@ -47,6 +46,6 @@ export function noteAlive(state: RaftState<unknown>, peer: NodeId): void {
   const progress = role.kind === 'leader' ? progressOf(role, peer) : null;
   if (progress === null) return;
   progress.ticksSinceContact = 0;
-  // Its time would measure the size of the messages, and not the distance.
+  // The round trip of the timed append would now measure the size of the messages, not the latency.
   progress.timedAppend = null;
 }

@@ -39,7 +39,7 @@ export function chooseVoters(state: RaftState<unknown>, role: PreCandidate): rea
   const voters = membersThatDecide(membershipInEffect(state));
   const missing = voters.filter((voter) => !role.granted.includes(voter));
   if (state.unansweredPreVotes >= maxUnanswered) {
-    // The own position spreads the requests of different nodes over the voters.
+    // Adding this node's position spreads the requests of different nodes over the voters.
     const turn = (state.preVoteRound + voters.indexOf(state.id)) % missing.length;
     return missing.slice(turn, turn + 1);
   }

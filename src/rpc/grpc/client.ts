@@ -29,7 +29,7 @@ export interface ClientStream {
   send(message: Uint8Array): void;
   end(): void;
   cancel(): void;
-  /** When a long message last made progress that is the call's own, or that it may wait behind. */
+  /** The time of the last progress of a long message: the call's own, or one that it may be queued behind. */
   movedMs(): number;
 }
 

@@ -277,7 +277,7 @@ export class ServerCall implements StreamCall {
     this.onOver?.(error, durationMs, this.#sentBytes);
   }
 
-  /** The call leaves the open streams when it ends. */
+  /** Adds the call to the open streams, until it ends. */
   addToOpenStreams(): void {
     if (this.#isOver) return;
     this.#isInOpenStreams = true;

@@ -55,7 +55,7 @@ export interface ConnectionOptions {
   readonly streams?: Share;
   /** The other side takes no more streams. Those with which it has not begun are reset next. */
   readonly onGoAway?: () => void;
-  /** The other side has received data, and allows more. */
+  /** Called when the peer grants more flow-control credit. */
   readonly onCredit?: () => void;
   /** The most streams that a client may have open, if that is below the usual limit. */
   readonly maxStreams?: number | undefined;

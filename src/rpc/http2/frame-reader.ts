@@ -39,7 +39,7 @@ export class FrameReader {
    */
   push(chunk: Buffer, onFrame: (frame: Frame) => void): void {
     let rest = chunk;
-    // Only the frame that has begun is copied: first its header, and then its payload.
+    // Copy only the incomplete frame: first its header, and then its payload.
     while (this.#kept.length > 0) {
       const missing = this.#needs - this.#kept.length;
       this.#kept.add(rest.subarray(0, missing));

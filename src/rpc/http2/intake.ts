@@ -10,7 +10,7 @@ export class Intake {
   readonly #isFull: () => boolean;
   /** What has come since other work had its last turn. */
   #turnBytes = 0;
-  /** What has come while the connection is full, less what the other side has earned by reading. */
+  /** The bytes received while the connection is full, minus the allowance that the peer gets for reading. */
   #excessBytes = 0;
 
   /** @param isFull whether the other side must first read what is sent to it. Then `drain` will come */

@@ -1,33 +1,33 @@
 /**
- * How much data the other side of a connection may have under way.
+ * The flow-control window of a connection: how much data the peer may have in flight.
  *
- * What it sends beyond the link's capacity waits in the kernel's buffers, where no ping and no short call can pass it.
- * So the window begins small, and grows to what the link has been seen to carry in one round trip and `queueMs`.
+ * Data beyond the link's capacity waits in the kernel's buffers, where it delays pings and short calls. So the window
+ * starts small, and grows to what the link has carried in one round trip plus `queueMs`.
  */
 
 import { firstWindowBytes, mostWindowBytes } from './limits.ts';
 import { ConnectionFault, errors, maxFrameBytes } from './protocol.ts';
 
-/** The queue that a full window may cause, in milliseconds. It is also the room in which the window grows. */
+/** The queueing delay that a full window may cause. This margin also lets the window grow. */
 const queueMs = 600;
 
 /** The window allows for at least this round trip, in milliseconds, because the route may change. */
 const shortestRoundTripMs = 400;
 
-/** A later acknowledgement says that the other side was not ready, and not that it is far. */
+/** The cap on the measured round trip. A later acknowledgement means a busy peer, not a distant one. */
 const longestRoundTripMs = 2000;
 
-/** More frequent credit is for an eighth of the window, because each wakes the other side. In milliseconds. */
+/** Within this time of the last credit, new credit waits for an eighth of the window, because each wakes the peer. */
 const creditMs = 100;
 
 export class ReceiveWindow {
   readonly #openedMs: number;
   #roundTripMs: number | null = null;
   #sizeBytes = firstWindowBytes;
-  /** What the other side may send without more credit. */
+  /** The bytes that the peer may send without more credit. */
   #leftBytes = firstWindowBytes;
   #renewedMs: number;
-  /** What has arrived since `sinceMs`. A new sample begins after `untilMs`. */
+  /** The bytes received since `sinceMs`. A new sample begins after `untilMs`. */
   #sample = { bytes: 0, sinceMs: 0, untilMs: Number.NEGATIVE_INFINITY };
 
   /** @param nowMs when this side sends its settings */
@@ -36,12 +36,12 @@ export class ReceiveWindow {
     this.#renewedMs = nowMs;
   }
 
-  /** The other side has acknowledged the settings. A later round trip would include the queue that the window allows. */
+  /** Measures the round trip when the peer acknowledges the settings. Later round trips would include queueing. */
   acknowledged(nowMs: number): void {
     this.#roundTripMs ??= Math.min(nowMs - this.#openedMs, longestRoundTripMs);
   }
 
-  /** 0 until it is known. */
+  /** The round trip, or 0 until it is measured. */
   get roundTripMs(): number {
     return this.#roundTripMs ?? 0;
   }
@@ -65,7 +65,7 @@ export class ReceiveWindow {
     const windowMs = Math.max(this.roundTripMs, shortestRoundTripMs) + queueMs;
     const sampleMs = windowMs / 2;
     if (nowMs >= this.#sample.untilMs) {
-      // A sample includes the pause before it: after a lost packet, TCP hands over the data of seconds at once.
+      // A sample includes the pause before it: after a lost packet, TCP delivers seconds of data at once.
       this.#sample = { bytes: 0, sinceMs: this.#renewedMs, untilMs: nowMs + sampleMs };
     }
     this.#renewedMs = nowMs;

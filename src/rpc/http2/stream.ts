@@ -46,7 +46,7 @@ export class Stream {
   expectedBytes: number | null = null;
   /** The memory that its connection has counted for it. */
   bytes = 0;
-  /** Whether it has had data that could not go out at once, in one frame. */
+  /** Whether the stream has ever had data that could not be sent at once, in one frame. */
   hasQueued = false;
   /** Data that waits for the windows, or for the socket. */
   #waiting: Uint8Array[] = [];

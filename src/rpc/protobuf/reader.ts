@@ -62,7 +62,7 @@ export class Reader {
     return this.bytes.toString(encoding, start, this.at);
   }
 
-  /** Bytes after their length. They are not copied. */
+  /** Reads length-prefixed bytes without copying them. */
   view(end: number): Uint8Array {
     const length = this.length(end);
     this.at += length;

@@ -1,9 +1,9 @@
 /**
- * The doctor's answer: whether a cluster is well, and if not, what to do. Of this store alone.
+ * The doctor's answer: whether a cluster is healthy, and if not, what to do. etcd has no such call.
  *
- * The gateway serves it at `POST /v3/maintenance/doctor`, with the body `{}`. As everywhere there, numbers are texts,
- * and a field with 0, false, an empty text or an empty list is left out: see `AsJson`. The member answers within one to
- * three seconds, also without a leader. If the store checks users, each user may ask, but only root sees the causes
+ * The gateway serves it at `POST /v3/maintenance/doctor`, with the body `{}`. As everywhere there, numbers are strings,
+ * and a field with 0, false, an empty string or an empty list is left out: see `AsJson`. The member answers within one
+ * to three seconds, also without a leader. If the store checks users, each user may ask, but only root sees the causes
  * and remedies that come from the members' logs.
  */
 
@@ -87,7 +87,7 @@ export interface KnownMember {
   readonly isOutgoing: boolean;
   /** Whether it has the alarm CORRUPT. */
   readonly isCorrupt: boolean;
-  /** The damage that it has told of, with the file's name. Empty if there is none. */
+  /** The damage that the member has reported, with the file's name. Empty if there is none. */
   readonly damage?: string;
   /** Whether the author's connection to it is open. */
   readonly isConnected: boolean;
@@ -119,18 +119,18 @@ export const knownMember: MessageType<KnownMember> = new MessageType(
 
 /** What a member has measured on its link to another one. */
 export interface Link {
-  /** In a report, these are nodes. In a diagnosis, they are the names of members. */
+  /** `from` and `to` are node ids in a report, and member names in a diagnosis. */
   readonly from: string;
   readonly to: string;
   /** The usual round trip, in microseconds. */
   readonly roundTripMicros: number;
   /** The entries, snapshots and requests that are sent, and not known to have arrived. */
   readonly waitingBytes: number;
-  /** How long the oldest of them have waited beyond a round trip. */
+  /** How long the oldest waiting bytes have waited, beyond a round trip. */
   readonly backlogMs: number;
-  /** For how long it was full in the last 30 s; 0 if it has been calm for 15 s. */
+  /** How long the link was saturated in the last 30 s; 0 if it has not been for 15 s. */
   readonly fullMs: number;
-  /** What the link has carried when it was last full; 0 if it never was. */
+  /** The link's throughput when it was last saturated; 0 if it never was. */
   readonly bytesPerSecond: number;
 }
 
@@ -216,12 +216,12 @@ export interface Report {
   readonly uncompactedSeconds: number;
   /** When the first of its certificates expires, in seconds since 1970; 0 without certificates. */
   readonly certificateEnd: number;
-  /** Undefined if it takes no backups by schedule. */
+  /** Undefined if the member takes no backups by schedule. */
   readonly backups: Backups | undefined;
   /** All members, also the author. */
   readonly members: readonly KnownMember[];
   readonly problems: readonly ReportedProblem[];
-  /** To the members that it is connected to. Version 0.3.0 has none, and drops those of others. */
+  /** The links to the connected members. Version 0.3.0 reports none, and drops those of others. */
   readonly links: readonly Link[];
 }
 

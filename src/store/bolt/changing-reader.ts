@@ -3,7 +3,7 @@
  *
  * A transaction writes only to free pages, so the pages of the newest one stay as they are until a later one is
  * committed. This reader takes a few entries at a time, and keeps them only if nothing was committed meanwhile. So each
- * entry is one that the file has had, but the entries can be of different times.
+ * entry was in the file at some time, but different entries may come from different transactions.
  */
 
 import {
@@ -15,7 +15,7 @@ import {
   transactionOf,
 } from './reader.ts';
 
-/** The most entries, and about the most bytes, that are read at a time. */
+/** The limits of one batch of reads. The limit on bytes is approximate. */
 const part = { entries: 2048, bytes: 2 ** 20 } as const;
 
 const mostAttempts = 1000;
@@ -66,7 +66,10 @@ export class ChangingReader implements BoltContents {
   }
 }
 
-/** At least one entry, if there is any. @param share of a part */
+/**
+ * Takes the first entries, at least one if there is any.
+ * @param share the fraction of `part` to take
+ */
 function firstOf(entries: Iterable<PlacedEntry>, share: number): PlacedEntry[] {
   const taken: PlacedEntry[] = [];
   let bytes = 0;

@@ -59,7 +59,7 @@ interface Element extends PlacedEntry {
 /** The smallest and the largest size of pages that bbolt uses. */
 const pageSizes = { least: 1024, most: 65_536 };
 
-/** What a file has, whether or not it changes while it is read. */
+/** The interface that the readers of static and of changing files share. */
 export type BoltContents = Pick<
   BoltReader,
   'buckets' | 'transaction' | 'entries' | 'placedEntries'
@@ -95,7 +95,7 @@ export class BoltReader {
     this.#buckets = buckets;
   }
 
-  /** A new file has 1. Each commit adds one. */
+  /** The id of the newest transaction: 1 in a new file, and one more after each commit. */
   get transaction(): bigint {
     return this.#meta.transaction;
   }

@@ -32,9 +32,9 @@ export class Attempt<Value> {
   revision = 0;
   /** Whether the program's function has ended. Later writes would be lost. */
   isOver = false;
-  /** The results of `get` that the program has got. */
+  /** The promises that `get` has returned to the program. */
   readonly reads: Read<unknown>[] = [];
-  /** How many requests for reads are under way. */
+  /** The number of read requests in flight. */
   #reading = 0;
   #store: AbortSignal | undefined;
   /** The read that finds out the revision. Those that begin meanwhile wait for it. */

@@ -32,7 +32,7 @@ export interface CallOptions {
   readonly isInsistent?: boolean;
   /** Whether the request changes the store, for `mayHaveHappened`. Default: if it is not repeatable. */
   readonly isChange?: boolean;
-  /** Whether it uses the connection for leases, where it waits behind no long message. */
+  /** Whether the call uses the connection for leases, where no long message delays it. */
   readonly isUrgent?: boolean;
   /** A strict limit. Default: the limit of the channel. */
   readonly timeoutMs?: number | undefined;
@@ -60,13 +60,13 @@ export interface Route {
     readonly distanceMs: number;
   };
   readonly timeoutMs: number;
-  /** Whether the time runs out whatever the link, and even while a long message makes progress. */
+  /** Whether the time limit is fixed: neither a slow link nor the progress of a long message extends it. */
   readonly isStrict: boolean;
 }
 
 export interface Answer {
   readonly bytes: Buffer;
-  /** When the attempt was sent that has got it. */
+  /** When the successful attempt was sent. */
   readonly sentMs: number;
 }
 
@@ -197,7 +197,7 @@ export class Call {
     });
   }
 
-  /** The answer to this attempt has begun to arrive. */
+  /** Cancels the other attempts, because the answer to this one has begun to arrive. */
   #prefer(sending: Sending): void {
     if (this.#newest === sending && this.#open.size === 1) return;
     if (!this.#open.delete(sending)) return;
@@ -255,7 +255,7 @@ export class Call {
     return this.#untilMs + (isStrict ? 0 : channel.distanceMs) - performance.now();
   }
 
-  /** The time of an attempt that does not count. */
+  /** The part of an attempt's time that does not count towards the time limit. */
   #freeMsOf(sending: Sending): number {
     return this.#route.isStrict ? 0 : movingMsOf(sending);
   }

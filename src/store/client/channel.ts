@@ -16,7 +16,7 @@ import { SameStore } from './same-store.ts';
 
 const defaultTimeoutMs = 10_000;
 
-/** A first call may take this many: three to connect with TLS, and up to three each for the login and the request. */
+/** The round trips of a first call: three to connect with TLS, and up to three each for the login and the request. */
 const firstCallRoundTrips = 9;
 
 /**
@@ -29,7 +29,7 @@ export class Channel {
   readonly sameStore: SameStore = new SameStore();
   /** How long a call may take, with all its repetitions. */
   readonly timeoutMs: number;
-  /** Whether that limit holds on any link. If not, `distanceMs` and the time in which long messages move are added. */
+  /** Whether the time limit is fixed. If not, `distanceMs` and the time in which long messages move are added. */
   readonly isStrict: boolean;
   /** A release of a lease that has no answer yet. Later releases wait no longer than it does. */
   oldestRelease: { readonly askedMs: number } | null = null;
@@ -59,7 +59,7 @@ export class Channel {
     return this.#closing.signal;
   }
 
-  /** What the distance to the server adds to a time limit. */
+  /** The extra time that a call gets for the round trips to the server. */
   get distanceMs(): number {
     const roundTripMs = Math.max(this.#main.roundTripMs, this.#urgent.roundTripMs);
     return this.isStrict ? 0 : firstCallRoundTrips * roundTripMs;
@@ -97,7 +97,7 @@ export class Channel {
     return this.#login?.isOutdated(metadata, refusal) ?? false;
   }
 
-  /** The next metadata are newer than these. Returns false if the client has no user. */
+  /** Discards the token in this metadata, so that the next call logs in again. False if the client has no user. */
   logInAgain(metadata: Headers): boolean {
     this.#login?.forget(metadata);
     return this.#login !== null;
@@ -115,7 +115,7 @@ export class Channel {
 
   async #logIn(request: Buffer): Promise<Buffer> {
     const path = '/etcdserverpb.Auth/Authenticate';
-    // Renewals may wait for the token.
+    // Log in over the connection for leases if it is open, because renewals may be waiting for the token.
     const isUrgent = this.#urgent.open !== null;
     const options = { isRepeatable: true, isUrgent, timeoutMs: loginMs, firstAttemptMs: loginMs };
     return (await this.#ask(path, request, options, null)).bytes;

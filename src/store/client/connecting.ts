@@ -20,13 +20,13 @@ const answerMs = 5000;
 /** When a server has not answered after this time, the next one is tried, too, in milliseconds. */
 const leastHeadStartMs = 300;
 
-/** How long the last connection to a server took. Without it, a near server would always win, even if it is of no use. */
+/** How long the last connection to each server took. Without this head start, a near but failing server always wins. */
 const connectedAfterMs = new WeakMap<Endpoint, number>();
 
 const headStartMsOf = (endpoint: Endpoint): number =>
   Math.max(leastHeadStartMs, 2 * (connectedAfterMs.get(endpoint) ?? 0));
 
-/** A server is there, but has closed a new connection. Usually it wants TLS, or another certificate. */
+/** A server has accepted a connection and closed it. Usually it requires TLS, or another certificate. */
 export class ClosedByServer extends GrpcError {}
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Counters. etcd's API cannot add, so a client reads the key, and writes the sum if the key is unchanged. It has one
- * such write under way for each key. All callers that wait meanwhile share the next one.
+ * Counters. etcd's API has no increment, so a client reads the key, and writes the sum if the key is unchanged. At most
+ * one such write is in flight for each key. All callers that wait meanwhile share the next one.
  */
 
 import { shown } from '../../common/options.ts';
@@ -24,7 +24,7 @@ import type { Expiry } from './expiry.ts';
 interface Caller {
   readonly by: number;
   readonly ttlSeconds: number | undefined;
-  /** Whether a write with its amount is under way. */
+  /** Whether a write that includes this caller's amount is in flight. */
   isSent: boolean;
   resolve(value: number): void;
   reject(error: unknown): void;
@@ -83,7 +83,7 @@ export class Counters {
     while (callers.size > 0) {
       let batch = [...callers];
       try {
-        // After its own write, a client reads again. That lets the clients go first that have lost to it.
+        // Read again after a successful write. The delay lets the clients that lost the race go first.
         let seen: Seen | null = await this.#read(key);
         while (seen !== null && callers.size > 0) {
           batch = [...callers];
@@ -104,7 +104,9 @@ export class Counters {
     return { kv: rangeResponse.decode(answer).kvs[0], store: this.#channel.sameStore.signal };
   }
 
-  /** Answers the callers and returns null. If another client was quicker, it returns the new state. */
+  /**
+   * Writes the sum, answers the callers and returns null. After a conflict, returns the counter's new state instead.
+   */
   async #write(key: string, { kv, store }: Seen, batch: readonly Caller[]): Promise<Seen | null> {
     const values = new Map<Caller, number>();
     let sum = integerIn(kv);

@@ -25,7 +25,7 @@ export class StoreError extends Error {
   }
 }
 
-/** The store has users, and the client has named none. */
+/** The store requires authentication, and the client has no user. */
 export class UserMissing extends StoreError {
   constructor(mayHaveHappened: boolean) {
     const { code, message } = apiError('userEmpty');
@@ -55,7 +55,7 @@ export const isNotBegun = (error: Error): boolean =>
 export const isLasting = (error: GrpcError | StoreError): boolean =>
   refusals.includes(error.code) && !isNotBegun(error);
 
-/** Whether an attempt has ended for a reason that passes. A server also cancels what it works on when it stops. */
+/** Whether an error is transient. Cancellation counts, because a server cancels its open calls when it stops. */
 export const isPassing = ({ code }: GrpcError): boolean =>
   code === codes.unavailable || code === codes.deadlineExceeded || code === codes.cancelled;
 

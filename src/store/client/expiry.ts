@@ -45,7 +45,7 @@ export function ttlOf(form: Form, options: Fields): number | undefined {
 
 interface SharedLease {
   readonly id: Promise<bigint>;
-  /** When it was asked for, by both clocks. The monotonic one stands still while the machine is suspended. */
+  /** When the lease was requested, by both clocks. The monotonic one stands still while the machine is suspended. */
   readonly askedMs: number;
   readonly askedDateMs: number;
   keys: number;

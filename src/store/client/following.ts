@@ -1,4 +1,4 @@
-/** A map that follows the store. */
+/** Keeps a local map in sync with keys of the store. */
 
 import type { Entry } from './entries.ts';
 import { isCompacted, isUnanswered } from './errors.ts';

@@ -62,8 +62,8 @@ export interface ConnectOptions<Value> {
    */
   readonly endpoints: readonly string[];
   /**
-   * Options of `node:tls`, such as `ca` for the authority that has issued the certificates of the
-   * servers, and `cert` and `key` for a certificate of this client. Servers are judged by etcd's rules.
+   * Options of `node:tls`, such as `ca` for the authority that has issued the certificates of the servers, and `cert`
+   * and `key` for a certificate of this client. Servers are verified by etcd's rules.
    */
   readonly tls?: ConnectionOptions;
   /** The user, if the store wants one. */
@@ -71,8 +71,8 @@ export interface ConnectOptions<Value> {
   /** How values become bytes. Default: `text`. See also `json` and `bytes`. */
   readonly codec?: Codec<Value>;
   /**
-   * How long a request may take, with all its repetitions. Default: 10,000, plus nine round trips to the server, and
-   * the time in which a long request or answer is moving.
+   * How long a request may take, with all its retries. Default: 10,000, plus nine round trips to the server, and the
+   * time in which a long request or answer is moving.
    */
   readonly timeoutMs?: number;
 }

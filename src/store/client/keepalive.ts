@@ -21,7 +21,7 @@ const pauseTicks = 6;
 
 /**
  * Closes the connection when its server does not answer. Any bytes count as an answer, because on a thin link the ping
- * may wait behind a long message. While that is a request, the server sends credit for it.
+ * may wait behind a long message. During a long request, these bytes are the server's flow-control credit.
  */
 export function keepAlive(socket: Socket, client: GrpcClient): void {
   let bytes = 0;

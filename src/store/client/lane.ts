@@ -1,4 +1,4 @@
-/** A connection to one of several servers. When it fails or is in doubt, one to the next server takes its place. */
+/** A connection to one of several servers. If it fails or seems dead, a connection to the next server replaces it. */
 
 import { CallNotBegun, type GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, type GrpcError } from '../../rpc/grpc/status.ts';
@@ -12,7 +12,7 @@ export interface LaneOptions {
   readonly first: number;
   /** Closes the connections. */
   readonly closed: AbortSignal;
-  /** Takes this lane's calls while it connects again. A server at its limit may allow only one connection. */
+  /** A lane that takes the calls while this one reconnects. A server at its limit may allow only one connection. */
   readonly spare?: Lane;
 }
 
@@ -47,7 +47,7 @@ export class Lane {
   }
 
   /**
-   * @param doubted a connection that will not do. It takes other calls until the new one is open, and finishes them
+   * @param doubted a connection to replace. It takes other calls until the new one is open, and finishes them
    * @throws GrpcError when no server can be reached
    */
   async connected(doubted: GrpcClient | null = null): Promise<GrpcClient> {
@@ -77,7 +77,7 @@ export class Lane {
     const first = this.#next++ % endpoints.length;
     const inOrder = [...endpoints.slice(first), ...endpoints.slice(0, first)];
     const client = await connectToAny(inOrder, closed);
-    // The server in doubt may be silent. An idle connection to it would only notice that by losing a write.
+    // The suspect server may be dead. Close an idle connection to it now, before a write is lost on it.
     if (this.open !== null && spare?.open?.openCalls === 0) spare.open.retire();
     this.#current?.retire();
     this.#current = client;

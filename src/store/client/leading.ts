@@ -12,7 +12,7 @@ export interface Leading {
   campaign(stopped: AbortSignal): Promise<Hold>;
   work(signal: AbortSignal, leadership: Hold): unknown;
   onError(error: unknown): unknown;
-  /** Each of them ends the loop. */
+  /** Any of these signals ends the loop. */
   readonly stops: readonly AbortSignal[];
 }
 
@@ -28,7 +28,7 @@ const lastingCodes: readonly number[] = [
   codes.unimplemented,
 ];
 
-/** A learner is promoted sooner or later. */
+/** Whether a retry may succeed. A learner's refusal counts, because it will be promoted. */
 const mayPass = (error: StoreError): boolean =>
   !lastingCodes.includes(error.code) || isApiError(error, 'atLearner');
 

@@ -56,7 +56,7 @@ export class Lease {
 
   /** Aborted when the lease is lost or released. Its reason says which. */
   get signal(): AbortSignal {
-    // After a pause, the program may look before the timer has fired.
+    // After a pause, the program may read the signal before the timer has fired.
     if (performance.now() >= this.#lostAtMs) this.#end(notRenewed);
     return this.#controller.signal;
   }
@@ -100,7 +100,7 @@ export class Lease {
       if (TTL <= 0) this.#end('the store has ended the lease');
       else this.#extend(sentMs, TTL);
     } catch {
-      // The next renewal may be in time.
+      // Ignore the failure, because the next renewal may still be in time.
     }
   }
 
@@ -175,7 +175,7 @@ export function leaseIdOf(form: Form, lease: unknown): bigint {
   return leaseIdOf(form, fieldsOf({ ...form, names: ['lease'] }, 'the lease', lease)['lease']);
 }
 
-/** When a key ends. Without either option, it stays until it is deleted. */
+/** The lifetime of a key. Without either option, it stays until it is deleted. */
 export interface PutOptions {
   /** The key expires after this time, counted from the call. It may stay 7 % or 2 s longer, and more after an election. */
   readonly ttlSeconds?: number;
@@ -185,7 +185,7 @@ export interface PutOptions {
 
 /** `PutOptions`, checked. */
 export interface Lifetime {
-  /** 0 for none. */
+  /** The lease's id, or 0 for none. */
   readonly lease: bigint;
   readonly ttlSeconds: number | undefined;
 }

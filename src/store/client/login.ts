@@ -47,14 +47,14 @@ export class Login {
     return this.#metadata;
   }
 
-  /** Returns whether a call was refused because its metadata are old. Nothing was done, and the next ones are new. */
+  /** Whether a call was refused for an outdated token. If so, it had no effect, and the next call logs in again. */
   isOutdated(metadata: Headers, refusal: Error): boolean {
     if (!isApiError(refusal, 'invalidToken', 'userEmpty', 'oldAuthRevision')) return false;
     this.forget(metadata);
     return true;
   }
 
-  /** The next metadata are newer than these. */
+  /** Discards this metadata, so that the next call logs in again. */
   forget(metadata: Headers): void {
     if (this.#metadata === metadata) this.#metadata = null;
   }

@@ -1,4 +1,4 @@
-/** The members of a store: whether a majority of them works, who leads, and changes of them. */
+/** Reads the health of a store, and changes its members. */
 
 import { codes } from '../../rpc/grpc/status.ts';
 import { isApiError } from '../api/errors.ts';
@@ -20,15 +20,15 @@ import { forms } from './forms.ts';
 
 /** A member of a store. */
 export interface Member {
-  /** In hexadecimal, as `raftwright ctl` prints it. */
+  /** The id in hexadecimal, as `raftwright ctl` prints it. */
   readonly id: string;
   /** Empty if the member was added, and has not started yet. */
   readonly name: string;
-  /** Where the other members reach it. */
+  /** The URLs for the other members. */
   readonly peerUrls: readonly string[];
-  /** Where clients reach it. Empty until it has started. */
+  /** The URLs for clients. Empty until the member has started. */
   readonly clientUrls: readonly string[];
-  /** Whether it has no vote. */
+  /** Whether the member is a learner, which does not vote. */
   readonly isLearner: boolean;
 }
 
@@ -36,13 +36,13 @@ export interface Member {
 export interface Health {
   /** Whether a majority of the members has answered during this call. */
   readonly hasMajority: boolean;
-  /** Whether, besides, the member that has answered is ready, so that the next one may be stopped. */
+  /** Whether there is a majority and the answering member is ready, so that the next one may be stopped. */
   readonly isReady: boolean;
-  /** Null without a majority, and if the server does not tell this user. */
+  /** The leader. Null without a majority, or if the server hides it from this user. */
   readonly leader: Member | null;
   /** Without a majority, the members that the server last knew. Empty if no server answers. */
   readonly members: readonly Member[];
-  /** Why there is no answer of a majority; null if there is one. */
+  /** Why no majority has answered; null if one has. */
   readonly error: StoreError | null;
 }
 
@@ -59,7 +59,7 @@ export async function healthOf(channel: Channel, given: ArrayLike<unknown>): Pro
   const inTime = (): CallOptions => ({
     isRepeatable: true,
     timeoutMs: Math.max(1, untilMs - performance.now()),
-    // One silent server must not make the store look sick.
+    // One silent server must not make the store look unhealthy.
     firstAttemptMs: timeoutMs / 2,
   });
   const known = listMembers(channel, false, inTime()).catch(() => []);

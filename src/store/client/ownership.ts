@@ -69,8 +69,8 @@ export async function waitForOwnership(options: OwnershipOptions): Promise<numbe
 export class NameTaken extends Error {}
 
 /**
- * Creates a key below the name only if there is no other, so a caller that fails is in nobody's way. Returns the
- * revision that has created it.
+ * Creates a key below the name only if there is no other, so a caller that fails blocks no others. Returns the revision
+ * that has created it.
  *
  * @throws NameTaken
  */
@@ -81,7 +81,7 @@ export async function tryOwnership(options: OwnershipOptions): Promise<number> {
 }
 
 /**
- * Returns the revision that has created the key; 0 if there is none. If it is asked twice, the key stays the same.
+ * Returns the revision that has created the key; 0 if there is none. A retry leaves the key unchanged.
  *
  * @param empty the key is created only if none of these exists
  */

@@ -19,7 +19,7 @@ export interface Range<Value> extends AsyncGenerator<Entry<Value>, void> {
 /** How many entries a page has. */
 const pageEntries = { first: 500, most: 8000 };
 
-/** A page is doubled until it has this many bytes. */
+/** The page size doubles until a page has this many bytes. */
 const pageBytes = 2 * 1024 * 1024;
 
 /** The option `limit`; infinite without one. */

@@ -15,7 +15,7 @@ export class SameStore {
   /** 0 before the first answer. */
   #clusterId = 0n;
   #controller = new AbortController();
-  /** The connections on which that store has answered. */
+  /** The connections on which the current store has answered. */
   #connections = new WeakSet<object>();
 
   /** Belongs to the store that has answered last. It is aborted when another one answers. */

@@ -18,7 +18,7 @@ import {
 import { checkHints, misuse, notA } from './arguments.ts';
 import { forms } from './forms.ts';
 
-/** What messages call the settings. */
+/** The names of the settings in error messages. */
 export interface TlsNames {
   readonly ca: string;
   readonly cert: string;
@@ -28,7 +28,7 @@ export interface TlsNames {
 export interface Tls {
   /** For node:tls. */
   readonly options: ConnectionOptions;
-  /** Null without `ca`. Then only Node.js knows them. */
+  /** The trusted authorities. Null without `ca`: Node.js then uses its own. */
   readonly authorities: Authorities | null;
   readonly revoked: Revoked;
   readonly names: TlsNames;
@@ -36,7 +36,7 @@ export interface Tls {
 
 interface Authorities {
   readonly usable: readonly Certificate[];
-  /** Why some or all are missing. A bundle of public authorities may have some that Go cannot read. */
+  /** Why authorities were skipped. A bundle of public authorities may have some that Go cannot read. */
   readonly faults: readonly string[];
 }
 
@@ -53,7 +53,7 @@ const textOf = (file: File): string => Buffer.from(file).toString();
 export function readTls(tls: ConnectionOptions, names: TlsNames = optionNames): Tls {
   if (isPromise(tls)) throw notA(forms.connect, 'tls', 'an object', tls);
   checkHints(forms.tls, tls);
-  // A resumed session has no chain that could be judged.
+  // Drop `session`, because a resumed session has no chain to verify.
   const { ca, crl, cert, key, session: _, ...rest } = tls;
   if (
     [ca].flat().some((it) => typeof it === 'string' && /^.+$/.test(it) && !it.includes('-----'))
@@ -65,7 +65,7 @@ export function readTls(tls: ConnectionOptions, names: TlsNames = optionNames): 
   const options: ConnectionOptions = {
     ciphers: withLevel(DEFAULT_CIPHERS),
     ...rest,
-    // OpenSSL gets none. Node.js 26.10 crashes at some curves in a chain that OpenSSL has accepted.
+    // OpenSSL gets no authorities, because Node.js 26.10 crashes at some curves in a chain that OpenSSL has accepted.
     ...(authorities && { ca: [] }),
     cert: cert
       ? read(names.cert, () => [cert].flat().map((file) => shown(file, authorities)))
@@ -86,7 +86,7 @@ function read<Result>(name: string, take: () => Result): Result {
   }
 }
 
-/** As in node:tls, a certificate that comes alone is shown with its intermediate authorities from `ca`. */
+/** As in node:tls, a single certificate is sent with its intermediate authorities from `ca`. */
 function shown(file: File, authorities: Authorities | null): string {
   const [own, ...rest] = certificatesIn(textOf(file));
   if (rest.length > 0) return certOption([own, ...rest]);

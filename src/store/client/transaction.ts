@@ -65,9 +65,9 @@ export class Transaction<Value> {
   }
 
   /**
-   * Stores a value, if the transaction is carried out.
+   * Stores a value, if the transaction commits.
    *
-   * @param options when the key ends, or its lease
+   * @param options the key's lifetime, or its lease
    */
   put(key: string, value: Value, options?: PutOptions | Lease): void {
     const form = forms.txPut;

@@ -1,4 +1,4 @@
-/** Opens encrypted connections, and judges their servers by the rules that members have. */
+/** Opens TLS connections, and verifies their servers by the same rules as members do. */
 
 import { isIP } from 'node:net';
 import {
@@ -25,7 +25,7 @@ import type { Tls } from './tls-options.ts';
 /** The error of a socket whose server the client does not trust. */
 export class Distrust extends Error {}
 
-/** A socket whose server is refused is destroyed before others hear of `secureConnect`. */
+/** Connects with TLS. If the server is refused, the socket is destroyed before other listeners get `secureConnect`. */
 export function connectSecurely(address: SocketAddress, tls: Tls): TLSSocket {
   const { authorities } = tls;
   const { servername = address.host } = tls.options;
@@ -34,7 +34,7 @@ export function connectSecurely(address: SocketAddress, tls: Tls): TLSSocket {
     lookup,
     ...tls.options,
     ...address,
-    // RFC 6066 allows no address, and no final dot. Go's servers refuse one.
+    // RFC 6066 forbids an IP address or a final dot in SNI, and Go's servers refuse the dot.
     servername: isIP(servername) === 0 ? servername.replace(/\.$/, '') : '',
     ALPNProtocols: ['h2'],
   };
@@ -54,7 +54,7 @@ export function connectSecurely(address: SocketAddress, tls: Tls): TLSSocket {
   });
 }
 
-/** With `ca`, the verdict of Node.js does not count. */
+/** Verifies a server against `ca`, and ignores the verdict of Node.js. */
 function alone(
   socket: TLSSocket,
   authorities: readonly Certificate[],
@@ -71,14 +71,14 @@ function alone(
   return tls.options.checkServerIdentity?.(host, linked(path));
 }
 
-/** Without `ca`, only Node.js can find the authority. So its whole verdict counts, too. */
+/** Verifies a server that Node.js has accepted. Without `ca`, only Node.js can find the authority. */
 function afterNode(own: DetailedPeerCertificate, host: string, tls: Tls): Error | undefined {
   const fault = judged(pathOf(own), (path) => judge(path, path.slice(-1), host, tls).fault);
   if (fault !== null) return distrustOf(fault, tls);
   return (tls.options.checkServerIdentity ?? checkServerIdentity)(host, own);
 }
 
-/** A program's own `checkServerIdentity` takes the place of the rule for the host. */
+/** A program's own `checkServerIdentity` replaces the check of the host name. */
 function judge(
   shown: Chain,
   authorities: readonly Certificate[],
@@ -113,7 +113,7 @@ function withCommonNames(own: Certificate): Certificate {
   return { ...own, names: { ...own.names, hosts } };
 }
 
-/** A path as `checkServerIdentity` gets it from Node.js: each has its issuer, and the last one itself. */
+/** Links a path as Node.js does for `checkServerIdentity`: each certificate to its issuer, and the last to itself. */
 function linked(path: readonly Certificate[]): DetailedPeerCertificate {
   const all = path.map(({ x509 }) => x509.toLegacyObject());
   for (const [at, one] of all.entries())

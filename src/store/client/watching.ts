@@ -24,7 +24,7 @@ export interface Subscription {
   store?: AbortSignal;
   /** A revision known to exist in `store`. `Watching` sets it. */
   seen?: number;
-  /** Whether it was refused for its rights since it was last in place. `Watching` sets it. */
+  /** Whether the watch was denied permission since it was last established. `Watching` sets it. */
   wasDenied?: boolean;
   /** The watch is in place: it sees everything from this revision on. */
   ready(revision: number): void;
@@ -193,7 +193,7 @@ export class Watching {
     subscription.fail(storeErrorOf(refusal, false));
   }
 
-  /** etcd 3.4 calls an expired token a lack of permission. So that refusal counts only the second time. */
+  /** etcd 3.4 reports an expired token as "permission denied". So the first such refusal causes a new login. */
   #needsLogin(subscription: Subscription, metadata: Headers, refusal: GrpcError): boolean {
     if (this.#channel.isOutdated(metadata, refusal)) return true;
     if (refusal.code !== codes.permissionDenied || subscription.wasDenied) return false;

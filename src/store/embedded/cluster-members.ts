@@ -18,7 +18,7 @@ export interface ClusterMember {
   restart(): Promise<void>;
 }
 
-/** How a member with this name speaks to the program. */
+/** The options with which the named member reports to the program. */
 type ReportingOf = (name: string) => Pick<MemberThreadOptions, 'embedding' | 'onLog'>;
 
 export class ClusterMembers {

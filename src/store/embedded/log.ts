@@ -24,7 +24,7 @@ export function logOf(
   };
 }
 
-/** The options without which a store starts as usual, and is less safe than its program expects. */
+/** The risk of leaving each option unset. The store still starts, but is less safe than its program expects. */
 const risks = {
   peers: 'this store is a cluster of its own, and each replica has its own keys, locks and leader',
   directory: 'all data is deleted when this store stops',

@@ -18,13 +18,13 @@ export interface MemberThreadOptions extends ThreadData {
 export const codedError = (code: string, message: string, options?: ErrorOptions): Error =>
   Object.assign(new Error(message, options), { code });
 
-/** A thread cannot exit while one of its calls hangs. The wait for that of a closed member, in milliseconds. */
+/** How long to wait for the thread of a closed member. A thread cannot exit while one of its calls hangs. */
 const exitMs = 1000;
 
 export class MemberThread {
   /** Rejects if the member cannot start: with a TypeError if a flag is wrong, otherwise with a `code`. */
   readonly listening: Promise<Access>;
-  /** Resolves when the next member may be stopped. Rejects if it ends before. */
+  /** Resolves when the next member may be stopped. Rejects if this member ends first. */
   readonly ready: Promise<void>;
   /** Resolves when the thread has ended, with the reason if it was a failure. */
   readonly ended: Promise<string | null>;

@@ -3,7 +3,7 @@
 /** The levels of the log, from the lowest. */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'panic' | 'fatal';
 
-/** What a member must know of the options, to give advice that their programmer can follow. */
+/** The options that a member needs to know, to word its advice for the programmer. */
 export interface Embedding {
   /** The names of the flags in the option `flags`. */
   readonly writtenFlags: readonly string[];

@@ -34,7 +34,7 @@ export interface BackupOptions {
   readonly directory: string | URL;
   /** The time between two backups. Default: 6 hours. */
   readonly intervalMs?: number | undefined;
-  /** How many good backups stay. Default: 8. */
+  /** How many good backups are kept. Default: 8. */
   readonly keep?: number | undefined;
 }
 
@@ -150,7 +150,7 @@ export function sharedFlags(
   ];
 }
 
-/** Empty for a value that follows its flag. */
+/** The name of a flag without dashes. Empty for an argument that is a value. */
 const nameOfFlag = (flag: string): string => /^--?([a-z-]+)/.exec(flag)?.[1] ?? '';
 
 export const embeddingOf = ({
@@ -231,7 +231,7 @@ export function directoryOf({ directory, peers }: StoreOptions<unknown>): string
  */
 export function addressFlags({ name, peers, listen, tls }: StoreOptions<unknown>): string[] {
   const urlOf = (option: string, address: string): string => {
-    // A URL escapes the sign before a zone.
+    // A URL escapes the % before a zone.
     const url = address.trim().replace(/(?<=\[[\da-f:.]+)%(?!25[^\]])/i, '%25');
     if (tls && /^http:/i.test(url)) {
       throw new TypeError(`${option}: with the option tls, ${url} must begin with https://`);

@@ -48,7 +48,7 @@ function endpointOf({ endpoints, tls }: Access): Endpoint {
         // The member in this process listens here, and its certificate need not name the loopback.
         return readTls({ cert, key, ca, checkServerIdentity: () => undefined });
       } catch (error) {
-        // The files are not replaced at the same moment.
+        // The error may be transient, because the files are not all replaced at once.
         throw new GrpcError(codes.unavailable, messageOf(error));
       }
     },

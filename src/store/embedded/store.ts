@@ -26,8 +26,8 @@ export interface Store<Value = string> extends AsyncDisposable {
   /** The URLs at which other clients on this machine reach the member. */
   readonly endpoints: readonly string[];
   /**
-   * Resolves when this member has caught up and votes, so that the next one may be stopped. Rejects if it ends before,
-   * or if `root` has another password than `rootPassword`.
+   * Resolves when this member has caught up and votes, so that the next one may be stopped. Rejects if this member ends
+   * first, or if `root` has another password than `rootPassword`.
    */
   readonly ready: Promise<void>;
   /** Resolves when the member has ended: with null after `stop` or its removal, otherwise with the reason. */

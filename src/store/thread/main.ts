@@ -73,7 +73,7 @@ const log: Log = (level, msg, fields = {}) => {
 for (const { level, msg, fields } of flags.remarks) log(level, msg, fields);
 
 const partitions = new Partitions(data.cutFrom);
-/** Null until it has started. */
+/** Null until the member has started. */
 let member: RunningMember | null = null;
 
 async function carryOut(request: Request): Promise<boolean> {

@@ -1,4 +1,4 @@
-/** Words a member's phrases for the programmer who embeds it, and who has options and `npx raftwright ctl`. */
+/** Renders a member's phrases for the programmer who embeds it: with options and `npx raftwright ctl`. */
 
 import { type Mention, Phrase, type SettingMention, type Text } from '../../common/phrase.ts';
 import { shellWord } from '../../common/shell-word.ts';

@@ -11,18 +11,18 @@ export interface Thresholds {
 
   readonly budgetBytes: number;
   readonly memtableBytes: number;
-  /** The blocks of tables that were read most. */
+  /** The cache of the most-read blocks of tables. */
   readonly cacheBytes: number;
   /**
-   * The log behind the last snapshot. Twice as much may be uncommitted, unapplied, or kept for followers. A start
-   * applies it again, which takes seconds if it has many small keys.
+   * The size of the log after the last snapshot. Twice as much may be uncommitted, unapplied, or kept for followers. A
+   * start applies it again, which takes seconds if it has many small keys.
    */
   readonly logBytes: number;
   /** Messages that wait for one other member. */
   readonly peerBytes: number;
   /** A gRPC message may exceed the longest request by this much. Longer ones to a watch may come in fragments. */
   readonly messageOverheadBytes: number;
-  /** The most that `--max-request-bytes` can allow. A member holds several copies of a request on its way. */
+  /** The upper limit of `--max-request-bytes`. A member holds several copies of a request in flight. */
   readonly longestRequestBytes: number;
   readonly connectionsBytes: number;
   /** Open calls and watches. */
@@ -38,9 +38,9 @@ export interface Thresholds {
 
   // Files.
 
-  /** A segment of the log. */
+  /** The size of a segment of the log. */
   readonly segmentBytes: number;
-  /** A table of the engine. Each needs a file descriptor. */
+  /** The size of a table of the engine. Each table needs a file descriptor. */
   readonly tableBytes: number;
   /** Replaced tables of fewer bytes are not worth a snapshot. */
   readonly replacedBytes: number;
@@ -61,9 +61,9 @@ export interface Thresholds {
   readonly reserveBytes: number;
   /** On a small or full disk, segments, memtables and tables shrink down to this size. */
   readonly leastFileBytes: number;
-  /** With this much room, no burst of writes can fill a disk between two looks. */
+  /** With this much room, no burst of writes can fill a disk between two checks. */
   readonly plentyBytes: number;
-  /** How often a member under pressure looks at its disk. */
+  /** How often a member under pressure checks its disk. */
   readonly spaceLookMs: number;
   /** The longest wait of a write for room. */
   readonly spaceWaitMs: number;
@@ -103,9 +103,12 @@ export interface Thresholds {
   readonly batchBytes: number;
   /** An entry of the log deletes up to this many keys of ranges at once. Larger deletions are deferred. */
   readonly shortKeys: number;
-  /** The same for the space that their copies take. */
+  /** Like `shortKeys`, for the space that the copies of the deleted keys take. */
   readonly shortBytes: number;
-  /** Larger results do not fit into a message between members, so each member uses its own. All must have the same. */
+  /**
+   * Larger results do not fit into a message between members, so each member uses its own. This value must be the same
+   * on all members.
+   */
   readonly sentResultBytes: number;
   /**
    * When a batch's results have this many bytes, later ones are left out. It may differ between members only from
@@ -119,7 +122,7 @@ export interface Thresholds {
   readonly manyKeys: number;
   /** How many deletions may be unfinished. Each makes reads a little slower. */
   readonly deferredDeletions: number;
-  /** Very large ones have this many more places. */
+  /** Very large deletions may exceed `deferredDeletions` by this many. */
   readonly reservedDeletions: number;
   /** This many very large deletions may wait for a compaction. */
   readonly awaitingDeletions: number;
@@ -127,7 +130,7 @@ export interface Thresholds {
   readonly refilledBytes: number;
   /** The names of rewritten keys are in memory and in snapshots. Writes slow down at this size, and stop at four times it. */
   readonly rewrittenBytes: number;
-  /** The most rewritten keys that one step of a read looks up, or passes over. */
+  /** The maximum number of rewritten keys that one step of a read looks up or skips. */
   readonly rewrittenKeys: number;
 
   // Reads.
@@ -137,7 +140,7 @@ export interface Thresholds {
    * spare, because an earlier version takes more.
    */
   readonly quickSteps: number;
-  /** Each read may hold this much without asking, because the slots for reads limit how many there are. */
+  /** Each read may hold this much memory without reserving it, because the slots for reads limit how many there are. */
   readonly freeReadBytes: number;
   /** An answer of up to this size may use the memory that larger ones cannot take. The longest usual value fits. */
   readonly smallAnswerBytes: number;
@@ -162,14 +165,14 @@ export interface Thresholds {
 
   // Leases.
 
-  /** Longer leases have their renewals in the log: see leases/lease-ages.ts. All members must have the same. */
+  /** Longer leases have their renewals in the log: see leases/lease-ages.ts. Must be equal on all members. */
   readonly longLeaseMs: number;
   /** How many leases end by one command. */
   readonly expiredLeases: number;
-  /** The most leases in one question to the leader. */
+  /** The maximum number of leases in one request to the leader. */
   readonly askedLeases: number;
 
-  /** Is told of each mode that the member reaches. Only the simulator sets it. */
+  /** Called with each mode that the member reaches. Only the simulator sets it. */
   readonly onMode?: (mode: Mode) => void;
 }
 

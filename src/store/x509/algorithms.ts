@@ -17,9 +17,9 @@ const none = '0500';
 export interface Key {
   /** Such as `RSA`, `P-256` or `Ed25519`. */
   readonly kind: string;
-  /** Of RSA. Otherwise 0. */
+  /** The size of an RSA key; 0 for other kinds. */
   readonly bits: number;
-  /** Why its signatures do not count. */
+  /** Why signatures by this key are refused, or null. */
   readonly fault: string | null;
 }
 
@@ -77,7 +77,7 @@ const refused = new Map([
   ['1.3.101.113', 'Ed448'],
 ]);
 
-/** Why a signature of this algorithm does not count. */
+/** Why signatures of this algorithm are refused, or null. */
 export function signatureFaultOf(algorithm: Value | undefined): string | null {
   const [identifier, parameters] = partsOf(algorithm);
   const name = identifierOf(identifier);

@@ -12,28 +12,28 @@ export interface Certificate extends Extensions {
   readonly x509: X509Certificate;
   /** Only version 3 has extensions. */
   readonly version: number;
-  /** In hexadecimal digits, without leading zeros. */
+  /** The serial number in hexadecimal, without leading zeros. */
   readonly serial: string;
-  /** The bytes of its subject, of its issuer and of its key, for comparisons. */
+  /** The raw bytes of the subject, the issuer and the key, for comparisons. */
   readonly subject: string;
   readonly issuer: string;
   readonly keyInfo: string;
   readonly isSelfIssued: boolean;
   readonly commonNames: readonly string[];
-  /** Of several, Go takes the last. Empty if there is none. */
+  /** The last common name, as in Go. Empty if there is none. */
   readonly commonName: string;
-  /** When it becomes valid and when it expires, in milliseconds since 1970. */
+  /** The validity period, in milliseconds since 1970. */
   readonly fromMs: number;
   readonly toMs: number;
   readonly key: Key;
-  /** Why the signature of its issuer does not count. */
+  /** Why the issuer's signature is refused, or null. */
   readonly signatureFault: string | null;
 }
 
 export const isSame = (one: Certificate, other: Certificate): boolean =>
   one.subject === other.subject && one.x509.raw.equals(other.x509.raw);
 
-/** The most characters of a name in a message. */
+/** The maximum length of a name in a message. */
 const maxShown = 200;
 
 export const quoted = (name: string): string => JSON.stringify(name.slice(0, maxShown));
@@ -43,10 +43,10 @@ export const titleOf = ({ subject = '' }: X509Certificate): string =>
   quoted(subject.replaceAll('\n', ', '));
 
 /**
- * Node.js must not get the bytes themselves. It would look for PEM in them first, and so read another certificate that
- * this one has in an extension.
+ * Parses DER by way of PEM. Given raw bytes, Node.js would search them for PEM first, and could read another
+ * certificate that is embedded in an extension.
  *
- * @throws Error when this is no certificate
+ * @throws Error when the bytes are not a certificate
  */
 export const x509Of = (der: Buffer): X509Certificate =>
   new X509Certificate(pemOf('CERTIFICATE', der));
@@ -72,7 +72,7 @@ function parse(x509: X509Certificate): Certificate {
   const [from, to] = partsOf(validity);
   const extensions = version === 3 ? rest.find(({ tag }) => tag === 0xa3) : undefined;
   const key = keyOf(keyInfo);
-  // These throw if the part is malformed.
+  // These calls throw if the part is malformed.
   if (key.kind.startsWith('P-')) void x509.publicKey;
   commonNamesOf(issuer);
   bitsOf(signature);

@@ -1,6 +1,6 @@
 /**
  * Reads DER, the format of certificates and revocation lists. A value is a tag, a length, and a body, which may be
- * further values. Each function throws `Malformed` if it meets something else than it expects.
+ * further values. Each function throws `Malformed` on unexpected input.
  */
 
 export const tags = {
@@ -18,7 +18,7 @@ export const tags = {
 export interface Value {
   readonly tag: number;
   readonly body: Buffer;
-  /** With the tag and the length. */
+  /** The whole encoding, including the tag and the length. */
   readonly whole: Buffer;
 }
 
@@ -61,10 +61,10 @@ export function partsOf(value: Value | undefined, tag: number = tags.sequence): 
 export const optional = (parts: Value[], tag: number): Value | undefined =>
   parts[0]?.tag === tag ? parts.shift() : undefined;
 
-/** For comparisons, and as a key. */
+/** A value's encoding in hexadecimal, for comparisons and as a map key. */
 export const hexOf = (value: Value | undefined): string => value?.whole.toString('hex') ?? '';
 
-/** A value that is left out is false. */
+/** Reads a BOOLEAN. An absent value is false. */
 export function isTrue(value: Value | undefined): boolean {
   demand(['', '010100', '0101ff'].includes(hexOf(value)));
   return value?.body[0] === 0xff;
@@ -77,7 +77,7 @@ export function integerOf(value: Value | undefined, tag: number = tags.integer):
   return BigInt.asIntN(8 * body.length, BigInt(`0x${hex}`));
 }
 
-/** The first bit is the highest of the first byte. */
+/** Reads a BIT STRING. Its first bit is the highest bit of the first byte. */
 export function bitsOf(value: Value | undefined): Buffer {
   const body = bodyOf(value, tags.bits);
   const [unused = 8] = body;
@@ -109,7 +109,7 @@ export function identifierOf(value: Value | undefined, limit: number = 2 ** 31):
   return [first, both - 40 * first, ...rest].join('.');
 }
 
-/** In milliseconds since 1970. */
+/** Reads a time, in milliseconds since 1970. */
 export function timeOf(value: Value | undefined): number {
   const isShort = value?.tag === tags.utcTime;
   const text = bodyOf(value, isShort ? tags.utcTime : tags.generalizedTime).toString('latin1');
@@ -118,7 +118,7 @@ export function timeOf(value: Value | undefined): number {
   const [, year, month, day, hour, minute, second, zone] = form.exec(century + text) ?? [];
   const local = `${year}-${month}-${day}T${hour}:${minute}:${second ?? '00'}`;
   const ms = Date.parse(local + zone);
-  // `Date` takes the 30th of February.
+  // `Date` accepts invalid days, such as February 30.
   demand(!Number.isNaN(ms) && new Date(`${local}Z`).toISOString().startsWith(local));
   demand(isShort || second !== undefined);
   return ms;

@@ -18,18 +18,18 @@ import { alternativeNamesOf, countOf, type Names } from './names.ts';
 import { type Policies, policiesOf } from './policies.ts';
 
 export interface Extensions {
-  /** What its basic constraints say; null if it has none. */
+  /** The CA flag of the basic constraints; null without that extension. */
   readonly isAuthority: boolean | null;
-  /** The most intermediate authorities below it. */
+  /** The maximum number of intermediate authorities below this certificate. */
   readonly maxPathLength: number;
-  /** Null if it has no key usage. */
+  /** Null without the key usage extension. */
   readonly keyUsage: { readonly signs: boolean; readonly signsCertificates: boolean } | null;
-  /** Its extended key usage, as object identifiers. */
+  /** The extended key usage, as object identifiers. */
   readonly purposes: readonly string[];
   readonly names: Names;
   readonly nameConstraints: NameConstraints | null;
   readonly policies: Policies;
-  /** The identifiers of its key and of its issuer's key, or empty. They are only hints. */
+  /** The subject and authority key identifiers, or empty. They are only hints. */
   readonly keyId: string;
   readonly issuerKeyId: string;
   /** A critical extension that Go does not understand, or null. */
@@ -58,7 +58,7 @@ const known = new Map<string, string>(Object.entries(identifiers).map(([name, id
 
 const neverCritical = ['subjectKeyIdentifier', 'authorityKeyIdentifier', 'authorityInfoAccess'];
 
-/** @throws Error when Go cannot read them */
+/** @throws Error when Go cannot read an extension */
 export function extensionsOf(list: readonly Value[]): Extensions {
   const { bodies, critical } = indexOf(list);
   const find = (name: Name): Value | undefined => {
@@ -93,7 +93,7 @@ export function extensionsOf(list: readonly Value[]): Extensions {
   };
 }
 
-/** Extensions that are known go by their names, and others by their identifiers. */
+/** Indexes known extensions by name, and others by object identifier. */
 function indexOf(list: readonly Value[]): { bodies: Map<string, Buffer>; critical: string[] } {
   const bodies = new Map<string, Buffer>();
   const critical: string[] = [];
@@ -118,7 +118,7 @@ function keyUsageOf(extension: Value | undefined): Extensions['keyUsage'] {
   return { signs: (first & 0x80) !== 0, signsCertificates: (first & 0x04) !== 0 };
 }
 
-/** Nobody fetches the revocation lists and issuers to which these point. But Go refuses malformed ones. */
+/** Checks the pointers to revocation lists and issuers. They are never fetched, but Go refuses malformed ones. */
 function checkPointers(lists: readonly Value[], issuers: readonly Value[]): void {
   for (const list of lists) {
     const place = optional(partsOf(list), 0xa0);

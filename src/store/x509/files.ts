@@ -8,10 +8,10 @@ import type { Chain } from './verify.ts';
 export const certificateBlocksIn = (contents: string): Block[] =>
   blocksIn(contents).filter(({ label }) => label.endsWith('CERTIFICATE'));
 
-/** @throws Error when it cannot be read */
+/** @throws Error when the certificate cannot be read */
 export function certificateOf({ bytes }: Block): Certificate {
   const x509 = x509Of(bytes);
-  // They may say that it is not trusted.
+  // Trailing bytes are OpenSSL's trust settings, which may mark the certificate as untrusted.
   if (bytes.length > x509.raw.length) {
     throw new Error(
       `the certificate ${titleOf(x509)} has trust settings of OpenSSL, which "openssl x509" removes`,
@@ -35,7 +35,7 @@ export function certificatesIn(contents: string): Chain {
 export function keyIn(contents: string): string {
   const key = blocksIn(contents).find(({ label }) => /(^| )PRIVATE KEY$/.test(label));
   if (key === undefined) throw lackOf('private key', contents);
-  // OpenSSL fails at other headers than those of a password.
+  // OpenSSL refuses all headers except those of an encrypted key.
   const headers = key.headers.filter((line) => /^(Proc-Type|DEK-Info):/.test(line));
   return pemOf(key.label, key.bytes, headers);
 }

@@ -1,4 +1,4 @@
-/** Judges certificates as etcd does. Node.js does the handshake, and checks single signatures. */
+/** Verifies certificates as etcd does. Node.js does the handshake, and checks single signatures. */
 
 export { type Certificate, isSame, quoted, titleOf } from './certificate.ts';
 export { certificateBlocksIn, certificateOf, certificatesIn, keyIn, lackOf } from './files.ts';

@@ -1,4 +1,4 @@
-/** The whole decision about the other side of a connection. Members and clients both take it here. */
+/** Decides whether to accept the peer of a connection, for both members and clients. */
 
 import { type Certificate, isSame } from './certificate.ts';
 import { isFor } from './names.ts';
@@ -6,7 +6,7 @@ import type { Revoked } from './revoked.ts';
 import { type Chain, type Fault, type Verdict, verify } from './verify.ts';
 
 export interface Trust {
-  /** They need not be roots. */
+  /** The trusted authorities, which need not be roots. */
   readonly authorities: readonly Certificate[];
   /** An error if the list cannot be used. Then every certificate is refused. */
   readonly revoked: Revoked | Error | null;
@@ -14,18 +14,20 @@ export interface Trust {
   readonly nowMs: number;
 }
 
-/** As in etcd, the list applies to each certificate that was shown, even one that is not needed, and to no other. */
+/**
+ * Verifies a caller. As in etcd, the revocation list applies to exactly the certificates it sent, even unneeded ones.
+ */
 export function judgeCaller(shown: Chain, trust: Trust): Verdict {
   const { path, fault } = verify(shown, { ...trust, purpose: 'clientAuth' });
   return { path, fault: fault ?? revocationFault(shown, trust.revoked) };
 }
 
-/** @param host what was called. Null if any host will do */
+/** @param host the host that was called, or null to accept any */
 export function judgeServer(shown: Chain, trust: Trust, host: string | null): Verdict {
   const { path, fault } = verify(shown, { ...trust, purpose: 'serverAuth' });
   if (fault !== null) return { path, fault };
   const [own, ...issuers] = [...shown, ...path.slice(1)] as const;
-  // OpenSSL shows trusted authorities, too. Their serial numbers may also stand in the list of another issuer.
+  // OpenSSL also sends trusted authorities, whose serial numbers may collide with one in another issuer's list.
   const counted = issuers.filter((it) => !isTrusted(it, trust) || isRevokedByIssuer(it, trust));
   return { path, fault: revocationFault([own, ...counted], trust.revoked) ?? hostFault(own, host) };
 }
@@ -50,7 +52,7 @@ function hostFault(own: Certificate, host: string | null): Fault | null {
   return { kind: 'host', text: `is not for the host ${host}, but for ${hostsOf(own)}` };
 }
 
-/** The most characters of a certificate's hosts in a message. */
+/** The maximum length of a certificate's list of hosts in a message. */
 const maxShown = 200;
 
 export const hostsOf = ({ x509 }: Certificate): string =>

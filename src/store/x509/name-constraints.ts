@@ -8,7 +8,7 @@ import { demand, optional, partsOf, type Value } from './der.ts';
 import { addressText, countOf, hostOfUri, isDomain, type Names, namesOf } from './names.ts';
 
 export interface NameConstraints {
-  /** A kind of name that has none here is not limited. */
+  /** The permitted names. A kind of name without an entry is unrestricted. */
   readonly permitted: Names;
   readonly excluded: Names;
   /** Whether there are constraints on kinds of names that Go does not know. */
@@ -105,7 +105,7 @@ function isInRange(address: Buffer, range: Buffer): boolean {
   const { length } = address;
   const differs = (byte: number, at: number): boolean =>
     ((byte ^ range.readUint8(at)) & range.readUint8(length + at)) !== 0;
-  // To Go, an address of IPv4 that is written as IPv6 is only in ranges that begin with such an address.
+  // In Go, an IPv4-mapped IPv6 address matches only ranges that begin with such an address.
   return (
     range.length === 2 * length &&
     isIP(addressText(address)) === isIP(addressText(range.subarray(0, length))) &&

@@ -4,7 +4,7 @@ import { isAscii } from 'node:buffer';
 import { isIP, SocketAddress } from 'node:net';
 import { demand, type Value } from './der.ts';
 
-/** The kinds that Go knows. A constraint on names has the same kinds. */
+/** Alternative names, of the kinds that Go knows. Name constraints have the same kinds. */
 export interface Names {
   readonly hosts: readonly string[];
   /** In a constraint, a mask follows the address. */
@@ -27,7 +27,7 @@ export function namesOf(values: readonly Value[]): Names {
 export const countOf = ({ hosts, addresses, emails, uris }: Names): number =>
   hosts.length + addresses.length + emails.length + uris.length;
 
-/** @throws Error when Go cannot read one of them */
+/** @throws Error when Go cannot read a name */
 export function alternativeNamesOf(values: readonly Value[]): Names {
   const names = namesOf(values);
   demand(names.addresses.every(({ length }) => length === 4 || length === 16));
@@ -39,7 +39,7 @@ export function alternativeNamesOf(values: readonly Value[]): Names {
 export const isDomain = (name: string): boolean =>
   name === '' || name.split('.').every((label) => /^[!-~]+$/.test(label));
 
-/** Without its port. Empty if the URI has no host, and null if it is malformed. */
+/** The host of a URI, without the port. Empty if the URI has no host, and null if it is malformed. */
 export function hostOfUri(uri: string): string | null {
   if (/[^ -~]/.test(uri)) return null;
   const form = /^([a-z][a-z\d+.-]*:)?(?:\/\/([^/?#]*))?([^?#]*)[^#]*(.*)$/i;
@@ -53,7 +53,7 @@ export function hostOfUri(uri: string): string | null {
   return isDomain(host + port) ? host : null;
 }
 
-/** One spelling for each IP address, also for one of IPv4 that is written as IPv6. */
+/** The canonical form of an IP address, including IPv4-mapped IPv6 addresses. */
 function canonical(address: string): string {
   if (isIP(address) === 4) return address;
   return new SocketAddress({ address, family: 'ipv6' }).address.replace(/^::ffff:(?=.*\.)/, '');

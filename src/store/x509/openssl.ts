@@ -1,11 +1,13 @@
-/** OpenSSL does the handshake. Its verdict does not count, but it fails at some things that Go accepts. */
+/**
+ * Options for OpenSSL, which does the handshake. Its verdict is ignored, but it fails on some input that Go accepts.
+ */
 
 import type { Certificate } from './certificate.ts';
 import type { Chain } from './verify.ts';
 
 /**
- * As in Go, RSA may have 1024 bits. Whether OpenSSL allows that by default depends on the version of Node.js. The
- * level can only stand among suites of TLS 1.2, whose names do not begin with TLS.
+ * Sets OpenSSL's security level to allow RSA with 1024 bits, as Go does. The default depends on the version of Node.js.
+ * The level is valid only in a list with suites of TLS 1.2, whose names do not begin with TLS.
  */
 export const withLevel = (ciphers: string): string =>
   ciphers.split(':').every((name) => name.startsWith('TLS_')) ? ciphers : `${ciphers}:@SECLEVEL=1`;
@@ -19,14 +21,14 @@ export const caOption = (authorities: readonly Certificate[]): string[] =>
   withoutCircles(authorities.filter(canBeShown)).map(({ x509 }) => String(x509));
 
 /**
- * OpenSSL fails instead of showing an authority with a weak key or signature. Nobody needs it: it only counts for
- * those who trust it, and they have it.
+ * OpenSSL fails if it must send an authority with a weak key or signature. Omitting it is harmless: it is valid only
+ * for peers that trust it, and they already have it.
  */
 const canBeShown = ({ key, signatureFault, isSelfIssued }: Certificate): boolean =>
   (key.kind !== 'RSA' || key.fault === null) &&
   (isSelfIssued || !/SHA-1|MD5/.test(signatureFault ?? ''));
 
-/** Node.js follows authorities that sign each other until its memory is full. */
+/** Removes cycles of cross-signed authorities, which Node.js would follow until it runs out of memory. */
 function withoutCircles(authorities: readonly Certificate[]): Certificate[] {
   const issuersOf = ({ x509 }: Certificate): Certificate[] =>
     x509.checkIssued(x509) ? [] : authorities.filter((it) => x509.checkIssued(it.x509));

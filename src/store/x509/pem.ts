@@ -30,11 +30,11 @@ export function blocksIn(contents: string): Block[] {
   return blocks;
 }
 
-/** Editors begin a file with a byte order mark, and such files are joined. Go would skip the block after a mark. */
+/** Removes byte order marks, which editors add and concatenation spreads. Go would skip the block after one. */
 const linesOf = (contents: string): string[] =>
   contents.replaceAll('\ufeff', '').split(/[ \t]*\r?\n|[ \t]+$/);
 
-/** None if its base64 is malformed. */
+/** Decodes a block. Returns an empty list if its base64 is malformed. */
 function blockOf(label: string, body: readonly string[]): Block[] {
   const count = [...body, ''].findIndex((line) => !line.includes(':'));
   const base64 = body

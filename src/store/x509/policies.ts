@@ -29,7 +29,7 @@ function limitOf(value: Value | undefined): number {
   return limit;
 }
 
-/** From the extensions of these names. */
+/** Reads the policies from these four extensions. */
 export function policiesOf(
   extension: (
     name: 'certificatePolicies' | 'policyMappings' | 'policyConstraints' | 'inhibitAnyPolicy',

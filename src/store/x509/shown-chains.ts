@@ -27,10 +27,10 @@ const caveat =
 export class ShownChains {
   readonly #maxLostBytes: number;
   #lostBytes = 0;
-  /** By the fingerprint of the first certificate. Each has lost memory, so their number is limited, too. */
+  /** Valid chains that need the leaking call, by their first fingerprint. The limit on leaks bounds their number. */
   readonly #unusual = new Map<string, readonly X509Certificate[]>();
 
-  /** @param maxLostBytes a quarter of it may be lost on chains of any kind */
+  /** @param maxLostBytes the limit on leaked memory. Chains of any kind may use the first quarter */
   constructor(maxLostBytes: number) {
     this.#maxLostBytes = maxLostBytes;
   }
@@ -61,7 +61,7 @@ export class ShownChains {
   }
 }
 
-/** The memory is lost for the whole process. */
+/** One instance for the process, because the leak affects the whole process. */
 export const shownChains: ShownChains = new ShownChains(32 * 2 ** 20);
 
 /** Reading a certificate takes time, and `verify` follows no longer path. */

@@ -1,4 +1,4 @@
-/** The names of owners and issuers, such as `O=Example, CN=db`. */
+/** Reads the distinguished names of subjects and issuers, such as `O=Example, CN=db`. */
 
 import { isAscii, isUtf8 } from 'node:buffer';
 import { demand, identifierOf, partsOf, tags, type Value } from './der.ts';

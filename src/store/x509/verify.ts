@@ -14,11 +14,11 @@ export type Purpose = keyof typeof purposes;
 const purposes = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;
 const anyPurpose = '2.5.29.37.0';
 
-/** A certificate, and then further ones. */
+/** A leaf certificate, followed by any others. */
 export type Chain = readonly [Certificate, ...Certificate[]];
 
 export interface Demands {
-  /** They need not be roots. */
+  /** The trusted authorities, which need not be roots. */
   readonly authorities: readonly Certificate[];
   readonly purpose: Purpose;
   /** The time of day. */
@@ -42,7 +42,7 @@ export interface Fault {
 }
 
 export interface Verdict {
-  /** Each is signed by the next. The last one is trusted, or the search has failed there. */
+  /** Each certificate is signed by the next. The last one is trusted, or the search has failed there. */
   readonly path: Chain;
   readonly fault: Fault | null;
 }
@@ -102,7 +102,7 @@ export function verify(shown: Chain, demands: Demands): Verdict {
 
 const lastOf = (path: Chain): Certificate => path.at(-1) ?? path[0];
 
-/** Those with the right key identifier come first, and those with a wrong one last. */
+/** The candidate issuers: those with a matching key identifier first, and those with a wrong one last. */
 function possibleIssuers(issued: Certificate, pool: readonly Certificate[]): Certificate[] {
   const { issuer, issuerKeyId } = issued;
   const rankOf = ({ keyId }: Certificate): number =>
@@ -110,7 +110,7 @@ function possibleIssuers(issued: Certificate, pool: readonly Certificate[]): Cer
   return pool.filter(({ subject }) => subject === issuer).sort((a, b) => rankOf(a) - rankOf(b));
 }
 
-/** Authorities that sign each other would make a circle. */
+/** Detects a repeated authority in a path, because cross-signed authorities would form a cycle. */
 const isTwin = (one: Certificate, other: Certificate): boolean =>
   one.subject === other.subject &&
   one.keyInfo === other.keyInfo &&
@@ -132,7 +132,7 @@ function refused(path: Chain, text: string, kind: Fault['kind'] = 'other'): Verd
   return { path, fault: { kind, text: `is not acceptable: ${culprit} ${text}` } };
 }
 
-/** Null if the last certificate of the path may stand there. */
+/** Checks the last certificate of a path. Null if it is valid in that position. */
 function refusalOfLast(path: Chain, isTrusted: boolean, demands: Demands): Verdict | null {
   const last = lastOf(path);
   const { purpose, nowMs } = demands;
@@ -152,17 +152,17 @@ function refusalOfLast(path: Chain, isTrusted: boolean, demands: Demands): Verdi
   return text === null ? null : refused(path, text);
 }
 
-/** @param depth the number of authorities below it */
+/** @param depth the number of authorities below the issuer */
 function issuerFault(issuer: Certificate, depth: number, isTrusted: boolean): string | null {
   const { isAuthority, version, keyUsage, maxPathLength } = issuer;
-  // An early version cannot say what it is, so only the operator can make it an authority.
+  // Versions 1 and 2 have no basic constraints, so such a certificate is an authority only if it is trusted.
   if (!(isAuthority ?? (isTrusted && version < 3))) return 'lacks CA:TRUE in its basic constraints';
   if (keyUsage?.signsCertificates === false) return 'lacks keyCertSign in its key usage';
   if (depth <= maxPathLength) return null;
   return `allows only ${maxPathLength} authorities below it (pathlen)`;
 }
 
-/** This may take long for many names, so it waits until a trusted authority stands behind them. */
+/** Checks the constraints of a path. This is slow for many names, so it runs only once the path is trusted. */
 function judgeConstraints(path: Chain): Verdict {
   const [own, ...issuers] = path;
   for (const [at, { nameConstraints }] of issuers.entries()) {

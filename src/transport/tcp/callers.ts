@@ -48,7 +48,7 @@ export interface CallersOptions {
   readonly isPeer: (name: string) => boolean;
   /** A peer has connected and was accepted. */
   readonly onWelcomed: (peer: string) => void;
-  /** After this silence a peer is gone, in milliseconds. */
+  /** The silence after which a peer counts as gone. */
   readonly silenceMs: (peer: string) => number;
   /** A long message from a peer arrives slowly. */
   readonly onSlow: (peer: string) => void;
@@ -61,7 +61,7 @@ interface Caller {
   readonly name: string;
   /** The main lane. */
   readonly socket: Socket;
-  /** What a bulk lane must show to join. */
+  /** The token that a bulk lane must send to join. */
   readonly token: string;
   bulk: Socket | null;
   readonly checkpoint: Checkpoint | undefined;
@@ -386,7 +386,7 @@ export class Callers {
     else throw new FrameFault(`a ${kind} from a caller`);
   }
 
-  /** Data has arrived, if only a part of a long message. */
+  /** Handles the arrival of any data, even a part of a long message. */
   #heard(caller: Caller, socket: Socket, pong: Pong | null): void {
     caller.silentLooks = 0;
     if (pong === null) return;

@@ -96,7 +96,7 @@ export function frame(kind: FrameKind, body: Uint8Array = new Uint8Array(0)): Ui
   return frames(kind, [body]);
 }
 
-/** The count of bytes in 8 bytes, the highest first, and then 1 if a message arrives slowly. */
+/** A pong has the count of received bytes (8 bytes, big-endian), and then a 1 if a message is arriving slowly. */
 const countBytes = 8;
 
 export function pongFrame({ receivedBytes, isSlow }: Pong): Uint8Array {
@@ -106,7 +106,7 @@ export function pongFrame({ receivedBytes, isSlow }: Pong): Uint8Array {
   return frame('pong', body);
 }
 
-/** Null if the pong tells nothing. */
+/** Null for an empty pong, which nodes before 0.4.0 send. */
 export function parsePong(body: Uint8Array): Pong | null {
   if (body.length <= countBytes) return null;
   const receivedBytes = Number(Buffer.from(body).readBigUInt64BE());
@@ -143,8 +143,8 @@ export class FrameReader {
   }
 
   /**
-   * Adds a chunk, and calls `onFrame` for each frame that is now complete. A frame
-   * that the chunk has whole stays there.
+   * Adds a chunk, and calls `onFrame` for each frame that is now complete. A frame that lies wholly within the chunk is
+   * not copied.
    *
    * @throws FrameFault when the data is not a valid frame, or too long
    */

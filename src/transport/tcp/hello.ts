@@ -116,13 +116,13 @@ export interface Join {
 
 export const joinBody = (join: Join): Uint8Array => Buffer.from(JSON.stringify(join));
 
-/** @throws Error when this is no join */
+/** @throws Error when the body is malformed */
 export function parseJoin(body: Uint8Array): Join {
   try {
     const { from, token } = JSON.parse(Buffer.from(body).toString());
     if (typeof from === 'string' && typeof token === 'string') return { from, token };
   } catch {
-    // The error below says it.
+    // Fall through to the error below.
   }
   throw new Error('a join that lacks its name or its token');
 }

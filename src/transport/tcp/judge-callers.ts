@@ -1,4 +1,4 @@
-/** Judges the certificates of a server's callers, after their handshakes. */
+/** Verifies the certificates of a server's callers, after their handshakes. */
 
 import type { Server, TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';

@@ -37,7 +37,7 @@ export interface TcpNetworkOptions {
   > & {
     /** False: callers need no certificate, so everyone can claim to be a node. Default: true. */
     readonly requestCert?: boolean;
-    /** What this node uses when it calls another one. Default: `key`, `cert` and `ca`. */
+    /** The credentials that this node uses when it calls another one. Default: `key`, `cert` and `ca`. */
     readonly asCaller?: Pick<TlsOptions, 'key' | 'cert' | 'ca'>;
     /** Checks the certificate of a node that was called, as in node:tls. Default: no check. */
     readonly checkServerIdentity?: (host: string, shown: PeerCertificate) => Error | undefined;
@@ -50,21 +50,21 @@ export interface TcpNetworkOptions {
       address: string | undefined,
     ) => Promise<string | null>;
     /**
-     * Takes the place of all other checks of certificates, including that of the authority. It judges a connection
-     * once, so turn off renegotiation in `secureOptions`.
+     * Replaces all other checks of certificates, including that of the authority. It verifies a connection once, so
+     * turn off renegotiation in `secureOptions`.
      */
     readonly verifier?: Verifier;
   };
   /** The longest message, in bytes. Default: 16 MiB. */
   readonly maxMessageBytes?: number;
   /**
-   * The most bytes that may wait in each of the two lanes to a node. Further messages are lost. A long message
-   * counts as half of this at most. Default: 64 MiB.
+   * The maximum number of bytes that may wait in each of the two lanes to a node. Further messages are lost. A long
+   * message counts as half of this at most. Default: 64 MiB.
    */
   readonly maxWaitingBytes?: number;
   /**
-   * The most incoming connections at each address: two of each peer, and those of callers that are not identified yet.
-   * Each needs a file descriptor. Default: 2048.
+   * The maximum number of incoming connections at each address: two of each peer, and those of callers that are not
+   * identified yet. Each needs a file descriptor. Default: 2048.
    */
   readonly maxConnections?: number;
   readonly observer?: TcpObserver;
@@ -80,7 +80,7 @@ export interface TcpNetworkOptions {
   readonly admit?: (peer: string, about: string | null) => void;
 }
 
-/** Judges the other side of a connection, once, when the handshake has ended. */
+/** Verifies the peer of a connection, once, after the handshake. */
 export interface Verifier {
   /** Resolves to null, or to why the caller is refused, such as "the caller has no certificate". */
   ofCaller(socket: TLSSocket): Promise<string | null>;

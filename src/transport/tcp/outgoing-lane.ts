@@ -24,7 +24,7 @@ export class OutgoingLane {
     this.#onFlushed = onFlushed;
   }
 
-  /** What this process still holds. */
+  /** The bytes that are still buffered in this process. */
   get heldBytes(): number {
     return this.socket.writableLength + this.#unsentBytes;
   }

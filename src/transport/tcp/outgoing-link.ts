@@ -52,7 +52,7 @@ export interface OutgoingLinkOptions {
   readonly onLost: () => void;
   /** A long message to the peer moves slowly. */
   readonly onAlive: () => void;
-  /** The meter may have new figures. */
+  /** Called when the meter may have new measurements. */
   readonly onMeasured: () => void;
 }
 
@@ -167,7 +167,7 @@ export class OutgoingLink {
     this.#isWelcome = false;
     const timeoutMs = this.#helloTimeoutMs;
     this.#cancelTimer = clock.after(timeoutMs, () => {
-      // The host is there, so the link may only be slow.
+      // The host has accepted the connection, so the link may only be slow.
       if (!socket.connecting) this.#helloTimeoutMs = Math.min(2 * timeoutMs, maxHelloTimeoutMs);
       socket.destroy(timeoutOf(socket, timeoutMs));
     });

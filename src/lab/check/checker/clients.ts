@@ -17,12 +17,12 @@ export class Clients {
   #hasNumbers = false;
   #hasKills = false;
 
-  /** Whether nodes were killed. Only a strict check finds a key that they have all forgotten. */
+  /** Whether nodes were killed. Only a strict check finds a key that all nodes have lost. */
   get hasKills(): boolean {
     return this.#hasKills;
   }
 
-  /** Notes the function of an event that is not of a client. */
+  /** Records the `f` of an event that does not come from a client. */
   noteFault(f: string): void {
     if (plainWord(f) === 'kill') this.#hasKills = true;
   }

@@ -1,48 +1,40 @@
 /**
- * The search within one segment: in which ways can the step that completes now have happened?
+ * Searches one segment for all ways in which its completing step can have happened.
  *
- * It is Wing and Gong's search (1993) in Lowe's just-in-time form (2017), narrowed by what is
- * special about registers.
+ * This is Wing and Gong's search (1993) in Lowe's just-in-time form (2017), with pruning rules for registers.
  *
- * **Just in time.** Steps are put in order only when a completion asks for it. Let L be any right
- * order. When step `o` completes, append what L has up to `o` and is not in order yet. All of that
- * was invoked before `o` completed, or it could not come before `o` in L; so it is in flight, and
- * extending orders by steps in flight, `o` last, finds L.
+ * **Just in time.** Steps are ordered only when a completion requires it. Let L be any valid order. When step `o`
+ * completes, append the steps of L up to `o` that are not ordered yet. They were all invoked before `o` completed, or
+ * they could not precede `o` in L. So they are in flight, and extending orders by steps in flight, `o` last, finds L.
  *
- * **Looking is free.** An observation changes nothing. As soon as the register is in a state that
- * it admits, it is done: an order that has it still to do can do nothing that this one cannot. The
- * same holds for a write of what is there already, except that it is not spent: it may still be
- * used for its effect later.
+ * **Observations are free.** An observation changes nothing, so it is done as soon as the register has a state that it
+ * admits. Postponing it gains nothing. The same holds for a write of the current value, except that the write is not
+ * spent: its effect may still be used later.
  *
- * **Epochs and shadows.** A write makes what was before it irrelevant. So an order falls into
- * epochs: a write, the cas steps that build on it, and what is observed meanwhile. If all steps of
- * an epoch are in flight when the write of another is put in order, then the epoch can be slipped
- * in just before that write, in its shadow, and nobody can tell. Therefore:
+ * **Epochs and shadows.** A write hides everything before it. So an order consists of *epochs*: a write, the cas steps
+ * that build on it, and the observations meanwhile. If all steps of an epoch are in flight when another write is
+ * ordered, the epoch can be inserted unnoticed just before that write, in its *shadow*. Therefore:
  *
- * - A write in flight when another write is put in order is done. It is not spent, because its
- *   effect can still be used.
- * - An epoch of which nothing remains need not be tried beforehand. It is put together when the
- *   first of its steps completes, of steps that were in flight when the latest write was put in
- *   order. (The latest shadow is the best one: what is in flight now and was when an earlier write
- *   was put in order was also when the latest was.)
+ * - A write that is in flight when another write is ordered is done. It is not spent, because its effect can still be
+ *   used.
+ * - An epoch that leaves no trace need not be tried in advance. It is assembled when its first step completes, from the
+ *   steps that were in flight when the latest write was ordered. (The latest shadow is the best: a step that is in
+ *   flight now, and was at an earlier write, also was at the latest.)
  *
- * So in L, epochs that ended unseen are left out for the time being, and if `o` is not done it must
- * be found either **in the open**: the present epoch goes on for some cas steps, and `o` happens in
- * it, or else in a new epoch, which goes on up to `o`; or **in the shadow**: `o` is one of an epoch
- * that is slipped in. That epoch cannot be taken up again later, so it may go on past `o`.
+ * So the search defers the epochs of L that ended unseen. If `o` is not done, there are two places for it. **In the
+ * open**: the current epoch continues for some cas steps, and `o` happens in it, or in a new epoch that runs up to `o`.
+ * **In the shadow**: `o` belongs to an inserted epoch. That epoch cannot be resumed later, so it may continue past `o`.
  *
- * A write that completes unspent, though it may be done, can also begin an epoch in the open: this
- * is its last chance to have an effect.
+ * A write that completes unspent can also begin an epoch in the open, even if it is done: this is its last chance to
+ * have an effect.
  *
- * **The first to complete is used first.** Of two steps in flight with the same effect, the one
- * that completes later, a pending one last of all, is the better one to keep: whatever an order
- * does with the one, it could do with the other. Only, one that can be slipped into the present
- * shadow can also be better to keep than one that cannot.
+ * **The first to complete is used first.** Of two steps in flight with the same effect, keep the one that completes
+ * later, because it can replace the other in any order. A pending step completes last. However, a step that fits into
+ * the current shadow can also be better to keep than one that does not.
  *
- * **Nothing is done in vain.** A write or pending cas that is directly followed by a write, with
- * nothing seen in between, could as well be left out: the write would be done all the same, in the
- * shadow. So no write follows while the last step is idle. And when it is known which states `o`
- * has to find, steps that cannot lead there are left out.
+ * **No useless steps.** A write or pending cas that a write directly follows, with no observation in between, could be
+ * left out: a write would still be done, in the shadow. So no write follows while the last step is idle. And if the
+ * states that `o` needs are known, steps that cannot lead to them are skipped.
  */
 
 import type { Configuration } from './configuration.ts';
@@ -53,7 +45,7 @@ import type { Flight, HistorySegment } from './segments.ts';
 
 const ever = Number.POSITIVE_INFINITY;
 
-/** How hard to look within a segment. */
+/** The limits of the search within a segment. */
 export interface Effort {
   /** How many pending steps an order may use in one segment. */
   readonly pendingMax: number;
@@ -89,7 +81,7 @@ interface Route {
   readonly towards: ReadonlySet<State> | undefined;
 }
 
-/** One segment, tried from one configuration after the other. */
+/** The search of one segment, from each configuration in turn. */
 export class Exploration {
   /** The configurations in which the completing step is done. */
   readonly found: Frontier = new Frontier();

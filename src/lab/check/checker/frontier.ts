@@ -13,9 +13,7 @@ const maxRivals = 128;
 /** As many bits of a set as fit into a small integer. */
 const lowBits = 30;
 
-/**
- * A set of configurations of one segment, without those that others cover, as far as that was noticed.
- */
+/** A set of configurations of one segment. It drops those that it finds covered by another. */
 export class Frontier {
   readonly #byState = new Map<State, Rivals>();
 

@@ -8,10 +8,9 @@ import type { Flight, HistorySegment } from './segments.ts';
 const ever = Number.POSITIVE_INFINITY;
 
 /**
- * The order by which a configuration got through some segments: all steps that completed in them, and
- * those others that it takes to have happened. The search keeps only the moves that had a choice in
- * them, so this goes through the segments again and puts every other step where the search saw that it
- * was done.
+ * Reconstructs the order that led to a configuration: all steps that completed in the segments, and those that the
+ * configuration assumes to have happened. The search keeps only the moves that involved a choice. So this replays the
+ * segments, and inserts each other step where the search marked it done.
  */
 export function orderingOf(
   segments: readonly HistorySegment[],

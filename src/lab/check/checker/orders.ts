@@ -28,7 +28,7 @@ const maxOperations = 10;
 
 const maxDeadEnds = 2000;
 
-/** The most orders, and beginnings of orders, that are tried. */
+/** The maximum number of orders and prefixes of orders to try. */
 const maxTries = 100_000;
 
 /**

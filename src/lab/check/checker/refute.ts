@@ -16,15 +16,14 @@ export interface Attempt {
 }
 
 /**
- * Tries to show that there is no right order of the history up to and including a segment, which walks
- * have reached and not got past. The refutation begins a little before the completing step was
- * invoked, and assumes the best of all that was before: the register may hold anything that was
- * written, and of the steps in flight, observations have been made, writes can be slipped in but
- * can be used as well, and a cas may happen at any time from now on, or never. Whatever
- * configuration a right order has there is covered by that. So if all ways from there end at the
- * segment, so do the right orders.
+ * Tries to prove that the history has no valid order up to and including the segment at which walks got stuck.
  *
- * Returns all that the register can hold when the step completes; undefined if nothing was shown.
+ * The proof starts shortly before the completing step was invoked, with the most permissive assumptions. The register
+ * may hold any written value. Of the steps in flight, observations are done, writes can be inserted or still be used,
+ * and a cas may happen at any later time, or never. This covers the configuration of every valid order. So if every
+ * path from there fails at the segment, no valid order exists.
+ *
+ * Returns the states that the register can hold when the step completes, or undefined if the proof fails.
  */
 export function refute(
   segments: readonly HistorySegment[],
@@ -70,10 +69,7 @@ function stepsBetween(
   return [...before, ...arriving.map((it) => it.step)];
 }
 
-/**
- * What the register can hold before a segment; of the states that none of the next steps looks for,
- * only one.
- */
+/** The possible states of the register before a segment. One state stands for all that no later step expects. */
 function statesBefore(
   segments: readonly HistorySegment[],
   begin: number,

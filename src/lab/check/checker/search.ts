@@ -26,10 +26,7 @@ import { type Pace, Walk } from './walk.ts';
 export type Finding =
   | { readonly kind: 'ordered'; readonly configurations: number }
   | {
-      /**
-       * There is an order of all that completed before a segment, and none with the step that
-       * completes in it.
-       */
+      /** The steps that completed before `segment` have a valid order, but not together with its completing step. */
       readonly kind: 'contradiction';
       readonly segment: HistorySegment;
       /** One such order. */
@@ -54,12 +51,10 @@ export type Finding =
 export interface Tuning {
   /** At this level a walk starts from the beginning and leaves nothing out. */
   readonly levels: number;
-  /**
-   * How many configurations are kept after a segment, and how many times as many at the next level.
-   */
+  /** How many configurations are kept after a segment, and the factor by which that grows at each level. */
   readonly width: number;
   readonly widthFactor: number;
-  /** How many segments are nearby, and how many times as many at the next level. */
+  /** How many segments count as nearby, and the factor by which that grows at each level. */
   readonly vicinity: number;
   readonly vicinityFactor: number;
   /**
@@ -88,7 +83,7 @@ const defaultTuning: Tuning = {
   saved: 8,
 };
 
-/** Looks for a right order. It gives up after about `configurationsMax` configurations. */
+/** Searches for a valid order, and gives up after about `configurationsMax` configurations. */
 export function search(
   segments: readonly HistorySegment[],
   configurationsMax: number,

@@ -8,15 +8,13 @@ import type { Flight } from './segments.ts';
 const horizon = 32;
 
 /**
- * Picks the configurations that are most likely to get through the segments that come. It can be
- * wrong, and then the walk gets stuck where another choice would not have.
+ * Picks the configurations that are most likely to pass the next segments. This is a heuristic: a wrong choice gets the
+ * walk stuck.
  *
- * - **Least cost first.** An order that takes few pending steps to have happened has them left.
- * - **Least urgent first.** When everything completes is known beforehand. A configuration that has
- *   used steps with a long time left, and still owes those that complete soon, runs out of ways to
- *   come to them; the sooner a step completes, the higher its weight.
- * - **Something of every state.** Configurations of the same state mostly get stuck together, so
- *   the best of each state are taken in turns.
+ * - **Least cost first.** An order that has used few pending steps has more of them left.
+ * - **Least urgent first.** All completion times are known. A configuration that still lacks steps that complete soon
+ *   has few ways to reach them. So the sooner a step completes, the higher its weight.
+ * - **Some of every state.** Configurations of the same state tend to get stuck together, so the states take turns.
  */
 export function mostPromising(
   configurations: readonly Configuration[],

@@ -10,7 +10,7 @@ import type { State } from './register.ts';
 import { type Flight, type HistorySegment, inFlightAt } from './segments.ts';
 import { mostPromising } from './selection.ts';
 
-/** How hard to look in each segment of a walk. */
+/** The limits of the search in each segment of a walk. */
 export interface Pace extends Effort {
   /** How many configurations to keep after a segment; the most promising are kept. */
   readonly width: number;
@@ -81,8 +81,8 @@ export class Walk {
   }
 
   /**
-   * Takes the next segment. False if there was no way among those tried. The walk is over then, and
-   * `possible` is what the register can hold when the step of the segment completes.
+   * Advances by one segment. Returns false if no path was found, which ends the walk. `possible` then has the states
+   * that the register can hold when the segment's step completes.
    */
   step(pace: Pace): boolean {
     const segment = this.segments[this.here];
@@ -146,7 +146,7 @@ export class Walk {
     return exploration.found.all;
   }
 
-  /** Ends a segment. What has completed is no longer a matter of the configurations. */
+  /** Ends a segment, and removes the completed steps from the configurations. */
   private leave(segment: HistorySegment, found: readonly Configuration[]): void {
     let stay = -1n;
     for (const flight of [segment.completes, ...segment.expired]) {
@@ -165,10 +165,7 @@ export class Walk {
   }
 }
 
-/**
- * Whether a segment has only one way to go: the step that completes in it is done, and it is no write
- * that could still be had for its effect.
- */
+/** Whether a segment leaves no choice: its completing step is done, and is not an unspent write. */
 function isOver({ step, bit }: Flight, { done, spent }: Configuration): boolean {
   return ((step.kind === 'write' ? spent : done) & bit) !== 0n;
 }

@@ -1,7 +1,6 @@
 /**
- * Transactions with everything that the API has: comparisons of any kind, reads of what was just written,
- * deletions of ranges, and transactions within. Some write enough keys to fill several blocks and
- * pages of a store.
+ * Random transactions that use the whole API: comparisons of any kind, reads of what was just written, deletions of
+ * ranges, and nested transactions. Some write enough keys to fill several blocks and pages of a store.
  */
 
 import { nextInteger, type Random } from '../../../raft/index.ts';

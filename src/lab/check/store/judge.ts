@@ -248,10 +248,10 @@ export function judgeWatch(
   return null;
 }
 
-/** What is wrong with the pairs that a watch was told with the right event, or null. */
+/** Checks the key-value pairs of an otherwise correct event. Returns the fault, or null. */
 function faultOfPairs(event: StoreEvent, right: StoreEvent, timeline: Timeline): string | null {
   const { key, revision, before, previous } = event;
-  // Only the event has a pair that its own transaction has deleted.
+  // If the same transaction deleted the pair, the timeline lacks it, and only the event has it.
   const pair = event.pair && (timeline.pairAt(key, revision) ?? right.pair);
   if (event.pair && pair && showPair(event.pair) !== showPair(pair)) {
     return `got ${showPair(event.pair)}, and it was ${showPair(pair)}`;

@@ -92,7 +92,7 @@ function holds(state: readonly Pair[], comparison: Compare): boolean {
 export interface Outcome {
   readonly response: TxnResponse;
   readonly writes: readonly Write[];
-  /** The operations of the branches that it takes, without the transactions around them. */
+  /** The operations of the chosen branches, with nested transactions flattened. */
   readonly taken: readonly RequestOp[];
 }
 
@@ -102,7 +102,7 @@ export function transact(request: TxnRequest, timeline: Timeline, revision: numb
   const pairs = new Map(before.map((pair) => [pair.key, pair]));
   const writes: Write[] = [];
   const taken: RequestOp[] = [];
-  /** An operation tells the new revision once something has changed. */
+  /** A response has the new revision once the transaction has written something. */
   const header = () => responseHeader.create({ revision: revision - (writes.length > 0 ? 0 : 1) });
   /** What there is now. Later operations see what earlier ones have written. */
   const state = (): Pair[] => [...pairs.values()].sort((a, b) => (a.key < b.key ? -1 : 1));

@@ -12,7 +12,7 @@ export interface StoreEvent extends Write {
   readonly revision: number;
   /** The value before, as the watch was told; null for none. Left out if it may be compacted. */
   readonly before?: string | null;
-  /** The same with all fields of the pair. */
+  /** Like `before`, with all fields of the pair. */
   readonly previous?: Pair | null;
   /** All that the watch was told of a key that was put. */
   readonly pair?: Pair;

@@ -54,7 +54,7 @@ const receiverGone = /Invalid dest for message|No such node in network/;
 /** Reads a log line by line, console or file. */
 export class LogReader {
   #entry: Entry | null = null;
-  /** Clients leave first, and then one node after the other. A node may still write to them. */
+  /** Whether the run has ended. Clients stop first, then the nodes, so a node may still write to a stopped one. */
   #isOver = false;
   /** Messages to receivers that are gone, since the last operation. The run may have ended. */
   readonly #undecided: Entry[] = [];

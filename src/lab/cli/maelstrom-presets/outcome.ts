@@ -65,7 +65,7 @@ export interface Outcome extends Results {
   readonly isBeyondRaft: boolean;
   readonly nodeWarnings: readonly Warning[];
   readonly otherWarnings: readonly Warning[];
-  /** The preset came with a group, and this Maelstrom does not know what it asks for. */
+  /** The preset was selected through a group, and this version of Maelstrom does not support it. */
   readonly isSkipped: boolean;
   /** Null when it left none. */
   readonly directory: string | null;

@@ -22,7 +22,7 @@ export interface SimulatedDiskOptions {
   readonly clock: Pick<Clock, 'after'>;
   readonly random: Random;
   readonly faults: SimulatedDiskFaults;
-  /** How much its files may still grow, if it shares a capacity with others. */
+  /** The free space, if the disk shares its capacity with others. */
   readonly roomBytes?: () => number;
   /** Called when a write or a sync fails. */
   readonly onFailure?: (code: 'EIO' | 'ENOSPC', isInjected: boolean) => void;
@@ -42,7 +42,7 @@ interface Admission {
 type Names = Map<string, SimulatedFile>;
 
 export class SimulatedDisk {
-  /** `code` is the error of its failures. Default: EIO. */
+  /** `code` is the error of the injected failures. Default: EIO. */
   faults: SimulatedDiskFaults & { readonly code?: 'EIO' | 'ENOSPC' };
   /** The most bytes that its files may have together. */
   capacityBytes: number = Number.POSITIVE_INFINITY;
@@ -161,7 +161,7 @@ export class SimulatedDisk {
   take(): void {
     if (this.#isTaken) throw new Error('the simulated disk is used by another process');
     this.#isTaken = true;
-    // As in `kill`. To the system, a process that opens its directory again is like a new one.
+    // As in `kill`: for the system, reopening the directory is the same as starting a new process.
     this.#changes.unshift(...this.#failedChanges.splice(0));
   }
 

@@ -15,16 +15,16 @@ import {
 } from '../../../transport/tcp/options.ts';
 import type { Stream, Wire } from './wire.ts';
 
-/** These do what they do in `TcpNetwork`. */
+/** The options that a host shares with `TcpNetwork`. */
 export type HostOptions = Pick<TcpNetworkOptions, 'about' | 'admit' | 'introduction' | 'observer'>;
 
 export interface Host {
   readonly address: string;
   readonly place: NetworkPlace;
   readonly options: HostOptions;
-  /** Where its peers are. */
+  /** The address of each peer. */
   readonly addresses: ReadonlyMap<string, string>;
-  /** Of the links to its peers. */
+  /** The meter of the link to each peer. */
   readonly meters: ReadonlyMap<string, LinkMeter>;
   readonly connections: Set<Connection>;
 }
@@ -142,7 +142,7 @@ export class Connection {
     options.observer?.onWelcomed?.(id, about);
   }
 
-  /** The caller has got its welcome. */
+  /** Runs when the caller receives the welcome. */
   #begin(far: End): void {
     const { caller, to, meter } = this.#options;
     const { place, options } = caller;
@@ -180,7 +180,7 @@ export class Connection {
     }
   }
 
-  /** The same, but the ends notice only the silence. */
+  /** Breaks the connection silently, so that both ends notice it only by a timeout. */
   silence(retryMs?: number): void {
     this.break(this.#options.meter.silenceMs, retryMs);
   }
@@ -234,7 +234,7 @@ export class Connection {
     back?.write(bytes, (_, hasEnd) => hasEnd && this.#arrive(this.#near, take));
   }
 
-  /** If taking data throws, that end refuses the other. */
+  /** Delivers data to one end. If `take` throws, that end refuses its peer. */
   #arrive(end: End, take: () => void): void {
     if (this.#isBroken || end.isClosed) return;
     try {

@@ -41,11 +41,11 @@ export class Hosts {
   readonly #links: LinkOptions;
   readonly #hosts = new Map<string, Host>();
   readonly #redirects = new Map<string, string>();
-  /** By the addresses of the sender and the receiver. */
+  /** The wires, by the addresses of sender and receiver. */
   readonly #wires = new Map<string, Wire>();
   #isolated: ReadonlySet<string> = new Set();
 
-  /** @param latencyMs the mean time that each packet takes beside that of its link */
+  /** @param latencyMs the mean delay of a packet, in addition to the delay of its link */
   constructor(clock: Clock, random: Random, latencyMs: number, links: LinkOptions = {}) {
     this.#clock = clock;
     this.#random = random;

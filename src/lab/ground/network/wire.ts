@@ -29,7 +29,7 @@ export const packetBytes = 1448;
 export const sendingMs = ({ bitsPerSecond }: Link, bytes: number): number =>
   (8000 * bytes) / bitsPerSecond;
 
-/** How late a lost packet is if only a timer finds the loss. Linux adds at least 200 ms to the round trip. */
+/** The delay of a lost packet if only a timer finds the loss. Linux adds at least 200 ms to the round trip. */
 export const retransmissionMs = ({ roundTripMs }: Link): number => roundTripMs + 200;
 
 /** If this many packets follow a lost one, their acknowledgements report it within a round trip. (RFC 5681, 3.2) */
@@ -44,7 +44,7 @@ export interface WireOptions {
   readonly onLost?: (() => void) | undefined;
 }
 
-/** Is called for each packet of a write that arrives. */
+/** Called when a packet of a write arrives. */
 export type Arrive = (bytes: number, isLast: boolean) => void;
 
 /** One direction of a connection. */
@@ -109,7 +109,7 @@ export class Wire {
     const write = queue?.writes[0];
     this.#isBusy = false;
     if (queue === undefined || write === undefined) return;
-    // Without a limit, packets would only cost time.
+    // With unlimited bandwidth, splitting a write into packets would only slow the simulation.
     const isLimited = Number.isFinite(link.bitsPerSecond);
     const bytes = isLimited ? Math.min(write.leftBytes, packetBytes) : write.leftBytes;
     write.leftBytes -= bytes;

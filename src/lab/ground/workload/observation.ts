@@ -22,8 +22,8 @@ export function observationOf(codeOrName: number | string): Observation | undefi
 }
 
 /**
- * What the error of an event tells. The bench writes the code of an error, and Maelstrom its name,
- * such as `:precondition-failed`: alone, or before a text.
+ * What an event's error reveals about the register. The bench writes the code of an error, and Maelstrom its name, such
+ * as `:precondition-failed`: alone, or before a text.
  */
 export function observationIn(error: unknown): Observation | undefined {
   const first: unknown = Array.isArray(error) ? error[0] : error;

@@ -49,7 +49,7 @@ export interface ClusterOptions {
 
 interface Member {
   readonly name: string;
-  /** Sends `init`. Each life of the node has a new client. */
+  /** The client that sends `init`. Each restart of the node gets a new one. */
   client: Client;
   process: NodeProcess;
   state: 'starting' | 'up' | 'paused' | 'down';

@@ -113,7 +113,7 @@ function judgeAgain(
   const context = {
     nodes,
     concurrency: concurrency ?? 100 * Math.max(1, nodes.length),
-    // As in the bench. Otherwise a key that all nodes have forgotten would pass.
+    // As in the bench, kills make the check strict. Otherwise a key that all nodes have lost would pass.
     strict: events.some(({ process, f }) => process === 'nemesis' && f === 'kill'),
     consistencyModels: models,
   };

@@ -1,4 +1,4 @@
-/** The families of a node's `/metrics` that its samples contain. */
+/** The metric families of `/metrics` that a node's samples also contain. */
 
 import { snakeCase } from '../../../observe/instruments/label-values.ts';
 import type { FamilyType } from '../../../observe/metrics/family.ts';

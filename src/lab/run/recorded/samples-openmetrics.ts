@@ -1,6 +1,6 @@
 /**
- * Writes the samples of a run as OpenMetrics 1.0 with timestamps, for `promtool tsdb
- * create-blocks-from openmetrics`. The format wants all points of a series together, in order.
+ * Writes the samples of a run as OpenMetrics 1.0 with timestamps, for `promtool tsdb create-blocks-from openmetrics`.
+ * The format requires all points of a series together, in order.
  */
 
 import { baseName } from '../../../observe/metrics/definition.ts';
@@ -25,10 +25,7 @@ const up: SampleFamily = {
   read: ({ reason }) => [[[], Number(reason !== ended)]],
 };
 
-/**
- * Yields the text in pieces. Each run is a job of its own, because the dashboard takes a job for
- * one cluster.
- */
+/** Yields the text in pieces. Each run is a job of its own, because the dashboard treats a job as one cluster. */
 export function* samplesAsOpenMetrics(samples: SamplesByNode, run: string): Generator<string> {
   const nodes = [...samples].map(([node, own]) => ({
     target: labelPairs(

@@ -9,7 +9,7 @@ const turnMs = 10;
 export class Bandwidth {
   readonly #clock: Clock;
   readonly #bytesPerSecond: () => number | null;
-  /** When the bytes that have had their turn are through. */
+  /** The time at which all scheduled bytes have been sent. */
   #freeMs = 0;
 
   /** @param bytesPerSecond the present limit, or null without one */

@@ -9,7 +9,7 @@ import { scrubPassesOf } from './gateway.ts';
 import { tellsDamage } from './member-logs.ts';
 import { until } from './sleep.ts';
 
-/** How often to look whether the damage is gone, in milliseconds. */
+/** How often to check whether the damage is gone. */
 const lookMs = 250;
 
 export interface Corruption {
@@ -63,7 +63,7 @@ export async function damageAndWait(
   const { members, clock } = context;
   const { name, harm, isStopped, choose } = corruption;
   const directory = members.dataOf(name);
-  // The advice for a member that has healed too often.
+  // Follow the advice that an operator gets when a member has healed too often.
   if (!(await new DamagedFiles(directory).mayHeal())) {
     rmSync(join(directory, damagedFolder), { recursive: true });
   }
@@ -88,7 +88,7 @@ export async function damageAndWait(
   noteEnd(`${name} ${wayBack(members.logs.linesOf(name, start))}`);
 }
 
-/** Returns what tells whether a pass of the member's scrub has begun since this call, and has found no damage. */
+/** Returns a function that checks whether a whole scrub pass since this call has found no damage. */
 function followScrub(endpoint: string, isStarting: boolean): () => Promise<boolean> {
   let needed = isStarting ? 1 : null;
   let last = 0;
@@ -102,7 +102,7 @@ function followScrub(endpoint: string, isStarting: boolean): () => Promise<boole
   };
 }
 
-/** How a member has come back, as the rest of a sentence. */
+/** Describes how a member recovered, as the end of a sentence. */
 function wayBack(lines: readonly string[]): string {
   const has = (text: string): boolean => lines.some((line) => line.includes(text));
   if (has('has set its damaged files aside')) return 'has set its files aside and rejoined';

@@ -1,4 +1,4 @@
-/** A disk of limited size under a member's directory: what the test and limited-disk.ts have in common. */
+/** A disk of limited size under a member's directory: the definitions that the test shares with limited-disk.ts. */
 
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,11 +7,11 @@ import { filesIn } from './file-harm.ts';
 export interface DiskLimit {
   readonly directory: string;
   readonly sizeBytes: number;
-  /** The files of another program. */
+  /** The space that another program uses. */
   readonly takenBytes: number;
 }
 
-/** The variable of the environment that has the limit of a starting member, as JSON. */
+/** The environment variable that passes the limit to a starting member, as JSON. */
 export const limitVariable = 'RAFTWRIGHT_TEST_DISK';
 
 export const blockBytes = 4096;
@@ -32,7 +32,7 @@ export function usedBytes(directory: string, others: readonly FileSize[] = []): 
   const named = filesIn(directory).flatMap(
     (file) => statSync(join(directory, file), { throwIfNoEntry: false }) ?? [],
   );
-  // A file may have several names.
+  // Count hard links only once.
   const sizes = new Map<number, number>();
   for (const { ino, size } of [...named, ...others]) {
     sizes.set(ino, Math.max(sizes.get(ino) ?? 0, inBlocks(size)));

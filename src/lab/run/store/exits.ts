@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { stateFile } from '../../../identity/index.ts';
 
 /**
- * Whether a member's fatal log line names a failure of its disk. The disk may be mended between that
- * failure and the exit. Lack of space excuses no exit.
+ * Whether a member's fatal log line names a failure of its disk. The disk may recover between that failure and the
+ * exit. Lack of space is never a valid reason to exit.
  */
 export const blamesDisk = (line: string): boolean => /^\{"level":"fatal",.*\bEIO: /.test(line);
 

@@ -34,7 +34,7 @@ const waiting: (() => void)[] = [];
 const data = new Set<number>();
 /** Those among them whose writes return only when they are durable. */
 const durable = new Set<number>();
-/** Those that have lost a write. Their next sync fails, even if the disk works again by then. */
+/** The file descriptors that have lost a write. Their next sync fails, even if the disk works again by then. */
 const incomplete = new Set<number>();
 /** The segments of the log among them. */
 const segments = new Set<number>();

@@ -109,7 +109,7 @@ export class FaultContext {
     return this.members.names.filter((other) => other !== name);
   }
 
-  /** Tells of a fault. Returns what notes its end, and perhaps how it has ended. */
+  /** Records the start of a fault. Returns a function that records its end, with an optional outcome. */
   note(kind: StoreFault, text: string, members: readonly string[]): (outcome?: string) => void {
     const { clock } = this;
     this.#print(`${kind}: ${text}`);

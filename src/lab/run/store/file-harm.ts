@@ -17,7 +17,7 @@ import { nextInteger, type Random } from '../../../raft/index.ts';
 export const harms = ['bit', 'cut', 'missing'] as const;
 export type Harm = (typeof harms)[number];
 
-/** The paths of all files below a directory, relative to it. Those that go meanwhile may be among them. */
+/** The paths of all files below a directory, relative to it. Some may be deleted by the time this returns. */
 export function filesIn(directory: string): string[] {
   try {
     return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
@@ -35,7 +35,7 @@ export function filesIn(directory: string): string[] {
 export const kindOf = (file: string): string =>
   file.replace(/^damaged\/.*/, 'damaged/').replace(/\d+/g, 'N');
 
-/** Each kind is equally likely, so that many tables do not hide the small files. */
+/** Picks a file. Each kind is equally likely, because otherwise the many tables would get most picks. */
 export function drawFile(files: readonly string[], random: Random): string | undefined {
   const kinds = [...new Set(files.map(kindOf))];
   if (kinds.length === 0) return undefined;
@@ -47,16 +47,16 @@ export function drawFile(files: readonly string[], random: Random): string | und
 export interface Harmed {
   /** What has happened to which file. */
   readonly text: string;
-  /** Whether no member may overlook it: it is a changed bit in a file that holds data. */
+  /** Whether the member must detect the damage. True for a flipped bit in a file that holds data. */
   readonly mustBeFound: boolean;
   /** Whether the file has been replaced or removed since. */
   readonly isGone: () => boolean;
 }
 
-/** Nothing relies on the contents of these. */
+/** Matches the files whose contents do not matter. */
 const holdsNoData = /\block$|^(damaged|reserve)\/|\.tmp$/;
 
-/** Null if the file is not there, because its member has just removed it. */
+/** Damages a file. Returns null if the member has just removed it. */
 export function doHarm(directory: string, file: string, harm: Harm, random: Random): Harmed | null {
   const path = join(directory, file);
   try {

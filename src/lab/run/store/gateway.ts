@@ -104,7 +104,7 @@ export async function isHealthyVoter(endpoint: string): Promise<boolean> {
   return all.some(({ ID, isLearner }) => ID === header.member_id && !isLearner);
 }
 
-/** Whether it is also ready, and lists no alarm. */
+/** Whether a member is a ready voter that lists no alarm. */
 export async function isReadyVoter(endpoint: string): Promise<boolean> {
   const isReady = async (): Promise<boolean> => {
     const signal = AbortSignal.timeout(briefMs);

@@ -228,7 +228,7 @@ export class LeaseTimes {
   }
 }
 
-/** The most time between two answers that is counted, in milliseconds. */
+/** A longer gap between two answers counts as only this long. */
 const mostMs = 1000;
 
 /** How old a lease may become without a renewal, in milliseconds. */
@@ -245,7 +245,7 @@ export class LeaseAges {
   #answeredMs = 0;
   readonly faults: string[] = [];
 
-  /** The lease was granted or renewed, or that may have happened. */
+  /** Records that the lease was, or may have been, granted or renewed. */
   renewed(id: bigint, ttlSeconds: number): void {
     this.#leases.set(id, { ttlSeconds, ageMs: 0 });
   }

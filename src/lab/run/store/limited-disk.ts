@@ -1,6 +1,6 @@
 /**
- * Part of failing-disk.ts: gives the disk under a member's data a size. It stands before the calls of node:fs that
- * make a file longer, and before `statfs`, so that both tell the same.
+ * Part of failing-disk.ts: limits the size of a member's disk. Wraps `statfs` and the calls of node:fs that extend a
+ * file, so that they agree on the free space.
  */
 
 import fs from 'node:fs';
@@ -17,9 +17,9 @@ import {
 import { marks } from './member-logs.ts';
 
 let limit: DiskLimit | null = JSON.parse(process.env[limitVariable] ?? 'null');
-/** At least this much is free. Counting takes long, so only a write that needs more counts again. */
+/** A lower bound of the free space. Counting is slow, so only a write that needs more triggers a recount. */
 let knownBytes = 0;
-/** The sizes that files have after the writes that are under way. */
+/** The sizes that files will have after the writes in flight. */
 const claims = new Set<FileSize>();
 
 export function setLimit(wanted: DiskLimit): void {
@@ -47,7 +47,7 @@ function freeBytes({ directory, sizeBytes, takenBytes }: DiskLimit): number {
 }
 
 /**
- * Claims the space for a write. Returns what to call when the write is over.
+ * Claims the space for a write. Returns a function to call when the write has ended.
  *
  * @param position default: the end of the file
  * @throws Error with the code ENOSPC
@@ -112,7 +112,7 @@ Object.assign(fs, {
     claimFor(fd, data, rest)();
     return (writeSync as Call<number>)(fd, data, ...rest);
   },
-  // Node.js writes bytes through `writeSync`, and text by itself.
+  // Convert text to bytes, because Node.js bypasses `writeSync` for text.
   writeFileSync: (path: string, data: Data, options?: fs.WriteFileOptions) =>
     writeFileSync(path, Buffer.from(data), options),
 });

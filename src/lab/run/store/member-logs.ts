@@ -3,7 +3,7 @@
 import { appendFileSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** What the test and limited-disk.ts write into a log. */
+/** The markers that the test and limited-disk.ts write into a log. */
 export const marks = {
   damaged: 'test: this file is damaged:',
   whole: 'test: the damage is gone',
@@ -38,11 +38,11 @@ export class MemberLogs {
   }
 }
 
-/** Whether a member says that one of its own files is damaged, or that its keys are. */
+/** Whether a log line reports damage to the member's own files or keys. */
 export const tellsDamage = (line: string): boolean =>
   /"msg":"this member is damaged|"(cause|reason)":"[^"]* is damaged: /.test(line);
 
-/** A member must not call itself damaged without a cause, and its own work must not fill its disk. */
+/** Checks a member's log. The member must not report damage without a cause, or fill its disk with its own work. */
 export function judgeLog(name: string, lines: readonly string[]): string[] {
   let isDamaged = false;
   const files = new Set<string>();

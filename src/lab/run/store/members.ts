@@ -57,7 +57,7 @@ export class StoreMembers {
   readonly #startedEmpty = new WeakSet<ChildProcess>();
   readonly #refused = new Set<string>();
   readonly #rejoining = new Set<string>();
-  /** Whether members have --rejoin, unless a fault wants to see them refused. */
+  /** Whether members start with --rejoin. A fault that expects a refusal overrides this. */
   #mayHeal = false;
   readonly #damaged = new Set<string>();
   readonly #limits = new Map<string, DiskLimit>();
@@ -234,12 +234,12 @@ export class StoreMembers {
     const isExcused = [...this.#excuses].some(
       (it) => it.name === name && (it.when === 'always' || isEmpty),
     );
-    // A second cluster may soon call an empty member, which could not tell which one to rejoin.
+    // No --rejoin for a wiped member: a second cluster may connect to it, and it could not tell which one to rejoin.
     const isReplaced = isEmpty && this.lifeOf(name) > 0;
     return this.#mayHeal && this.names.includes(name) && !isExcused && !isReplaced;
   }
 
-  /** From their next starts on, members have --rejoin. */
+  /** Gives members --rejoin from their next start on. */
   letHeal(): void {
     this.#mayHeal = true;
   }
@@ -251,7 +251,7 @@ export class StoreMembers {
     );
   }
 
-  /** A file of the member is about to be damaged. Returns what says that the damage is gone. */
+  /** Announces damage to a member's file. Returns a function to call when the damage is gone. */
   expectDamage(name: string, file: string): () => void {
     this.#damaged.add(name);
     this.endLife(name);
@@ -359,7 +359,7 @@ export class StoreMembers {
     child?.send(state, () => {});
   }
 
-  /** Gives the disk of a member a size, also for its later processes. Only for this package's own store. */
+  /** Limits the size of a member's disk, also after restarts. Only for this package's own store. */
   limitDisk(name: string, limit: DiskLimit): void {
     this.#limits.set(name, limit);
     this.#processes.get(name)?.send(limit, () => {});
@@ -404,7 +404,7 @@ export class StoreMembers {
     for (const name of this.names) {
       const args = [ownProgram, 'wal', 'verify', this.dataOf(name)];
       const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
-      // Ctrl-C ends it without a status.
+      // After Ctrl-C, `wal verify` has no exit status.
       if (status !== 0 && status !== null)
         this.#faults.push(`the files of ${name} are not intact:\n${stdout}${stderr}`);
     }

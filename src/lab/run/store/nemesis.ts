@@ -122,7 +122,7 @@ export class Nemesis {
         return clone(this.#context, span);
       case 'stranger':
         await this.#stranger.cross(span);
-        // A stranger cuts links as a partition does. If both came at the full rate, members could hardly rejoin.
+        // The fault `stranger` cuts links, as a partition does. Without this pause, members could hardly rejoin.
         return span.pause();
       case 'thin': {
         const member = (await this.#perhapsLeader()) || this.#context.one(this.#options.names);
@@ -132,7 +132,7 @@ export class Nemesis {
         return corrupt(this.#context, () => this.#perhapsLeader(), span);
       case 'space':
         await this.#smallDisks?.fill(compact, span);
-        // A full disk stops most writes. At the full rate, other faults would meet too few.
+        // A full disk stops most writes. Without this pause, too few writes would run during the other faults.
         return span.pause();
       case 'member':
         return this.#replace(span);

@@ -1,7 +1,6 @@
 /**
- * The links between members of a store, as proxies before their peer ports. A link that is cut loses
- * nothing and says nothing, like a network that is gone: what was sent waits, and connections become
- * silent. A slow link delivers everything later. A thin link has little bandwidth for all its connections together.
+ * The links between members of a store, as proxies in front of their peer ports. A cut link holds back all data without
+ * closing the connection. A slow link delays all data. A thin link limits the bandwidth that its connections share.
  */
 
 import { connect, createServer, type Server, type Socket } from 'node:net';
@@ -33,7 +32,7 @@ export class PeerLinks {
   #grudge: Grudge = new Map();
   #slow: { readonly member: string; readonly ms: number } | null = null;
   #thin: { readonly member: string; readonly bytesPerSecond: number } | null = null;
-  /** Of each direction between two members. */
+  /** The bandwidth of each direction between two members. */
   readonly #bandwidths = new Map<string, Bandwidth>();
 
   constructor(clock: Clock) {

@@ -232,7 +232,7 @@ class StoreTest {
     return null;
   }
 
-  /** Asks until something holds. It must stop asking when it gives up, or this process would never end. */
+  /** Polls until `holds` is true. The polling must stop at the timeout, or this process would never exit. */
   async #demand(holds: () => Promise<boolean>, fault: string): Promise<void> {
     let isOver = false;
     const asking = until(this.#options.clock, holds, () => isOver);

@@ -85,7 +85,7 @@ export async function watchShortly(
   const until = await ended;
   stopAsking();
   stream.cancel();
-  // The client may have lost its member. The next one goes to another.
+  // The client's member may be down, so the next client connects to another.
   if (until === null) client.retire();
   if (until === null) return null;
   return requests.map((request, at): Watched => {

@@ -1,7 +1,7 @@
 /**
- * The fault `space`: some members have a small disk for the whole test. Again and again, clients fill it, and then
- * follow the advice of the warning: they delete keys, and compact. Sometimes another program takes the last byte first.
- * The majority does not wait for a full member. If that says that it stays behind, the disks are enlarged.
+ * The fault `space`: some members have a small disk for the whole test. Clients repeatedly fill it, and then follow the
+ * advice of the warning: they delete keys, and compact. Sometimes another program takes the last byte first. The
+ * majority does not wait for a full member. If that member reports that it stays behind, the disks are enlarged.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -20,10 +20,10 @@ const size = { least: 16, most: 32 } as const;
 
 const valueBytes = 256 * 1024;
 
-/** Several clients write at once, so that writes are under way when the space ends. */
+/** Several clients write at once, so that writes are in flight when the disk becomes full. */
 const clientCount = 3;
 
-/** Compacts up to a revision. Resolves to whether that is done. */
+/** Compacts up to a revision. Resolves to whether the compaction succeeded. */
 export type Compact = (revision: number) => Promise<boolean>;
 
 export class SmallDisks {
@@ -32,7 +32,7 @@ export class SmallDisks {
   #sizeBytes: number;
   #keyCount = 0;
 
-  /** Call it before the members start. */
+  /** Must run before the members start. */
   constructor(context: FaultContext) {
     const { members, random } = context;
     this.#context = context;
@@ -41,7 +41,7 @@ export class SmallDisks {
     this.#limit(false);
   }
 
-  /** Resolves when these members take writes again. */
+  /** Fills the small disks, and frees space again. Resolves when their members accept writes. */
   async fill(compact: Compact, { pause, isOver }: Span): Promise<void> {
     const context = this.#context;
     const isTaken = context.one([true, false]);
@@ -85,7 +85,7 @@ export class SmallDisks {
     noteEnd(`${filled}, and writes go on after a deletion and a compaction${enlarged}`);
   }
 
-  /** Whether a member has this warning, and has not logged its end. */
+  /** Whether a member has warned that it stays behind, and has not logged the end of that. */
   #staysBehind(name: string): boolean {
     const lines = this.#context.members.logs.linesOf(name);
     const last = lines.findLast((line) => line.includes('and stays behind'));
@@ -103,7 +103,10 @@ export class SmallDisks {
     }
   }
 
-  /** Writes until the store refuses. While the small disks are a minority, it may take more than fits. Says what came first. */
+  /**
+   * Writes until the store refuses, or has accepted more than a small disk holds, which it may while those are a
+   * minority. Returns which happened.
+   */
   async #write(isOver: Span['isOver']): Promise<string> {
     const context = this.#context;
     let bytes = 0;

@@ -136,7 +136,7 @@ function newestState(backup: BackupFile) {
   const newest = new Map<string, KeyValue>();
   for (const { key, kv, isDeletion } of backup.events()) {
     if (isDeletion) newest.delete(key);
-    // The test's history comes from the client's events, which tell no leases.
+    // The test's history comes from the client's events, which carry no lease ids.
     else newest.set(key, { ...kv, value: kept(key, kv.value), lease: 0n });
   }
   const pairs = [...newest.values()].sort((a, b) => (a.key < b.key ? -1 : 1));

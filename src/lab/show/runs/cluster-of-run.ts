@@ -5,7 +5,7 @@ import { carrying, cut, idle, type LinkStates } from '../../../observe/pages/clu
 import { type Situation, situationsIn } from '../../ground/history/situations.ts';
 import type { RunRecord } from './run-record.ts';
 
-/** Undefined if the nodes have left no samples. */
+/** The cluster's history, or undefined if the nodes have left no samples. */
 export function clusterOfRun({
   samples,
   durationMs,
@@ -15,12 +15,12 @@ export function clusterOfRun({
   const { byNode, zeroMs = null } = samples ?? {};
   if (byNode === undefined || byNode.size === 0 || zeroMs === null) return undefined;
   const history = clusterHistory(byNode, Math.round(zeroMs), { fromMs: 0, toMs: durationMs });
-  // A run that broke off may have no record of its faults.
+  // An aborted run may have no record of its faults.
   if (events.every(({ process }) => process !== 'nemesis')) return history;
   return { ...history, links: withRecordedCuts(history, situationsIn(events, nodes)) };
 }
 
-/** Samples only suggest which links were cut, and when. The nemesis knows. */
+/** Replaces the cuts that were inferred from samples with those that the nemesis recorded. */
 function withRecordedCuts(
   { nodes, links }: ClusterHistory,
   situations: readonly Situation[],

@@ -17,7 +17,7 @@ export interface RunSamples {
   readonly byNode: SamplesByNode;
   /** The time 0 of the history, in milliseconds since 1970; null if that is unknown. */
   readonly zeroMs: number | null;
-  /** What could not be read. A verdict needs no samples, so this is no error. */
+  /** Problems in reading the samples. They are not errors, because the verdict needs no samples. */
   readonly problems: readonly string[];
 }
 

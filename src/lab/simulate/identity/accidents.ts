@@ -33,7 +33,7 @@ export type Accident = (typeof accidents)[number];
 
 interface Copy {
   readonly disk: SimulatedDisk;
-  /** The most that the copy can hold. */
+  /** An upper bound of the log position that the copy holds. */
   readonly holdings: Position;
   readonly generation: number;
 }
@@ -207,11 +207,11 @@ export class Accidents {
     return records.length >= majority(this.#site.length) && isOne && records.every(isOutdated);
   }
 
-  /** Also in a careful run, any number may be damaged: only the consent keeps a majority of the copies. */
+  /** Even a careful run may damage any number of nodes, because the consent alone must protect a majority of copies. */
   #damage(machine: Machine): void {
     const { tell } = this.#world;
     const { process } = machine;
-    // A clone could consent in the place of a member that has forgotten, and then vanish.
+    // A clone could consent in place of a member that has lost its data, and then vanish.
     const isUnsafe = this.clones.size > 0 && this.#site.some((it) => it.hasForgotten);
     if (!process?.replica || machine.hasForgotten || (isUnsafe && !this.#isReckless)) return;
     tell(`${machine.address} finds damage`);

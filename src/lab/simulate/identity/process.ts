@@ -68,7 +68,7 @@ export class Process {
   /** Null until the store is loaded. */
   replica: Replica<string, null, string> | null = null;
   core: RaftView | null = null;
-  /** Stands for the scrub. */
+  /** Replaces the scrub in the simulation. */
   checkFiles: () => Promise<void> = async () => {};
 
   constructor(options: ProcessOptions) {

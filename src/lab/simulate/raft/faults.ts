@@ -62,8 +62,8 @@ export interface Faults extends FileFaults {
   /** The capacity during an overload. */
   readonly overloadCapacity?: number;
   /**
-   * When the cluster has come to rest, a network of limited capacity carries nothing for this long,
-   * and keeps the backlog. 0 or absent: no stall.
+   * The length of a stall after the cluster has settled. A network of limited capacity then delivers nothing, and
+   * queues all messages. 0 or absent: no stall.
    */
   readonly stallMs?: number;
   /** The capacity from the end of the stall on. 0 or absent: `capacity`. */

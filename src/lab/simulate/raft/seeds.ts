@@ -19,7 +19,7 @@ export interface SeedsOptions<Result> {
 export interface Simulator<Task, Result> {
   readonly taskOf: (seed: number) => Task;
   readonly run: (task: Task) => Promise<Result>;
-  /** A program that gives the same function to `serveSeeds`. */
+  /** The worker's script, which must pass `run` to `serveSeeds`. */
   readonly worker: URL;
   readonly isFailure: (result: Result) => boolean;
 }

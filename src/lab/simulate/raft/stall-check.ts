@@ -43,7 +43,7 @@ export class StallCheck {
     });
   }
 
-  /** Whether all nodes follow a leader that has committed an entry, and little waits. */
+  /** Whether all nodes follow a leader that has committed an entry, and few messages are queued. */
   #isHealthy(): boolean {
     const { nodes, network } = this.#parts;
     const leader = nodes.find(({ view }) => view?.role.kind === 'leader')?.view;

@@ -24,7 +24,7 @@ export type RunPlan = (
 
 /** How much work making a plan small may be. */
 export interface ShrinkOptions {
-  /** The most runs. Default: 800. */
+  /** The maximum number of runs. Default: 800. */
   readonly maxRuns?: number;
   /** The number of seeds with which each smaller plan is tried at first. Default: 4. */
   readonly seedsPerPlan?: number;

@@ -43,11 +43,11 @@ const graceSeconds = 2;
 
 const env = {
   ...process.env,
-  // Without a buffer, Python would hide a missing flush.
+  // Unbuffered output would hide a missing flush.
   PYTHONUNBUFFERED: undefined,
-  // Python's sets keep their order.
+  // Makes the order of Python's sets repeatable.
   PYTHONHASHSEED: '0',
-  // With this, Node.js takes more than twice as long to start. A node opens no connection.
+  // Extra certificates more than double the start time of Node.js, and a node needs none.
   NODE_EXTRA_CA_CERTS: undefined,
 };
 
@@ -88,7 +88,7 @@ export class ChildProcess implements NodeProcess {
   constructor(options: ProcessOptions) {
     this.#options = options;
     const { file, args, shell = false } = options.command;
-    // In a process group of its own, its children can be killed with it. On Windows, it would get a window instead.
+    // A process group lets the grader kill the node with its children. On Windows, `detached` would open a window.
     this.#child = spawn(file, args, { stdio: 'pipe', detached: !isWindows(), shell, env });
     const { stdin, stdout, stderr } = this.#child;
     stdin.on('error', () => {}); // the exit of the process is reported
@@ -157,7 +157,7 @@ export class ChildProcess implements NodeProcess {
     }
   }
 
-  /** Idle children end with their input. Only those of a busy node need `taskkill`, which is slow. */
+  /** The children of an idle node exit when their stdin closes. Only a busy node needs `taskkill`, which is slow. */
   #killOnWindows(pid: number): void {
     if (this.#child.exitCode !== null || this.#child.killed) return;
     if (this.#delivery !== null) spawnSync('taskkill', ['/pid', `${pid}`, '/t', '/f']);

@@ -10,7 +10,7 @@ export class ChildProgram implements Program {
   readonly #options: ProcessOptions;
   readonly #running = new Set<ChildProcess>();
   #lastInput: readonly Message[] = [];
-  /** Started ahead, because a start takes longer than most scenes. */
+  /** A process started in advance, because a start takes longer than most scenes. */
   #spare: ChildProcess | null = null;
   /** A program that fails at its start gets no spare: the failure would race with the first message. */
   #hasAnswered = false;

@@ -71,12 +71,12 @@ function drawArrow({ from, to, body, fate }: Arrow, lanes: readonly string[]): s
   const classes = `arrow ${start < end ? 'right' : 'left'} ${fate}`;
   const draw = (columns: string, text: string): string =>
     `<div class="${classes}" style="grid-column:${columns}">${text}</div>`;
-  // Only its tip, because the sender does nothing in this row. It may even be down.
+  // Draw only the arrowhead, because the sender does nothing in this row. It may even be down.
   if (fate === 'arrives') return draw(`${2 * end + (start < end ? 1 : 2)}`, '');
   return draw(`${2 * Math.min(start, end) + 2}/${2 * Math.max(start, end) + 2}`, name);
 }
 
-/** Short enough for the room between two lanes. */
+/** A message's label, short enough to fit between two lanes. */
 function nameOf({ type, success, voteGranted }: Arrow['body']): string {
   if (!type.endsWith('Result')) return type;
   const yes = type === 'AppendEntriesResult' ? success : voteGranted;

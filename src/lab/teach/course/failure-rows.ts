@@ -80,7 +80,7 @@ export function rowsOf({ story, mistake }: Failure): Row[] {
 
 const arrivalOf = ({ arrivesMs }: Sending): number => arrivesMs ?? Number.POSITIVE_INFINITY;
 
-/** The messages that a level arrow would deliver too early, in the order of their arrival. */
+/** The messages that a horizontal arrow would deliver too early, in the order of their arrival. */
 function lateArrivals(story: readonly Happening[]): Set<Sending> {
   const late: Sending[] = [];
   for (const [at, sending] of story.entries()) {
@@ -133,7 +133,7 @@ function roleOf(body: Message['body']): Standing['role'] {
   if (body.type === 'PreVote') return 'pre-candidate';
   if (body.type === 'RequestVote') return 'candidate';
   if (body.type === 'AppendEntries' || body.type === 'InstallSnapshot') return 'leader';
-  // A node refuses in any role.
+  // A refusal does not reveal the role.
   return body['success'] === true || body['voteGranted'] === true ? 'follower' : null;
 }
 

@@ -1,4 +1,4 @@
-/** The look of a failure's diagram. */
+/** The styles of a failure's diagram. */
 
 export const failureStyle = `
 body { max-width: 1600px; }

@@ -24,7 +24,7 @@ export function pagePath(page: string): string {
 /** How to run this program again: by its name if PATH has it, or else by its path. */
 export function ownCommand(): string {
   const path = process.argv[1] ?? 'raftwright';
-  // Windows does not read the first line of a script.
+  // Windows ignores the shebang line.
   if (isWindows()) return `node ${shellWord(shortest(path))}`;
   const isInPath = (process.env['PATH'] ?? '').split(delimiter).includes(dirname(path));
   // npm puts this directory into PATH only for its own commands.

@@ -12,7 +12,7 @@ export interface Rule {
   readonly harm: string;
   /** Such as `§5.2`, or null if the paper does not have the rule. */
   readonly paper: string | null;
-  /** The page and section that explain it, below docs/learn: `guide/02-terms-and-elections.md#votes`. */
+  /** The page and section that explain the rule, below docs/learn: `guide/02-terms-and-elections.md#votes`. */
   readonly guide: string;
   /** From a nudge to the place of the error. None gives the code. */
   readonly hints: readonly string[];
@@ -43,14 +43,17 @@ export interface Failure {
   /** The situation, in a sentence or two. */
   readonly situation: string;
   readonly mistake: Mistake;
-  /** The few happenings that led to the mistake. A lost message arrives at null, and one that is still under way at Infinity. */
+  /**
+   * The few events that led to the mistake. The arrival time is null for a lost message, and Infinity for one in
+   * flight.
+   */
   readonly story: readonly Happening[];
 }
 
 export interface Stage {
   readonly number: number;
   readonly title: string;
-  /** Its page in docs/learn/course: `02-terms-and-votes.md`. */
+  /** The stage's page in docs/learn/course: `02-terms-and-votes.md`. */
   readonly page: string;
   /** An extra is checked only on request. */
   readonly isExtra: boolean;

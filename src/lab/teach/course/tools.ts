@@ -14,7 +14,7 @@ export class LaunchFault extends Error {
 
 export const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
 
-/** The endings of executables. A command may leave them out. */
+/** The file extensions of executables. A command may omit them. */
 export const executableEndings = (): readonly string[] =>
   isWindows() ? ['.exe', '.cmd', '.bat'] : [''];
 
@@ -56,7 +56,7 @@ export function pythonFor(path: string): string {
     const real = runTool({ file: python, args }, '.', 'python3 fails');
     return isFile(real) ? real : python;
   }
-  // Each installer has its own name, and Windows has placeholders that only point to its store.
+  // The command's name depends on the installer, and Windows has stubs that only open the Microsoft Store.
   for (const name of ['python', 'py', 'python3']) {
     const line = [name, ...args].map(shellWord).join(' ');
     const { status, stdout } = spawnSync(line, { shell: true, encoding: 'utf8' });

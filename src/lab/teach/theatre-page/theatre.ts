@@ -11,7 +11,7 @@ import { theatreStyle } from './theatre-style.ts';
 export interface TheatreScenario {
   /** Seen from the folder of the scenarios. */
   readonly path: string;
-  /** Without traces, because the page computes them. */
+  /** The scenario without its traces, which the page computes. */
   readonly text: string;
 }
 

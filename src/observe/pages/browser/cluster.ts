@@ -36,7 +36,7 @@ const tip = new Tip();
 const momentView = new MomentView(hold, (node) => feed.pageOf(node));
 const drawn = new WeakMap<EventTarget, { readonly plot: Plot; readonly brush: Brush }>();
 let scene: Scene | null = null;
-/** Null while the page follows the present. */
+/** The moment that the reader has chosen. Null while the page shows the present. */
 let heldMs: number | null = null;
 let guideUrl = 'guide.html';
 

@@ -14,9 +14,9 @@ import type { Unit } from '../words.ts';
 import { stepsOf } from './steps.ts';
 
 export interface Graphs {
-  /** Each curve has one value for each of these. */
+  /** The time spans of the graphs. Each curve has one value per span. */
   readonly stretches: readonly Span[];
-  /** The requests of clients. A report has these from the clients themselves. */
+  /** Graphs of client requests. A report uses the clients' own records instead. */
   readonly ofClients: readonly Graph[];
   readonly ofNodes: readonly Graph[];
 }

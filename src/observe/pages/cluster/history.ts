@@ -9,7 +9,7 @@ import { type Sentence, storyOf } from './story.ts';
 /** Plain data. Times are milliseconds since the start of the run. */
 export interface ClusterHistory {
   readonly nodes: readonly string[];
-  /** For each node, in the order of time. */
+  /** The states of each node, oldest first. */
   readonly states: readonly (readonly NodeState[])[];
   readonly links: readonly LinkStates[];
   readonly story: readonly Sentence[];

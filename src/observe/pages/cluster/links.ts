@@ -32,7 +32,7 @@ type Series = readonly (NodeSample | undefined)[];
 
 /** One direction between two nodes. */
 class Link {
-  /** One for each step. */
+  /** The link's state in each step. */
   readonly marks: string[] = [];
   readonly #from: string;
   readonly #to: string;
@@ -46,7 +46,7 @@ class Link {
     this.#receiver = series.get(to) ?? [];
   }
 
-  /** In bytes. NaN if the node did not run throughout the step. */
+  /** The bytes sent in a step. NaN if the node did not run throughout the step. */
   sent(step: number): number {
     return growth(this.#sender[step], this.#sender[step + 1], 'sentBytes', this.#to);
   }
@@ -72,7 +72,7 @@ class Link {
     return starts.every((start) => !this.#catchesUp(start, step));
   }
 
-  /** A step that is not over yet looks like the one before. */
+  /** Whether bytes arrived in a step. For an unfinished step, the previous one decides. */
   carries(step: number): boolean {
     return this.received(Number.isNaN(this.received(step)) ? step - 1 : step) > 0;
   }
@@ -107,7 +107,7 @@ function growth(
   return (after[counter][peer] ?? 0) - (before[counter][peer] ?? 0);
 }
 
-/** One entry for each change. */
+/** The states of the links over time, with one entry for each change. */
 export function linksOf(samples: SamplesByNode, zeroMs: number, shown: Span): LinkStates[] {
   const { spans, stepOf } = stepsOf(zeroMs, shown);
   const series = new Map<string, Series>();
@@ -138,7 +138,7 @@ function markLinks(links: readonly Link[], steps: number): void {
     const isHealed = [...cuts].some((link) => link.received(step) > 0);
     if (isHealed) lastHealing = step;
     if (isHealed || step - lastLoss > quietSteps + 2 * (lastLoss - firstLoss)) cuts.clear();
-    // A loss in the step of a healing may be from before it.
+    // Ignore losses in the step in which a partition heals: they may precede the healing.
     const losing = isHealed ? [] : links.filter((link) => link.losesAll(step));
     if (losing.length > 0) {
       if (cuts.size === 0) firstLoss = step;

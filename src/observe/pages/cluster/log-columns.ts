@@ -13,7 +13,7 @@ export interface Column {
   readonly width: number;
 }
 
-/** Up to this many alike entries are drawn one by one, if there is room. */
+/** Up to this many similar entries are drawn one by one, if there is room. */
 const singlesMax = 8;
 
 /** Narrower columns cannot be told apart. Wider entries look like groups. */

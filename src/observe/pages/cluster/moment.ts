@@ -13,9 +13,9 @@ export interface NodeAtMoment {
   readonly isCutOff: boolean;
   /** The node acts as leader, although another was elected in a later term. */
   readonly isDeposed: boolean;
-  /** The entries that were last replaced in its log. */
+  /** The entries that were last replaced in the node's log. */
   readonly replaced: TermRun | null;
-  /** Its links to all nodes: see `LinkStates`. */
+  /** The node's links to all nodes: see `LinkStates`. */
   readonly links: string;
 }
 

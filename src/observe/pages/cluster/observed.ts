@@ -16,7 +16,7 @@ const pauseMs = 3 * sampleIntervalMs;
 
 export interface Observed {
   readonly lanes: readonly NodeLane[];
-  /** In the order in which they began. Those that last end at infinity. */
+  /** The faults, in order of their start. A fault that has not ended has an infinite end. */
   readonly faults: readonly Fault[];
 }
 

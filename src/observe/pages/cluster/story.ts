@@ -1,4 +1,4 @@
-/** Tells in sentences what has happened in a cluster. */
+/** Describes the events in a cluster as sentences. */
 
 import type { NodeSample, SamplesByNode } from '../../samples/sample.ts';
 import type { Fault } from '../timeline.ts';
@@ -17,7 +17,7 @@ export const lessons = {
 } as const;
 
 export interface Sentence {
-  /** Since the start of the run. */
+  /** The time since the start of the run. */
   readonly atMs: number;
   readonly text: string;
   readonly lesson: keyof typeof lessons;

@@ -1,12 +1,12 @@
 /**
- * Single polls: whether what came begins where it was asked for, increases, and leaves out nothing.
+ * Checks single polls: the messages must begin at the requested offset, increase, and have no gaps.
  *
- * An offset has a message when somebody, at some time, saw one there: logs only grow at their ends,
- * so a poll that shows a higher offset could have shown this one.
+ * An offset has a message if any client ever saw one there. Logs only grow at their ends, so a poll that shows a higher
+ * offset could have shown this one.
  *
- * As in Maelstrom, where a poll begins is judged only when its client continues after the last
- * offset that it was shown. A newly assigned client may be shown later messages at once, such as
- * those after the committed offset. Linearizable logs show everything that is asked for.
+ * As in Maelstrom, the start of a poll is checked only if its client continues after the last offset that it saw. A
+ * newly assigned client may get later messages at once, such as those after the committed offset. Linearizable logs
+ * return everything that is requested.
  */
 
 import type { KafkaFindings } from './anomaly.ts';

@@ -1,16 +1,16 @@
 /**
- * What has to hold between operations, one of which had ended before the other began.
+ * Checks pairs of operations of which one ended before the other began.
  *
- * Sends of one client to a key get increasing offsets. As in Maelstrom, a client that asks for the
- * committed offsets of other keys has been assigned those, and forgets its former positions.
+ * Sends of one client to a key get increasing offsets. As in Maelstrom, a client that asks for the committed offsets of
+ * other keys has been assigned those, and forgets its former positions.
  *
  * Where logs are linearizable, also:
  *
  * - sends of all clients to a key get increasing offsets;
- * - a poll shows something of each key when there was something to show, unless the server's limit
- *   on its length may have cut it off;
- * - a committed offset that is shown was committed, and is not below any that was committed or
- *   shown before. Maelstrom's clients ask for committed offsets and make no use of them.
+ * - a poll shows something of each key when there was something to show, unless the server's limit on its length may
+ *   have cut it off;
+ * - a committed offset that is shown was committed, and is not below any that was committed or shown before.
+ *   Maelstrom's clients ask for committed offsets and make no use of them.
  */
 
 import type { KafkaFindings } from './anomaly.ts';

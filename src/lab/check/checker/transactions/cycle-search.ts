@@ -1,11 +1,10 @@
 /**
- * Finds a shortest cycle of a class: breadth first, from each edge with which one may begin, inside
- * a strongly connected component.
+ * Finds a shortest cycle of a class: breadth first, from each edge with which one may begin, inside a strongly
+ * connected component.
  *
- * What is searched is not the graph itself but pairs of a node and what matters of the way to it:
- * the labels combined, and whether the last edge forbids or shortens the next. Of several edges of
- * real time in a row only the first is counted, because together they are one: if A ended before B
- * began, and B ended before C began, then A ended before C began.
+ * A search state is a node with a summary of the path to it: the labels combined, and whether the last edge forbids or
+ * shortens the next. Of several edges of real time in a row only the first is counted, because together they are one:
+ * if A ended before B began, and B ended before C began, then A ended before C began.
  */
 
 import { componentsOf, noComponent } from './components.ts';

@@ -38,7 +38,7 @@ export type ListTransaction = Transaction<ListRead>;
 /** Reads and writes. */
 export type RegisterTransaction = Transaction<RegisterRead>;
 
-/** Either kind, for code that does not look into reads. */
+/** A transaction of either kind, for code that does not inspect reads. */
 export type AnyTransaction = Transaction<unknown>;
 
 /** The rank at which a transaction has surely taken effect; infinite while that is not known. */

@@ -1,15 +1,13 @@
 /**
- * The order of writes that no read shows.
+ * Infers the order of writes that no read shows.
  *
- * Of two writes to one key one came first. Where the one order would close a cycle that the model
- * rules out, the other holds, and is taken for known from there on; where each of them would, no
- * order is left, and the history contradicts the model. For instance, two transactions append to one
- * list, and each of them misses another write of the other. But the one that appended second should
- * have seen the first.
+ * Of two writes to one key, one came first. If one order would close a cycle that the model forbids, the other order
+ * holds, and is used from then on. If both would, the history contradicts the model. For example, two transactions
+ * append to one list, and each misses another write of the other. But the one that appended second should have seen the
+ * first.
  *
- * All that is concluded this way is sound. It is not complete: a history may rule out every order of
- * three writes, and no order of two of them. To decide that for good is NP-complete (Papadimitriou
- * 1979; Biswas and Enea 2019).
+ * The inference is sound, but not complete: a history may rule out every order of three writes, and no order of two of
+ * them. The full problem is NP-complete (Papadimitriou 1979; Biswas and Enea 2019).
  */
 
 import { type CycleClass, type CycleRule, cyclesWith } from './cycle-classes.ts';

@@ -12,7 +12,7 @@ export interface Kept {
 /** What lies in the same stretch of time, of this length, is kept or goes together. */
 const stretchUs = 250_000;
 
-/** How many stretches on each side of a remarkable one are also worth keeping. */
+/** How many stretches on each side of a notable one are also kept. */
 const reach = 4;
 
 /** How much there may be above the limit before stretches are dropped: it takes time to choose. */

@@ -24,7 +24,7 @@ export interface Bins {
   readonly sent: readonly number[] | null;
 }
 
-/** The approximate number of stretches in a run: wide enough to count in, narrow enough to show changes. */
+/** The approximate number of bins in a run: wide enough for useful counts, narrow enough to show changes. */
 const stretches = 60;
 
 export function binsOf({ durationMs, operations, bound, sends }: ReportInput): Bins {

@@ -41,7 +41,7 @@ export class TraceReading {
     this.#roles.note(event);
     this.#conditions.note(event);
     this.#messages.note(event);
-    // A finished restart is no fault.
+    // The end of a restart is not a fault.
     if (event.kind === 'fault' && event.fault !== 'restarted') {
       this.#faults.note(event.timeMs, event);
     }

@@ -61,7 +61,7 @@ export interface ReportInput {
   readonly whyNoRoles: string | null;
   /** When servers sent each other messages; null when that was not written down. */
   readonly sends: SendTimes | null;
-  /** From the samples of nodes, if they have left any. */
+  /** The cluster's history, if the nodes have left samples. */
   readonly cluster?: ClusterHistory | undefined;
   /** What else the page does not show. */
   readonly omitted: readonly string[];

@@ -1,4 +1,4 @@
-/** How far the log of each follower reaches, as the requests that it has accepted show. */
+/** Tracks how far each follower's log reaches, from the requests that it has accepted. */
 
 import type { Line } from './journal.ts';
 import { requestOf } from './lines.ts';

@@ -141,7 +141,7 @@ export class Clients {
   }
 }
 
-/** As text, so that null is a value like any other, and not the lack of one. */
+/** Encodes a value as text, so that null differs from a missing value. */
 const plain = (value: Json): EventValue => ({ value: textOf(value), pair: undefined });
 
 function valueIn(command: Command): EventValue | undefined {

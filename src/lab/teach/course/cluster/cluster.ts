@@ -184,7 +184,7 @@ export class Cluster {
   }
 
   story({ evidence }: Breach): Happening[] {
-    // These were on their way when the run ended. They must look neither lost nor delivered.
+    // These messages were in flight when the run ended. They must look neither lost nor delivered.
     const waiting = this.#members.flatMap(({ inbox }) => inbox);
     for (const line of [...this.#inFlight, ...waiting]) line.arrivesMs ??= Number.POSITIVE_INFINITY;
     return this.journal.story(evidence);

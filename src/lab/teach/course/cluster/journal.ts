@@ -15,7 +15,7 @@ export interface Line {
 /** A mistake, and the lines that prove it. It is thrown to end the run. */
 export class Breach extends Error {
   readonly mistake: Mistake;
-  /** A story may leave out the end, so all that the mistake names comes first. */
+  /** The events that the mistake names come first, because a story may cut off the rest. */
   readonly evidence: readonly Happening[];
 
   constructor(mistake: Mistake, evidence: readonly Happening[]) {

@@ -184,7 +184,7 @@ const episodesOfSnapshots: readonly ((draw: Draw) => Step[])[] = [
     draw.wait(100),
     ...draw.maybe(draw.isolateLeader(), election),
   ],
-  // A node that is behind campaigns against nodes whose logs are empty but for a snapshot.
+  // A node that is behind campaigns against nodes whose logs are empty except for a snapshot.
   (draw) => [
     ...outrun(draw),
     draw.wait(200),
@@ -222,7 +222,7 @@ const episodesOfSnapshots: readonly ((draw: Draw) => Step[])[] = [
   ],
 ];
 
-/** Each node then has its map from a snapshot: one that it has taken, installed or restarted with. */
+/** Writes the odd values, so that each node gets them from a snapshot that it takes, installs or restarts with. */
 function spreadOddValues(draw: Draw): Step[] {
   const shift = draw.below(oddValues.length);
   const writes = oddKeys.map((key, at): Step => {

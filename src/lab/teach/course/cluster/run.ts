@@ -113,8 +113,8 @@ function nodeOf({ names, watch: { leaders } }: Cluster, target: Target): string 
 }
 
 /**
- * Only a leader shows its map. One half of the other nodes misses a write, and then the other half
- * is cut off. Of the majority that is left, only this node can win an election.
+ * Reads a node's whole map. Only a leader serves reads from its own map, so the node must be elected first. Half of the
+ * other nodes miss a write, and then the other half is cut off. In the remaining majority, only this node can win.
  */
 async function inspect(cluster: Cluster, position: number, keys: readonly Json[]): Promise<void> {
   const node = cluster.names[position];
@@ -140,8 +140,8 @@ const read =
 const write: Ask = (client) => ({ type: 'write', key: 0, value: 1000 + client });
 
 /**
- * Each node must serve a request, and catch up. Then the leader goes for good, which shows what the
- * followers have applied.
+ * Each node must serve a request, and catch up. Then the leader is stopped permanently, which shows what the followers
+ * have applied.
  */
 async function recover(cluster: Cluster, keys: readonly Json[]): Promise<void> {
   cluster.endFaults();
@@ -161,7 +161,7 @@ function patienceMs(cluster: Cluster): number {
   return 10 * 2000 + 500 * cluster.clients.count;
 }
 
-/** Asks a node until it gives a result. Returns the command that has got it. */
+/** Retries at a node until a command gets a result. Returns that command. */
 async function serve(cluster: Cluster, node: string, ask: Ask): Promise<Command> {
   const limitMs = patienceMs(cluster);
   const endMs = cluster.nowMs + limitMs;
@@ -183,7 +183,7 @@ async function serve(cluster: Cluster, node: string, ask: Ask): Promise<Command>
   throw new Breach(new Mistake(rules.progress, expected, came), [...evidence, ...latest]);
 }
 
-/** A follower that stays behind harms no client, as long as the other nodes are a majority. */
+/** Checks that all followers catch up. Clients would not notice one that lags while the others are a majority. */
 async function expectCopies(cluster: Cluster): Promise<void> {
   const entry = cluster.watch.entryOf(await serve(cluster, nodeOf(cluster, 'leader'), write));
   if (entry === undefined) return;

@@ -1,6 +1,6 @@
 /**
- * Makes a failing run smaller: leaves out steps, first many at a time, then one by one. The result is always a
- * run that has really failed, also for a program that does not repeat itself.
+ * Makes a failing run smaller: leaves out steps, first many at a time, then one by one. The result is always a run that
+ * has really failed, even if the program is nondeterministic.
  */
 
 import { leaveOutParts } from '../../../../common/leave-out-parts.ts';

@@ -13,7 +13,7 @@ export interface Seeds {
 }
 
 export interface Runs {
-  /** One run for each. */
+  /** The cluster runs once for each seed. */
   readonly seeds: Seeds;
   /** Whether `disk` sends `compact`. */
   readonly compacts: boolean;
@@ -22,7 +22,7 @@ export interface Runs {
 /** Some fifteen seconds for a Python program. */
 const defaultSeeds: Seeds = { from: 1, to: 12 };
 
-/** For the cluster at the end of an extra: five seconds, with runs that stage 12 does not have. */
+/** The seeds for the cluster at the end of an extra. They take five seconds, and differ from those of stage 12. */
 export const seedsOfExtras: Seeds = { from: 17, to: 20 };
 
 /** Little more than a passing check costs. Work is counted, not timed, so that the result repeats. */
@@ -87,7 +87,7 @@ async function explain(
   };
 }
 
-/** The hints of the cluster know no snapshots. */
+/** Gives a mistake a hint about snapshots, which the cluster's own hints do not cover. */
 function ofSnapshots({ rule, expected, came }: Mistake): Mistake {
   const hint =
     'The smallest failing run has a `compact`. So look first at what a snapshot changes: positions in the shortened log, its last index and term, and the map, which must keep each key and value as it came.';

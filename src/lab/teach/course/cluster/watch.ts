@@ -27,7 +27,7 @@ interface Leadership {
 interface Entry extends Place {
   readonly command: string;
   readonly line: Line;
-  /** The nodes that have sent it or been sent it, each with the first such line. */
+  /** The nodes that sent the entry or were sent it, each with the first such line. */
   readonly holders: Map<string, Line>;
 }
 
@@ -126,7 +126,7 @@ export class Watch {
     throw breach(rules.vote, expected, came, [first, line]);
   }
 
-  /** The time of the leader that has sent a request. */
+  /** The leadership during which a request was sent. */
   #leadershipOf(line: Line): Leadership {
     const term = termOf(line);
     const leader = this.#leaderships.get(term) ?? this.#elect(line);

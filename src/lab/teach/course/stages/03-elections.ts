@@ -22,7 +22,7 @@ import { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 import { dueMs, tickMs } from './scene/timing.ts';
 
-/** Of this many timeouts from a range of 100 ms, two differ by `minSpreadMs`, all but certainly. */
+/** Among this many timeouts from a range of 100 ms, two almost certainly differ by `minSpreadMs`. */
 const maxElections = 80;
 const minSpreadMs = 60;
 

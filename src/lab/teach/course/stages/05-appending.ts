@@ -144,7 +144,7 @@ async function restsWhenIdle(scene: Scene): Promise<void> {
   await expectRest(scene, scene.peer(2));
 }
 
-/** The node only follows. */
+/** Cases in which the node is only a follower. */
 export const storingCheck: Check = {
   nodes: 3,
   cases: [

@@ -240,7 +240,7 @@ async function stopsRepairing(scene: Scene): Promise<void> {
   await scene.pass(3 * dueMs);
 }
 
-/** The node only follows. */
+/** Cases in which the node is only a follower. */
 export const deletingCheck: Check = { nodes: 3, cases: [deletesSuffix, comparesOnlyTerms] };
 
 export const repairingChecks: readonly Check[] = [

@@ -51,7 +51,7 @@ async function hidesUncommitted(scene: Scene): Promise<void> {
 async function answersEachReadInTurn(scene: Scene): Promise<void> {
   const n2 = scene.peer(2);
   await elect(scene);
-  // A leader may heed only the result of its latest request. The first round finds that out.
+  // A leader may ignore all results but that of its latest request. The first round detects such a leader.
   for (const isFollowed of [false, true]) {
     scene.situation('n1 leads. n2 confirms a read, but a second read arrives before its results.');
     heal(scene);
@@ -200,7 +200,7 @@ async function forgetsEarlierConfirmations(scene: Scene): Promise<void> {
   await deposedLeaderIsSilent(scene, read(1), { late });
 }
 
-/** Reads each key of the past. */
+/** Reads each key that the scene's initial log has written. */
 export async function knowsThePast(scene: Scene): Promise<void> {
   scene.situation('n1 leads, and a client reads the keys of the first entries.');
   await elect(scene);

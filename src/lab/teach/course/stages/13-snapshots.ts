@@ -33,7 +33,7 @@ function withCompaction(checks: readonly Check[]): Check[] {
   return atEdge([blameSnapshots, longLog, compactions], checks);
 }
 
-/** A case that fills in the snapshot comes before those that install it. */
+/** A case that records the snapshot must run before the cases that install it. */
 function allChecks(): Check[] {
   const snapshot: Snapshot = { chunks: [], log: [] };
   const alone = (play: (scene: Scene, snapshot: Snapshot) => Promise<void>, nodes = 3): Check => ({

@@ -27,7 +27,7 @@ import { snapshotOf } from './snapshots/transfer.ts';
 
 const number = 14;
 
-/** Stages 12 and 13 have pre-votes in their clusters, too, once the program has learned them. */
+/** Stages 12 and 13 have pre-votes in their clusters, too, once the program implements them. */
 const clusterSeeds = { from: 13, to: 14 };
 
 const comparing: Check = { nodes: 3, cases: [comparesLogs] };
@@ -47,7 +47,7 @@ const earlierChecks = atEdge(
   [...electionChecks, ...heartbeatChecks, ...clientChecks.slice(0, 1), ...readChecks.slice(0, 1)],
 );
 
-/** Extra 14 does not need extra 13. A program that has both must also show them together. */
+/** Extra 14 does not need extra 13. A program that has both must also pass with them together. */
 async function checkWithSnapshots(program: Program): Promise<Failure | null> {
   const snapshot = await snapshotOf(program, pastLog);
   const compacts = !('mistake' in snapshot);
@@ -61,7 +61,7 @@ async function checkWithSnapshots(program: Program): Promise<Failure | null> {
   return failure ?? checkCluster(program, { seeds: clusterSeeds, compacts });
 }
 
-/** How a program fails the cases of this page, if it asks for pre-votes at all. */
+/** The program's failure in the cases of this stage. Null if it passes, or sends no pre-votes. */
 export async function failureOfPreVotes(program: Program): Promise<Failure | null> {
   let asks = false;
   const waits = async (scene: Scene): Promise<void> => {

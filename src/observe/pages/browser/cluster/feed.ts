@@ -9,7 +9,7 @@ export const keptMs = 300_000;
 /** A node answers after a second at the latest, unless it is paused itself. */
 const patienceMs = 2500;
 
-/** The most nodes to try in one refresh. */
+/** The maximum number of nodes to try in one refresh. */
 const attemptsMax = 3;
 
 export class Feed {
@@ -18,10 +18,10 @@ export class Feed {
   #zeroMs: number | null = null;
   /** The node at this page's address. */
   #home = '';
-  /** Chooses the node to ask. 0 is this page's address. */
+  /** The number of failed requests, which selects the node to ask. 0 selects this page's address. */
   #failures = 0;
 
-  /** Of the last answer. */
+  /** The head of the last answer. */
   get head(): ClusterHead | null {
     return this.#head;
   }

@@ -5,7 +5,7 @@ import type { NodeAtMoment } from '../../cluster/moment.ts';
 import { roleWords, shortened } from '../../words.ts';
 import { type Shape, shape } from '../parts/shapes.ts';
 
-/** In a larger cluster, nodes are small, and a word stands only beside leaders and absent nodes. */
+/** In a larger cluster, nodes are small, and only leaders and absent nodes have a label. */
 const labelledMax = 9;
 
 /** As pale as in the lanes. */

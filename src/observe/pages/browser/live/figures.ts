@@ -27,7 +27,7 @@ export type Source =
 
 export interface Point {
   readonly atMs: number;
-  /** Null where there is nothing to say: nothing was observed, or a counter was reset. */
+  /** Null if nothing was observed, or a counter was reset. */
   readonly value: number | null;
 }
 

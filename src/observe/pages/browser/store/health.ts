@@ -183,7 +183,7 @@ function drawBanner({ tone, title, text, more = [] }: Banner): void {
 }
 
 function findingShape({ severity = 'note', what = '', cause, remedy }: Finding): Shape {
-  // Several causes or remedies are one line each.
+  // Each cause or remedy gets its own line.
   const lines = (label: string, text?: string): Shape[] =>
     (text?.split('\n') ?? []).map((line) =>
       shape('p', {}, [shape('span', { class: 'soft' }, label), shape('span', {}, visible(line))]),

@@ -9,13 +9,13 @@ import { sayMessage } from './words.ts';
 /** No frame has more arrows. */
 export const maxArrows = 2600;
 
-/** The most arrows per pixel of width that can be told apart. Denser groups are shown as amounts. */
+/** The maximum number of arrows per pixel of width that can be told apart. Denser groups are aggregated. */
 const arrowsPerPixel = 0.7;
 
-/** Routine messages count this much more, so they are shown as amounts sooner. */
+/** The extra weight of routine messages, so that they are aggregated sooner. */
 const routineWeight = 1.5;
 
-/** The most messages of a bundle that get their own lines. */
+/** At most this many messages of a bundle get their own lines. */
 const maxBeside = 6;
 
 /** Of arrows whose names would touch, these are named, in this order, and then all others. */

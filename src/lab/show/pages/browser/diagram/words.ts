@@ -52,7 +52,7 @@ export function sayMessage(model: Model, message: number): string {
   }
 }
 
-/** The messages of docs/learn/course/wire.md that are not named above. */
+/** Describes the messages of docs/learn/course/wire.md that are not named above. */
 function sayOfCourse(type: string, field: (name: string) => unknown): string {
   const yesOrNo = (name: string): string => (field(name) === true ? 'yes' : 'no');
   switch (type) {

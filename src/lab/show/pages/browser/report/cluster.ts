@@ -6,7 +6,7 @@ import { clusterAt } from '../../../../../observe/pages/cluster/moment.ts';
 import { withFaults } from '../../../../../observe/pages/cluster/story.ts';
 import type { ReportData } from '../../report/data.ts';
 
-/** Returns a function that shows a moment, or for null the most instructive one. */
+/** Returns a function that shows the cluster at a given time. For null, it picks the most instructive moment. */
 export function clusterViewer(
   history: ClusterHistory,
   { lanes, faults, durationMs }: ReportData,
@@ -15,7 +15,7 @@ export function clusterViewer(
   const view = new MomentView(onChosen, () => null);
   const story = withFaults(history.story, faults, durationMs);
   const range = { fromMs: 0, toMs: durationMs };
-  // Logs differ during the last fault before entries are replaced.
+  // The logs differ during the last fault before a log repair.
   const repairMs = story.find(({ lesson }) => lesson === 'log repair')?.atMs ?? durationMs;
   const { fromMs, toMs } = faults.findLast((fault) => fault.fromMs < repairMs) ?? range;
   return (chosenMs) => {

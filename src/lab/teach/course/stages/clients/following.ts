@@ -1,4 +1,4 @@
-/** Clients ask a node that follows, or knows no leader. */
+/** Cases in which clients ask a node that follows, or knows no leader. */
 
 import type { Message } from '../../program.ts';
 import * as rules from '../rules/index.ts';
@@ -19,7 +19,7 @@ import { dueMs, heartbeatMs, longestTimeoutMs } from '../scene/timing.ts';
 
 export async function hasNoLeader(scene: Scene): Promise<void> {
   scene.situation('Clients write while n1 knows no leader. Later, n2 leads.');
-  // A node with a past still knows its earlier leader.
+  // A node that was given an initial log still knows the leader that sent it.
   if (scene.past.length > 0) await nodeCampaigns(scene);
   await expectNoLeader(scene, 9);
 }

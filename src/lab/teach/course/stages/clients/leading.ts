@@ -1,4 +1,4 @@
-/** Clients ask a node that leads, and that may be deposed while they wait. */
+/** Cases in which clients ask a leader, which may be deposed while they wait. */
 
 import * as rules from '../rules/index.ts';
 import type { Call } from '../scene/client-watcher.ts';
@@ -149,7 +149,7 @@ export async function appendsEqualCommands(scene: Scene): Promise<void> {
   const n2 = scene.peer(2);
   await elect(scene);
   await expectResult(scene, write(1, 1), rules.advanceCommit);
-  // The watchers know a call by its command, so they must not see these.
+  // The watchers identify a call by its command, so these equal calls must bypass them.
   const command = cas(1, 1, 2);
   scene.log.commands.set(show(command), 2);
   const answers: string[] = [];

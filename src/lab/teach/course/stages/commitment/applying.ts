@@ -1,4 +1,4 @@
-/** The node applies what is committed, as a leader and as a follower. */
+/** Cases in which the node must apply committed entries, as a leader and as a follower. */
 
 import type { Rule } from '../../stage.ts';
 import * as rules from '../rules/index.ts';
@@ -170,7 +170,7 @@ async function followerCommits(
 async function expectCommitIndex(scene: Scene, index: number, rule: Rule): Promise<void> {
   const n2 = scene.peer(2);
   await elect(scene);
-  // A leader may send each follower no more of its commit index than that has acknowledged.
+  // A leader may cap the commit index that it sends at the follower's match index.
   await scene.until(() => scene.log.storedOn(2) >= index, 2 * dueMs);
   if (scene.log.storedOn(2) < index) return;
   const askedMs = scene.nowMs + dueMs;

@@ -1,4 +1,4 @@
-/** The node leads, and counts the copies of its entries. */
+/** Cases in which the node leads, and must count the copies of its entries. */
 
 import type { Message } from '../../program.ts';
 import * as rules from '../rules/index.ts';
@@ -102,7 +102,7 @@ export async function commitsWhatAMajorityHas(scene: Scene): Promise<void> {
   await settle(scene);
   cut(scene, scene.peers.slice(2));
   const old = n2.last.get('AppendEntries')?.message;
-  // A leader may heed only the result of its latest request. Then this case shows nothing.
+  // A leader may ignore all results but that of its latest request. Then this case proves nothing.
   if (!(await commitsWithDelayedResult(scene, write(1, 1), () => scene.pass(dueMs)))) return;
   scene.story.rewind(0);
   const isCommitted = await commitsWithDelayedResult(scene, write(1, 2), async () => {

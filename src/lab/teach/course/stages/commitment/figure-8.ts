@@ -1,4 +1,4 @@
-/** The node leads, and a majority has entries of an earlier term. */
+/** Figure 8 of the paper: the node leads, and a majority has entries of an earlier term. */
 
 import * as rules from '../rules/index.ts';
 import { askForVote, elect } from '../scene/elections.ts';

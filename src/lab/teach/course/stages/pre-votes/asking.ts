@@ -1,4 +1,4 @@
-/** The node asks for pre-votes, and counts them. */
+/** Cases in which the node asks for pre-votes, and counts them. */
 
 import * as rules from '../rules/index.ts';
 import { expectVote, nodeCampaigns, voteOf } from '../scene/elections.ts';

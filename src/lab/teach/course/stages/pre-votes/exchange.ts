@@ -72,7 +72,7 @@ export async function askForTerm(scene: Scene): Promise<number> {
   return Number(answer['term']);
 }
 
-/** The peers answer nothing by themselves. */
+/** Turns off the peers' automatic answers. */
 export function silence({ peers }: Scene): void {
   for (const peer of peers) peer.answer = () => null;
 }

@@ -1,4 +1,4 @@
-/** Logs with which a peer asks for a vote or a pre-vote, around the node's own. */
+/** Logs for a peer that asks for a vote or a pre-vote: slightly more or less up to date than the node's. */
 
 import type { Entry } from './messages.ts';
 import type { Scene } from './scene.ts';
@@ -6,11 +6,11 @@ import type { Scene } from './scene.ts';
 export interface Comparison {
   readonly own: readonly Entry[];
   readonly worse: readonly Entry[][];
-  /** At least as up to date. */
+  /** Logs that are at least as up to date as the node's. */
   readonly better: readonly Entry[][];
 }
 
-/** Each own log continues the one before. The first is only the past, which may be all in a snapshot. */
+/** Each of the node's logs extends the previous one. The first is `scene.past`, which may be wholly in a snapshot. */
 export function comparisonsOf(scene: Scene): Comparison[] {
   const { past } = scene;
   const logsOf = (...logs: number[][]): Entry[][] => logs.map((terms) => scene.logOf(terms));
@@ -29,7 +29,7 @@ export function comparisonsOf(scene: Scene): Comparison[] {
       ],
       better: [
         ...logsOf(long, [...long, 3], [1, 1, 4, 4], [1, 1, 4, 4, 4], [1, 4]),
-        // These would be worse if numbers were compared as texts.
+        // These logs would seem older if numbers were compared as strings.
         ...logsOf([1, 10], [...long, 3, 3, 3, 3, 3, 3]),
       ],
     },

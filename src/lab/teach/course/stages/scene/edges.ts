@@ -1,6 +1,6 @@
 /**
- * Plays checks again, away from the easy case. An edge is a case that comes first in its process: it
- * gives the node a past, or sets up a disturbance that goes on during the other cases.
+ * Repeats checks under harder conditions. An *edge* is a case that runs first in its process. It gives the node an
+ * initial log, called its *past*, or starts a disturbance that continues during the other cases.
  */
 
 import type { Rule } from '../../stage.ts';
@@ -12,7 +12,7 @@ import type { Case, Check } from './stage-of.ts';
 import { cas, write } from './store.ts';
 import { heartbeatMs } from './timing.ts';
 
-/** The checks, each after these edges. */
+/** Prepends these edges to each check. */
 export function atEdge(edges: readonly Case[], checks: readonly Check[]): Check[] {
   return checks.map((check) => ({ ...check, cases: [...edges, ...check.cases] }));
 }
@@ -52,13 +52,13 @@ export function withAlikeNames(...cases: Case[]): Check {
   return { nodes: 21, cases: [tellNames, ...cases] };
 }
 
-/** The cases meet a process that has its state from the disk. */
+/** Restarts the node, so that later cases run on state that was loaded from disk. */
 export async function restarted(scene: Scene): Promise<void> {
   await scene.restart();
   tell(scene, 'Then it has been restarted.');
 }
 
-/** Acts before the next delivery, whenever the state is another than at the last time. */
+/** Runs `act` before a delivery whenever `state` has changed. */
 function whenever(scene: Scene, state: () => string, act: () => Promise<unknown>): void {
   const earlier = scene.beforeDelivery;
   let last = state();
@@ -112,9 +112,9 @@ export async function preVotes(scene: Scene): Promise<void> {
 }
 
 /**
- * The program has passed these cases before, so the edge is the cause of a mistake.
+ * Blames the edge for a mistake, because the program has passed the same cases without it.
  *
- * @param causes each with its symptoms. The first that has a symptom gets the blame
+ * @param causes rules with their symptoms. The first rule that lists a symptom is blamed
  */
 export function blaming(...causes: (readonly [cause: Rule, ...symptoms: Rule[]])[]): Case {
   return async ({ judge }) => {

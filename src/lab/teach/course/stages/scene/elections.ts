@@ -191,7 +191,7 @@ export async function campaignsBeyond(scene: Scene, term: number, rule: Rule): P
   );
 }
 
-/** The node leads for longer than any election timeout. The story keeps only a remark of that. */
+/** The node leads for longer than any election timeout. The story shows this as one remark. */
 export async function leadForLong(scene: Scene): Promise<void> {
   await elect(scene);
   const start = scene.story.length;
@@ -232,8 +232,8 @@ function noVictory({ judge }: Scene, campaign: Campaign): never {
 }
 
 /**
- * The node has voted for n2 in an earlier term. Now n3 and then n2 ask at the same time. The node may
- * refuse both for the sake of a leader, so only a vote for n2 is wrong.
+ * The node has voted for n2 in an earlier term. Now n3 and then n2 ask at the same time. The node may refuse both
+ * because it still hears a leader, so only a vote for n2 is wrong.
  */
 export async function expectNoOldVote(scene: Scene, term: number, rule: Rule): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];

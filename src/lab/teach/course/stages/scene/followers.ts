@@ -9,7 +9,7 @@ import type { Scene } from './scene.ts';
 import { indexOf, meaningOf, show, write } from './store.ts';
 import { dueMs, longestTimeoutMs, patienceMs, retryMs } from './timing.ts';
 
-/** In `dueMs`, to one follower. A leader that sends at every tick stays far below. */
+/** The limit on requests to one idle follower within `dueMs`. A leader that sends at every tick stays far below. */
 const maxIdleRequests = 100;
 
 /** A client asks until the condition holds. It tries again if it is refused, as a new leader may do. */

@@ -15,7 +15,7 @@ import { dueMs, patienceMs } from './timing.ts';
 
 type RequestType = 'RequestVote' | 'AppendEntries' | 'InstallSnapshot' | 'PreVote';
 
-/** What the node does when the results arrive. */
+/** The node's role when the results arrive. */
 type Role = 'follows' | 'campaigns' | 'leads' | 'has been restarted and leads';
 
 interface Form {
@@ -42,7 +42,7 @@ function resultOf(request: Body, { verdict, hasOptionalFields }: Form, presentTe
   return { ...result, success: agrees, ...(hasOptionalFields ? optional : {}) };
 }
 
-/** The peers answer all but this type, until the node has sent it. Returns the request of each. */
+/** The peers leave requests of this type unanswered until the node has sent them. Returns each peer's request. */
 async function unansweredRequests(
   scene: Scene,
   type: RequestType,

@@ -134,7 +134,7 @@ export async function keepLeading(
   return holds();
 }
 
-/** The leader sends heartbeats for a minute. The story keeps only a remark of that. */
+/** The leader sends heartbeats for a minute. The story shows this as one remark. */
 export async function keepLeadingForLong(scene: Scene, leader: Peer): Promise<void> {
   const start = scene.story.length;
   await scene.passLongWait(async () => {

@@ -1,4 +1,4 @@
-/** A lease is safe only as long as the voters refuse to replace the leader. This holds one against the other. */
+/** A lease is safe only while the voters refuse to replace the leader. These cases compare the two durations. */
 
 import * as rules from '../rules/index.ts';
 import { candidacy, elect } from './elections.ts';
@@ -8,7 +8,7 @@ import type { Scene } from './scene.ts';
 import { read, write } from './store.ts';
 import { dueMs, maxLeaseMs, tickMs } from './timing.ts';
 
-/** How long after a heartbeat the node gives no vote, up to the longest lease. */
+/** Measures how long after a heartbeat the node refuses votes, up to the longest lease. */
 async function loyaltyMs(scene: Scene, isRestarted: boolean): Promise<number> {
   const n3 = scene.peer(3);
   const heardMs = scene.nowMs;

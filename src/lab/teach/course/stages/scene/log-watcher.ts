@@ -15,7 +15,7 @@ import {
 import { indexOf, show } from './store.ts';
 import type { Asked, TermWatcher } from './term-watcher.ts';
 
-/** The most entries that a leader may append before it shows one. */
+/** The maximum number of entries that a leader may append before it sends one. */
 const maxUnseenEntries = 1000;
 
 /** An entry of the node. What it has appended as a leader is unknown until it sends it. */
@@ -32,7 +32,7 @@ export class LogWatcher {
   told = 0;
   /** The node's snapshot ends at this index at the latest. */
   compacted = 0;
-  /** How many clients have sent each command, as `show` has it. */
+  /** How many clients have sent each command, keyed by `show(command)`. */
   readonly commands: Map<string, number> = new Map();
   /** What each peer has acknowledged in the term that the node leads. */
   #acknowledged = { term: 0, by: new Map<string, number>() };

@@ -34,7 +34,7 @@ export class Peer {
   answer: (request: Body) => Body | null = (request) => this.usualAnswer(request);
   readonly #committed: () => readonly Entry[];
 
-  /** @param committed the committed log, of which a snapshot stands for the beginning */
+  /** @param committed the committed log, from which the peer takes the entries that a snapshot covers */
   constructor(name: string, committed: () => readonly Entry[]) {
     this.name = name;
     this.#committed = committed;

@@ -93,12 +93,12 @@ export class Scene {
     return peer;
   }
 
-  /** The index of the entry with this number, counted from the end of the past. */
+  /** The index of the entry with this number, counted from the end of `past`. */
   at(number: number): number {
     return this.past.length + number;
   }
 
-  /** The past, and then entries with these terms. */
+  /** A log of `past`, followed by entries with these terms. */
   logOf(terms: readonly number[]): Entry[] {
     return [...this.past, ...logOf(terms)];
   }
@@ -147,7 +147,7 @@ export class Scene {
   }
 
   /**
-   * Lets more time pass than a program waits for anything, in steps of a heartbeat.
+   * Advances time beyond any timeout of a program, in steps of a heartbeat.
    *
    * @param goesOn runs before each step, and ends the wait by returning false
    */
@@ -237,7 +237,7 @@ export class Scene {
       type: 'init',
       msg_id: ++this.#lastId,
       node_id: id,
-      // A program may know a node by its position, and mistake position 0 for nobody.
+      // A program may identify nodes by position, and mistake position 0 for "none".
       node_ids: stage % 2 === 0 ? [...peers, id] : [id, ...peers],
       virtual_time: true,
       seed: Math.imul(number, 0x9e3779b1) >>> 1,

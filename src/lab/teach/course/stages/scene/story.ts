@@ -8,7 +8,7 @@ import { isCommand, show } from './store.ts';
 const firstMessages = 4;
 const lastMessages = 10;
 const maxLines = 4000;
-/** Of the requests that read alike, such as several `read(1)`, a story is sure to keep the last few. */
+/** Of identical requests, such as several `read(1)`, a story always keeps this many of the last. */
 const maxAlike = 3;
 
 interface Line {
@@ -19,7 +19,7 @@ interface Line {
 
 export class Story {
   readonly #lines: Line[] = [];
-  /** Each request of a client and each forwarded copy, also those that the story has forgotten. */
+  /** Each request of a client and each forwarded copy, including those that the story has dropped. */
   readonly #requests: { readonly happening: Happening; readonly text: string }[] = [];
   readonly #lastOnLink = new Map<string, { readonly text: string; readonly isRepeated: boolean }>();
 
@@ -102,7 +102,7 @@ export class Story {
     });
   }
 
-  /** The latest first. Those of the present case are enough, if it has any. */
+  /** The requests that a verdict names, latest first. Only those of the current case, if it has any. */
   #requestsNamedIn(verdict: string): Happening[] {
     const present = new Set(this.#lines.map(({ happening }) => happening));
     const named = this.#requests.filter(({ text }) => verdict.includes(text)).reverse();

@@ -22,7 +22,7 @@ export function patienceMs(steps: number): number {
   return longestTimeoutMs + 2 * dueMs * steps;
 }
 
-/** Longer than the timeouts that programs give to requests, of which a minute is the longest. */
+/** Longer than any timeout that programs give to requests, which is at most a minute. */
 export const longWaitMs = 65_000;
 
 /** How often a played leader or candidate sends. */

@@ -25,7 +25,7 @@ interface Pair {
   readonly second: Snapshot;
   /** The keys whose values differ. They are spread over the map. */
   readonly keys: readonly number[];
-  /** What a follower has got while the leader went from the first to the second. */
+  /** The chunks that a follower received while the leader switched from the first snapshot to the second. */
   readonly interrupted: readonly Body[];
 }
 

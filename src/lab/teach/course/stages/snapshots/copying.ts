@@ -71,7 +71,7 @@ async function installsAged(scene: Scene, aged: Aged, origin: Origin): Promise<v
   if (origin === 'taken') aged.set('installed', await fetchSnapshot(scene, scene.peer(4)));
 }
 
-/** The first makes the snapshots that the others install, so each program needs its own. */
+/** The first check records the snapshots that the others install, so each program needs new checks. */
 export function copyingChecks(): Check[] {
   const aged: Aged = new Map();
   return [

@@ -1,4 +1,4 @@
-/** The node gets the snapshot of another process. That has the past, and two writes of a later term. */
+/** Cases in which the node installs another process's snapshot, of `pastLog` and two writes of a later term. */
 
 import type { Rule } from '../../stage.ts';
 import * as rules from '../rules/index.ts';
@@ -42,7 +42,7 @@ import {
 
 export type Installing = (scene: Scene, snapshot: Snapshot) => Promise<void>;
 
-/** A log of this length that agrees with the snapshot's only in the past. */
+/** A log of this length that shares only `pastLog` with the snapshot. */
 function conflicting(length: number): Entry[] {
   return [...pastLog, ...logOf(Array(length - pastLog.length).fill(1))];
 }
@@ -319,7 +319,7 @@ async function keepsClientsInDoubt(scene: Scene): Promise<void> {
   for (const call of calls) serve(scene, n2, call);
 }
 
-/** Each gets a process of its own. */
+/** Each case runs in a new process. */
 export const installings: readonly Installing[] = [
   replacesItsLog,
   savesSnapshot,

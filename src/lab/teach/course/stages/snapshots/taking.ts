@@ -1,4 +1,4 @@
-/** The node takes snapshots, and sends them as a leader. */
+/** Cases in which the node takes snapshots, and sends them as a leader. */
 
 import type { Message } from '../../program.ts';
 import * as rules from '../rules/index.ts';
@@ -23,7 +23,7 @@ import { ofLog, ofMap } from '../scene/symptoms.ts';
 import { dueMs, longestTimeoutMs, maxLeaseMs, patienceMs } from '../scene/timing.ts';
 import { expectEnd, expectMap, fetchSnapshot, receiveSnapshot, type Snapshot } from './transfer.ts';
 
-/** Fills in the snapshot, for the cases that install one. */
+/** Records the node's snapshot in `snapshot`, for the cases that install one. */
 export async function sendsSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
   scene.situation(
     'n1 leads, and is told to compact its log. Then n3, whose log is empty, comes back.',

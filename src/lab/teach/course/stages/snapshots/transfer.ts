@@ -1,4 +1,6 @@
-/** Gets snapshots from the node, and hands them to it. Only the program can make one that it reads. */
+/**
+ * Gets snapshots from the node, and sends them to it. Their format is the program's own, so the grader cannot make one.
+ */
 
 import type { Program } from '../../program.ts';
 import type { Failure, Rule } from '../../stage.ts';
@@ -59,7 +61,7 @@ export async function fetchSnapshot(scene: Scene, peer: Peer, lossMs = 0): Promi
   return snapshot;
 }
 
-/** The snapshot that another process of the program takes of this log, or how it fails to. */
+/** Lets another process of the program take a snapshot of this log. Returns the snapshot, or the failure. */
 export async function snapshotOf(
   program: Program,
   log: readonly Entry[],

@@ -11,8 +11,8 @@ export interface Benchmark {
   /** The heading of its section in docs/benchmarks.md. */
   readonly title: string;
   /**
-   * Measures, beside a bound, a baseline or a peer in the same run, and returns the section's text.
-   * Progress and details go to `print`.
+   * Runs the benchmark together with its bound, baseline or peer, and returns the section's text. Progress and details
+   * go to `print`.
    */
   measure(print: (line: string) => void): Promise<string>;
 }

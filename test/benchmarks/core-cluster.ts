@@ -10,8 +10,8 @@ type Command = Uint8Array;
 
 export interface CoreCluster {
   /**
-   * Proposes `window` commands to the leader, and drives until it has applied them all. The
-   * followers have them by then, and learn that they are committed with the next.
+   * Proposes `window` commands to the leader, and drives until it has applied them all. The followers have them by
+   * then, and learn that they are committed with the next window.
    */
   readonly replicate: (window: number) => void;
 }

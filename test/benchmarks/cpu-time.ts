@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
  */
 export const cpuMsOf = (pid: number | undefined): number => cpuMsIn(`/proc/${pid}/stat`);
 
-/** The same for its main thread alone. */
+/** The processor time of a process's main thread. */
 export const mainThreadMsOf = (pid: number | undefined): number =>
   cpuMsIn(`/proc/${pid}/task/${pid}/stat`);
 

@@ -46,7 +46,7 @@ const catchingUp = (megabytes: number, megabits: number): Case => ({
   },
 });
 
-/** The time until a put at a follower succeeds. A new one begins every 200 ms. */
+/** The time until a put at a follower succeeds. A new put begins every 200 ms. */
 async function cutOffLeader(cluster: Cluster): Promise<string> {
   const client = cluster.client(1);
   await cluster.network.set({ loss: 1 }, 0);

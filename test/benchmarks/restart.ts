@@ -1,4 +1,4 @@
-/** Measures how long one member of three is away when it restarts. */
+/** Measures how long one member of three is unavailable when it restarts. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -28,7 +28,7 @@ import { sizes } from './sizes.ts';
 import { store } from './store.ts';
 import { workloads } from './workloads.ts';
 
-/** In the order of the page. */
+/** The benchmarks, in the order of the page. */
 const benchmarks: readonly Benchmark[] = [
   store,
   growth,

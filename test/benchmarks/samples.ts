@@ -1,4 +1,4 @@
-/** What the samples of nodes cost a saturated cluster. */
+/** Measures the cost of sampling in a saturated cluster. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -21,7 +21,7 @@ export const ownStore: readonly string[] = [
 
 /** Members and clients all show one certificate, and trust only that one. As PEM. */
 export interface Tls {
-  /** Has cert.pem and key.pem. */
+  /** The directory with cert.pem and key.pem. */
   readonly directory: string;
   readonly ca: string;
   readonly cert: string;
@@ -79,9 +79,9 @@ export class StoreCluster {
   }
 
   /**
-   * Starts the members that do not run, for the first time or again.
+   * Starts or restarts the members that are not running.
    *
-   * @throws Error when one of them ends
+   * @throws Error when one of them exits
    */
   async run(): Promise<void> {
     this.#children = this.#members.map(({ command: [file = '', ...args] }, at) => {

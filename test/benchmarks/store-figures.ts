@@ -7,7 +7,7 @@ import type { Round } from './store-load.ts';
 export interface MeasuredRound extends Round {
   /** Of all members. */
   readonly cpuMs: number;
-  /** The part of each member's main thread. */
+  /** The processor time of each member's main thread. */
   readonly mainThreadsMs: readonly number[];
   /** Of one member, after the round. */
   readonly memoryBytes: number;
@@ -18,7 +18,7 @@ interface Figures {
   readonly perSecond: number;
   /** Of all members, for one operation. */
   readonly cpuMicros: number;
-  /** Of the busiest main thread, for one operation. */
+  /** The processor time of the busiest main thread, per operation. */
   readonly mainThreadMicros: number;
   readonly medianMs: number;
   readonly p99Ms: number;

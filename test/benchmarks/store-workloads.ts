@@ -1,4 +1,4 @@
-/** Eight kinds of work that people give a store like etcd. load/workloads.go carries them out. */
+/** Eight typical workloads of a store like etcd. load/workloads.go runs them. */
 
 export interface StoreWorkload {
   readonly name: string;

@@ -23,7 +23,7 @@ const runs = 3;
 const pacedLength = 3;
 
 interface Settings {
-  /** Draws keys and values. */
+  /** The seed for keys and values. */
   readonly seed: number;
   /** Multiplies the numbers of keys. */
   readonly scale: number;
@@ -41,7 +41,7 @@ interface Fill {
   readonly memoryBytes: number;
 }
 
-/** A program, and what all runs have measured of it. */
+/** A program, with its measurements from all runs. */
 interface Measured extends Program {
   readonly fills: Fill[];
   readonly rounds: (MeasuredRound & { readonly workload: StoreWorkload })[];

@@ -10,7 +10,7 @@ import { run } from '../support/process.ts';
 
 const subject = new URL('../../src/cli/compiled-bundle.js', import.meta.url);
 
-test('another process accepts saved bytecode, and runs the source if that is missing or unfit', async (t) => {
+test('another process accepts saved bytecode, and runs the source if that is missing or incompatible', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright bundle #'));
   t.after(() => rmSync(directory, { recursive: true }));
   const bundle = pathToFileURL(join(directory, 'program.cjs'));

@@ -123,7 +123,7 @@ test('texts of the store stay text on a terminal, and keep their bytes in a pipe
   watch.process.kill();
 });
 
-test('a backup goes on at another member if the first fails before it has sent anything', async (t) => {
+test('a backup moves to another member if the first fails before it has sent anything', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-ctl-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const port = await serve(t, {
@@ -133,7 +133,7 @@ test('a backup goes on at another member if the first fails before it has sent a
     },
   });
   const { endpoints } = await Members.start(1);
-  // It begins at any endpoint.
+  // `ctl` starts at a random endpoint, so most endpoints are the failing one.
   const all = [...Array<string>(7).fill(`127.0.0.1:${port}`), endpoints].join();
   const { status, stderr } = await run(program, [
     'ctl',

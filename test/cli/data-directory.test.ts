@@ -18,7 +18,7 @@ function directory(t: TestContext): string {
   return path;
 }
 
-test('a node that is started by itself finds its data again', () => {
+test('a node that is started by hand finds its data again', () => {
   const path = dataDirectory('/data', 'n1', byItself);
   assert.equal(path, '/data/n1');
 });

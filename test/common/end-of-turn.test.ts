@@ -15,7 +15,7 @@ function setUp() {
   return { done, note, turn };
 }
 
-test('what a phase leaves for later ones is done in the same turn', async () => {
+test('work that a phase adds to later phases runs in the same turn', async () => {
   const { done, note, turn } = setUp();
   writing.add(note('ready answer'));
   grouping.add(() => {
@@ -30,7 +30,7 @@ test('what a phase leaves for later ones is done in the same turn', async () => 
   assert.deepEqual(await turn(), ['group', 'ready answer', 'work', 'message', 'answer']);
 });
 
-test('a phase that adds to itself lets the event loop go on first', async () => {
+test('work that a phase adds to itself waits for the next turn', async () => {
   for (const phase of [grouping, working, writing]) {
     const { done, turn } = setUp();
     let left = 5;

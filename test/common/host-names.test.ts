@@ -6,7 +6,7 @@ import { Lookups } from '../../src/common/host-names.ts';
 import { SideWork } from '../../src/common/side-work.ts';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 
-/** The system takes five seconds, and knows only `slow`. DNS knows only `near`. */
+/** The system's resolver takes five seconds, and knows only `slow`. DNS knows only `near`. */
 function slowServer() {
   const clock = new VirtualClock();
   const asked: string[] = [];
@@ -51,7 +51,7 @@ test('an address that came too late serves the next attempt, but a name can stil
   assert.equal(asked.length, 2);
 });
 
-test('silent names take one thread, and a name behind them is found without one', async () => {
+test('hanging lookups take one thread, and a later name resolves without one', async () => {
   const { clock, asked, answers, attempt } = slowServer();
   for (const host of ['a', 'b', 'c', 'near']) attempt(host);
   await clock.advance(100);

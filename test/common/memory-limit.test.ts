@@ -12,7 +12,7 @@ function limitOf(membership: string, files: { readonly [path: string]: string })
   });
 }
 
-test('version 2: the lowest limit on the way to the root counts', () => {
+test('cgroup v2: the lowest limit on the way to the root applies', () => {
   const service = '0::/a.slice/b.slice/store.service';
   const files = {
     'a.slice/b.slice/store.service/memory.max': 'max',
@@ -26,7 +26,7 @@ test('version 2: the lowest limit on the way to the root counts', () => {
   assert.equal(limitOf('0::/', { 'memory.max': '700' }), 700);
 });
 
-test('version 1: the same, also where a container sees only its own group', () => {
+test('cgroup v1: the lowest limit applies, also if a container sees only its own group', () => {
   const membership = '5:cpu,cpuacct:/c\n4:memory:/a/b:c\n0::/';
   const unlimited = '9223372036854771712';
   const parent = { 'memory/a/memory.limit_in_bytes': '500' };
@@ -37,7 +37,7 @@ test('version 1: the same, also where a container sees only its own group', () =
   assert.equal(limitOf('3:cpu,memory:/a', parent), 500);
 });
 
-test('without a group or a readable limit, there is none', () => {
+test('without a group or a readable limit, memory is unlimited', () => {
   for (const membership of ['', 'nonsense', '0::/../other', '1:name=memory:/']) {
     const files = { 'memory.max': '700', 'memory/memory.limit_in_bytes': '700' };
     assert.equal(limitOf(membership, files), Number.POSITIVE_INFINITY, membership);

@@ -4,7 +4,7 @@ import { systemCodeOf, systemRemedy } from '../../src/common/system-remedy.ts';
 import { isDiskFull } from '../../src/persistence/disk.ts';
 import { quotaError } from './quota-error.ts';
 
-test('a used-up quota is known by its number, also as the cause of an error', () => {
+test('an exceeded quota is recognized by its errno, also as the cause of an error', () => {
   const ofSynchronousCall = Object.assign(quotaError('write'), { code: 'UNKNOWN' });
   const wrapped = new Error('it cannot be saved', { cause: quotaError('fsync') });
   for (const error of [quotaError('write'), ofSynchronousCall, wrapped]) {
@@ -14,7 +14,7 @@ test('a used-up quota is known by its number, also as the cause of an error', ()
   }
 });
 
-test('other errors without a name are no lack of space', () => {
+test('other unnamed errors do not count as a full disk', () => {
   const stale = Object.assign(new Error(), { errno: -116, code: 'UNKNOWN', syscall: 'write' });
   for (const error of [stale, new Error('ENOSPC'), null]) assert.ok(!isDiskFull(error));
 });

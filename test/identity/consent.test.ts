@@ -7,7 +7,7 @@ import { mountDisk } from '../../src/lab/ground/disk/mounted-disk.ts';
 import type { Machine } from '../../src/lab/simulate/identity/site.ts';
 import { byRole, identityOf, leaderOf, Story, standingOf, wipe } from './world.ts';
 
-/** Lets a running node petition. The result fills when it gets the consent. */
+/** Lets a running node petition. The consent is added to the returned array. */
 function petitionOf({ process }: Machine): Consent[] {
   const consents: Consent[] = [];
   process?.guard.noteFiles('a table is damaged', false);
@@ -17,7 +17,7 @@ function petitionOf({ process }: Machine): Consent[] {
 
 const remainsOf = ({ disk }: Machine): Promise<Remains> => readRemains(mountDisk(disk));
 
-/** Petitions for a node that does not run. The consent is undefined if the petition goes on. */
+/** Petitions for a node that does not run. The consent is undefined if the petition is still waiting. */
 async function petitionFor(story: Story, machine: Machine, remains: Remains) {
   let obstacle = '';
   const petition = new Petition({

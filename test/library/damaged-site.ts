@@ -79,7 +79,7 @@ export class Site<C, Q, R, S> {
     return this.#started.get(id)?.events ?? [];
   }
 
-  /** The kinds of a node's events. Whether it has had to wait depends on the machine's speed. */
+  /** The kinds of a node's events. `waiting` is left out, because it depends on the machine's speed. */
   stepsOf(id: string): string[] {
     return this.eventsOf(id).flatMap(({ kind }) => (kind === 'waiting' ? [] : kind));
   }

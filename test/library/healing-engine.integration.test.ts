@@ -58,7 +58,7 @@ async function words(t: TestContext, rejoinAs?: 'voter') {
   return { site, engine, tables, damageTables };
 }
 
-test('the scrub finds it, and the node heals with the same machine', async (t) => {
+test('the scrub finds a damaged table, and the node heals with the same machine', async (t) => {
   const { site, engine, tables, damageTables } = await words(t, 'voter');
   await damageTables();
   await site.untilSaid('c', /intact again/);
@@ -70,7 +70,7 @@ test('the scrub finds it, and the node heals with the same machine', async (t) =
   assert.notDeepEqual(allOf(folder, '.table'), []);
 });
 
-test('a command meets it, and the node heals', async (t) => {
+test('a command reads a damaged table, and the node heals', async (t) => {
   const { site, damageTables } = await words(t, 'voter');
   await damageTables();
   await site.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, patient);
@@ -78,7 +78,7 @@ test('a command meets it, and the node heals', async (t) => {
   assert.equal(await site.nodeOf('c').query('first', patient), 'new');
 });
 
-test('without rejoinAs the node halts with the file and the option, which then helps', async (t) => {
+test('without rejoinAs the node halts and names the file and the option; with it, it heals', async (t) => {
   const { site, engine, damageTables } = await words(t);
   await damageTables();
   await site.nodeOf('a').command(['first', 'new'], patient);

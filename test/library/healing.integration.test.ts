@@ -25,7 +25,7 @@ const refusalWith = (message: RegExp) => (error: unknown) => {
   return true;
 };
 
-test('a running leader heals itself, and its handle keeps every promise', async (t) => {
+test('a running leader heals itself, and its handle keeps its guarantees', async (t) => {
   const site = await sums(t, { ...rejoining, machineVersion: 2 });
   const indices: number[] = [];
   const roles: string[] = [];
@@ -126,7 +126,7 @@ test('a damaged start names the file and the option, and heals with it, whatever
   assert.equal(await (await site.start('c', rejoining)).query('sum', patient), 7);
 });
 
-test('without rejoinAs a damaged node is not ready, gives up leadership for good, and still votes', async (t) => {
+test('without rejoinAs a damaged node is not ready, gives up leadership permanently, and still votes', async (t) => {
   const site = await sums(t);
   const roles: string[] = [];
   const a = await site.start('a', {
@@ -148,7 +148,7 @@ test('without rejoinAs a damaged node is not ready, gives up leadership for good
   assert.deepEqual([site.stepsOf('a'), site.foldersOf('a')], [['found'], []]);
 });
 
-test('two of three damaged nodes move nothing, found no cluster, and can be stopped', async (t) => {
+test('two of three damaged nodes move nothing, create no cluster, and can be stopped', async (t) => {
   const site = await sums(t, rejoining);
   const cluster = site.clusterOf('a');
   for (const id of ['b', 'c']) {

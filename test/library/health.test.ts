@@ -15,7 +15,7 @@ interface Watched extends SumCluster {
   readonly metric: (node: SumNode, name: string) => Promise<string | undefined>;
 }
 
-/** Nodes whose registries are served as docs/library/monitoring.md has it. */
+/** Nodes whose registries are served as docs/library/monitoring.md describes. */
 async function startWatched(t: TestContext): Promise<Watched> {
   const ports = new Map<string, number>();
   const registries = new Map(['a', 'b', 'c', 'd'].map((id) => [id, new Registry()]));

@@ -57,7 +57,7 @@ async function startAfterOthers(t: TestContext, settings: Partial<Settings>) {
   );
 }
 
-test('a follower that lags is sent entries that fit, where messages are small', (t) =>
+test('with a small message limit, a lagging follower is sent entries that fit', (t) =>
   startAfterOthers(t, {}));
 
 test('a follower that is far behind is sent a snapshot in parts that fit', (t) =>

@@ -156,7 +156,7 @@ test('a snapshot says which version has written it', async () => {
   assert.equal(await passing(clock, again.query('anna')), 20);
 });
 
-test('what 0.1.0 has stored opens, with a machine version or without', async (t) => {
+test('data of 0.1.0 opens, with or without a machine version', async (t) => {
   const parent = await mkdtemp(join(tmpdir(), 'raftwright-released-'));
   t.after(() => rm(parent, { recursive: true }));
   for (const version of [{}, { machineVersion: 3 }]) {

@@ -51,7 +51,7 @@ async function start(
   };
 }
 
-/** What a node without a quorum answers to a read, when it stands still for a time after it. */
+/** The answer of a node without a quorum to a read, if the node is paused after the request. */
 async function answerAfter(
   workload: string,
   standstillMs: number,

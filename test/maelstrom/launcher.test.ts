@@ -43,7 +43,7 @@ test('any program that names its run is a launcher, unless it is a shell script'
   assert.deepEqual(launcherAmong([], { hasRunName: true }), { pid: 100, kind: 'bench' });
 });
 
-test('a shell, a script and an IDE are no launchers, even if they mention one', () => {
+test('a shell, a script and an IDE are not launchers, even if they mention one', () => {
   const ide = '/opt/idea/jbr/bin/java -cp lib/app.jar com.intellij.idea.Main /home/ada/maelstrom';
   for (const commands of [
     ['-bash', 'tmux'],

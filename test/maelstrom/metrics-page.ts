@@ -103,7 +103,7 @@ function typeOf(family: CollectedFamily): string {
   return `histogram, ${upperBounds[0]} to ${upperBounds.at(-1)}${exemplars}`;
 }
 
-/** The most values of a label that are listed. */
+/** The maximum number of values that are listed for a label. */
 const listedMax = 8;
 
 /** A label, and its values where they are known before anything has happened. */

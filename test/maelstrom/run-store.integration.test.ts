@@ -180,7 +180,7 @@ function withoutProc(tmp: string): Record<string, string> {
   return { TMPDIR: tmp, NODE_OPTIONS: `-r "${noProc}"` };
 }
 
-test('it needs neither ps nor /proc', async (t) => {
+test('a node finds its data without ps and /proc', async (t) => {
   const tmp = temporary(t);
   const jvm = await withValue(t, 7, { ...withoutProc(tmp), PATH: tmp });
   assert.equal(await jvm.valueAfterKill(), 7);
@@ -202,7 +202,7 @@ test('a wrapper script need not use exec', {
 test('a machine of your own keeps its data too', async (t) => {
   const auction = [process.execPath, repositoryFile('dist/examples/auction-node.js')];
   const jvm = new Jvm(t, { TMPDIR: temporary(t) }, auction);
-  // Its time limit is short, and a bid may be repeated.
+  // The node's time limit is short, and a bid is safe to retry.
   const answerTo = async (body: object): Promise<Body> => {
     const answer = await jvm.ask(body);
     return answer.type === 'error' ? await answerTo(body) : answer;

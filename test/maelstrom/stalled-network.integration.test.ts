@@ -10,7 +10,7 @@ function start(size: number, seed = 5): Promise<VirtualCluster> {
   return VirtualCluster.start(size, latency, seed, () => ({}), broadcast);
 }
 
-/** Clients broadcast and read at a fixed rate, whatever the answers. Returns a growing list of these. */
+/** Clients broadcast and read at a fixed rate, whatever the answers. Returns a growing list of the answers. */
 function load(cluster: VirtualCluster, rate: number): string[] {
   const answers: string[] = [];
   let count = 0;

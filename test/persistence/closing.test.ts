@@ -32,7 +32,7 @@ function failing<Target extends object>(target: Target, fails: () => boolean): T
   });
 }
 
-/** Runs two lives on one disk, again and again: first call 1 fails, then call 2, and so on. */
+/** Opens and uses one disk twice, in a loop: first call 1 fails, then call 2, and so on. */
 async function failEachCall(live: (disk: Disk, life: number) => Promise<void>): Promise<void> {
   for (let failed = 1; ; failed++) {
     const disk = new MemoryDisk();
@@ -40,7 +40,7 @@ async function failEachCall(live: (disk: Disk, life: number) => Promise<void>): 
     const faulty = failing(disk, () => ++calls === failed);
     try {
       await live(faulty, 0);
-      // A crash has left these.
+      // Files that a crash has left behind.
       for (const name of ['0000000099.snapshot.tmp', tableName(99)])
         disk.files.set(name, Buffer.of(1));
       await live(faulty, 1);

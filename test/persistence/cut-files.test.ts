@@ -1,4 +1,4 @@
-/** What a start makes of files that were cut, emptied or deleted. */
+/** How a start handles files that were truncated, emptied or deleted. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

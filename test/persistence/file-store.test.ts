@@ -207,7 +207,7 @@ test('a draft of store.json beside the files of a store is not taken for a new d
   assert.deepEqual(segmentsIn(path), before);
 });
 
-test('a start writes the last write again, although the cache drops it after the reading', async (t) => {
+test('a start rewrites the last write, even if the cache drops it after it was read', async (t) => {
   const path = directory(t);
   const segment = join(path, '0000000001.wal');
   const entries = [command(1, 1, 'only in the cache, after a failed sync')];

@@ -1,4 +1,4 @@
-/** A sync of a long file would hold up those of the log. */
+/** Long files are synced in parts, because one large sync would delay the syncs of the log. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

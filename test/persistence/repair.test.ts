@@ -168,7 +168,7 @@ for (const { name: store, story, bytes, step } of stores) {
   });
 }
 
-/** What a crash before the change with this number leaves; null when there are fewer changes. */
+/** The disk after a crash before the change with this number; null when there are fewer changes. */
 async function crashedRepair(damaged: MemoryDisk, change: number): Promise<MemoryDisk | null> {
   const disk = damaged.copy();
   const plan = await planRepair(disk);

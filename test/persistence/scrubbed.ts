@@ -1,4 +1,4 @@
-/** For tests of the scrubs of the log store and the engine. */
+/** Helpers for testing the scrubs of the log store and the engine. */
 
 import { damageOf, type ScrubStep } from '../../src/persistence/file-damage.ts';
 

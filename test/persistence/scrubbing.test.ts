@@ -8,7 +8,7 @@ import { damagesOf, scrubbed, systemError } from './scrubbed.ts';
 import { persist } from './text-commands.ts';
 import { entry, metaAt, storeOn } from './written-store.ts';
 
-/** Its open files follow later writes, and all reads pass through `read`. */
+/** A disk whose open files see later writes, and whose reads all pass through `read`. */
 const diskByNames = (): MemoryDisk =>
   Object.assign(new MemoryDisk(), { openToRead: undefined }) as never;
 
@@ -93,7 +93,7 @@ test('writes, snapshots and removals during a pass cause no alarm', async () => 
   assert.deepEqual([...results], ['intact']);
 });
 
-test('a missing segment that is no longer needed does not keep the later ones', async () => {
+test('a missing obsolete segment does not stop the removal of later ones', async () => {
   const disk = diskByNames();
   const store = await usedStore(disk);
   await snapshot(store, 12);

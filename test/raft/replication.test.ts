@@ -142,7 +142,7 @@ test('what was verified against one leader is not verified against the next', ()
   );
 });
 
-test('a term has one leader: a second node that claims it is not believed', () => {
+test('a term has one leader: a second node that claims it is not followed', () => {
   const node = follower([1]);
   node.receive(append({ term: 5, prev: [1, 1], terms: [5] }));
   node.outgoing.length = 0;

@@ -216,7 +216,7 @@ for (const fate of ['late', 'lost'] as const) {
   });
 }
 
-test('little is sent into a link that accepts nothing, and more as it accepts', () => {
+test('the window stays small while nothing is accepted, and grows with accepted appends', () => {
   const { leader, sent, run } = begin();
   const sentOf = (count: number): number => {
     sent.length = 0;

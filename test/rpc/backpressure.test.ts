@@ -60,7 +60,7 @@ test('a long answer that the system takes at once does not stop the connection',
   assert.equal(socket.isPaused, false);
 });
 
-test('a client that is slow to take a long answer is heard, as long as it sends little', () => {
+test('a client that reads a long answer slowly is still read from, if it sends little', () => {
   const socket = new FakeSocket();
   socket.isSlow = true;
   const connection = answering(socket);

@@ -9,7 +9,7 @@ import { ReceiveWindow } from '../../src/rpc/http2/receive-window.ts';
 interface Link {
   readonly roundTripMs: number;
   readonly bytesPerSecond: number;
-  /** When a frame is handed over that has arrived at this time. */
+  /** Maps a frame's arrival time to the time at which TCP delivers it. */
   readonly handOver?: (atMs: number) => number;
 }
 
@@ -43,7 +43,7 @@ for (const roundTripMs of [1, 600]) {
   });
 }
 
-test('data that is handed over at once after a lost packet does not widen the window', () => {
+test('data that is delivered at once after a lost packet does not widen the window', () => {
   const handOver = (atMs: number): number => Math.max(atMs, atMs - (atMs % 10_000) + 3000);
   const link = { roundTripMs: 600, bytesPerSecond: 125_000, handOver };
   assert.ok(transfer(10_000_000, link).windowBytes < 250_000);

@@ -31,13 +31,13 @@ async function watching() {
   return { clock, watch };
 }
 
-test('a node that has healed too often promises no healing, not even for a moment', async () => {
+test('a node that has healed too often never announces another healing', async () => {
   const { watch } = await watching();
   watch.noteDamage(fault);
   assert.equal(watch.damaged?.prospect, 'tooOften');
 });
 
-test('a replica that halts for damage which has ended starts again on its files', async () => {
+test('a replica that halts for damage that is already gone restarts on its files', async () => {
   const { clock, watch } = await watching();
   assert.equal(watch.stepAfter(fault).kind, 'stop');
   watch.noteDamage(fault);

@@ -57,7 +57,7 @@ for (const [name, incarnate] of Object.entries(failures)) {
   });
 }
 
-test('after a long run, the backoff begins again', async () => {
+test('after a long run, the backoff is reset', async () => {
   const node = start({
     async incarnate() {
       await null;

@@ -64,7 +64,7 @@ test('a short append takes no new detour while a long one is on the direct link'
   assert.equal(relayed('a', ['b'], 100), null);
 });
 
-test('a long message takes a detour only when that has lasted, and is never copied', () => {
+test('a long message takes a detour only once the detour has lasted, and is never copied', () => {
   const { time, direct, relayed } = setUp();
   assert.deepEqual([relayed('a', ['b'], 100), relayed('a', ['b'], 100_000)], ['bulk', null]);
   assert.equal(relayed('d', ['b'], 100_000), 'bulk', 'its sender has decided');
@@ -74,7 +74,7 @@ test('a long message takes a detour only when that has lasted, and is never copi
   assert.equal(relayed('a', ['b'], 100_000), null);
 });
 
-test('a long result takes a new detour, because nobody repeats it, but it is not copied', () => {
+test('a long result takes a new detour, because it is never resent, but it is not copied', () => {
   const { relayed } = setUp();
   assert.equal(relayed('a', ['b'], 100_000, 'forwardResponse'), 'bulk');
   assert.equal(relayed('a', [], 100_000, 'forwardResponse'), null);

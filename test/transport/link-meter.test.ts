@@ -36,7 +36,7 @@ test('one long round trip changes nothing, two are allowed for, and a minute lat
   assert.equal(meter.measures?.patienceMs, 2);
 });
 
-test('outages do not make a link patient, however often they come', () => {
+test('outages do not lengthen a link\'s timeout, however frequent they are', () => {
   const { meter, time } = meterAfter(...times(20, 1));
   const { bulk } = meter.lanes;
   for (let outage = 0; outage < 5; outage++) {
@@ -44,7 +44,7 @@ test('outages do not make a link patient, however often they come', () => {
       bulk.noteWritten(100_000);
       bulk.notePing(time.ms);
     }
-    // All that has waited arrives at once.
+    // The delayed pongs arrive together.
     for (const ms of [1700, 1200, 700, 200]) {
       meter.noteRoundTrip(ms);
       meter.notePong('bulk', { receivedBytes: bulk.receivedBytes + 100_000, isSlow: false });
@@ -57,7 +57,7 @@ test('outages do not make a link patient, however often they come', () => {
   }
 });
 
-test('a link that has become far is patient after four round trips', () => {
+test('a link\'s timeout adapts to a longer latency after four round trips', () => {
   const { meter } = meterAfter(...times(20, 1), ...times(4, 600));
   assert.equal(meter.measures?.patienceMs, 1200);
 });
@@ -105,7 +105,7 @@ test('a backlog of short messages makes a link slow, and shows its rate', () => 
   assert.deepEqual([meter.measures?.patienceMs, meter.measures?.backlogMs], [40, 0]);
 });
 
-/** Whether any pong calls a message slow whose pieces arrive at these times. */
+/** Whether any pong reports a slow message, if its pieces arrive at these times. */
 function isSlow(arrivalsMs: readonly number[], hasEnd = false): boolean {
   const meter = new ReceivingMeter(0);
   const piece = { bytes: 1000, hasPing: false, hasEnd, isUnfinished: true };
@@ -130,7 +130,7 @@ test('a greeting with other numbers takes a few bytes', () => {
   assert.ok(Math.max(...sizes.slice(1)) < 50, `${sizes}`);
 });
 
-test('a change that is malformed, or grows without end, is refused', () => {
+test('a change that is malformed, or inflates beyond the limit, is refused', () => {
   assert.throws(() => new GreetingChanges().decode(Buffer.from('no deflate')));
   const long = new GreetingChanges().encode(' '.repeat(maxHelloBytes + 1));
   assert.throws(() => new GreetingChanges().decode(long), RangeError);

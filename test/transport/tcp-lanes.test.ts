@@ -35,7 +35,7 @@ interface Pipe {
   readonly called: Socket;
 }
 
-/** a reaches b through a proxy. Its first connection is the main lane, and its second the bulk lane. */
+/** Node a reaches node b through a proxy. Its first connection is the main lane, and its second the bulk lane. */
 async function throughProxy(t: TestContext, options: StationOptions = {}) {
   const addresses = await freeAddresses('a', 'b');
   const pipes: Pipe[] = [];

@@ -155,7 +155,7 @@ export async function removeMember(
 ): Promise<void> {
   checkName(forms.removeMember, nameOrId);
   const members = await listMembers(channel, true);
-  // Any other unknown name is probably misspelt.
+  // Succeed for a member that may be removed already. Any other unknown name is probably misspelt.
   const mayBeGone = sentBy(channel).has(nameOrId) || /^[\da-f]{12,16}$/.test(nameOrId);
   if (mayBeGone && !members.some(isCalled(nameOrId))) return;
   const { ID } = memberCalled(nameOrId, members);

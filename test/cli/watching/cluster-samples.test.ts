@@ -48,7 +48,7 @@ test('a node gives no samples to a request for another node or run', () => {
   assert.deepEqual(answers, ['own\n', 'own\n', null, null]);
 });
 
-test('a closed port is a node that is down; any other program makes it unreachable', async (t) => {
+test('a closed port means that the node is down, and another program there that it is unreachable', async (t) => {
   const stranger = await listening(t, (_, response) => response.end('hello'));
   const endless = await listening(t, (_, response) => {
     response.writeHead(200, { 'Content-Type': samplesType }).write('x'.repeat(3e6));
@@ -68,7 +68,7 @@ test('a node that does not answer is asked only once', async (t) => {
   assert.equal(requests, 1);
 });
 
-test('the samples that a page has missed of a dead node come from its file', async () => {
+test('a dead node\'s missed samples are read from its file', async () => {
   const [known, ...missed] = recordedSamples.get('n1')?.slice(-4) ?? [];
   const samples = collector(await freePort(), join(recordedDirectory, 'node-metrics'));
   const text = await samples.ofAllNodes(new URLSearchParams(`after=1,${known?.atMs}`), 0);

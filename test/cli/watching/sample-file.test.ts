@@ -26,12 +26,12 @@ test('a restarted node continues its file on a new line', () => {
   assert.equal(readFileSync(join(folder, 'n0.jsonl'), 'utf8'), 'torn\nearly\nlate\n');
 });
 
-test('a folder that cannot be created costs one line of the log', () => {
+test('a folder that cannot be created is logged once', () => {
   writeFileSync(join(folder, 'file'), '');
   assert.equal(write('n1', join(folder, 'file', 'below')).length, 1);
 });
 
-test('a full disk costs one line of the log', {
+test('a full disk is logged once', {
   skip: process.platform !== 'linux' && 'needs Linux',
 }, () => {
   symlinkSync('/dev/full', join(folder, 'n2.jsonl'));

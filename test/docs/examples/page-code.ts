@@ -16,7 +16,7 @@ export async function compile(name: string, program: string): Promise<string> {
   return (await compileAll(name, { page: program })).page;
 }
 
-/** The same for several programs at once. */
+/** Compiles several programs at once. */
 export async function compileAll<Name extends string>(
   name: string,
   programs: Record<Name, string>,

@@ -74,7 +74,7 @@ const recipes: Readonly<Record<string, Recipe>> = {
   async 'node-cron and croner run each tick once, also together'(t, endpoint) {
     const replicas = [start(t, 'nodeCron', endpoint), start(t, 'croner', endpoint)];
     await ticksOf(replicas, 2);
-    // Each of them also runs the job while the other is paused.
+    // Each replica also runs the job while the other is paused.
     for (const [paused, running] of [replicas, [...replicas].reverse()]) {
       assert.ok(paused && running);
       const before = (await ticksOf(replicas, 0)).at(-1) ?? 0;
@@ -136,7 +136,7 @@ test('the page has no other recipe', () => assert.deepEqual(others, []));
 testWithEach('the recipes of a client', async (startStore, t) => {
   const endpoint = await startStore();
   using client = connect({ endpoints: [endpoint], timeoutMs: hangMs });
-  // Most of their time is waiting.
+  // The recipes mostly wait, so they run concurrently.
   await t.test('side by side', { concurrency: true, timeout: hangMs }, async (all) => {
     const run = ([name, recipe]: [string, Recipe]) =>
       all.test(name, (one) => recipe(one, endpoint, client));

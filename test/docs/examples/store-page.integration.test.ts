@@ -13,7 +13,7 @@ import { codeOf, compileAll } from './page-code.ts';
 
 const [store, cluster, replica = ''] = codeOf('in-your-program');
 
-/** Puts the replica on this machine, and gives it work that says when it leads. */
+/** Runs the replica on the loopback, with work that prints when it leads. */
 const given = `import * as real from 'raftwright/store';
 const [name, directory, peers] = process.argv.slice(2);
 const startStore = ({ tls, ...options }: real.StoreOptions<string>) =>
@@ -39,7 +39,7 @@ test('the two tests of the page pass', { timeout: hangMs }, async () => {
   assert.equal(status, 0);
 });
 
-test('replicas outlive pauses, and stop without a majority', {
+test('replicas survive pauses, and stop without a majority', {
   timeout: hangMs,
 }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-page-'));

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { repositoryFile } from '../../support/process.ts';
 
 export interface Chapter {
-  /** Seen from the root of the repository: `docs/learn/guide/03-the-log.md`. */
+  /** Relative to the root of the repository: `docs/learn/guide/03-the-log.md`. */
   readonly path: string;
   readonly text: string;
 }

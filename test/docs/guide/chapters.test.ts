@@ -1,4 +1,4 @@
-/** Each page of docs/learn/guide has the form of a chapter, and all that it refers to is there. */
+/** Each page of docs/learn/guide has the form of a chapter, and its references exist. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -59,7 +59,7 @@ function linesOf(text: string): readonly string[] {
   return text.split('\n').filter((line) => line.trim() !== '');
 }
 
-/** Which nets have caught it, and by what, as in test/search/museum/README.md; then those that have not. */
+/** Which nets have caught the exhibit, and by what, as in test/search/museum/README.md; then those that have not. */
 export function catchesOf(exhibit: Exhibit): readonly string[] {
   const findings = readRecord()[exhibit.number] ?? {};
   const caught: string[] = [];

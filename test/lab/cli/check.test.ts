@@ -71,7 +71,7 @@ test('the content decides what a history is, not its name', () => {
   }
 });
 
-test('after a kill, a key that is gone is found without --strict, in every format', () => {
+test('after a kill, a lost key is detected without --strict, in every format', () => {
   const forgotten = {
     'history.edn': edn('nil, :error [:key-does-not-exist "no"]').replace(
       /:ok(?=, :f :read)/,

@@ -142,7 +142,7 @@ test('where Maelstrom and this checker differ, the page says so first', () => {
   assert.ok(!existsSync(join(lies, 'counterexample.html')));
 });
 
-test('a key that is gone after a kill makes a run invalid, although Maelstrom accepts it', () => {
+test('a key that is lost after a kill makes a run invalid, although Maelstrom accepts it', () => {
   const forgotten = copyOfMaelstrom((directory) =>
     edit(
       join(directory, 'history.edn'),

@@ -40,7 +40,7 @@ test('a seed without a broken rule ends with 0, and has the same trace hash each
   assert.notEqual(hashOf(run('--seed', '6', ...short).out), hashOf(first.out));
 });
 
-deepTest('--json says all in one line, the same in one thread and in two', () => {
+deepTest('--json prints one line, which is the same with one thread and with two', () => {
   const read = (jobs: string) => {
     const { status, out } = run('--seeds', '4', '--jobs', jobs, '--json', ...short);
     assert.equal(status, 0);

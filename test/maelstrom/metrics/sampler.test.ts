@@ -63,7 +63,7 @@ test('a leader that is cut off keeps entries of its own, which are later replace
   }
 });
 
-test('a log that a snapshot replaces is told as such', async () => {
+test('the story reports a log that a snapshot replaces', async () => {
   const settings = { ...defaultSettings, snapshotEntries: 10, trailingEntries: 1 };
   const { cluster, latest, story } = await sampledCluster(settings);
   const [away = ''] = cluster.followers;

@@ -8,7 +8,7 @@ import { repositoryFile } from '../../support/process.ts';
 
 const page = readFileSync(repositoryFile('docs/maelstrom/machines.md'), 'utf8');
 
-test('docs/maelstrom/machines.md has every workload, and what it is asked', () => {
+test('docs/maelstrom/machines.md has every workload, with its requests', () => {
   for (const { name, requests } of workloads) {
     const row = page.split('\n').find((line) => line.startsWith(`| ${name} |`));
     assert.ok(row !== undefined, name);

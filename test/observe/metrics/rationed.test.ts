@@ -18,7 +18,7 @@ test('a flood of large replies is refused, until some time has passed', async ()
   assert.equal((await route(request)).status, 200);
 });
 
-test('few requests wait at a time', async () => {
+test('the number of waiting requests is limited', async () => {
   const route = rationed(() => new Promise(() => {}));
   for (let count = 0; count < 8; count++) void route(request);
   assert.equal((await route(request)).status, 429);

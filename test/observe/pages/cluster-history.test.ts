@@ -80,7 +80,7 @@ test('the graphs count each election once, and show the lag of the node that is 
   );
 });
 
-/** Three nodes for 15 s. `sends` and `arrives` say in which steps 100 bytes from n0 to n1 do so. */
+/** Three nodes for 15 s. `sends` and `arrives` say in which steps n0 sends 100 bytes, and n1 receives them. */
 function traffic(
   sends: (step: number) => boolean,
   arrives: (step: number) => boolean,
@@ -116,7 +116,7 @@ test('a cut that no node tries again is forgotten', () => {
   assert.deepEqual(faults, ['partition 1000-4500 nothing arrives on n0 → n1']);
 });
 
-test('a message that is seconds late, or counted a step early, is no partition', () => {
+test('a message that is seconds late, or counted a step early, does not count as a partition', () => {
   for (const arrival of [3, 10]) {
     assert.deepEqual(
       seen(

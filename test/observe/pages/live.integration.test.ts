@@ -338,7 +338,7 @@ const odd: Omit<LiveStatus, 'checks'> = {
   roleChangesForgotten: 1000,
 };
 
-deepTest('nothing that has not changed is touched', { skip, timeout }, async (t) => {
+deepTest('unchanged elements are not redrawn', { skip, timeout }, async (t) => {
   const url = await serveLive(t, {
     status: () => odd,
   });
@@ -356,7 +356,7 @@ deepTest('nothing that has not changed is touched', { skip, timeout }, async (t)
   await page.close();
 });
 
-deepTest('whatever a node says is text, and fits', { skip, timeout }, async (t) => {
+deepTest('any data from a node is shown as text, and fits', { skip, timeout }, async (t) => {
   const registry = new Registry();
   const labels = ['op', 'code'] as const;
   registry.counter({ name: 'kv_requests_total', help: 'x', labels }).labels(hostile, hostile).inc();

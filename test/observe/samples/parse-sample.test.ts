@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { parseSample } from '../../../src/observe/samples/parse-sample.ts';
 import { someSample } from './recorded.ts';
 
-test('a line is no sample if it is cut short, or a field is missing or of another type', () => {
+test('a line is refused if it is cut short, or a field is missing or of another type', () => {
   for (const line of ['', 'null', '[]', JSON.stringify(someSample).slice(0, -1)]) {
     assert.equal(parseSample(line), null, line);
   }

@@ -65,7 +65,7 @@ function someArguments(random: Random, flags: readonly string[]): string[] {
   }).flat();
 }
 
-/** A sentence or two for the user. */
+/** Checks that an error is a usage error of a sentence or two. */
 function checkMessage(error: unknown): void {
   assert.ok(error instanceof UsageError, `refused by ${String(error)}`);
   assert.ok(error.message.trim() !== '', 'refused without a word');

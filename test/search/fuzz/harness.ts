@@ -27,7 +27,7 @@ export interface Target<Input> {
   check(input: Input): void | Promise<void>;
 }
 
-/** The most processor time that an input may cost, as a multiple of a fixed piece of work. */
+/** The limit on an input's processor time, as a multiple of a fixed piece of work. */
 const maxWorks = 40;
 
 export function fuzz<Input>(target: Target<Input>): void {

@@ -11,7 +11,7 @@ const entries = Array.from(
   (_, at) => [`${at}`.padStart(40, '0'), `${at}`] as const,
 );
 
-/** Each has a bucket of another size before the one that is read, so the same page has other contents. */
+/** In each file, the preceding bucket has another size, so the same page has different contents. */
 const files = [1, 9000, 30_000].map((bytes) =>
   written([
     ['before', [['key', 'x'.repeat(bytes)]]],
@@ -19,7 +19,7 @@ const files = [1, 9000, 30_000].map((bytes) =>
   ]),
 );
 
-/** Another file takes the place of the present one, whenever this many ranges have been read. */
+/** A reader whose file is replaced each time this many ranges have been read. */
 function changingAfter(reads: number): ChangingReader {
   let count = 0;
   const present = (): Buffer => {
@@ -51,7 +51,7 @@ test('each entry is read once, although the pages move', () => {
   }
 });
 
-test('it gives up on a file that changes with each read, and reports damage in one that does not', () => {
+test('the reader gives up on a file that changes with each read, and reports damage in one that does not', () => {
   assert.throws(() => changingAfter(1).buckets, /changes faster/);
   const damaged = written([['key', entries]]).fill(0, 5 * 4096, 6 * 4096);
   const read = (offset: number, bytes: number) => damaged.subarray(offset, offset + bytes);

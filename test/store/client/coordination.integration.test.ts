@@ -23,7 +23,7 @@ function open(t: TestContext, endpoint: string): Client {
   return store;
 }
 
-/** A lease that no slow machine loses. */
+/** A lease that is long enough for any slow machine. */
 const long = { ttlSeconds: 3600 };
 
 const second = (count: number): Date => new Date(1000 * count);
@@ -129,7 +129,7 @@ const {
   ports: [port = 0],
 } = await Members.start(1);
 
-test('after a lost answer, increment says so, and shouldRun and tryLock find out', async (t) => {
+test('after a lost answer, increment reports the doubt, and shouldRun and tryLock resolve it', async (t) => {
   const relay = await Relay.start(port);
   const [store, other] = [open(t, relay.endpoint), open(t, `127.0.0.1:${port}`)];
   relay.loseAnswerTo(/count..41/s);

@@ -13,7 +13,7 @@ import { StoreClient, text } from '../../../src/store/client/index.ts';
 import { hangMs } from '../../support/process.ts';
 import { testWithEach } from './stores.ts';
 
-/** A client, and what it does not show: the leases of keys. */
+/** A client, plus access to the leases of keys, which the client hides. */
 function open(endpoint: string) {
   const channel = new Channel(parseEndpoints([endpoint], undefined), hangMs);
   const call = (method: string, request: Uint8Array) =>

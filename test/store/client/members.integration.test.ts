@@ -135,7 +135,7 @@ test('a change whose answer was lost can be repeated, and a replica moves as the
   assert.deepEqual(await namesOf(client), ['a']);
 });
 
-test('a repetition may meet the first call', async () => {
+test('a retry may overlap with the first call', async () => {
   const [port] = (await Members.start(1)).ports;
   using client = connect({ endpoints: [`127.0.0.1:${port}`], ...patient });
   const address = `127.0.0.1:${await freePorts(1)}`;

@@ -44,7 +44,7 @@ async function startPair(t: TestContext, error: GrpcError) {
 
 type Moving = 'a write' | 'a read' | 'the next call' | 'nothing';
 
-/** What moves on after each error. Each kind includes those after it. */
+/** For each error, the kind of call that moves to the next server. Each kind includes those after it. */
 const rules: readonly (readonly [GrpcError, Moving])[] = [
   [apiError('atLearner'), 'a write'],
   // As etcd 3.4 sends it.

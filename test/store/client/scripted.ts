@@ -6,7 +6,7 @@ import type { TestContext } from 'node:test';
 import { type Method, serveCall } from '../../../src/rpc/grpc/server.ts';
 import { Connection } from '../../../src/rpc/http2/connection.ts';
 
-/** Returns the port, which is closed after the test. */
+/** Listens until the end of the test. Returns the port. */
 export async function listen(t: TestContext, onSocket: (socket: Socket) => void): Promise<number> {
   const server = createServer(onSocket);
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -15,9 +15,9 @@ export async function listen(t: TestContext, onSocket: (socket: Socket) => void)
 }
 
 /**
- * Returns the port.
+ * Serves these methods, and returns the port.
  *
- * @param byName such as `KV/Put`
+ * @param byName the methods, by names such as `KV/Put`
  */
 export function serve(
   t: TestContext,

@@ -51,7 +51,7 @@ export class SlowLink {
   endpoint = '';
   /** How many connections were opened. */
   opened = 0;
-  /** Later connections are closed at once. */
+  /** The limit on connections. Further ones are closed at once. */
   mostOpened: number = Number.POSITIVE_INFINITY;
   nowMs = 0;
 

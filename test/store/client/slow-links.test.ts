@@ -23,7 +23,7 @@ type Handle = UnaryMethod['handle'];
 const thin = { roundTripMs: 600, bytesPerSecond: 125_000 };
 const near = { roundTripMs: 0, bytesPerSecond: 1_000_000 };
 
-/** It takes 16 s on the thin link. */
+/** A value that takes 16 s on the thin link. */
 const long = 'x'.repeat(2_000_000);
 
 const found = (value: string): Buffer =>
@@ -85,7 +85,7 @@ test('a time limit that the program has set also ends a long message', async (t)
   assert.ok(link.nowMs < 20_500, `${link.nowMs} ms`);
 });
 
-test('the default time limit goes on when a long request has arrived', async (t) => {
+test('the default time limit resumes when a long request has arrived', async (t) => {
   const link = await SlowLink.start(t, thin, { 'KV/Put': () => {} });
   using store = connect({ endpoints: [link.endpoint] });
   await assert.rejects(link.run(store.put('a', long)), { code: 4, mayHaveHappened: true });
@@ -221,7 +221,7 @@ test('a lease is renewed in time, whatever fault some servers have', async (t) =
   assert.deepEqual([lease.signal.aborted, faults], [false, []]);
 });
 
-test('a far server gets its turn, although a near learner always connects first', async (t) => {
+test('a far server is tried, although a near learner always connects first', async (t) => {
   const learner = await serve(t, {
     'KV/Put': { kind: 'unary', handle: (_, call) => call.fail(apiError('atLearner')) },
   });

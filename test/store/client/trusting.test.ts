@@ -49,7 +49,7 @@ async function verdictOn(
   return String(verdict);
 }
 
-test('a common name does not stand for a host, so it cannot evade name constraints', async () => {
+test('a common name does not count as a host, so it cannot evade name constraints', async () => {
   const servername = 'db.team.example';
   const proper = issue(team, { extensions: [has.names(host(servername))] });
   assert.equal(await verdictOn(proper, { servername }), 'accepted');
@@ -85,7 +85,7 @@ test("a program's own check gets the path up to the trusted authority", async ()
   assert.deepEqual(issuers, [team, root, root].map(derOf));
 });
 
-test('no option leads back to the rules of Node.js alone', async () => {
+test('no option falls back to the checks of Node.js alone', async () => {
   const servername = 'db.team.example';
   const proper = issue(team, { extensions: [has.names(host(servername))] });
   const secureContext = createSecureContext({ ca: root.cert });
@@ -109,7 +109,7 @@ test('a revoked authority is refused, even if it is trusted and not shown', asyn
   assert.throws(() => readTls({ crl: 'no list' }), /^TypeError: .*tls\.crl.*not a complete/);
 });
 
-test('an authority that cannot be read is skipped, and named if it is missed', async () => {
+test('an authority that cannot be read is skipped, and named if it is needed', async () => {
   const unreadable = authority(null, { serial: small(0x80) });
   assert.equal(await verdictOn(leaf(team), { ca: pemOf([unreadable, root]) }), 'accepted');
   assert.match(
@@ -136,7 +136,7 @@ test('a key may need a password', () => {
   }
 });
 
-test('a certificate that comes alone is shown with its intermediate authorities from ca', () => {
+test('a certificate without a chain is sent with its intermediate authorities from ca', () => {
   const lower = authority(team);
   const { cert, key } = leaf(lower);
   const { options } = readTls({ cert, key, ca: pemOf([root, team, lower]) });

@@ -119,7 +119,7 @@ test('remedies are sentences for the programmer, too', () => {
   for (const remedy of all) {
     assert.doesNotMatch(remedy, /\b(its|an?|the|same|another|this|no|own) (the option|flags:)/);
     assert.doesNotMatch(remedy, /etcdctl|(?<!npx )raftwright|rejoinAs|^check the network/);
-    // Only the flags of ctl stand outside of `flags`.
+    // Only the flags of ctl appear outside `flags`.
     assert.doesNotMatch(remedy, /(?<!\['|same )--(?!endpoints|peer-urls)/);
   }
   assert.match(all.join(), /compare the address with its option peers\./);

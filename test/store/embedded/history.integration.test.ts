@@ -14,7 +14,7 @@ const quota = '--quota-backend-bytes=200000';
 const small = { timeoutMs: hangMs, flags: [quota] };
 const isFull = { code: 8, message: /database space exceeded/ };
 
-test('old revisions stay until the quota is nearly used up, and then the oldest go', async () => {
+test('old revisions stay until the quota is nearly used up, and then the oldest are compacted', async () => {
   await using cluster = await startCluster(3, small);
   const { client } = cluster;
   const first = await client.put('k', 'first');

@@ -1,4 +1,4 @@
-/** A start leaves alone the files whose contents stay, because programs such as nodemon react to each write. */
+/** A start does not rewrite unchanged files, because programs such as nodemon react to each write. */
 
 import assert from 'node:assert/strict';
 import { linkSync, mkdtempSync, rmSync, statSync } from 'node:fs';
@@ -34,7 +34,7 @@ test('a restart replaces no file with the same contents, also after changes of m
   await untilSaved([own]);
   await first.stop();
 
-  // A file that is replaced loses its second name.
+  // A hard link reveals whether a file is replaced.
   const files = ['members.json', 'store.json', 'state/manifest'].map((it) => join(directory, it));
   for (const [at, file] of files.entries()) linkSync(file, join(scratch, `${at}`));
   await using second = await start();

@@ -44,7 +44,7 @@ const crl = written('revoked.crl', revoke(root, revoked));
 const flags = (side: Side): string[] => [...flagsOf(side, pair, ca), `--${side}-crl-file=${crl}`];
 const settings = (side: Side) => readCertificates(filesOf(side, flags(side)));
 
-/** Shows exactly this chain, however weak it is, and accepts any other side. */
+/** TLS options that send exactly this chain, however weak, and accept any peer. */
 const showing = ({ shown }: Case) =>
   ({
     cert: pemOf(shown),
@@ -104,7 +104,7 @@ async function station(t: TestContext, tls: ReturnType<typeof settings | typeof 
   return { address: parseAddress(addresses['b'] ?? ''), network };
 }
 
-test('so does the port for members, and it tells the caller the cause', async (t) => {
+test('the port for members accepts the same chains as etcd, and tells the caller the cause', async (t) => {
   const { address } = await station(t, settings('peer'));
   await compare(casesOfCallers, 'clientAuth', async (each) => {
     const reply = await askNode({ ...question, address, tls: showing(each) });
@@ -112,7 +112,7 @@ test('so does the port for members, and it tells the caller the cause', async (t
   });
 });
 
-test('so does a member that calls another one', async (t) => {
+test('a member that calls another one accepts the same chains as etcd', async (t) => {
   const { address, network } = await station(t, { ...settings('peer'), rejectUnauthorized: false });
   const tls = settings('peer');
   await compare(cases, 'serverAuth', async (each) => {
@@ -121,7 +121,7 @@ test('so does a member that calls another one', async (t) => {
   });
 });
 
-test('members connect that both have a chain that etcd accepts', async (t) => {
+test('members connect if etcd accepts both of their chains', async (t) => {
   const { address, network } = await station(t, settings('peer'));
   const usable = cases.filter(({ faultOf }) => !faultOf('serverAuth') && !faultOf('clientAuth'));
   await compare(usable, 'serverAuth', async ({ shown, trusted }) => {

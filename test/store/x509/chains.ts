@@ -25,7 +25,7 @@ import {
 
 export interface Certificates {
   readonly shown: readonly [Issued, ...Issued[]];
-  /** No other case has their names, so one file can hold those of all cases. */
+  /** The trusted authorities. Their names are unique to this case, so one file can hold those of all cases. */
   readonly trusted: readonly Issued[];
   readonly revoked?: readonly Issued[];
 }
@@ -36,7 +36,7 @@ export interface Case extends Certificates {
   readonly faultOf: (purpose: Purpose) => RegExp | null;
 }
 
-/** A root, intermediate authorities, and a leaf, with this order each. All but the root are shown. */
+/** A root, intermediate authorities, and a leaf, each issued from one `Order`. All but the root are sent. */
 function line(first: Order, ...rest: readonly Order[]): Certificates {
   const root = authority(null, first);
   const between: Issued[] = [];
@@ -299,7 +299,7 @@ const refused: { readonly [name: string]: readonly [RegExp, Certificates] } = {
   ],
 };
 
-/** Accepted for this purpose only. */
+/** Chains that are accepted for one purpose only. */
 const onlyFor: readonly (readonly [string, Purpose, Certificates])[] = [
   ['only for servers', 'serverAuth', ofLeaf(has.purposes('server'))],
   ['only for clients', 'clientAuth', ofLeaf(has.purposes('client'))],

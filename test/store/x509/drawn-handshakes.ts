@@ -28,7 +28,7 @@ export interface Files {
 export interface Handshake {
   readonly server: Files;
   readonly client: Files;
-  /** What the client calls. */
+  /** The host that the client connects to. */
   readonly host: string;
 }
 
@@ -59,7 +59,7 @@ const patterns = [
   '10.0.0.1',
 ];
 
-/** Each host, with alternative names that stand for it or seem to. */
+/** Each host, with alternative names that match it or seem to. */
 const targets: readonly (readonly [host: string, ...names: Buffer[]])[] = [
   ...hosts.map(
     (name) =>
@@ -85,7 +85,7 @@ const constraints = [
 const lines = (change: (all: string[]) => string[]) => (block: string) =>
   `${change(block.trimEnd().split('\n')).join('\n')}\n`;
 
-/** What people do to a block. Some of it turns the block off. */
+/** Typical edits of a PEM block. Some of them disable the block. */
 const edits: readonly ((block: string) => string)[] = [
   (block) => `# ${block}`,
   (block) => `#${block}`,

@@ -27,7 +27,7 @@ test('a # before any line turns a certificate off, and leaves the others alone',
   }
 });
 
-test('the first key counts that is not turned off', () => {
+test('the first key that is not commented out is used', () => {
   const secret = old.keys.privateKey.export({
     type: 'pkcs8',
     format: 'pem',
@@ -58,7 +58,7 @@ test('a file without a certificate is refused with its cause', () => {
   for (const [contents, cause] of causes) assert.throws(() => certificatesIn(contents), cause);
 });
 
-test('a file that is still being written is cut off', () => {
+test('a partly written file is recognized as cut off', () => {
   const whole = old.cert + current.cert.trimEnd();
   for (let end = old.cert.length + '-----BEGIN '.length + 1; end < whole.length; end++) {
     assert.ok(isCutOff(whole.slice(0, end)), `${end}`);

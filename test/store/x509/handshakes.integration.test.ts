@@ -1,4 +1,4 @@
-/** Whole handshakes, from the files on. In each role, members and the client must come to the result of etcd's code. */
+/** Whole handshakes, starting from PEM files. In each role, members and the client must agree with etcd's code. */
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -47,7 +47,7 @@ function greeting(socket: Socket): Promise<string> {
   });
 }
 
-/** test/support/etcd/handshake. */
+/** Starts the Go program in test/support/etcd/handshake. */
 function startGo(): (order: object) => Promise<string> {
   const child = spawn('handshake', { stdio: ['pipe', 'pipe', 'inherit'] });
   after(() => child.stdin.end());

@@ -29,7 +29,7 @@ export function identifier(text: string): Buffer {
   return der(0x06, Buffer.from([40n * first + second, ...rest].flatMap((it) => bytesOf(it, 0n))));
 }
 
-/** @param tag of the type of text: UTF-8 by default */
+/** @param tag the ASN.1 string type. Default: UTF-8 */
 export const commonName = (text: string | Buffer, tag = 0x0c): Buffer =>
   der(0x31, sequence(identifier('2.5.4.3'), der(tag, text)));
 
@@ -106,7 +106,7 @@ export const curve = (namedCurve: string): Keys => generateKeyPairSync('ec', { n
 
 const rsaKeys = new Map<number, Keys>();
 
-/** They take long to make, so there is one of each size. */
+/** RSA keys are slow to generate, so one of each size is cached. */
 export function rsa(modulusLength: number): Keys {
   const keys = rsaKeys.get(modulusLength) ?? generateKeyPairSync('rsa', { modulusLength });
   rsaKeys.set(modulusLength, keys);
@@ -116,20 +116,20 @@ export function rsa(modulusLength: number): Keys {
 type Hash = 'sha1' | 'sha224' | 'sha256' | 'sha512';
 
 export interface Order {
-  /** Default: a name of its own. */
+  /** Default: a unique name. */
   readonly subject?: Buffer;
   /** Default: the subject of its issuer. */
   readonly issuerName?: Buffer;
-  /** Default: new ones of P-256. */
+  /** Default: a new P-256 key pair. */
   readonly keys?: Keys;
   readonly version?: number;
   readonly serial?: Buffer;
-  /** When it is valid, in days from now. */
+  /** The validity period, in days from now. */
   readonly days?: readonly [number, number];
   readonly hash?: Hash;
   /** Signs with RSA-PSS and SHA-256. */
   readonly saltBytes?: number;
-  /** Of several with the same identifier, the last one counts. */
+  /** Of several extensions with the same identifier, the last one counts. */
   readonly extensions?: readonly Extension[];
   /** Changes the bytes before they are signed. */
   readonly edit?: (signed: Buffer) => Buffer;
@@ -139,7 +139,7 @@ export interface Issued {
   readonly subject: Buffer;
   readonly keys: Keys;
   readonly serial: Buffer;
-  /** As PEM. */
+  /** The certificate as PEM. */
   readonly cert: string;
   readonly key: string;
 }
@@ -174,7 +174,7 @@ function signed(contents: Buffer, key: KeyObject, order: Order): Buffer {
 
 let count = 0;
 
-/** @param issuer null: it signs itself */
+/** @param issuer null for a self-signed certificate */
 export function issue(issuer: Issued | null, order: Order = {}): Issued {
   const name = `number ${++count}`;
   const {
@@ -209,7 +209,7 @@ export function issue(issuer: Issued | null, order: Order = {}): Issued {
 export const authority = (issuer: Issued | null, order: Order = {}): Issued =>
   issue(issuer, { ...order, extensions: [has.authority(), ...(order.extensions ?? [])] });
 
-/** For 127.0.0.1. */
+/** Issues a leaf certificate for 127.0.0.1. */
 export const leaf = (issuer: Issued | null, order: Order = {}): Issued =>
   issue(issuer, {
     ...order,

@@ -12,7 +12,7 @@ const demands = { authorities: certificatesIn(root.cert), purpose: 'clientAuth' 
 const judge = (chain: Chain): Fault | null =>
   verify(chain, { ...demands, nowMs: Date.now() }).fault;
 
-/** Sockets of a Node.js that loses intermediate authorities, or of one that does not. */
+/** Sockets of a Node.js that leaks intermediate authorities, or of one that does not. */
 function world(isLosing: boolean) {
   const chains = new ShownChains(100_000);
   const counts = { lost: 0 };
@@ -38,7 +38,7 @@ function world(isLosing: boolean) {
   return { call, counts };
 }
 
-test('callers cannot make Node.js lose more and more memory', () => {
+test('callers cannot make Node.js leak unbounded memory', () => {
   const { call, counts } = world(true);
   const stranger = authority(null);
   const unusual = (): Issued[] => [leaf(between), stranger, between];
@@ -57,7 +57,7 @@ test('callers cannot make Node.js lose more and more memory', () => {
   assert.equal(call([]), 'is missing');
 });
 
-test('a Node.js that loses nothing always gives the whole chain', () => {
+test('a Node.js that leaks nothing always gives the whole chain', () => {
   const { call } = world(false);
   for (let round = 0; round < 30; round++) assert.equal(call([leaf(between), between], 1), null);
 });
@@ -66,7 +66,7 @@ test("a certificate that has another one's text in an extension does not pass fo
   const { call } = world(true);
   const extensions = [{ id: '1.2.3.4', value: der(0x04, `\n${leaf(root).cert}`) }];
   const forged = leaf(null, { extensions });
-  // The way in which chains are read changes with the memory that is lost.
+  // Repeat, because the way in which chains are read depends on how much memory has leaked.
   for (let round = 0; round < 30; round++) {
     assert.notEqual(call([forged]), null);
     call([leaf(between), between]);

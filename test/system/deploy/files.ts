@@ -15,7 +15,7 @@ export interface ContainerSpec {
   readonly env: Variables;
   readonly user: string;
   readonly volumePath: string;
-  /** Where it has the volume that all containers share. */
+  /** The mount point of the volume that all containers share. */
   readonly sharedPath?: string;
 }
 

@@ -12,7 +12,7 @@ export interface KnownFamily {
   readonly labels: readonly string[];
 }
 
-/** Rows of the tables in docs/maelstrom/metrics.md, which a test holds against what a node registers. */
+/** Rows of the tables in docs/maelstrom/metrics.md, which a test compares with what a node registers. */
 const row = /^\| `(\w+)` \| (counter|gauge|histogram)[^|]* \| ([^|]*) \|/gm;
 
 export const families: ReadonlyMap<string, KnownFamily> = new Map(

@@ -33,7 +33,7 @@ export class Prometheus {
     });
   }
 
-  /** Resolves when it answers. `prepare` may put blocks into the data directory first. */
+  /** Starts Prometheus, and resolves when it answers. `prepare` may put blocks into the data directory first. */
   static async start(prepare: (data: string) => void = () => {}): Promise<Prometheus> {
     const directory = mkdtempSync(join(tmpdir(), 'raftwright-prometheus-'));
     mkdirSync(join(directory, 'targets'));

@@ -5,7 +5,7 @@ import type { TestContext } from 'node:test';
 import type { Cluster } from './cluster.ts';
 import type { Link } from './emulator.ts';
 
-/** The number of a member's ticks that were later than this, which must be a bound of the histogram. */
+/** The number of a member's ticks that were later than `ms`, which must be a bound of the histogram. */
 async function lateTicks(cluster: Cluster, at: number, ms: number): Promise<number> {
   const metrics = await cluster.metrics(at);
   const upTo = (bound: string): number =>
@@ -14,7 +14,7 @@ async function lateTicks(cluster: Cluster, at: number, ms: number): Promise<numb
 }
 
 /**
- * Runs steps, during which member 0 must keep its lead. One cause of an election is accepted: the machine was so busy
+ * Runs steps, during which member 0 must stay the leader. One cause of an election is accepted: the machine was so busy
  * that the leader or the emulator stood still for about half an election timeout. A failure of the steps then proves
  * nothing, and the test says so.
  *

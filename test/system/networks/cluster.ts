@@ -51,7 +51,7 @@ export async function eventually(step: () => Promise<unknown>): Promise<void> {
 
 export const peerUrlOf = (at: number): string => `http://${addressOf(at)}:2380`;
 
-/** Only the emulator's hosts can reach it. */
+/** A member's URL for clients, which only the emulator's hosts can reach. */
 export const clientUrlOf = (at: number): string => `http://${addressOf(at)}:2379`;
 
 export class Cluster {
@@ -67,7 +67,7 @@ export class Cluster {
     this.network = new Emulator(options.size + 1);
   }
 
-  /** Founds a cluster on these links, lets member 0 lead, and ends all after the work. */
+  /** Founds a cluster on these links, lets member 0 lead, and stops everything after the work. */
   static async with<T>(
     options: ClusterOptions,
     work: (cluster: Cluster) => Promise<T>,
@@ -127,7 +127,7 @@ export class Cluster {
     return this.#children.get(at)?.stderr ?? '';
   }
 
-  /** A client of one member. It has no deadline that a test could meet. */
+  /** A client of one member, with a time limit that no test should reach. */
   client(at: number): StoreClient<string> {
     const client = connect({ endpoints: [this.#endpointOf(at)], timeoutMs: hangMs });
     this.#clients.push(client);

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { repositoryFile } from '../../support/process.ts';
 
-/** The same in both directions. */
+/** A link, which is the same in both directions. */
 export interface Link {
   readonly roundTripMs?: number;
   readonly megabits?: number;
@@ -14,7 +14,7 @@ export interface Link {
 }
 
 interface Answer {
-  /** In bytes, with the headers of IP and TCP, by sender and receiver. */
+  /** The bytes delivered, including IP and TCP headers, by sender and receiver. */
   readonly delivered: readonly (readonly number[])[];
   readonly lateMs: number;
 }
@@ -75,7 +75,7 @@ export class Emulator {
     return delivered.reduce((sum, row) => sum + (row[host] ?? 0), 0);
   }
 
-  /** How late a packet was at most since the last call, because the machine was busy. */
+  /** The longest delay of a packet since the last call that a busy machine has caused. */
   async takeLateMs(): Promise<number> {
     await this.#ask([]);
     const lateMs = this.#lateMs;

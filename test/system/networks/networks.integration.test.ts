@@ -67,7 +67,7 @@ const catchesUp =
 
 const release = await earlierVersion(releases['0.3.0']);
 
-/** Member 1 runs 0.3.0, which is not at home on these networks. It must follow, and not disturb. */
+/** Member 1 runs 0.3.0, which is not tuned for these networks. It must follow without disrupting the others. */
 const mixed: Body = (t, size, link) =>
   Cluster.with({ size, link, programs: [ownStore, [release, 'serve']] }, (cluster) =>
     calmly(t, cluster, link, async () => {

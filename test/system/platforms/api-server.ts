@@ -61,7 +61,7 @@ export class ApiServer {
     after(() => this.kill());
   }
 
-  /** Resolves when it is ready. */
+  /** Starts a server, and resolves when it is ready. */
   static async start(flags: readonly string[]): Promise<ApiServer> {
     const server = new ApiServer(await freePort(), flags);
     await server.until(200, 'GET', '/readyz');

@@ -1,4 +1,4 @@
-/** The ways for Windows, on any system. `windows.deep.test.ts` runs them with the Node.js for Windows. */
+/** Tests the code paths for Windows, on any system. `windows.deep.test.ts` runs them with the Node.js for Windows. */
 
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -49,7 +49,7 @@ test('a rename waits for a file that is open', async (t) => {
   await assert.rejects(nodeDisk(directory).rename('first', 'second'), { code: 'ENOENT' });
 });
 
-test('the course finds programs by the endings of Windows', (t) => {
+test('the course finds programs by the file extensions of Windows', (t) => {
   pretendWindows(t);
   const { PATH } = process.env;
   process.env['PATH'] = directory;

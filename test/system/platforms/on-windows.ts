@@ -71,7 +71,7 @@ test('a directory takes one store at a time, and a killed one blocks nobody', as
   await assert.rejects(startStore(options), /in use by process \d+/);
   other.process.kill();
   await other.ended;
-  // Windows soon gives the id of a process to another one.
+  // Windows reuses process ids quickly.
   appendFileSync(join(options.directory, 'lock'), `\n${process.ppid}  1\n`);
   await using store = await startStore(options);
   assert.equal(await store.client.get('kept'), 'yes');

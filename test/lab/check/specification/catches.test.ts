@@ -341,7 +341,7 @@ test('a disk that brings back what was truncated is noticed', () => {
   assert.equal(brokenRule({}, revive), restart);
 });
 
-deepTest('a snapshot that could not be taken may be on disk all the same', () => {
+deepTest('a snapshot that could not be taken may still be on disk', () => {
   let failures = 0;
   const fail = (world: World): void => {
     for (const node of world.nodes.filter(({ isSaving }) => isSaving)) {

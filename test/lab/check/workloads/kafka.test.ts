@@ -85,7 +85,7 @@ test('a client polls from 0 and then from where it is, and commits what it has p
       }
     }
     if (f === 'list_committed_offsets') {
-      // It polls a newly assigned key from 0, and ignores the committed offset.
+      // This client polls a newly assigned key from 0, and ignores the committed offset.
       const keys = operation.value as readonly string[];
       for (const key of next.keys()) if (!keys.includes(key)) next.delete(key);
     }

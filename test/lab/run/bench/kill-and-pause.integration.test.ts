@@ -86,7 +86,7 @@ deepTest('a lease that is measured in ticks outlives a pause, and is caught', as
   assert.equal(wrong.status, 1, wrong.stdout);
 });
 
-test('three nodes of ours, without flags, that are killed, paused and cut off', async () => {
+test('three raftwright nodes without flags survive kills, pauses and partitions', async () => {
   const flags = [
     ...['--node-count', '3', '--time-limit', '4', '--rate', '200', '--seed', '2'],
     ...['--nemesis', 'pause,partition,kill', '--nemesis-interval', '1'],

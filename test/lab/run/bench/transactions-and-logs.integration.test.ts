@@ -93,7 +93,7 @@ describe('what is broken', { concurrency: 3 }, () => {
   }
 });
 
-deepTest('kafka: it is found that a snapshot is restored without the last messages', async () => {
+deepTest('kafka: a snapshot that is restored without its last messages is detected', async () => {
   const flags = ['--time-limit', '4', '--rate', '300', '--seed', '4'];
   const faults = ['--nemesis', 'partition', '--nemesis-interval', '0.5'];
   const ended = await bench(

@@ -174,7 +174,7 @@ deepTest(
   },
 );
 
-deepTest('a node that does not want to know a topology breaks off the run', async () => {
+deepTest('a node that refuses the topology aborts the run', async () => {
   const flags = ['-w', 'broadcast', '--node-count', '2'];
   const ended = await bench(nodeProgram('gossip-set'), flags, ['no-topology', 'broadcast']);
   assert.equal(ended.status, 255, ended.stdout);

@@ -1,4 +1,4 @@
-/** The faults `corrupt` and `space` really strike, and their record says how the store has recovered. */
+/** The faults `corrupt` and `space` take effect, and their record says how the store has recovered. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** Each kind of file of a running cluster is damaged in turn, and the test only waits. */
+/** Each kind of file of a running cluster is damaged in turn, and the cluster must heal without help. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

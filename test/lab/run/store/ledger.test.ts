@@ -25,7 +25,7 @@ test('a key of the other cluster is named', () => {
   ]);
 });
 
-test('a write that was refused with NOSPACE must not be there', () => {
+test('a write that was refused with NOSPACE must not take effect', () => {
   const keys = mapOf({ 'kept/0': 2, 'kept/1': 3, 'kept/2': 4 });
   assert.deepEqual(judgeKeys('n1', keys, acknowledged, [], new Set(['kept/2', 'kept/3'])), [
     'n1 has a write that was refused with NOSPACE: kept/2',

@@ -1,4 +1,4 @@
-/** A disk of limited size says the same through `statfs` and through each way of writing. */
+/** On a disk of limited size, `statfs` and each way of writing agree on the free space. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -37,7 +37,7 @@ const program = `
   }
 `;
 
-test('exactly what statfs calls free can be written', (t) => {
+test('exactly the space that statfs reports as free can be written', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-limited-disk-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const limit = { directory, sizeBytes: 65_536, takenBytes: 4096 };

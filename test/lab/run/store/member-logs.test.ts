@@ -1,4 +1,4 @@
-/** What a member's log must not say. */
+/** The checks of a member's log. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,7 +8,7 @@ const line = (msg: string, fields: object): string => JSON.stringify({ msg, ...f
 const damaged = `${marks.damaged} lock`;
 const cause = 'data/n1/store.json is damaged: its checksum is wrong';
 
-test('a member may call itself damaged only while it is', () => {
+test('a member may report damage only while it is damaged', () => {
   for (const claim of [
     line('this member is damaged, and is not ready', { cause: 'the keys in data/n1 differ' }),
     line('the member has stopped', { reason: cause }),

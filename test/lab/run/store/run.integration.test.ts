@@ -46,7 +46,7 @@ test('members that never list their addresses are a fault, and the test stops as
   writeFileSync(bin, `#!/bin/sh\nexec ${serve} --advertise-client-urls http://wrong:1\n`, {
     mode: 0o755,
   });
-  // The patience is counted in timers of a second. They run fast while the members are asked for their lists.
+  // The timeout is counted in timers of a second. They run fast while the members are asked for their lists.
   const asking = t.mock.method(Upkeep.prototype, 'areListed');
   let hurried = 0;
   const after: Clock['after'] = (ms, action) => {

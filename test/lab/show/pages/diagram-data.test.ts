@@ -551,7 +551,7 @@ test('an address names a moment, an operation, a node, and comes back the same',
   assert.equal(readFragment('#operation=-1').operation, null);
 });
 
-deepTest('a hundred thousand messages take some bytes each', () => {
+deepTest('a hundred thousand messages take a few bytes each', () => {
   const data = diagramData(generatedHeader, generatedEvents(100_000));
   assert.ok(data.messages.count >= 100_000);
   const bytes = JSON.stringify(data).length / data.messages.count;

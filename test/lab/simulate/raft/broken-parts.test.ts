@@ -54,7 +54,7 @@ function withMessages(change: (body: Body, src: string) => Body): System {
   };
 }
 
-deepTest('nothing is broken: nobody complains', async () => {
+deepTest('with no broken part, no check fails', async () => {
   await assert.rejects(findFault(withWrites((write) => write)), /nobody has noticed/);
 });
 

@@ -163,7 +163,7 @@ test('a machine that changes the command that it was given is found', async () =
   assert.match(fault?.detail ?? '', /read only property 'amount'/);
 });
 
-deepTest('a run of a machine that fails is made small', async () => {
+deepTest('a failing run of a machine is shrunk', async () => {
   class Forgetful extends Bank {
     override snapshot(): Accounts {
       return {};

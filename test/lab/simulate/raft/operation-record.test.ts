@@ -149,7 +149,7 @@ test('an unanswered command may take effect at any time, or never', () => {
   assert.equal(judge([], [{ ask: 1, add: 1 }]), 'valid');
 });
 
-test('an operation that ended before another began stands before it', () => {
+test('an operation that ended before another began is listed first', () => {
   const words = [
     { ask: 1, add: 1 },
     { answer: 1, result: 3, index: 2 },

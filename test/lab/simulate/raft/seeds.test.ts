@@ -35,7 +35,7 @@ test(`seeds ${from} to ${to} keep every promise`, async () => {
   assert.ok(sum('ok') > 100 * results.length, `${sum('ok')} operations ok`);
 });
 
-deepTest('a seed gives the same run in whichever thread', async () => {
+deepTest('a seed gives the same run in any thread', async () => {
   const hashes = async (jobs: number): Promise<string[]> => {
     const results: SeedResult[] = [];
     await soak({

@@ -119,7 +119,7 @@ test('every fault happens in some of the first hundred seeds, and in some it is 
   );
 });
 
-deepTest('every kind of event is seen somewhere', async () => {
+deepTest('every kind of event occurs in some run', async () => {
   const kinds = new Set<string>();
   for (let seed = 1; seed <= 20; seed++) {
     const onEvent = (event: TraceEvent): void => {

@@ -27,7 +27,7 @@ export const wrongInCluster: readonly Wrong[] = [
 
 const keeping = (pairs: string): Replacement => ['data: [...this.store] }', `data: ${pairs} }`];
 
-/** Each comes after `withSnapshots`. */
+/** Wrong programs, each applied on top of `withSnapshots`. */
 export const wrongWithSnapshots: { readonly [name: string]: Wrong } = {
   'the vote compares with the shortened log': [
     'leader-completeness',
@@ -59,7 +59,7 @@ export const wrongWithSnapshots: { readonly [name: string]: Wrong } = {
   ],
 };
 
-/** Of three and of five nodes. They are not shrunk, so their stories are as long as any can be. */
+/** Failures in clusters of three and of five nodes. They are not shrunk, so their stories have the maximum length. */
 export async function clusterFailures(): Promise<Failure[]> {
   const programs = [
     ...wrongInCluster.map(([, mistake]) => [mistake]),

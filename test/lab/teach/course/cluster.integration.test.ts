@@ -1,4 +1,4 @@
-/** The cluster explains wrong programs. stages.integration.test.ts has the correct ones of stage 12. */
+/** The cluster stage explains why wrong programs fail. stages.integration.test.ts has the correct ones of stage 12. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

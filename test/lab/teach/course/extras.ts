@@ -3,8 +3,8 @@
 import { after, before, type Replacement } from './short-raft.ts';
 
 /**
- * The log is really shortened: `log.entries[0]` has the index `log.offset + 1`. Its methods count as
- * the whole array did, so the other changes of the short Raft still fit.
+ * The log is really shortened: `log.entries[0]` has the index `log.offset + 1`. Its methods use the indexes of the
+ * whole array, so the other changes of the short Raft still fit.
  */
 export const withSnapshots: readonly Replacement[] = [
   before(
@@ -184,7 +184,7 @@ export const inOrder = (size: number): Replacement[] => [
   ],
 ];
 
-/** Other right ways with snapshots. Each comes after `withSnapshots`. */
+/** Other correct implementations of snapshots, each applied on top of `withSnapshots`. */
 export const snapshotVariants: { readonly [name: string]: readonly Replacement[] } = {
   '3 chunks at once': allAtOnce(3),
   '40 chunks at once': allAtOnce(40),

@@ -39,7 +39,7 @@ test('each node that a step or a text names has a lane', () => {
   }
 });
 
-test('the lanes of a large cluster stand in the order of their numbers', () => {
+test('the lanes of a large cluster are in numerical order', () => {
   const failure = { ...(failures[0] ?? assert.fail()), situation: 'n20 and n10 ask n2.' };
   const lanes = lanesOf(failure).filter((lane) => /^n(2|10|20)$/.test(lane));
   assert.deepEqual(lanes, ['n2', 'n10', 'n20']);
@@ -83,7 +83,7 @@ test('a lane has the role and term that its steps show, and no other', () => {
   }
 });
 
-test('the arrows of a lane come and go in the order of time', () => {
+test('the arrows of a lane are in chronological order', () => {
   let late = 0;
   for (const failure of failures) {
     const rows = rowsOf(failure);

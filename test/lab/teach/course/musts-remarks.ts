@@ -1,6 +1,6 @@
 /**
- * The sentences under "What to build" that demand nothing: headings, reasons, permissions and advice.
- * Each stands here whole, so that a demand cannot be added to it unseen.
+ * The sentences under "What to build" that demand nothing: headings, reasons, permissions and advice. Each is quoted in
+ * full, so that no demand can be added to it unnoticed.
  */
 export const remarks: readonly string[] = [
   'As leader:',

@@ -36,7 +36,7 @@ test('each mistake quotes exactly one sentence', () => {
   );
 });
 
-test('each remark stands on a page, and no mistake quotes it', () => {
+test('each remark is on a page, and no mistake quotes it', () => {
   assert.deepEqual(
     remarks.filter((it) => !sentences.includes(it) || isQuoted(it)),
     [],

@@ -32,7 +32,7 @@ deepTest('the solution in Python passes all stages and the extras', missing ?? {
   assert.match(await check(solution, 0, '--extras'), /^\w+ 14 .* passed/m);
 });
 
-deepTest('a cluster that fails for wrong pre-votes gets their rule', missing ?? {}, async () => {
+deepTest('a cluster that fails because of wrong pre-votes reports their rule', missing ?? {}, async () => {
   const directory = temporaryDirectory();
   const program = join(directory, 'raft.py');
   copyFileSync(repositoryFile('course/skeletons/python/wire.py'), join(directory, 'wire.py'));

@@ -132,7 +132,7 @@ for (const [at, { path, title }] of guides.entries()) {
   );
 }
 
-deepTest('a step back shows what was before it, and a step on the same again', { skip }, () =>
+deepTest('a step back shows the earlier state, and a step forward the later one again', { skip }, () =>
   visit('scenario=guided/figure-8-d.txt&step=1', async (page) => {
     const seen: string[] = [await shownState(page)];
     for (let step = 1; step < 12; step++) {
@@ -359,7 +359,7 @@ test('a pasted script with a fault says which line, and plays up to it', { skip 
   }),
 );
 
-deepTest('a link carries a situation; what one does there can be taken back', { skip }, () =>
+deepTest('a link restores a situation, and later actions can be undone', { skip }, () =>
   visit('scenario=guided/partition.txt&step=5', async (page) => {
     assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '5 / 14');
     await page.click('#do-tick');

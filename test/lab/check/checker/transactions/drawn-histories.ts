@@ -15,7 +15,7 @@ type Asked = readonly MicroOperation<Read>[];
 
 const keyNames = ['x', 'y', 'z'];
 
-/** The most writes of one key. It is small because all their orders are tried. */
+/** The maximum number of writes to one key. Small, because all their orders are tried. */
 const maxWrites = 3;
 
 export function drawnHistory(kind: Kind, random: () => number): readonly Transaction<never>[] {

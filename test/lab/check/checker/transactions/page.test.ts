@@ -31,7 +31,7 @@ test('the examples have a report of every anomaly, word for word', () => {
   }
 });
 
-test('the examples have a report of a cycle that there is in every order of the writes', () => {
+test('the examples have a report of a cycle that exists in every order of the writes', () => {
   assert.ok(examples.includes(fenced(everyOrderReport())), everyOrderReport());
 });
 

@@ -209,7 +209,7 @@ function testMutations<Read>(
   }
 }
 
-deepTest('fifty thousand transactions are judged, right or wrong', () => {
+deepTest('fifty thousand transactions get a verdict, whether valid or not', () => {
   const chance = { ...chanceOf(seeded(1), 1), transactions: 50_000, processes: 20, keys: 10 };
   const history = simulated('list', {
     ...chance,

@@ -4,7 +4,7 @@ import { after, before, type Replacement } from '../short-raft.ts';
 import type { ClassicMistake } from './mistake.ts';
 import { byMsgId, onNewTerm, onTick, onVictory } from './places.ts';
 
-/** A refusal because of the log says where to go on. The leader throws if one does not. */
+/** A refusal because of the log has a conflict index. The leader throws if one does not. */
 const byConflictIndex: readonly Replacement[] = [
   [
     '!== prevLogTerm) return { ...result, success: false };',

@@ -2,26 +2,26 @@
 
 import { after, before, type Replacement } from '../short-raft.ts';
 
-/** The code runs when the saved state is restored. */
+/** Inserts code that runs when the saved state is restored. */
 export const onStart = (code: string): Replacement =>
   after('Object.assign(this, wire.saved);', code);
 
-/** The code sees `now`, before any timer fires. */
+/** Inserts code that runs before any timer fires. It can use `now`. */
 export const onTick = (code: string): Replacement => after('this.now = now;', code);
 
-/** The code sees `src` and `body`, before a later term is adopted. */
+/** Inserts code that runs before a later term is adopted. It can use `src` and `body`. */
 export const onMessage = (code: string): Replacement =>
   after('const { src, body } = message;', code);
 
-/** The code sees a client's `request` and its `command`, in any role. */
+/** Inserts code that runs for a client's `request` and its `command`, in any role. */
 export const onCommand = (code: string): Replacement =>
   after('onCommand(request: Message, command: Command): void {', code);
 
-/** The code sees the new `term`, while the node is still in its old term and role. */
+/** Inserts code that runs before the node leaves its term and role. It can use the new `term`. */
 export const onNewTerm = (code: string): Replacement =>
   after('enterTerm(term: number): void {', code);
 
-/** The code runs in a new leader, before it sends anything. */
+/** Inserts code that runs in a new leader, before it sends anything. */
 export const onVictory = (code: string): Replacement => after("this.role = 'leader';", code);
 
 /** The node adopts `body.term` only on this condition. */
@@ -50,7 +50,7 @@ export const byMsgId: readonly Replacement[] = [
   ),
 ];
 
-/** The leader heeds each result once. A success sets these indexes, which may use its `request`. */
+/** The leader handles each result once. A success sets these indexes, which may use its `request`. */
 export const onSuccessSet = (nextIndex: string, matchIndex: string): Replacement[] => [
   ...byMsgId,
   ['result.success && result.matchIndex > matchIndex', 'result.success'],

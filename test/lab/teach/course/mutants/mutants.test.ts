@@ -40,7 +40,7 @@ test('in TypeScript, conditions, operands, operators, constants and statements a
   ]);
 });
 
-integrationTest('in Python, the same are changed, but no docstring', () => {
+integrationTest('in Python, the same constructs are changed, but no docstring', () => {
   const source =
     'import a\ndef f():\n    """§"""\n    while (a) >= 1 or b == "x":\n        a += max(-a, True)\n';
   assert.deepEqual(changes(python, source), [
@@ -65,7 +65,7 @@ integrationTest('in Python, the same are changed, but no docstring', () => {
   ]);
 });
 
-test('a name lasts while lines move and comments change, and equal lines are counted', () => {
+test('a name survives moved lines and changed comments, and equal lines are numbered', () => {
   for (const [above, beside] of [
     ['', ''],
     ['\n// Twice.\n', ' // once'],

@@ -1,6 +1,6 @@
 /** Makes the mutants of a solution: each is its text with one small change. */
 
-/** A piece of the text that a parser has found fit for a change. */
+/** A part of the source that can be mutated. */
 export interface Site {
   /** An `identity` is an `==` or `!=` of things without an order. */
   readonly kind:
@@ -12,13 +12,13 @@ export interface Site {
     | 'and-operand'
     | 'or-operand'
     | 'statement';
-  /** The function or class around it, such as `Leader.advance`. */
+  /** The enclosing function or class, such as `Leader.advance`. */
   readonly scope: string;
   readonly start: number;
   readonly end: number;
 }
 
-/** How a language spells what mutants put in. */
+/** A language's syntax for the code that mutants insert. */
 export interface Spelling {
   readonly true: string;
   readonly false: string;
@@ -26,18 +26,18 @@ export interface Spelling {
   readonly emptyStatement: string;
   /** Matches a comment at the end of a line. */
   readonly comment: RegExp;
-  /** For each operator or other word, those that take its place. */
+  /** The replacements for each operator or keyword. */
   readonly neighbours: { readonly [word: string]: readonly string[] };
 }
 
 export interface Mutant {
-  /** Has no line number, so it lasts while lines move: `Raft.onTick: if (now «>= → >» due) {`. */
+  /** A name without a line number, so that it survives moved lines: `Raft.onTick: if (now «>= → >» due) {`. */
   readonly name: string;
   readonly line: number;
   readonly source: string;
 }
 
-/** Those that both languages spell alike. */
+/** The replacements that are the same in both languages. */
 export const commonNeighbours: Spelling['neighbours'] = {
   '+': ['-'],
   '-': ['+'],

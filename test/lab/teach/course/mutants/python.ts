@@ -56,7 +56,7 @@ class PythonHost implements Host {
     this.#call('load', source);
   }
 
-  /** Grading is deterministic, so a program passes if it repeats an earlier pass. That is quick to see. */
+  /** Grading is deterministic, so a program passes if it repeats an earlier pass, which is quick to check. */
   async check(stage: Stage): Promise<Failure | null> {
     if (this.#call('repeats_a_pass', stage.number)) return null;
     const failure = await stage.check({ start: () => this.#start() });

@@ -6,12 +6,12 @@ import { repositoryFile } from '../../../../support/process.ts';
 import type { Mutant } from './mutants.ts';
 
 export interface Solution {
-  /** Its file in course/. */
+  /** The solution's file in course/. */
   readonly file: string;
-  /** The stages that it passes. */
+  /** The stages that the solution passes. */
   readonly stages: readonly Stage[];
   mutants(source: string): Mutant[];
-  /** Starts what runs its mutants. */
+  /** Starts the host that runs the mutants. */
   host(): Host;
 }
 

@@ -45,7 +45,7 @@ function host(): Host {
   };
 }
 
-/** Each loop throws in its 100,000th round. */
+/** Makes each loop throw in its 100,000th iteration. */
 function withBoundedLoops(source: string): string {
   return source.replace(/^ *(for|while) \(.*\) \{$/gm, (head, _, at) => {
     return `let rounds${at} = 0; ${head} if (++rounds${at} === 1e5) throw new Error('endless loop');`;
@@ -77,7 +77,7 @@ function sitesBelow(node: ts.Node, outer: readonly string[]): Site[] {
     end: node.end,
   });
   const sites = kindsOf(node).map((kind) => site(kind));
-  // The operators of `-x` and `x--` are no nodes.
+  // The operators of `-x` and `x--` have no nodes in the syntax tree.
   if (ts.isPrefixUnaryExpression(node)) sites.push({ ...site('word'), end: node.getStart() + 1 });
   if (ts.isPostfixUnaryExpression(node)) sites.push(site('word', node.operand.end));
   node.forEachChild((child) => void sites.push(...sitesBelow(child, path)));
@@ -106,7 +106,9 @@ function kindsOf(node: ts.Node): Site['kind'][] {
   return [isCondition(node) ? 'condition' : 'word'];
 }
 
-/** Without a declaration or the call of `run` there is no program. Without an `if` it is as with `if (false)`. */
+/**
+ * Declarations and the call of `run` are needed to run at all. Deleting an `if` would repeat the mutant `if (false)`.
+ */
 function isDeletable(node: ts.Node): boolean {
   if (ts.isSourceFile(node.parent)) return false;
   return (

@@ -195,7 +195,7 @@ interface Separated {
   readonly source: string;
   /** This command's own flags. */
   readonly own: ReadonlyMap<string, string>;
-  /** Those of a member. */
+  /** The flags for the member. */
   readonly others: readonly string[];
 }
 

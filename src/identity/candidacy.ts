@@ -24,7 +24,7 @@ export interface CandidacyOptions {
 
 export interface Situation {
   readonly heard: Heard;
-  /** Those among them that have answered at their addresses. */
+  /** The peers in `heard` that have answered at their own addresses. */
   readonly called: Heard;
   readonly core: RaftView | null;
   /** Whether each peer has answered, or could not be reached. */

@@ -27,7 +27,7 @@ export interface StateFiles {
 export interface ReceivingFiles {
   /** All files, in the order of `StateFiles.files`. */
   readonly files: readonly StateFile[];
-  /** Those that are still needed. */
+  /** The files that are still needed. */
   readonly missing: readonly StateFile[];
   /** Takes the next part of a file that is needed. It begins at `offset`, in bytes. */
   write(name: string, offset: number, data: Uint8Array): Promise<void>;

@@ -23,7 +23,7 @@ interface Preset {
 const timeLimitSeconds = 10;
 const noLatency: Latency = { meanMs: 0, distribution: 'constant' };
 
-/** Those of maelstrom/run with faults, and their like for three nodes; faults come oftener. */
+/** The presets of maelstrom/run that have faults, and similar ones for three nodes, with more frequent faults. */
 const presets: readonly Preset[] = [
   // These two seeds give every shape of partition that cuts off one of three nodes.
   { ...preset('partition3', 3, ['partition'], 3), seeds: [18, 20] },

@@ -27,7 +27,7 @@ function inChild<Answer>(kind: string, directory: string, count: number): Promis
 function installNative(): void {
   const manifest = repositoryFile('test/benchmarks/native-engine/package.json');
   if (existsSync(join(dirname(manifest), 'node_modules'))) return;
-  // It comes with compiled programs.
+  // The package ships prebuilt binaries, so it needs no install script.
   const flags = ['ci', '--ignore-scripts', '--no-audit', '--no-fund'];
   execFileSync('npm', flags, { cwd: dirname(manifest), stdio: 'ignore' });
 }

@@ -138,7 +138,7 @@ function loseLeader(live: LiveCluster, loss: Loss): Promise<Answer> {
   });
 }
 
-/** Those after the first. */
+/** Counts the elections after the first, in a cluster without faults. */
 async function electionsInQuiet(latency: Latency): Promise<number> {
   const live = await LiveCluster.start({ nodeCount: 3, latency });
   try {

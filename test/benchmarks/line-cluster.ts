@@ -17,7 +17,7 @@ export class LineCluster {
   readonly #lines: string[] = [];
   #isPumpDue = false;
   #nextMsgId = 1;
-  /** Who waits for the answer to which request. */
+  /** The callback for each open request, by its `msg_id`. */
   readonly #waiting = new Map<number, (body: Body) => void>();
 
   private constructor(size: number) {

@@ -14,7 +14,7 @@ import { Child, repositoryFile, run } from '../support/process.ts';
 const program = repositoryFile('bin/raftwright');
 const patience = ['--command-timeout', '1000'];
 
-test('it reads and changes keys, and shows the cluster, as texts and as JSON', async () => {
+test('ctl reads and changes keys, and shows the cluster, as text and as JSON', async () => {
   const { endpoints } = await Members.start(1);
   const ctl = async (...args: readonly string[]): Promise<string> => {
     const all = ['ctl', ...args, '--endpoints', endpoints, ...patience];

@@ -7,7 +7,7 @@ import { runInNewContext } from 'node:vm';
 import { TransientMap } from '../../src/common/transient-map.ts';
 import { createRandom, nextInteger } from '../../src/raft/index.ts';
 
-test('it has what a Map has, in the same order', () => {
+test('a TransientMap has the same entries as a Map, in the same order', () => {
   const random = createRandom(1);
   const map = new TransientMap<number, number>();
   const plain = new Map<number, number>();

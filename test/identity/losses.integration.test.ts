@@ -74,7 +74,7 @@ test('a follower recognises an old copy after its own restart', async () => {
   member.disk = copy;
   await story.start(member, behind);
   assert.equal(await story.write(behind, 'later'), false);
-  // It remembers that it is old, also when nobody is there to tell it.
+  // The member remembers that it is an old copy, even when no peer runs.
   story.stop(member, behind);
   await story.start(member);
   assert.match(standingOf(member), /older copy/);

@@ -30,7 +30,7 @@ test('a command that the leader cannot read does not get into its log, from whom
     mayHaveHappened: true,
   });
   assert.match(faults[0] ?? '', /^d: a command cannot be read: a command is a number up to 10/);
-  // Nobody has stopped.
+  // No node has stopped.
   const sums = nodes.map((node) => node.command(1));
   assert.deepEqual([...(await passing(clock, Promise.all(sums)))].sort(), [2, 3, 4]);
 });

@@ -48,7 +48,7 @@ async function elected(cluster: SumCluster): Promise<{ leader: SumNode; others: 
   return { leader, others: cluster.nodes.filter((node) => node !== leader) };
 }
 
-/** Nobody may take this node for one that leads, or that can be asked. */
+/** Asserts that a stopped node appears neither as a leader nor as available. */
 async function assertStopped(cluster: Watched, node: SumNode, reason: RegExp): Promise<void> {
   const { role, leader, haltReason, peers } = node.status();
   assert.deepEqual([role, leader, peers], ['follower', null, []]);

@@ -199,7 +199,7 @@ test('peer messages with impossible contents are dropped and counted; the node k
   await quiet();
   assert.equal(malformed.length, nonsense.length);
   cluster.send({ ...append, term: 3 }, 'n2');
-  // It has a leader now, and asks it for a session.
+  // The node has a leader now, and asks it for a session.
   let said = (await cluster.next()).body;
   while (said.type !== 'bundle') said = (await cluster.next()).body;
   const types = parsePackets(said as Body).map(

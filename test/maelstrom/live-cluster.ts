@@ -106,9 +106,9 @@ export class LiveCluster {
   }
 
   /**
-   * Who said so in the newest term.
+   * The node that has announced its leadership in the newest term.
    *
-   * @throws Error when nobody has
+   * @throws Error when no node has
    */
   get leader(): string {
     const [newest] = this.elections.toSorted((a, b) => b.term - a.term);

@@ -109,7 +109,7 @@ const listedMax = 8;
 /** A label, and its values where they are known before anything has happened. */
 function labelText(family: CollectedFamily, label: string, position: number): string {
   const values = [...new Set(family.samples.map(({ labels }) => labels[position] ?? ''))].sort();
-  // Those of gauges, such as the version of Node.js, are what they are just now.
+  // The label values of gauges, such as the version of Node.js, are not a fixed set.
   const isKnown = family.type !== 'gauge' && values.length > 0;
   const isListed = isKnown && values.length <= listedMax;
   return `\`${label}\`${isListed ? `: ${values.join(', ')}` : ''}`;

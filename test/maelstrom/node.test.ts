@@ -113,7 +113,7 @@ test('what arrives right behind init waits until it is done', async () => {
   });
   node.send({ type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1'] });
   node.send({ type: 'echo', msg_id: 2, echo: 5 });
-  // It is answered even if nothing follows.
+  // The request is answered although the input ends here.
   node.end();
   await node.ended;
   assert.equal((await node.next()).body.type, 'init_ok');

@@ -53,7 +53,7 @@ class Paced {
   }
 }
 
-test('who has little to say waits for nothing', async () => {
+test('a node with few messages sends each at once', async () => {
   const paced = new Paced();
   for (let count = 1; count <= 50; count++) {
     const kind = ['appendRequest', 'appendResponse', 'forwardRequest', 'commitHint'][count % 4];

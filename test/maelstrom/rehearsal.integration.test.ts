@@ -25,12 +25,12 @@ async function committedIn(maxMs: number): Promise<number> {
   return state?.entries.length ?? 0;
 }
 
-test('it ends by itself, after some thousand operations', async () => {
+test('a rehearsal ends by itself, after a few thousand operations', async () => {
   const entries = await committedIn(600_000);
   assert.ok(entries > 1500, `${entries} entries`);
 });
 
-test('it ends when its time is over', async () => {
+test('a rehearsal ends when its time is over', async () => {
   const entries = await committedIn(1);
   assert.ok(entries < 1500, `${entries} entries`);
 });

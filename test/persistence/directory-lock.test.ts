@@ -67,7 +67,7 @@ const holdingScript = `
   setInterval(() => {}, 1000);
 `;
 
-test('who comes second is told who was first', async (t) => {
+test('a second claim is refused, with the process that holds the lock', async (t) => {
   const path = lockFile(t);
   const first = await DirectoryLock.acquire(path, 'here');
   const message = new RegExp(`^here: it is in use by process ${process.pid} \\(this one\\)`);
@@ -213,7 +213,7 @@ test('on a file system without sockets the lock does without', async (t) => {
   await lock.release();
 });
 
-test('who has lost the directory notices, and does not free it for the next', async (t) => {
+test('a process that has lost the directory notices, and does not release its successor\'s lock', async (t) => {
   const path = lockFile(t);
   const [first, second] = [await DirectoryLock.acquire(path, 'here'), `${path}.other`];
   assert.ok(first.isHeld());

@@ -59,7 +59,7 @@ test('a write that is cut short is gone on with', async (t) => {
 
 test('no operation on a file is as long as Node.js refuses', async (t) => {
   const limit = 2 ** 31 - 1;
-  // Nobody touches it, so it takes no memory.
+  // The array is never touched, so it takes no memory.
   const large = new Uint8Array(2 ** 31 + 10);
   const counts: number[] = [];
   const { file, path } = await quickFile(t);

@@ -185,7 +185,7 @@ test('a vote from outside the membership does not count', () => {
 test('a late vote of an earlier campaign does not count', () => {
   const node = candidate(five);
   node.receive(vote('n2', 1));
-  // Nobody else answers: it tries again, in term 2.
+  // No other voter answers, so the node tries again in term 2.
   node.tick(testSettings.electionTimeoutTicks.max);
   for (const voter of ['n2', 'n3']) {
     node.receive(

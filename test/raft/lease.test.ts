@@ -106,10 +106,10 @@ function voteRequest(term: number): VoteRequest {
   });
 }
 
-test('who has answered a leader elects nobody else for a while, in a later term either', () => {
+test('a voter that has answered a leader elects no other for a while, even in a later term', () => {
   const { cluster } = leading();
   const voter = cluster.node('n2');
-  // It learns of a later term by something else than a request for its vote.
+  // The voter learns of a later term from a message other than a vote request.
   voter.receive(
     message<PreVoteResponse>('n3', 'n2', {
       kind: 'preVoteResponse',

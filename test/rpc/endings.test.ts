@@ -100,7 +100,7 @@ test('a call that fails after a long answer has all of it, and the reason', asyn
     const onMessage = ({ length }: Buffer): void => {
       bytes += length;
     };
-    // It does not say that this was the last message.
+    // The client leaves its side of the stream open.
     client.stream('/long', {}, { onMessage, onEnd: resolve }).send(nothing);
   });
   assert.deepEqual([bytes, String(error)], [5_000_000, 'GrpcError: no more']);

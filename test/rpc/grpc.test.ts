@@ -239,7 +239,7 @@ test('the client of Node.js is served, with compressed requests and trailers', a
     const { body, status } = await call(message);
     assert.ok(body.equals(expected));
     assert.equal(status, '0');
-    // It may forget the headers of earlier answers in between.
+    // The client may clear its table of headers between calls.
     for (const headerTableSize of [0, 4096]) session.settings({ headerTableSize });
   }
   session.close();
@@ -269,7 +269,7 @@ test('our client calls a server of Node.js', async () => {
   server.close();
 });
 
-test('who floods a connection is cut off, and others are served', async () => {
+test('a client that floods a connection is cut off, and others are served', async () => {
   const port = await serve();
   const client = await clientOf(port);
   const hello = Buffer.concat([

@@ -54,7 +54,7 @@ function mayBeElecting({ reports }: Consultation): boolean {
 
 export function resultOf({ reports, failures, strangers }: Consultation): Result {
   if (reports.length === 0) return withoutReports(failures);
-  // These have a finding of their own.
+  // Members that are down, silent or drained already have a finding.
   const explained = pictureOf(reports)
     .members.filter(
       ({ state, report }) => state !== 'up' || report === undefined || report.isDrained,

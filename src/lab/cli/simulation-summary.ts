@@ -58,7 +58,7 @@ export class SimulationSummary {
     this.#print(`${this.#seeds} of ${to - from + 1} seeds; ${this.#speed()}`);
   }
 
-  /** Those that broke a rule, in the order of their seeds. */
+  /** The runs that broke a rule, in the order of their seeds. */
   get failures(): readonly SeedResult[] {
     return [...this.#failures].sort((a, b) => a.seed - b.seed);
   }

@@ -2,7 +2,7 @@
 
 import { defaultTableBytes, fieldOf, type Headers, HeaderTable } from './header-table.ts';
 
-/** These differ in each block, so they are not worth a place in the table. */
+/** Headers that differ in each block, and so are not worth a place in the table. */
 const changing: ReadonlySet<string> = new Set([
   'content-length',
   'grpc-message',

@@ -149,7 +149,7 @@ const link: MessageType<Link> = new MessageType(
 
 /** A state that a member has logged as a warning, and that has not ended. */
 export interface ReportedProblem {
-  /** Such as `peer`, `certificate` or `disk`. */
+  /** The kind of problem, such as `peer`, `certificate` or `disk`. */
   readonly kind: string;
   /** The name of the other member that it concerns, if any. */
   readonly peer: string;

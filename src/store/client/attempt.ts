@@ -44,7 +44,7 @@ export class Attempt<Value> {
   readonly #values = new Map<string, Value | undefined>();
   /** The parts of ranges that were read. */
   readonly #scanned = new Set<Span>();
-  /** They come after the deletions. */
+  /** The puts, which are applied after the deletions. */
   readonly #puts = new Map<string, { readonly value: Value; readonly lifetime: Lifetime }>();
   readonly #deletedKeys = new Set<string>();
   readonly #deletedRanges: Span[] = [];

@@ -30,7 +30,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
   readonly #toEvent: (event: Event) => WatchEvent<Value>;
   readonly #subscription: Subscription;
   #id: number | null;
-  /** Those before `#at` were read, and are gone. */
+  /** The queue of events. Slots before `#at` were read and cleared. */
   #waiting: (Event | undefined)[] = [];
   #at = 0;
   #waitingBytes = 0;

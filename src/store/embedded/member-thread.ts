@@ -68,7 +68,7 @@ export class MemberThread {
           reject(failure ?? codedError('STOPPED', 'the member has stopped')),
         );
       });
-      // Nobody has to wait for it.
+      // Callers need not await the promise.
       promise.catch(() => {});
       return promise;
     };

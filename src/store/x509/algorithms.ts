@@ -15,7 +15,7 @@ import {
 const none = '0500';
 
 export interface Key {
-  /** Such as `RSA`, `P-256` or `Ed25519`. */
+  /** The algorithm or curve, such as `RSA`, `P-256` or `Ed25519`. */
   readonly kind: string;
   /** The size of an RSA key; 0 for other kinds. */
   readonly bits: number;

@@ -1,7 +1,7 @@
 /** PEM, the text in which files hold certificates, keys and revocation lists (RFC 7468). It is read as Go reads it. */
 
 export interface Block {
-  /** Such as `CERTIFICATE`. */
+  /** The label after BEGIN, such as `CERTIFICATE`. */
   readonly label: string;
   /** The lines before the bytes, such as `Proc-Type: 4,ENCRYPTED`. */
   readonly headers: readonly string[];

@@ -29,4 +29,4 @@ test('each program prints what its page shows', async () => {
   await runAll(`127.0.0.1:${ports[0]}`);
 });
 
-test('so it does with etcd', needsEtcd, async () => runAll(await startEtcd()));
+test('each program prints the same with etcd', needsEtcd, async () => runAll(await startEtcd()));

@@ -126,6 +126,6 @@ test('Ctrl-C ends the program and its children', { skip: !existsSync('/proc/self
   const [, pid] = /n1\| (\d+)/.exec(check.stderr) ?? [];
   check.process.kill('SIGINT');
   assert.equal((await check.ended).signal, 'SIGINT');
-  // It is gone, or a zombie.
+  // Wait until the process is gone, or a zombie.
   while (/\) [^Z]/.test((await run('cat', [`/proc/${pid}/stat`])).stdout));
 });

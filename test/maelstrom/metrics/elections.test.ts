@@ -64,7 +64,7 @@ test('a leader that is cut off steps down, and knows nobody until it is back', a
   assert.ok((during.value('raft_elections_started_total', { kind: 'pre_vote' }) ?? 0) >= 1);
   assert.equal(during.value('raft_elections_won_total'), 1);
 
-  // It is counted while it lasts, and to the millisecond.
+  // The time without a leader is counted while it lasts, to the millisecond.
   const seconds = (): number => world.scrape(old).value('raft_leaderless_seconds_total') ?? 0;
   const soFar = seconds();
   assert.ok(soFar > before + 3, `${before} before, ${soFar} now`);
@@ -167,7 +167,7 @@ test('a leader that is removed steps down for that', async () => {
   const next = required(leaderOf(world));
   const scrape = world.scrape(next);
   assert.equal(scrape.value('raft_members', { role: 'voter' }), 2);
-  // Who has left is shown no more by what is read at the scrape.
+  // A removed member disappears from the metrics that are read at each scrape.
   const others = rest.filter((id) => id !== next.id);
   assert.deepEqual(scrape.labelValues('raft_peer_match_index', 'peer'), others);
   assert.deepEqual(scrape.labelValues('raft_peer_last_contact_timestamp_seconds', 'peer'), others);

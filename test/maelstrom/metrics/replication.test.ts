@@ -146,7 +146,7 @@ test('an append that was lost is seen as a rejection of the next, and never as a
   assert.ok(count > 0 && seconds / count < 0.0021, `${seconds} s in ${count}`);
 });
 
-test('who was heard when is a moment of the wall clock, as far as it is known', async (t) => {
+test('the last contact with a node is a wall-clock time, if it is known', async (t) => {
   // Only the clock of the nodes goes on.
   let timeOfDay = 1.7e9;
   t.mock.method(Date, 'now', () => 1000 * timeOfDay);

@@ -52,7 +52,7 @@ test('a snapshot that is installed is counted where it was sent and where it has
   const peer = follower.id;
   const abandoned = (): number | undefined =>
     world.scrape(leader).value('raft_snapshots_sent_total', { peer, result: 'abandoned' });
-  // Those that were begun in vain, each replaced by the next.
+  // The transfers that were abandoned so far, each for a newer snapshot.
   const before = abandoned();
   world.lose = () => false;
   const state = (): number | undefined =>

@@ -17,7 +17,7 @@ function chosen(accept: string | undefined): string | undefined {
   return name.get(negotiate(accept, [textFormat, openMetricsFormat]));
 }
 
-test('who does not say gets the older text', () => {
+test('a client without a preference gets the older text format', () => {
   assert.equal(chosen(undefined), 'text');
   assert.equal(chosen(''), 'text');
   assert.equal(chosen('*/*'), 'text');

@@ -86,13 +86,13 @@ test('a client that does not read its response is cut off', { timeout: hangMs },
   const socket = await connectTo(port);
   socket.write('GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n');
   await once(socket, 'readable');
-  // It learns of it when it says something to a connection that is no more.
+  // The client notices the closed connection only when it writes.
   const knock = setInterval(() => socket.write('x'), 300);
   await new Promise((resolve) => socket.once('close', resolve));
   clearInterval(knock);
 });
 
-test('who asks for more than it reads is cut off, and costs one response', async (t) => {
+test('a client that asks for more than it reads is cut off, and costs one response', async (t) => {
   const { port } = await serve(t, { registry: largeRegistry() });
   const socket = await connectTo(port);
   const before = process.memoryUsage().rss;

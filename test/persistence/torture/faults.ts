@@ -75,7 +75,7 @@ async function aftermath(
     const state = await lifeIn(directory, async (store, loaded) => {
       const fault = ledger.judge(loaded);
       if (fault !== null) return { fault, isBeginning: isBeginning(lines, loaded) };
-      // It can be written to, and what is written is there in the next life.
+      // The store must accept a write, and still have it after a restart.
       const entry = command(ledger.reported.lastIndex + 1, 2 ** 40);
       const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null };
       const write = { ...nothing, entries: [entry] };

@@ -97,7 +97,7 @@ function isWithin(source: string, section: string): boolean {
   return source.startsWith(section) && !/^\d/.test(source.slice(section.length));
 }
 
-/** Those of a rule's scenarios that there are not. */
+/** The scenarios that a rule names, and that do not exist. */
 export function brokenLinks(rule: Rule): readonly string[] {
   const paths = scenarioPaths();
   return (rule.shown ?? []).filter((path) => !paths.includes(path));

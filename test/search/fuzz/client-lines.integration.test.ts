@@ -60,7 +60,7 @@ function add(answers: Answers, src: string, id: unknown, code: number | null): v
   answers.set(address, [...(answers.get(address) ?? []), code]);
 }
 
-/** Who was answered what: codes of errors, or null; and whether the node still serves after it. */
+/** The answer to each client, as an error code or null. Also checks that the node still serves afterwards. */
 async function answersTo(chunks: readonly Uint8Array[]): Promise<Answers> {
   const node = await FedNode.start(['n1']);
   await node.feed(chunks);
@@ -92,7 +92,7 @@ async function answersTo(chunks: readonly Uint8Array[]): Promise<Answers> {
   return answers;
 }
 
-/** Who has to be answered, and with which code where there is only one right. */
+/** The clients that must be answered, each with its error code if only one is correct. */
 function expectedAnswers(bytes: Buffer): Answers {
   const answers: Answers = new Map();
   for (const row of bytes.toString('latin1').split('\n')) {

@@ -170,7 +170,7 @@ test('a wrong argument is a TypeError that names the right form, and nothing is 
   assert.equal((await client.commit({})).revision, before);
 });
 
-test('so it is with the options of connect', async () => {
+test('a wrong option of connect is a TypeError that names the right form', async () => {
   const connecting = (more: object) => () => connect({ endpoints: [endpoints], ...more });
   await assertRefused([
     [connecting({ codec: json }), /json\(\).*not the function json/],

@@ -192,7 +192,7 @@ test('addresses that make no sense are refused with the reason', () => {
   }
 });
 
-test('who waits for a lock can give up although no server answers', async (t) => {
+test('a caller that waits for a lock can give up although no server answers', async (t) => {
   const silent = createServer().listen(0, '127.0.0.1');
   const sockets: Socket[] = [];
   silent.on('connection', (socket) => sockets.push(socket.on('error', () => {})));

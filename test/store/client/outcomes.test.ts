@@ -19,7 +19,7 @@ async function startFailing(t: TestContext, error: () => GrpcError): Promise<str
   return `127.0.0.1:${port}`;
 }
 
-// It counts the timers of the process, so it runs first: the servers of other tests have timers too.
+// This test counts the timers of the process, so it runs first: the servers of other tests have timers too.
 test('a closed client leaves no timer, also while it waits to try again', async (t) => {
   let attempts = 0;
   const refuse = (): GrpcError => {

@@ -97,7 +97,7 @@ testWithEach(
     using store = connect({ endpoints: [await start()], timeoutMs: 120_000 });
     await listThenWatch(store);
     await ownWrites(store);
-    // These need no nesting, two levels, and three.
+    // These counts need no nesting, two levels, and three.
     for (const count of [3, 200, 4100]) await conflicts(store, count);
     const nothing = (tx: Transaction<string>) => keysIn(tx.range({ from: 'z' }));
     assert.equal(await attemptsOf(store, nothing, () => store.put('zz', '')), 2);

@@ -43,7 +43,7 @@ class Rivals {
    */
   readonly #done: number[] = [];
   readonly #spent: number[] = [];
-  /** Those beyond the first few, by all that tells them apart: shadow, done, spent. */
+  /** The configurations beyond the first few, indexed by shadow, done and spent. */
   #others: Map<number, Map<bigint, Set<bigint>>> | undefined;
 
   add(configuration: Configuration): boolean {

@@ -33,7 +33,7 @@ export interface SetRead extends AnsweredCall {
 export interface SetHistory {
   /** In the order of invocations, whatever became of them. */
   readonly adds: readonly SetAdd[];
-  /** Those that were answered, in the order of invocations. */
+  /** The reads that were answered, in the order of invocations. */
   readonly reads: readonly SetRead[];
 }
 

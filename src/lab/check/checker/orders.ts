@@ -19,7 +19,7 @@ export interface DeadEnd {
   readonly order: readonly Operation[];
   /** The value of the register at that time. */
   readonly holds: Contents;
-  /** Those of which one would have to be next; none finds what it saw. */
+  /** The operations that could come next. Each contradicts the register's value. */
   readonly stuck: readonly Operation[];
 }
 

@@ -61,7 +61,7 @@ function misplaced(line: number, { process, type, f }: ClientEvent, why: string)
   return new MalformedHistory(line, `${type} of a ${f} by process ${process}, which ${why}`);
 }
 
-/** Those that ended ok. */
+/** The calls of `f` that ended ok. */
 export function answered(calls: readonly TracedCall[], f: string): readonly TracedAnswer[] {
   return calls.filter(
     (call): call is TracedAnswer =>

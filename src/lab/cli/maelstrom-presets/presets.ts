@@ -147,7 +147,7 @@ const steady: readonly Preset[] = [
   ),
 ];
 
-/** They need a Maelstrom of July 2026 or later (its pull requests 102 and 103). */
+/** The presets with restarts need a Maelstrom of July 2026 or later (its pull requests 102 and 103). */
 const restarts: readonly Preset[] = [
   linKv(
     'kill5',

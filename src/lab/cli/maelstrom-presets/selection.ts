@@ -27,7 +27,7 @@ export interface Selection {
   readonly chosen: readonly Chosen[];
   readonly isBench: boolean;
   readonly isVerbose: boolean;
-  /** They follow the flags of the preset, and so override them. */
+  /** Flags that follow those of the preset, and so override them. */
   readonly moreFlags: readonly string[];
   readonly nodeArguments: readonly string[];
 }

@@ -32,13 +32,13 @@ let hasFailed = false;
 const waiting: (() => void)[] = [];
 /** The files that the member has opened to write to them. Its own output is not among them. */
 const data = new Set<number>();
-/** Those among them whose writes return only when they are durable. */
+/** The descriptors in `data` whose writes return only when they are durable. */
 const durable = new Set<number>();
 /** The file descriptors that have lost a write. Their next sync fails, even if the disk works again by then. */
 const incomplete = new Set<number>();
 /** The segments of the log among them. */
 const segments = new Set<number>();
-/** Those that have entries. If one cannot be written, the member must end. It can do without a snapshot. */
+/** The descriptors of files with log entries. A failed write to one must end the member, unlike one to a snapshot. */
 const logs = new Set<number>();
 
 function failure(code: 'ENOSPC' | 'EIO', call: string, fd: number): Error {

@@ -1,6 +1,6 @@
 /** The kinds of faults in a test of a store. */
 
-/** Those in which a name or an address is not what it was. */
+/** The faults that change which data is behind a name or an address. */
 export type IdentityFault = 'wipe' | 'rollback' | 'clone' | 'stranger';
 export const identityFaults: readonly IdentityFault[] = ['wipe', 'rollback', 'clone', 'stranger'];
 
@@ -30,7 +30,7 @@ export type StoreFault =
   | ProcessFault
   | IdentityFault;
 
-/** Those that only this package's own store can be given. */
+/** The faults that work only with this package's own store. */
 export const ownStoreFaults: readonly StoreFault[] = [
   'partition',
   'slow',
@@ -42,7 +42,7 @@ export const ownStoreFaults: readonly StoreFault[] = [
   ...identityFaults,
 ];
 
-/** Those that need a majority without their member, so at least three members. */
+/** The faults that need a majority without their member, so at least three members. */
 export const minorityFaults: readonly StoreFault[] = [
   'corrupt',
   'member',

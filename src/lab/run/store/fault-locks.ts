@@ -53,7 +53,7 @@ export class MemberLocks {
 export class Permits {
   readonly #count: number;
   readonly #clock: Clock;
-  /** Those that have a permit, and then those that wait. */
+  /** The holders of permits, followed by the waiting faults. */
   readonly #queue: symbol[] = [];
 
   constructor(count: number, clock: Clock) {

@@ -108,7 +108,7 @@ export class LeaseTest {
         await putAgain(endpointAt(at), key, 'y').catch(() => {});
       }
     } catch {
-      // Nobody knows whether the key is there.
+      // The key may or may not exist.
       return this.times.forget(key);
     } finally {
       client.close();

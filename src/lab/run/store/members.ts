@@ -46,7 +46,7 @@ export class StoreMembers {
   readonly #processes = new Map<string, ChildProcess>();
   readonly #clientPorts = new Map<string, number>();
   readonly #peerUrls = new Map<string, string>();
-  /** Those that are killed, removed, or have a failing disk. */
+  /** The members that are killed, removed, or have a failing disk. */
   readonly #mayEnd = new Set<string>();
   /** Processes whose disk was full or failing at some time. */
   readonly #hadBadDisk = new WeakSet<ChildProcess>();

@@ -13,7 +13,7 @@ const maxWrites = 4;
 export class WorstOrder {
   readonly #context: FaultContext;
   readonly #name: string;
-  /** Those that lack the write, and those that have it. */
+  /** The members that lack the write, and those that have it. */
   readonly #behind: readonly string[];
   readonly #witnesses: readonly string[];
 

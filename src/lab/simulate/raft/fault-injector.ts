@@ -27,7 +27,7 @@ export interface FaultEvent {
     | 'transferLeadership';
   /** The affected nodes; for a partition, those that do not hear some other node. */
   readonly nodes: readonly string[];
-  /** Those of `nodes` that a partition separates from every majority. */
+  /** The members of `nodes` that a partition separates from every majority. */
   readonly isolated?: readonly string[];
   /** Details, in a few words. */
   readonly text: string;

@@ -4,13 +4,13 @@ import type { Message, Program } from './program.ts';
 
 /** A rule that a stage teaches. */
 export interface Rule {
-  /** Such as `one-vote-per-term`. */
+  /** The rule's id, such as `one-vote-per-term`. */
   readonly name: string;
   /** The rule in one sentence. */
   readonly text: string;
   /** What goes wrong for a client without it. */
   readonly harm: string;
-  /** Such as `§5.2`, or null if the paper does not have the rule. */
+  /** The section of the paper, such as `§5.2`, or null if the paper does not have the rule. */
   readonly paper: string | null;
   /** The page and section that explain the rule, below docs/learn: `guide/02-terms-and-elections.md#votes`. */
   readonly guide: string;

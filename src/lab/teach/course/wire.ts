@@ -25,7 +25,7 @@ type Fields = { readonly [name: string]: keyof typeof kinds };
 interface Form {
   readonly to: 'node' | 'client' | 'node or client' | 'grader' | 'disk';
   readonly fields: Fields;
-  /** These may be missing or null. */
+  /** Fields that may be missing or null. */
   readonly optional?: Fields;
   /** An answer has `in_reply_to`. Maelstrom refuses further fields in a closed one. */
   readonly answer?: 'open' | 'closed';

@@ -75,7 +75,7 @@ function logRow(node: NodePicture, first: number, last: number, isSelected: bool
   );
 }
 
-/** Those of the selected node can be reached with the keyboard; all would be too many. */
+/** Draws one entry. Only the selected node's entries are reachable by keyboard, because all would be too many. */
 function logCell(
   cell: CellPicture,
   { id, role }: NodePicture,

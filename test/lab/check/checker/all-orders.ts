@@ -23,7 +23,7 @@ export interface Step<State> {
   /** The ranks between which it takes effect. */
   readonly from: number;
   readonly to: number;
-  /** Nobody knows whether it has happened. */
+  /** Whether the operation's outcome is unknown. */
   readonly mayBeLeftOut: boolean;
   /** The state after it; undefined when it cannot happen in this state. */
   readonly after: (state: State) => State | undefined;

@@ -27,7 +27,7 @@ test('a deposed leader commits what its successor has too, and has gone beyond',
   const leader = { lastIndex: 5, entryAt: (index: number) => entries[index - 1] };
   const disks = new Map([
     ['n1', diskWith([1, 1, 2, 2, 2])],
-    // It was elected with four entries of term 2, and has begun its own.
+    // n2 was elected with four entries, the last of term 2, and has appended its own.
     ['n2', diskWith([1, 1, 2, 2, 3, 3])],
     ['n3', diskWith([1])],
   ]);

@@ -40,7 +40,7 @@ export class WatchedNode {
   /** What the disk would give back after a crash. */
   readonly durable: DrivenDisk<Command> = new DrivenDisk();
   readonly #driver: Driver<Command>;
-  /** Nobody knows whether these are on the disk. */
+  /** Snapshots whose writes failed. They may or may not be on the disk. */
   readonly #failed: StoredSnapshot[] = [];
   readonly outgoing: Message<Command>[] = [];
   readonly counts: Map<string, number> = new Map();

@@ -149,7 +149,7 @@ const wrong: readonly [
   ],
 ];
 for (const [what, calls, history, fault] of wrong) {
-  test(`it is found that ${what}`, () => {
+  test(`the judge finds that ${what}`, () => {
     assert.match(judgeCalls(calls, history).join('\n'), fault);
   });
 }

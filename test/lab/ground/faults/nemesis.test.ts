@@ -111,7 +111,7 @@ test('each kind keeps its own time, whatever others there are', async () => {
       events.filter(({ f }) => f === begin || f === end).map(({ f, atMs }) => `${f} ${atMs}`);
     const own = timesOf(alone.events);
     const withOthers = timesOf(together.events);
-    // Who is down cannot be paused: such a pause is left out, but none is added or moved.
+    // A node that is down cannot be paused: such a pause is left out, but none is added or moved.
     assert.ok(withOthers.every((event) => own.includes(event)));
     assert.ok(withOthers.length > 0.8 * own.length, `${withOthers.length} of ${own.length}`);
   }

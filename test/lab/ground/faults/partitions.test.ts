@@ -67,7 +67,7 @@ test('the ring of three is one-way: no pair can answer each other, yet all are c
   }
 });
 
-test('who is drawn differs from seed to seed, and not for the same seed', () => {
+test('the chosen nodes differ between seeds, and repeat for the same seed', () => {
   const nodes = names(5);
   const draw = (seed: number) =>
     describeGrudge(drawPartition('one', nodes, createRandom(seed)), nodes);

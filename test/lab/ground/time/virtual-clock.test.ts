@@ -21,7 +21,7 @@ test('timers go off in order of time, and of being set, whichever others are can
   const cancels = set.map((timer) => clock.after(timer.dueMs, () => void seen.push(timer)));
   for (const [order, cancel] of cancels.entries()) if (order % 3 === 0) cancel();
   runAll(clock, 100);
-  // These have gone off, or were cancelled before.
+  // Cancel timers that have fired, or were cancelled before.
   for (const { order, dueMs } of set) if (dueMs <= 100) cancels[order]?.();
   runAll(clock, 1000);
   const expected = set

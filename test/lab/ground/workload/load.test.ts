@@ -218,11 +218,11 @@ function lateNode(replacesClients: boolean) {
   return { clock, answers, clients, write: () => load.askAll(() => [write]) };
 }
 
-test('who answers a client that has given up and left writes to somebody who is not there', async () => {
+test('an answer to a client that has given up and left fails with ReceiverGone', async () => {
   const { clock, answers, clients, write } = lateNode(true);
   void write();
   await clock.advance(1200);
-  // It leaves only when it would ask again.
+  // The client leaves only at its next request.
   answers[0]?.();
   void write();
   assert.deepEqual(clients, ['c1', 'c2']);

@@ -30,12 +30,12 @@ export type Shows = (ended: Ended) => boolean;
 /** There was enough to judge by. */
 const aVerdict: Shows = ({ status }) => status !== 2;
 
-/** That nodes are right though this happens to them. No run is repeated that says they are not. */
+/** Holds when the nodes were correct although `happened` occurred. An invalid run is never repeated. */
 export function sound(happened: RegExp): Shows {
   return ({ status, stdout }) => status === 1 || (status !== 2 && happened.test(stdout));
 }
 
-/** That the fault was found. */
+/** Holds when the run has found the fault. */
 export function found(fault: RegExp): Shows {
   return ({ status, stdout }) => status === 1 && fault.test(stdout);
 }

@@ -364,7 +364,7 @@ test('what waits for a paused node is bounded; the rest is lost, and counted', (
     assert.equal(heard.filter((type) => type === 'other').length, 400 - lost);
   }));
 
-test('who is killed while paused is gone, and runs when started again', () =>
+test('a node that is killed while paused exits, and runs when it is restarted', () =>
   onStage(['n1'], async (puppets) => {
     const { pid } = await puppets.ask('n1', 'who');
     puppets.cluster.pause(['n1']);
@@ -404,7 +404,7 @@ test('all nodes at once, and stderr of all lives in one file', async () => {
     for (const node of all) await puppets.ask(node, 'echo');
     logs = puppets.logs;
   });
-  // It is complete when the nodes are gone.
+  // The log is complete only after the nodes have exited.
   const log = readFileSync(join(logs, 'n1.log'), 'utf8');
   assert.equal(log.match(/here I am/g)?.length, 2);
 });

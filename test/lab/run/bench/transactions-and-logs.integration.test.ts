@@ -71,7 +71,7 @@ const broken: [what: string, workload: string, manner: string, finds: RegExp][] 
   ['a poll is in the wrong order', 'kafka', 'reversed', /poll-nonmonotonic-internal/],
 ];
 
-// They wait most of their time.
+// The tests mostly wait, so they run concurrently.
 describe('what is broken', { concurrency: 3 }, () => {
   for (const [what, workload, manner, finds] of broken) {
     const isUsual = ['txn-list-append half', 'kafka doubled'].includes(`${workload} ${manner}`);

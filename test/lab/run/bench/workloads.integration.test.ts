@@ -48,7 +48,7 @@ describe('our own node passes, held to more than is asked', { concurrency: 3 }, 
 /** How much quiet nodes need until all have heard everything, depends on the machine. */
 const agrees: Shows = ({ status, stdout }) => status !== 2 && !/(Lost|Wrong sum): /.test(stdout);
 
-// They wait most of their time.
+// The tests mostly wait, so they run concurrently.
 describe('correct nodes', { concurrency: 3 }, () => {
   for (const [workload, program, flags, args] of correct) {
     const name = `${workload}: ${[program, ...args].join(' ')} passes with ${flags.join(' ')}`;

@@ -331,7 +331,7 @@ function simulatedRun(): string {
   return pathToFileURL(file).href;
 }
 
-test('it opens at the first election, close enough for arrows', { skip }, async () => {
+test('the diagram opens at the first election, close enough for arrows', { skip }, async () => {
   const address = simulatedRun();
   const seen = `(({ view, model, drawn }) => {
     const spans = model.spans.flat();

@@ -58,7 +58,7 @@ function repeating(times: (event: { readonly delayMs: number } | 'tick') => numb
   };
 }
 
-/** They answer each late message with ten more. */
+/** Nodes that answer each late message with ten more. */
 const impatient = repeating((event) => (event !== 'tick' && event.delayMs > 100 ? 10 : 0));
 
 test('some seeds have overloads, and few have large clusters of up to 25 nodes', () => {

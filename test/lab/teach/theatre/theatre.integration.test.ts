@@ -94,7 +94,7 @@ async function exported(page: Page): Promise<string> {
 
 const buttonOf = (label: string): string => `[data-key="${label}"]`;
 
-test('it opens on the first scenario, and asks to begin', { skip }, () =>
+test('the theatre opens on the first scenario, and asks to begin', { skip }, () =>
   visit('', async (page) => {
     assert.equal(
       await page.evaluate(`document.querySelector('#card h2').textContent`),

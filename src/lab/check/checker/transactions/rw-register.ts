@@ -111,7 +111,7 @@ export class RegisterHistory {
     return pairs;
   }
 
-  /** Those that ended ok, and of the others those of which an ok transaction saw something. */
+  /** The transactions that ended ok, and those whose writes an ok transaction has read. */
   #findCommitted(): readonly number[] {
     const seen = new Set<number>();
     for (const { outcome, operations } of this.#transactions) {

@@ -81,7 +81,7 @@ function changedRead<R>(
   }));
 }
 
-/** Who wrote an element and has ended before the transaction began. */
+/** Whether the writer of an element had ended before the transaction began. */
 function hadEnded(
   history: readonly Transaction<unknown>[],
   key: string,

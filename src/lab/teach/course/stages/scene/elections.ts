@@ -121,7 +121,7 @@ export function voteOf(peer: Peer, voteGranted = true, laterTerm?: number): Mess
   return answerTo(request, { type: 'RequestVoteResult', term, voteGranted });
 }
 
-/** These peers vote for the node until it leads. The story keeps only a remark of that. */
+/** Lets `voters` vote for the node until it leads. The story shows this as one remark. */
 export async function elect(
   scene: Scene,
   voters: readonly Peer[] = scene.peers,

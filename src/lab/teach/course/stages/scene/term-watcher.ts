@@ -19,7 +19,7 @@ export interface Asked {
 export interface Campaign {
   readonly term: number;
   readonly atMs: number;
-  /** Those whose votes have reached the node, and the node itself. */
+  /** The peers whose votes have reached the node, and the node itself. */
   readonly voters: Set<string>;
   /** When the votes became a majority. */
   wonMs: number | null;

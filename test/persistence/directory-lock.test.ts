@@ -213,7 +213,7 @@ test('on a file system without sockets the lock does without', async (t) => {
   await lock.release();
 });
 
-test('a process that has lost the directory notices, and does not release its successor\'s lock', async (t) => {
+test("a process that has lost the directory notices, and does not release its successor's lock", async (t) => {
   const path = lockFile(t);
   const [first, second] = [await DirectoryLock.acquire(path, 'here'), `${path}.other`];
   assert.ok(first.isHeld());

@@ -36,7 +36,7 @@ test('one long round trip changes nothing, two are allowed for, and a minute lat
   assert.equal(meter.measures?.patienceMs, 2);
 });
 
-test('outages do not lengthen a link\'s timeout, however frequent they are', () => {
+test("outages do not lengthen a link's timeout, however frequent they are", () => {
   const { meter, time } = meterAfter(...times(20, 1));
   const { bulk } = meter.lanes;
   for (let outage = 0; outage < 5; outage++) {
@@ -57,7 +57,7 @@ test('outages do not lengthen a link\'s timeout, however frequent they are', () 
   }
 });
 
-test('a link\'s timeout adapts to a longer latency after four round trips', () => {
+test("a link's timeout adapts to a longer latency after four round trips", () => {
   const { meter } = meterAfter(...times(20, 1), ...times(4, 600));
   assert.equal(meter.measures?.patienceMs, 1200);
 });

@@ -68,7 +68,7 @@ test('a node that does not answer is asked only once', async (t) => {
   assert.equal(requests, 1);
 });
 
-test('a dead node\'s missed samples are read from its file', async () => {
+test("a dead node's missed samples are read from its file", async () => {
   const [known, ...missed] = recordedSamples.get('n1')?.slice(-4) ?? [];
   const samples = collector(await freePort(), join(recordedDirectory, 'node-metrics'));
   const text = await samples.ofAllNodes(new URLSearchParams(`after=1,${known?.atMs}`), 0);

@@ -24,7 +24,7 @@ test('a node has a file of its own, which is all there at once and replaced by t
   assert.deepEqual(JSON.parse(text), [{ targets: ['127.0.0.1:40000'], labels: { node: 'n0' } }]);
 });
 
-test("a node that exits removes its own file, and no other", (t) => {
+test('a node that exits removes its own file, and no other', (t) => {
   const directory = temporary(t);
   const remove = writeTarget(directory, n0, unlogged);
   remove();

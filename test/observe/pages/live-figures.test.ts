@@ -47,7 +47,7 @@ function valuesOf(source: Source, scrapes: readonly string[]): (number | null)[]
   return line.points.map(({ value }) => value);
 }
 
-test('a rate is a counter\'s increase, and is absent if the counter was reset or is missing', () => {
+test("a rate is a counter's increase, and is absent if the counter was reset or is missing", () => {
   const source: Source = { kind: 'rate', family: 'a_total' };
   const scrapes = ['a_total{x="1"} 5\na_total{x="2"} 5', 'a_total 30', 'a_total 30', 'a_total 4'];
   assert.deepEqual(valuesOf(source, [...scrapes, 'a_total 6', '', 'a_total 9']), [

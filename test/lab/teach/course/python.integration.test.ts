@@ -32,12 +32,16 @@ deepTest('the solution in Python passes all stages and the extras', missing ?? {
   assert.match(await check(solution, 0, '--extras'), /^\w+ 14 .* passed/m);
 });
 
-deepTest('a cluster that fails because of wrong pre-votes reports their rule', missing ?? {}, async () => {
-  const directory = temporaryDirectory();
-  const program = join(directory, 'raft.py');
-  copyFileSync(repositoryFile('course/skeletons/python/wire.py'), join(directory, 'wire.py'));
-  writeFileSync(program, readFileSync(solution, 'utf8').replace('not has_leader', 'False'));
-  const text = await check(program, 1, '--extras');
-  assert.match(text, /^Stage 12 .* FAILED/m);
-  assert.match(text, /\(grant-pre-vote\)/);
-});
+deepTest(
+  'a cluster that fails because of wrong pre-votes reports their rule',
+  missing ?? {},
+  async () => {
+    const directory = temporaryDirectory();
+    const program = join(directory, 'raft.py');
+    copyFileSync(repositoryFile('course/skeletons/python/wire.py'), join(directory, 'wire.py'));
+    writeFileSync(program, readFileSync(solution, 'utf8').replace('not has_leader', 'False'));
+    const text = await check(program, 1, '--extras');
+    assert.match(text, /^Stage 12 .* FAILED/m);
+    assert.match(text, /\(grant-pre-vote\)/);
+  },
+);

@@ -132,24 +132,27 @@ for (const [at, { path, title }] of guides.entries()) {
   );
 }
 
-deepTest('a step back shows the earlier state, and a step forward the later one again', { skip }, () =>
-  visit('scenario=guided/figure-8-d.txt&step=1', async (page) => {
-    const seen: string[] = [await shownState(page)];
-    for (let step = 1; step < 12; step++) {
-      await press(page, 'ArrowRight');
-      seen.push(await shownState(page));
-    }
-    assert.equal(new Set(seen).size, seen.length, 'each step shows something else');
-    for (let step = 10; step >= 0; step--) {
-      await press(page, 'ArrowLeft');
-      assert.equal(await shownState(page), seen[step], `back at step ${step + 1}`);
-    }
-    await press(page, 'End');
-    await press(page, 'Home');
-    assert.equal(await shownState(page), seen[0]);
-    for (let step = 1; step < 12; step++) await press(page, 'ArrowRight');
-    assert.equal(await shownState(page), seen[11], 'and forward once more');
-  }),
+deepTest(
+  'a step back shows the earlier state, and a step forward the later one again',
+  { skip },
+  () =>
+    visit('scenario=guided/figure-8-d.txt&step=1', async (page) => {
+      const seen: string[] = [await shownState(page)];
+      for (let step = 1; step < 12; step++) {
+        await press(page, 'ArrowRight');
+        seen.push(await shownState(page));
+      }
+      assert.equal(new Set(seen).size, seen.length, 'each step shows something else');
+      for (let step = 10; step >= 0; step--) {
+        await press(page, 'ArrowLeft');
+        assert.equal(await shownState(page), seen[step], `back at step ${step + 1}`);
+      }
+      await press(page, 'End');
+      await press(page, 'Home');
+      assert.equal(await shownState(page), seen[0]);
+      for (let step = 1; step < 12; step++) await press(page, 'ArrowRight');
+      assert.equal(await shownState(page), seen[11], 'and forward once more');
+    }),
 );
 
 test('messages travel, and who goes on does not wait for them', { skip }, () =>

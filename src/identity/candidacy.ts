@@ -24,7 +24,7 @@ export interface CandidacyOptions {
 
 export interface Situation {
   readonly heard: Heard;
-  /** Those among them that have answered at their addresses. */
+  /** The peers in `heard` that have answered at their own addresses. */
   readonly called: Heard;
   readonly core: RaftView | null;
   /** Whether each peer has answered, or could not be reached. */
@@ -63,7 +63,7 @@ export class Candidacy {
     return this.contents === 'empty' ? lossOfEmpty(self, [...this.#clusters.values()]) : null;
   }
 
-  /** Takes the greeting of a peer that is no stranger. */
+  /** Records the greeting of a peer that is not from another cluster. */
   hear(peer: string, greeting: Greeting | null): void {
     if (!greeting?.cluster) this.#clusters.delete(peer);
     else if (this.#clusters.has(peer) || this.#clusters.size < maxRemembered) {

@@ -27,7 +27,7 @@ export interface StateFiles {
 export interface ReceivingFiles {
   /** All files, in the order of `StateFiles.files`. */
   readonly files: readonly StateFile[];
-  /** Those that are still needed. */
+  /** The files that are still needed. */
   readonly missing: readonly StateFile[];
   /** Takes the next part of a file that is needed. It begins at `offset`, in bytes. */
   write(name: string, offset: number, data: Uint8Array): Promise<void>;
@@ -58,7 +58,7 @@ export interface MachineFiles {
   save(): Promise<StateFiles | null>;
   /** Begins to receive files, or goes on with it. The present state stays as it is. */
   receive(manifest: Uint8Array): Promise<ReceivingFiles>;
-  /** Without it, `startNode` does not check these files, and its node does not heal itself. */
+  /** Lets `startNode` check the machine's files. Without this field, the node does not heal itself. */
   readonly healable?: HealableFiles;
 }
 

@@ -15,7 +15,7 @@ interface Watched extends SumCluster {
   readonly metric: (node: SumNode, name: string) => Promise<string | undefined>;
 }
 
-/** Nodes whose registries are served as docs/library/monitoring.md has it. */
+/** Nodes whose registries are served as docs/library/monitoring.md describes. */
 async function startWatched(t: TestContext): Promise<Watched> {
   const ports = new Map<string, number>();
   const registries = new Map(['a', 'b', 'c', 'd'].map((id) => [id, new Registry()]));
@@ -48,7 +48,7 @@ async function elected(cluster: SumCluster): Promise<{ leader: SumNode; others: 
   return { leader, others: cluster.nodes.filter((node) => node !== leader) };
 }
 
-/** Nobody may take this node for one that leads, or that can be asked. */
+/** Asserts that a stopped node appears neither as a leader nor as available. */
 async function assertStopped(cluster: Watched, node: SumNode, reason: RegExp): Promise<void> {
   const { role, leader, haltReason, peers } = node.status();
   assert.deepEqual([role, leader, peers], ['follower', null, []]);

@@ -32,9 +32,9 @@ export class Attempt<Value> {
   revision = 0;
   /** Whether the program's function has ended. Later writes would be lost. */
   isOver = false;
-  /** The results of `get` that the program has got. */
+  /** The promises that `get` has returned to the program. */
   readonly reads: Read<unknown>[] = [];
-  /** How many requests for reads are under way. */
+  /** The number of read requests in flight. */
   #reading = 0;
   #store: AbortSignal | undefined;
   /** The read that finds out the revision. Those that begin meanwhile wait for it. */
@@ -44,7 +44,7 @@ export class Attempt<Value> {
   readonly #values = new Map<string, Value | undefined>();
   /** The parts of ranges that were read. */
   readonly #scanned = new Set<Span>();
-  /** They come after the deletions. */
+  /** The puts, which are applied after the deletions. */
   readonly #puts = new Map<string, { readonly value: Value; readonly lifetime: Lifetime }>();
   readonly #deletedKeys = new Set<string>();
   readonly #deletedRanges: Span[] = [];

@@ -13,9 +13,7 @@ const maxRivals = 128;
 /** As many bits of a set as fit into a small integer. */
 const lowBits = 30;
 
-/**
- * A set of configurations of one segment, without those that others cover, as far as that was noticed.
- */
+/** A set of configurations of one segment. It drops those that it finds covered by another. */
 export class Frontier {
   readonly #byState = new Map<State, Rivals>();
 
@@ -45,7 +43,7 @@ class Rivals {
    */
   readonly #done: number[] = [];
   readonly #spent: number[] = [];
-  /** Those beyond the first few, by all that tells them apart: shadow, done, spent. */
+  /** The configurations beyond the first few, indexed by shadow, done and spent. */
   #others: Map<number, Map<bigint, Set<bigint>>> | undefined;
 
   add(configuration: Configuration): boolean {

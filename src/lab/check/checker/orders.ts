@@ -19,7 +19,7 @@ export interface DeadEnd {
   readonly order: readonly Operation[];
   /** The value of the register at that time. */
   readonly holds: Contents;
-  /** Those of which one would have to be next; none finds what it saw. */
+  /** The operations that could come next. Each contradicts the register's value. */
   readonly stuck: readonly Operation[];
 }
 
@@ -28,7 +28,7 @@ const maxOperations = 10;
 
 const maxDeadEnds = 2000;
 
-/** The most orders, and beginnings of orders, that are tried. */
+/** The maximum number of orders and prefixes of orders to try. */
 const maxTries = 100_000;
 
 /**

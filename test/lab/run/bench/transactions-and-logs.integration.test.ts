@@ -71,7 +71,7 @@ const broken: [what: string, workload: string, manner: string, finds: RegExp][] 
   ['a poll is in the wrong order', 'kafka', 'reversed', /poll-nonmonotonic-internal/],
 ];
 
-// They wait most of their time.
+// The tests mostly wait, so they run concurrently.
 describe('what is broken', { concurrency: 3 }, () => {
   for (const [what, workload, manner, finds] of broken) {
     const isUsual = ['txn-list-append half', 'kafka doubled'].includes(`${workload} ${manner}`);
@@ -93,7 +93,7 @@ describe('what is broken', { concurrency: 3 }, () => {
   }
 });
 
-deepTest('kafka: it is found that a snapshot is restored without the last messages', async () => {
+deepTest('kafka: a snapshot that is restored without its last messages is detected', async () => {
   const flags = ['--time-limit', '4', '--rate', '300', '--seed', '4'];
   const faults = ['--nemesis', 'partition', '--nemesis-interval', '0.5'];
   const ended = await bench(

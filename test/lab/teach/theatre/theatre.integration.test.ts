@@ -94,7 +94,7 @@ async function exported(page: Page): Promise<string> {
 
 const buttonOf = (label: string): string => `[data-key="${label}"]`;
 
-test('it opens on the first scenario, and asks to begin', { skip }, () =>
+test('the theatre opens on the first scenario, and asks to begin', { skip }, () =>
   visit('', async (page) => {
     assert.equal(
       await page.evaluate(`document.querySelector('#card h2').textContent`),
@@ -132,24 +132,27 @@ for (const [at, { path, title }] of guides.entries()) {
   );
 }
 
-deepTest('a step back shows what was before it, and a step on the same again', { skip }, () =>
-  visit('scenario=guided/figure-8-d.txt&step=1', async (page) => {
-    const seen: string[] = [await shownState(page)];
-    for (let step = 1; step < 12; step++) {
-      await press(page, 'ArrowRight');
-      seen.push(await shownState(page));
-    }
-    assert.equal(new Set(seen).size, seen.length, 'each step shows something else');
-    for (let step = 10; step >= 0; step--) {
-      await press(page, 'ArrowLeft');
-      assert.equal(await shownState(page), seen[step], `back at step ${step + 1}`);
-    }
-    await press(page, 'End');
-    await press(page, 'Home');
-    assert.equal(await shownState(page), seen[0]);
-    for (let step = 1; step < 12; step++) await press(page, 'ArrowRight');
-    assert.equal(await shownState(page), seen[11], 'and forward once more');
-  }),
+deepTest(
+  'a step back shows the earlier state, and a step forward the later one again',
+  { skip },
+  () =>
+    visit('scenario=guided/figure-8-d.txt&step=1', async (page) => {
+      const seen: string[] = [await shownState(page)];
+      for (let step = 1; step < 12; step++) {
+        await press(page, 'ArrowRight');
+        seen.push(await shownState(page));
+      }
+      assert.equal(new Set(seen).size, seen.length, 'each step shows something else');
+      for (let step = 10; step >= 0; step--) {
+        await press(page, 'ArrowLeft');
+        assert.equal(await shownState(page), seen[step], `back at step ${step + 1}`);
+      }
+      await press(page, 'End');
+      await press(page, 'Home');
+      assert.equal(await shownState(page), seen[0]);
+      for (let step = 1; step < 12; step++) await press(page, 'ArrowRight');
+      assert.equal(await shownState(page), seen[11], 'and forward once more');
+    }),
 );
 
 test('messages travel, and who goes on does not wait for them', { skip }, () =>
@@ -359,7 +362,7 @@ test('a pasted script with a fault says which line, and plays up to it', { skip 
   }),
 );
 
-deepTest('a link carries a situation; what one does there can be taken back', { skip }, () =>
+deepTest('a link restores a situation, and later actions can be undone', { skip }, () =>
   visit('scenario=guided/partition.txt&step=5', async (page) => {
     assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '5 / 14');
     await page.click('#do-tick');

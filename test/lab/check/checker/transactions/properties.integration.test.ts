@@ -81,7 +81,7 @@ function changedRead<R>(
   }));
 }
 
-/** Who wrote an element and has ended before the transaction began. */
+/** Whether the writer of an element had ended before the transaction began. */
 function hadEnded(
   history: readonly Transaction<unknown>[],
   key: string,
@@ -209,7 +209,7 @@ function testMutations<Read>(
   }
 }
 
-deepTest('fifty thousand transactions are judged, right or wrong', () => {
+deepTest('fifty thousand transactions get a verdict, whether valid or not', () => {
   const chance = { ...chanceOf(seeded(1), 1), transactions: 50_000, processes: 20, keys: 10 };
   const history = simulated('list', {
     ...chance,

@@ -6,7 +6,8 @@ import type { SessionCommand, SessionResult } from '../machine/session-command.t
 import { parseSessionCommand } from '../machine/session-wire.ts';
 import type { SessionMachine } from '../machine/sessions.ts';
 import type { CommandFormat } from '../persistence/index.ts';
-import { type BinaryFormat, isBinaryCommand, sessionFormat } from '../transport/index.ts';
+import { isBinaryCommand, sessionFormat } from '../transport/index.ts';
+import type { BinaryFormat } from '../transport/packets.ts';
 import { parseText, type Text, textBytes, textBytesFormat, textFormat } from './text.ts';
 import type { AnyTextMachine, Question } from './text-machine.ts';
 

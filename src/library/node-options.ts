@@ -1,12 +1,13 @@
 /** The options of a node, their defaults, and the name of its cluster. */
 
 import { createHash } from 'node:crypto';
-import type { RejoinRole, Standing } from '../identity/index.ts';
+import type { RejoinRole } from '../identity/greeting.ts';
+import type { Standing } from '../identity/knowledge.ts';
 import type { StateMachine } from '../machine/machine.ts';
 import type { LogStore, StoreRepair } from '../persistence/index.ts';
 import type { RoleChange, Settings } from '../raft/index.ts';
 import type { Clock, Outcome } from '../replica/index.ts';
-import type { Network } from '../transport/index.ts';
+import type { Network } from '../transport/network.ts';
 import type { DamageEvent } from './damage-event.ts';
 import type { Divergence } from './divergence.ts';
 import type { Formats } from './formats.ts';

@@ -43,6 +43,15 @@ test('links between pages lead to a file, and to a heading in it', () => {
   assert.deepEqual(dead, []);
 });
 
+test('the source files that pages name exist', () => {
+  const dead = pages.flatMap((page) =>
+    [...read(page).matchAll(/`(src\/[\w./-]+)`/g)]
+      .filter(([, file = '']) => !leadsSomewhere(file, null))
+      .map(([, file]) => `${page}: ${file}`),
+  );
+  assert.deepEqual(dead, []);
+});
+
 test('the index of the manual links to each page, or to the first page of its folder', () => {
   const listed = targetsOf('docs/README.md').map(({ file }) => file);
   const isListed = (page: string): boolean =>

@@ -3,18 +3,18 @@
 import { type ConnectionOptions, createSecureContext, DEFAULT_CIPHERS } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
 import { isPromise } from '../../common/options.ts';
+import type { Certificate } from '../x509/certificate.ts';
 import {
-  type Certificate,
   certificateBlocksIn,
   certificateOf,
   certificatesIn,
   certOption,
   keyIn,
   lackOf,
-  type Revoked,
   revokedIn,
   withLevel,
 } from '../x509/index.ts';
+import type { Revoked } from '../x509/revoked.ts';
 import { checkHints, misuse, notA } from './arguments.ts';
 import { forms } from './forms.ts';
 

@@ -43,13 +43,15 @@ function missingFiles({ text }: Chapter): readonly string[] {
   });
 }
 
-/** Under "Files" each entry begins with a link; the names after it are defined there. */
+/** Under "Files" each entry begins with a link, or with a path that is not packed; the names after it are defined there. */
 function undefinedNames({ path, text }: Chapter): readonly string[] {
   const files = sectionsOf(text).find(({ title }) => title === 'Files');
   return bulletsOf(files?.lines ?? []).flatMap((bullet) => {
-    const [link] = linksOf(bullet);
-    if (link === undefined || !bullet.startsWith('[')) return [`no link begins "${bullet}"`];
-    const file = normalize(join(dirname(path), link.file));
+    const link = bullet.startsWith('[') ? linksOf(bullet)[0] : undefined;
+    const file = link
+      ? normalize(join(dirname(path), link.file))
+      : /^`((?:src|test)\/\S+)`/.exec(bullet)?.[1];
+    if (file === undefined) return [`no link begins "${bullet}"`];
     const names = [...bullet.matchAll(/`(\w+)`/g)].map(([, name = '']) => name);
     return names
       .filter((name) => file.endsWith('.ts') && !isDefined({ file, name }))

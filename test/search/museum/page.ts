@@ -12,7 +12,7 @@ const head = `# The bug museum
 <!-- Written by \`make museum\` from test/search/museum. Do not edit. -->
 
 Each exhibit is a defect that a Raft implementation had, or could easily have. It changes one place of
-this project's source ([exhibits](exhibits)), and some test must catch it. So the museum shows how good the tests
+this project's source (\`exhibits\`), and some test must catch it. So the museum shows how good the tests
 are. \`make deep\` tries the test that is known to catch each defect, and \`make museum\` tries every kind of
 test, called a *net*, on every defect.
 `;

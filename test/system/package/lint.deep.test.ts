@@ -11,7 +11,7 @@ const tarball = pack();
 function run(tool: string, ...args: readonly string[]): void {
   const { status, stdout, stderr } = spawnSync(
     process.execPath,
-    [repositoryFile(`node_modules/${tool}`), ...args],
+    [repositoryFile(`test/docs/api-reference/node_modules/${tool}`), ...args],
     { encoding: 'utf8', cwd: repositoryFile('') },
   );
   assert.equal(status, 0, stdout + stderr);

@@ -3,7 +3,7 @@
 import type { HistoryState } from './history.ts';
 import { type Entries, type KeyRange, mayHaveMore, valueAt } from './ordered-map.ts';
 import { databaseBytesOf } from './sizes.ts';
-import type { Steps } from './steps.ts';
+import { awaited, type Steps } from './steps.ts';
 import { isPair } from './values.ts';
 import {
   type ChangeRecord,
@@ -17,9 +17,9 @@ import {
 
 type Stored = Pick<HistoryState, 'old' | 'changes' | 'thresholds'>;
 
-function* changesIn(state: Stored, range: KeyRange, limit: number): Steps<Entries<ChangeRecord>> {
+function changesIn(state: Stored, range: KeyRange, limit: number): Steps<Entries<ChangeRecord>> {
   const { changes, thresholds } = state;
-  return (yield changes.read(range, limit, false, thresholds.stepBytes)) as Entries<ChangeRecord>;
+  return awaited(changes.read(range, limit, false, thresholds.stepBytes));
 }
 
 export class Collector {

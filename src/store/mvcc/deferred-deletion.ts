@@ -15,7 +15,7 @@ import { changeEntry, oldEntry, type Place, type Remaining } from './deferred-vi
 import { deleted } from './history.ts';
 import { MemoryMap } from './memory-map.ts';
 import { type Entries, intersection, isEmpty, isIn, type KeyRange, restOf } from './ordered-map.ts';
-import type { Steps } from './steps.ts';
+import { awaited, type Steps } from './steps.ts';
 import { lengthOf, type Version, type Versions } from './versions.ts';
 
 /** About how much space the record of a deletion takes besides its key. */
@@ -92,12 +92,7 @@ export class DeferredDeletion {
     this.#missed.add(missed);
     let found: Entries<Version>;
     try {
-      found = (yield view.live.read(
-        range,
-        limit,
-        false,
-        this.#thresholds.stepBytes,
-      )) as Entries<Version>;
+      found = yield* awaited(view.live.read(range, limit, false, this.#thresholds.stepBytes));
     } finally {
       view.release();
       this.#missed.delete(missed);

@@ -3,7 +3,7 @@
 import { type Entries, mayHaveMore, type View, valueAt } from './ordered-map.ts';
 import type { KnownChange } from './recent-changes.ts';
 import type { KeyValue } from './requests.ts';
-import type { Steps } from './steps.ts';
+import { awaited, type Steps } from './steps.ts';
 import { paired, pairOf } from './values.ts';
 import {
   bytesOf,
@@ -74,12 +74,7 @@ export function* readHistory(
 ): Steps<History> {
   const { stepEntries, stepBytes } = state.thresholds;
   const rest = { from: sortable(from), to: null };
-  let changes = (yield state.changes.read(
-    rest,
-    stepEntries,
-    false,
-    stepBytes,
-  )) as Entries<ChangeRecord>;
+  let changes = yield* awaited(state.changes.read(rest, stepEntries, false, stepBytes));
   let next: number | null = null;
   let grouped: ReadonlyMap<number, readonly ChangeRecord[]> | null = null;
   if (mayHaveMore(changes, stepEntries)) {
@@ -127,7 +122,7 @@ function* readChanges(
     }
     if (bytes > interest.maxBytes) throw new RevisionTooLarge(revision);
     const rest = { from: `${found.at(-1)?.[0]}\0`, to: sortable(revision + 1) };
-    found = (yield changes.read(rest, stepEntries, false, stepBytes)) as typeof found;
+    found = yield* awaited(changes.read(rest, stepEntries, false, stepBytes));
   }
   return all;
 }

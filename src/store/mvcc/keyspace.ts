@@ -12,14 +12,7 @@ import { DeferredDeletions } from './deferred-deletions.ts';
 import { oldEntry, viewsAfter } from './deferred-views.ts';
 import { deleted, type HistoryState } from './history.ts';
 import { type Lease, Leases } from './leases.ts';
-import {
-  type Entries,
-  type Held,
-  isOneKey,
-  type KeyRange,
-  oneKey,
-  valueAt,
-} from './ordered-map.ts';
+import { type Held, isOneKey, type KeyRange, oneKey, valueAt } from './ordered-map.ts';
 import {
   type Checked,
   checkExists,
@@ -46,7 +39,7 @@ import {
 import { pairsIn, Scan } from './scan.ts';
 import { leaseDatabaseBytes, Sizes } from './sizes.ts';
 import { sortSteps } from './sorting.ts';
-import type { Steps } from './steps.ts';
+import { awaited, type Steps } from './steps.ts';
 import { UseCount } from './use-count.ts';
 import { isPair, pairOf, textOf } from './values.ts';
 import {
@@ -395,7 +388,7 @@ export class Keyspace {
 
   /** Whether the deletion of a range would keep later commands waiting for too long, or copy too much. */
   *#hasMany(range: KeyRange, newest: VersionsView): Steps<boolean> {
-    const keys = this.deletedKeys + ((yield newest.live.count(range)) as number);
+    const keys = this.deletedKeys + (yield* awaited(newest.live.count(range)));
     if (keys > this.thresholds.shortKeys) return true;
     const { shortBytes } = this.deferred;
     const earlierBytes = this.deletedKeys === 0 ? 0 : this.#deletedBytes;
@@ -409,9 +402,9 @@ export class Keyspace {
   /** Defers a deletion if there is a place for it. Returns the number of keys. */
   *#defer(range: KeyRange, newest: VersionsView): Steps<number> {
     // The count may come from a cache. So only a key itself decides whether the command changes something.
-    const first = (yield newest.live.read(range, 1)) as Entries<Version>;
+    const first = yield* awaited(newest.live.read(range, 1));
     if (first.length === 0) return 0;
-    const count = (yield newest.live.count(range)) as number;
+    const count = yield* awaited(newest.live.count(range));
     if (!(yield* this.deferred.mayAdd(newest, range, count))) {
       this.thresholds.onMode?.('a deletion finds no place');
       return yield* this.#deleteNow(range, newest);

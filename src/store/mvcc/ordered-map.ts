@@ -3,7 +3,7 @@
  * character for each byte, which sort as their bytes do.
  */
 
-import type { Steps } from './steps.ts';
+import { awaited, type Steps } from './steps.ts';
 
 /** The keys from `from` on and before `to`. Null: to the end. */
 export interface KeyRange {
@@ -90,5 +90,5 @@ export function* valueAt<Value>(
   key: string,
 ): Steps<Value | undefined> {
   const found = map.get(key);
-  return found instanceof Promise ? ((yield found) as Value | undefined) : found;
+  return found instanceof Promise ? yield* awaited(found) : found;
 }

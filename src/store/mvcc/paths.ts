@@ -5,7 +5,7 @@
 
 import { deleted } from './history.ts';
 import type { Leases } from './leases.ts';
-import { type Entries, type KeyRange, restOf, type View, valueAt } from './ordered-map.ts';
+import { type KeyRange, restOf, type View, valueAt } from './ordered-map.ts';
 import { type RangeState, readRange } from './ranges.ts';
 import type { OperationResult, TxnResult } from './requests.ts';
 import {
@@ -17,7 +17,7 @@ import {
   rangeOf,
   type TxnRequest,
 } from './requests.ts';
-import type { Steps } from './steps.ts';
+import { awaited, type Steps } from './steps.ts';
 import { pairOf, takePairs } from './values.ts';
 import type { Version, VersionsView } from './versions.ts';
 
@@ -66,7 +66,7 @@ function* holds(newest: Newest, comparison: Compare): Steps<boolean> {
   }
   let isEmpty = true;
   for (let rest: KeyRange | null = rangeOf(comparison); rest !== null; ) {
-    const found = (yield live.read(rest, stepEntries, false, stepBytes)) as Entries<Version>;
+    const found = yield* awaited(live.read(rest, stepEntries, false, stepBytes));
     const versions = found.map(([, kv]) => kv);
     let isTrue = true;
     const check = (kvs: readonly Version[]): void => {

@@ -17,7 +17,7 @@ import {
   sortTargets,
 } from './requests.ts';
 import { sortSteps } from './sorting.ts';
-import { atOnce, type Steps } from './steps.ts';
+import { atOnce, awaited, type Steps } from './steps.ts';
 import { isPair, pairOf, takePairs, withValue } from './values.ts';
 import {
   bytesOf,
@@ -71,7 +71,7 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
   if (request.countOnly) {
     const count =
       at === revision
-        ? ((yield state.live.count(range)) as number)
+        ? yield* awaited(state.live.count(range))
         : yield* takeOld(state, range, at, { limit: 0, take: noSteps });
     return { kvs: [], more: false, count, revision };
   }
@@ -211,19 +211,16 @@ function* takeNewest(
   let step = thresholds.firstPairs;
   while (count < limit) {
     const wanted = Math.min(step, limit - count);
-    const entries = (yield live.read(
-      rest,
-      wanted,
-      false,
-      count === 0 ? thresholds.stepBytes / 8 : thresholds.stepBytes,
-    )) as Entries<Version>;
+    const entries = yield* awaited(
+      live.read(rest, wanted, false, count === 0 ? thresholds.stepBytes / 8 : thresholds.stepBytes),
+    );
     count += entries.length;
     yield* take(entries.map(([, kv]) => kv));
     if (!mayHaveMore(entries, wanted)) return count;
     step = nextStep(entries, thresholds);
     rest = { from: `${entries.at(-1)?.[0]}\0`, to: range.to };
   }
-  return (yield live.count(range)) as number;
+  return yield* awaited(live.count(range));
 }
 
 /** How many entries to read after these. */
@@ -256,7 +253,7 @@ function* readWindow(
   count: number,
   bytes: number,
 ): Steps<Window> {
-  const entries = (yield map.read(range, count, false, bytes)) as Entries<Version>;
+  const entries = yield* awaited(map.read(range, count, false, bytes));
   return { entries, end: mayHaveMore(entries, count) ? (entries.at(-1)?.[1].key ?? '') : null };
 }
 
@@ -297,7 +294,7 @@ function* takeOld(
     if (end === from) {
       thresholds.onMode?.('a key has more versions than a step reads');
       const before = { from: delimited(end), to: delimited(end) + sortable(revision + 1) };
-      const [last] = (yield old.read(before, 1, true)) as Entries<Version>;
+      const [last] = yield* awaited(old.read(before, 1, true));
       const [newest] = newer;
       if (newest?.[0] === end && newest[1].modRevision <= revision) versions.set(end, newest[1]);
       else if (last !== undefined) versions.set(end, last[1]);

@@ -11,7 +11,7 @@ import {
   valueAt,
 } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
-import type { Steps } from './steps.ts';
+import { awaited, type Steps } from './steps.ts';
 import { takePairs } from './values.ts';
 import type { Version, VersionsView } from './versions.ts';
 
@@ -34,12 +34,7 @@ export class Scan<Value> {
     if (this.#rest === null) return [];
     if (isOneKey(this.#rest)) return yield* this.#lookUp(this.#rest.from);
     const { stepKeys, stepBytes } = this.#thresholds;
-    const entries = (yield this.#view.read(
-      this.#rest,
-      stepKeys,
-      false,
-      stepBytes,
-    )) as Entries<Value>;
+    const entries = yield* awaited(this.#view.read(this.#rest, stepKeys, false, stepBytes));
     this.#rest = restOf(this.#rest, entries, stepKeys);
     return entries;
   }

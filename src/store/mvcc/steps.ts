@@ -1,12 +1,23 @@
 /** Long work in steps, so that other work can be done in between. */
 
-/** The runner awaits each yielded value, and resumes the generator with the result. */
-export type Steps<Result> = Generator<unknown, Result, unknown>;
+/** What a step yields at its end. The next step waits for a promise. Use `awaited` to get its value. */
+// biome-ignore lint/suspicious/noConfusingVoidType: steps yield the results of callbacks that may return nothing
+export type StepEnd = Promise<unknown> | null | void;
+
+export type Steps<Result> = Generator<StepEnd, Result, unknown>;
+
+/** Like `await`. Ends the step even if the value is no promise. */
+export function* awaited<Value>(value: Value | Promise<Value>): Steps<Value> {
+  // TypeScript cannot give each `yield` its own type.
+  if (value instanceof Promise) return (yield value) as Value;
+  yield;
+  return value;
+}
 
 /** Runs all steps synchronously. No step may yield a promise. */
 export function atOnce<Result>(steps: Steps<Result>): Result {
   let step = steps.next();
-  while (!step.done) step = steps.next(step.value);
+  while (!step.done) step = steps.next();
   return step.value;
 }
 
@@ -19,7 +30,7 @@ export function ifAtOnce<Result>(steps: Steps<Result>): Result | null {
       step.value.catch(() => {});
       return null;
     }
-    step = steps.next(step.value);
+    step = steps.next();
   }
   return step.value;
 }

@@ -9,7 +9,7 @@
 import { latin1 } from '../../common/latin1.ts';
 import type { View } from './ordered-map.ts';
 import type { Bytes, KeyValue } from './requests.ts';
-import type { Steps } from './steps.ts';
+import { awaited, type Steps } from './steps.ts';
 import { bytesOf, type Version, type VersionsView, valueKey } from './versions.ts';
 
 /** Whether a version has its value. */
@@ -44,8 +44,11 @@ export const textOf = (bytes: Bytes): string =>
 
 export function* pairOf(values: Values, version: Version): Steps<KeyValue> {
   const found = findPair(values, version);
-  return found instanceof Promise ? ((yield found) as KeyValue) : found;
+  return found instanceof Promise ? yield* awaited(found) : found;
 }
+
+const isFound = (pair: KeyValue | Promise<KeyValue>): pair is KeyValue =>
+  !(pair instanceof Promise);
 
 /** Hands versions over with their values, some at a time. The values of one step are read side by side. */
 export function* takePairs(
@@ -61,8 +64,7 @@ export function* takePairs(
       found.push(findPair(values, version));
       if (!isPair(version)) left -= bytesOf(version);
     }
-    const isWaiting = found.some((each) => each instanceof Promise);
-    const waiting = take((isWaiting ? yield Promise.all(found) : found) as KeyValue[]);
+    const waiting = take(found.every(isFound) ? found : yield* awaited(Promise.all(found)));
     if (waiting !== undefined) yield waiting;
   }
 }

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runSteps, type Steps } from '../../../src/store/mvcc/steps.ts';
+import { awaited, runSteps, type Steps } from '../../../src/store/mvcc/steps.ts';
 
 /** Waits for each value, and lists what it gets back. */
 function* collect(values: readonly unknown[]): Steps<unknown[]> {
   const seen: unknown[] = [];
   for (const value of values) {
     try {
-      seen.push(yield value);
+      seen.push(yield* awaited(value));
     } catch (error) {
       seen.push(`caught ${error}`);
     }

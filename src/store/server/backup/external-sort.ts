@@ -5,7 +5,7 @@
  */
 
 import { sortSteps } from '../../mvcc/sorting.ts';
-import type { Steps } from '../../mvcc/steps.ts';
+import { awaited, type Steps } from '../../mvcc/steps.ts';
 import { defaultThresholds } from '../../tuning/thresholds.ts';
 
 /** A temporary file. If its methods return no promises, `atOnce` can run the steps of a sort. */
@@ -129,7 +129,7 @@ class RunReader {
   *readBlock(): Steps<void> {
     const { done, value: length } = this.#lengths.next();
     if (done === true) return;
-    const block = (yield this.#scratch.read(this.#offset, length)) as Buffer;
+    const block = yield* awaited(this.#scratch.read(this.#offset, length));
     this.#offset += length;
     for (let at = 0; at < length; ) {
       const end = at + 4 + block.readUInt32BE(at);

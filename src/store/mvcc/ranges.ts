@@ -17,7 +17,7 @@ import {
   sortTargets,
 } from './requests.ts';
 import { sortSteps } from './sorting.ts';
-import { atOnce, awaited, type Steps } from './steps.ts';
+import { atOnce, awaited, type StepEnd, type Steps } from './steps.ts';
 import { isPair, pairOf, takePairs, withValue } from './values.ts';
 import {
   bytesOf,
@@ -113,8 +113,8 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
 export interface Taker {
   /** Pairs beyond this number are only counted. */
   readonly limit: number;
-  /** If it returns a promise, the next pairs are read when that is fulfilled. */
-  take(kvs: readonly KeyValue[]): Promise<void> | void;
+  /** Returns null to end the step, or a promise for which the next step waits. */
+  take(kvs: readonly KeyValue[]): StepEnd;
 }
 
 /** The same for versions. */

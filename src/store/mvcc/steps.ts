@@ -38,8 +38,16 @@ export function ifAtOnce<Result>(steps: Steps<Result>): Result | null {
 /** Is called between two steps. It returns a promise if they must wait, and may throw to end them. */
 export type Pause = () => Promise<void> | null;
 
+type Resumable<Result> = Pick<Steps<Result>, 'next' | 'throw'>;
+
+/** The same steps, but they return at the first `yield` after which `isOver` holds. Their `finally` blocks run. */
+export const until = (steps: Steps<void>, isOver: () => boolean): Resumable<void> => ({
+  next: (value) => (isOver() ? steps.return() : steps.next(value)),
+  throw: (error) => steps.throw(error),
+});
+
 /** Runs steps, and returns a promise only if one of them has to wait. A failure is thrown at its `yield`. */
-export function runSteps<Result>(steps: Steps<Result>, pause: Pause): Result | Promise<Result> {
+export function runSteps<Result>(steps: Resumable<Result>, pause: Pause): Result | Promise<Result> {
   const step = untilWait(steps, steps.next(), pause);
   return step.done ? step.value : afterWait(steps, step, pause);
 }
@@ -52,7 +60,7 @@ export const stepByStep = async <Result>(steps: Steps<Result>, pause: Pause): Pr
 type Progress<Result> = IteratorResult<Promise<unknown>, Result>;
 
 function untilWait<Result>(
-  steps: Steps<Result>,
+  steps: Resumable<Result>,
   first: IteratorResult<unknown, Result>,
   pause: Pause,
 ): Progress<Result> {
@@ -76,7 +84,7 @@ function untilWait<Result>(
 const paused = (value: unknown, pause: Pause): unknown => pause()?.then(() => value) ?? value;
 
 async function afterWait<Result>(
-  steps: Steps<Result>,
+  steps: Resumable<Result>,
   first: Progress<Result>,
   pause: Pause,
 ): Promise<Result> {

@@ -9,7 +9,7 @@
 import { latin1 } from '../../common/latin1.ts';
 import type { View } from './ordered-map.ts';
 import type { Bytes, KeyValue } from './requests.ts';
-import { awaited, type Steps } from './steps.ts';
+import { awaited, type StepEnd, type Steps } from './steps.ts';
 import { bytesOf, type Version, type VersionsView, valueKey } from './versions.ts';
 
 /** Whether a version has its value. */
@@ -54,7 +54,7 @@ const isFound = (pair: KeyValue | Promise<KeyValue>): pair is KeyValue =>
 export function* takePairs(
   { values, thresholds: { stepBytes } }: Pick<VersionsView, 'values' | 'thresholds'>,
   versions: readonly Version[],
-  take: (kvs: readonly KeyValue[]) => Promise<void> | void,
+  take: (kvs: readonly KeyValue[]) => StepEnd,
 ): Steps<void> {
   for (let at = 0; at < versions.length; ) {
     const found: (KeyValue | Promise<KeyValue>)[] = [];

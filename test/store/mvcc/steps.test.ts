@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { awaited, runSteps, type Steps } from '../../../src/store/mvcc/steps.ts';
+import { awaited, runSteps, type Steps, until } from '../../../src/store/mvcc/steps.ts';
 
 /** Waits for each value, and lists what it gets back. */
 function* collect(values: readonly unknown[]): Steps<unknown[]> {
@@ -36,4 +36,24 @@ test('a pause follows each step, and its failure is thrown at the yield', async 
   };
   const result = runSteps(collect([1, 2, Promise.resolve(3), 4, 5, 6]), pause);
   assert.deepEqual(await result, [1, 2, 3, 'caught at once', 'caught later', 6]);
+});
+
+test('steps that are ended early clean up, and see no error', () => {
+  const seen: string[] = [];
+  function* steps(): Steps<void> {
+    try {
+      seen.push('first');
+      yield;
+      seen.push('second');
+    } catch {
+      seen.push('error');
+    } finally {
+      seen.push('cleaned');
+    }
+  }
+  void runSteps(
+    until(steps(), () => seen.length > 0),
+    () => null,
+  );
+  assert.deepEqual(seen, ['first', 'cleaned']);
 });

@@ -74,7 +74,7 @@ function* send(
     unsent.push(message);
     wholeBytes += message.length;
     if (wholeBytes <= member.thresholds.smallAnswerBytes && slot.hold(message.length)) return false;
-    slot.beginStreaming();
+    if (!slot.beginStreaming()) return false;
     flush();
     return true;
   };
@@ -82,6 +82,7 @@ function* send(
     for (const kv of kvs) {
       if (part.length >= pairs || bytes >= member.thresholds.streamPartBytes) {
         const isSent = respond({ kvs: part });
+        if (slot.lacking !== null) return;
         part = [];
         bytes = 0;
         pairs *= 2;
@@ -96,6 +97,7 @@ function* send(
   // The header without its tag and its length.
   const header = responseHeader.decode(member.header(revision).subarray(2));
   respond({ header, kvs: part, more, count });
+  if (slot.lacking !== null) return;
   flush();
   call.end();
 }

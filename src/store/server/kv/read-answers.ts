@@ -16,7 +16,7 @@ import {
   takeAnswer,
 } from '../../mvcc/ranges.ts';
 import type { TxnRequest } from '../../mvcc/requests.ts';
-import type { Steps } from '../../mvcc/steps.ts';
+import type { StepEnd, Steps } from '../../mvcc/steps.ts';
 import { encodeKvs, encodeRange, encodeTxn, mostBytes } from '../machine/answers.ts';
 import type { Member } from '../member/member.ts';
 import type { ReadSlot, Reads } from './reads.ts';
@@ -65,14 +65,14 @@ function* sendRange(
   /** Null once there was no room for one. */
   let parts = [] as Uint8Array[] | null;
   let bytes = header.length;
-  const add = (kvs: readonly KeyValue[]): void => {
+  const add = (kvs: readonly KeyValue[]): StepEnd => {
     for (const part of encodeKvs(kvs)) {
       bytes += part.length;
       if (parts !== null && mayStream && !slot.hold(part.length)) {
         for (const earlier of parts) giveBack(earlier);
         parts = null;
         slot.release();
-        slot.beginStreaming();
+        if (!slot.beginStreaming()) return null;
       }
       if (parts === null) giveBack(part);
       else parts.push(part);

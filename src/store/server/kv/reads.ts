@@ -14,7 +14,7 @@ import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import type { Account } from '../../../rpc/shares.ts';
 import type { Keyspace, KeyspaceView } from '../../mvcc/keyspace.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
-import { type Pause, runSteps, type Steps } from '../../mvcc/steps.ts';
+import { type Pause, runSteps, type Steps, until } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { progressBytes } from '../net/client.ts';
 import { isUnread, nextCheckMs, sharedPauses, wait } from '../pauses.ts';
@@ -26,10 +26,6 @@ const rangeBytes = 5 * 1024 * 1024;
 
 /** A read keeps replaced tables on the disk. So it ends after this time without progress, in milliseconds. */
 const abandonedMs = 5 * 60_000;
-
-/** These end a read that cannot go on in its slot. It begins again when it has another. */
-const noLongSlot = new Error('the read needs a long slot');
-const noStreamingSlot = new Error('the read needs a streaming slot');
 
 /** The kinds of slots. */
 type Slots = { readonly [kind in 'oneKey' | 'quick' | 'long' | 'streaming']: ReadSlots };
@@ -75,13 +71,12 @@ export class Reads {
       if (!first.tryBegin(call.account)) yield first.begin(call);
       const slot = new ReadSlot(this.#setting, call, first, quickSteps);
       try {
-        if (!call.isOver) yield runSteps(read(slot), () => slot.pause());
-        return;
-      } catch (error) {
-        if (error !== noLongSlot && error !== noStreamingSlot) throw error;
-        const kind = error === noLongSlot ? 'long' : 'streaming';
-        thresholds.onMode?.(`a read waits for a ${kind} slot`);
-        first = slots[kind];
+        if (call.isOver) return;
+        const steps = until(read(slot), () => slot.lacking !== null);
+        yield runSteps(steps, () => slot.pause());
+        if (slot.lacking === null) return;
+        thresholds.onMode?.(`a read waits for a ${slot.lacking} slot`);
+        first = slots[slot.lacking];
       } finally {
         slot.end();
       }
@@ -93,6 +88,8 @@ const noPause = (): null => null;
 
 /** What a read may use in its slot. */
 export class ReadSlot {
+  /** The kind of slot that the read needs and could not get. The read ends with its step, and begins again there. */
+  lacking: 'long' | 'streaming' | null = null;
   readonly #setting: Setting;
   readonly #call: UnaryCall;
   #slots: ReadSlots;
@@ -114,10 +111,11 @@ export class ReadSlot {
     return this.#view;
   }
 
-  /** @throws when the read must end */
+  /** @throws GrpcError when the client is gone */
   pause(): Promise<void> | null {
+    if (this.lacking !== null) return null;
     if (this.#call.isOver) throw gone();
-    if (--this.#quickSteps < 0) this.#moveTo(this.#setting.slots.long, noLongSlot);
+    if (--this.#quickSteps < 0 && !this.#moveTo('long')) return null;
     return this.#setting.pause();
   }
 
@@ -136,17 +134,20 @@ export class ReadSlot {
     this.hold(-this.#heldBytes);
   }
 
-  /** Moves the read to a streaming slot. @throws if none is free. The read then begins again when it has one */
-  beginStreaming(): void {
-    this.#moveTo(this.#setting.slots.streaming, noStreamingSlot);
+  /** Moves the read to a streaming slot. Returns false if none is free. The read must then send nothing, and end its step. */
+  beginStreaming(): boolean {
+    return this.#moveTo('streaming');
   }
 
-  #moveTo(next: ReadSlots, ifNoneIsFree: Error): void {
+  #moveTo(kind: 'long' | 'streaming'): boolean {
     const { account } = this.#call;
-    if (this.#slots === next || this.#slots === this.#setting.slots.streaming) return;
-    if (!next.tryBegin(account)) throw ifNoneIsFree;
-    this.#slots.end(account);
-    this.#slots = next;
+    const { slots } = this.#setting;
+    if (this.#slots === slots[kind] || this.#slots === slots.streaming) return true;
+    if (slots[kind].tryBegin(account)) {
+      this.#slots.end(account);
+      this.#slots = slots[kind];
+    } else this.lacking = kind;
+    return this.lacking === null;
   }
 
   /**

@@ -33,7 +33,7 @@ function setUp() {
     );
   };
   const longFor = (ms: number) => async (slot: ReadSlot) => {
-    slot.beginStreaming();
+    if (!slot.beginStreaming()) return;
     await new Promise<void>((resolve) => clock.after(ms, resolve));
   };
   return { clock, clients, events, callOf, run, longFor };
@@ -51,6 +51,7 @@ test('a read of many steps does not wait for slow clients, and holds up no short
   const { clock, events, callOf, run, longFor } = setUp();
   const manySteps = async (slot: ReadSlot): Promise<void> => {
     for (let step = 0; step < 100; step++) void slot.pause();
+    if (slot.lacking !== null) return;
     await new Promise<void>((resolve) => clock.after(100, resolve));
   };
   for (const name of 'ab') run(name, callOf(), longFor(5000));

@@ -2,7 +2,10 @@
 
 import { onAbort } from '../../common/on-abort.ts';
 import { codes } from '../../rpc/grpc/status.ts';
-import type { Event } from '../api/watch.ts';
+import { keyValue } from '../api/kv.ts';
+import { type Event, eventTypes } from '../api/watch.ts';
+import { type Codec, fromByteString } from './codecs.ts';
+import { fromStored } from './entries.ts';
 import { StoreError } from './errors.ts';
 import type { Subscription, Watching } from './watching.ts';
 
@@ -16,6 +19,18 @@ export type WatchEvent<Value> = {
   | { readonly kind: 'put'; readonly value: Value }
   | { readonly kind: 'delete'; readonly value: undefined }
 );
+
+export function toEvent<Value>(codec: Codec<Value>, event: Event): WatchEvent<Value> {
+  const { type, kv = keyValue.create({}), prevKv } = event;
+  return {
+    ...(type === eventTypes.delete
+      ? { kind: 'delete', value: undefined }
+      : { kind: 'put', value: fromStored(codec, kv) }),
+    key: fromByteString(kv.key),
+    before: prevKv && fromStored(codec, prevKv),
+    revision: kv.modRevision,
+  };
+}
 
 /** When more events or bytes wait for their reader, the watch ends until they were read. */
 const maxWaiting = 10_000;

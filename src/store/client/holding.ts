@@ -2,14 +2,32 @@
 
 import { onAbort, withAnySignal } from '../../common/on-abort.ts';
 import { after } from '../../common/timers.ts';
-import { grantHold, type Hold, releaseMs } from './lease.ts';
+import { type Fields, type Form, keyOf, signalOf } from './arguments.ts';
+import { grantHold, type Hold, releaseMs, secondsOf } from './lease.ts';
 import type { OwnershipOptions } from './ownership.ts';
+
+/** How to hold a lock or to lead. */
+export interface HoldOptions {
+  /** How long it lasts when this client is gone, in seconds. Default: 15. */
+  readonly ttlSeconds?: number;
+  /** Stops the wait. */
+  readonly signal?: AbortSignal;
+}
 
 /** `HoldOptions`, checked and with their defaults. */
 export interface Holding {
   readonly ttlSeconds: number;
   readonly signal: AbortSignal | undefined;
 }
+
+export const holdingOf = (form: Form, options: Fields): Holding => ({
+  ttlSeconds: secondsOf(form, options['ttlSeconds'] ?? 15),
+  signal: signalOf(form, options),
+});
+
+/** The name of a lock or an election as a byte string. It may be a number, such as that of an order. */
+export const nameOf = (form: Form, name: unknown): string =>
+  keyOf(form, Number.isFinite(name) || typeof name === 'bigint' ? `${name}` : name, 'the name');
 
 type Wish = Holding & Omit<OwnershipOptions, 'hold' | 'signal'>;
 

@@ -40,18 +40,15 @@ export type {
 export type { Entry } from './entries.ts';
 export { StoreError } from './errors.ts';
 export { Watch, type WatchEvent } from './events.ts';
+export type { HoldOptions } from './holding.ts';
 export type { Keys } from './keys.ts';
+export type { LeadingOptions } from './leading.ts';
 export { Hold, Lease, type PutOptions } from './lease.ts';
 export type { Credentials } from './login.ts';
 export type { Health, Member } from './members.ts';
 export type { Range } from './range.ts';
-export {
-  type HoldOptions,
-  type LeadingOptions,
-  type RangeOptions,
-  type ReadOptions,
-  StoreClient,
-} from './store.ts';
+export type { RangeOptions, ReadOptions } from './reading.ts';
+export { StoreClient } from './store.ts';
 export { Transaction } from './transaction.ts';
 
 /** The options of `connect`. */

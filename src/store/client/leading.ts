@@ -5,8 +5,19 @@ import { withAnySignal } from '../../common/on-abort.ts';
 import { codes } from '../../rpc/grpc/status.ts';
 import { isApiError } from '../api/errors.ts';
 import { StoreError } from './errors.ts';
+import type { HoldOptions } from './holding.ts';
 import type { Hold } from './lease.ts';
 import { pause } from './pause.ts';
+
+/** How to lead again and again. */
+export interface LeadingOptions<Value> extends HoldOptions {
+  /** Stops the loop, and aborts the signal of the work. */
+  readonly signal?: AbortSignal;
+  /** What `leader(name)` returns while this client leads. Default: no bytes. */
+  readonly value?: Value;
+  /** Gets each error after which the loop goes on. If it throws, the loop ends. Default: prints the error. */
+  readonly onError?: (error: unknown) => unknown;
+}
 
 export interface Leading {
   campaign(stopped: AbortSignal): Promise<Hold>;

@@ -1,9 +1,13 @@
 /** Reads ranges of keys page by page. */
 
 import type { KeyValue, RangeRequest, RangeResponse } from '../api/kv.ts';
-import { type Fields, type Form, integerOf } from './arguments.ts';
-import type { Entry } from './entries.ts';
+import { onlyAsync } from './arguments.ts';
+import type { Channel } from './channel.ts';
+import type { Codec } from './codecs.ts';
+import { type Entry, toEntry } from './entries.ts';
+import { forms } from './forms.ts';
 import type { Span } from './keys.ts';
+import { type Reading, read } from './reading.ts';
 
 /** The entries of some keys, for `for await`. */
 export interface Range<Value> extends AsyncGenerator<Entry<Value>, void> {
@@ -21,12 +25,6 @@ const pageEntries = { first: 500, most: 8000 };
 
 /** A page is doubled until it has this many bytes. */
 const pageBytes = 2 * 1024 * 1024;
-
-/** The option `limit`; infinite without one. */
-export function limitOf(form: Form, { limit }: Fields): number {
-  const all = Number.POSITIVE_INFINITY;
-  return (limit ?? all) === all ? all : integerOf(form, 'limit', limit, 1);
-}
 
 /**
  * Each page costs a round trip, so pages grow while they are small and come well within the time limit.
@@ -54,14 +52,35 @@ export async function* pagesOf(
   }
 }
 
-/** @param revision gives 0 until the first page has come */
-export function withRevision<Value>(
-  entries: AsyncGenerator<Entry<Value>, void>,
-  revision: () => number,
+/** Reads all pages at the revision of the first. */
+export function readRange<Value>(
+  channel: Channel,
+  codec: Codec<Value>,
+  span: Span,
+  reading: Reading,
 ): Range<Value> {
+  let revision = reading.revision;
+  let store: AbortSignal | undefined;
+  const pages = pagesOf(span, reading.limit, channel.timeoutMs, async (page) => {
+    const response = await read(channel, page, { ...reading, revision }, store);
+    store ??= channel.sameStore.signal;
+    revision ||= response.header?.revision ?? 0;
+    return response;
+  });
+  async function* entries(): AsyncGenerator<Entry<Value>, void> {
+    let left = reading.limit;
+    for await (const page of pages) {
+      for (const kv of page) {
+        reading.signal?.throwIfAborted();
+        yield toEntry(codec, kv);
+        if (--left === 0) return;
+      }
+    }
+  }
   const get = (): number => {
-    if (revision() > 0) return revision();
+    if (revision > 0) return revision;
     throw new TypeError('range.revision is known in and after for await (const entry of range)');
   };
-  return Object.defineProperty(entries, 'revision', { get }) as Range<Value>;
+  const range = Object.defineProperty(entries(), 'revision', { get }) as Range<Value>;
+  return onlyAsync(forms.range, range);
 }

@@ -1,28 +1,19 @@
-/** The client of a store. */
+/** The methods of a client. They check their arguments, and leave longer work to the files beside this one. */
 
 // biome-ignore-all lint/complexity/noArguments: it shows extra arguments, which the types do not allow
 
-import { onAbort } from '../../common/on-abort.ts';
 import { isApiError } from '../api/errors.ts';
 import {
   compactionRequest,
   compare,
   deleteRangeRequest,
   deleteRangeResponse,
-  keyValue,
   putRequest,
   putResponse,
-  type RangeRequest,
-  type RangeResponse,
-  rangeRequest,
-  rangeResponse,
   txnResponse,
 } from '../api/kv.ts';
-import { eventTypes } from '../api/watch.ts';
 import {
   booleanOf,
-  type Fields,
-  type Form,
   integerOf,
   keyOf,
   lastArgument,
@@ -46,13 +37,13 @@ import {
 import { Counters } from './counters.ts';
 import { type Entry, fromStored, toEntry, toStored } from './entries.ts';
 import { StoreError } from './errors.ts';
-import { Watch } from './events.ts';
+import { toEvent, Watch } from './events.ts';
 import { Expiry, ttlOf } from './expiry.ts';
 import { follow } from './following.ts';
 import { forms } from './forms.ts';
-import { acquire, type Holding, type Own } from './holding.ts';
+import { acquire, type Holding, type HoldOptions, holdingOf, nameOf, type Own } from './holding.ts';
 import { type Keys, keysOf, type Span, spanBelow } from './keys.ts';
-import { printerFor, whileLeading } from './leading.ts';
+import { type LeadingOptions, printerFor, whileLeading } from './leading.ts';
 import {
   grantLease,
   type Hold,
@@ -71,44 +62,11 @@ import {
   updateMember,
 } from './members.ts';
 import { NameTaken, tryOwnership, waitForOwnership } from './ownership.ts';
-import { limitOf, pagesOf, type Range, withRevision } from './range.ts';
+import { type Range, readRange } from './range.ts';
+import { newest, type RangeOptions, type ReadOptions, read, readingOf } from './reading.ts';
 import { claimTick, tickOf } from './ticks.ts';
 import { type Transaction, transact } from './transaction.ts';
 import { Watching } from './watching.ts';
-
-/** How to read. */
-export interface ReadOptions {
-  /** An earlier state. Default: the newest. */
-  readonly revision?: number;
-  /** Whether an old state is good enough. It comes sooner, and also from a server without a leader. */
-  readonly mayBeOld?: boolean;
-  /** Stops the wait. The call then throws its reason. */
-  readonly signal?: AbortSignal;
-}
-
-/** How to read a range. */
-export interface RangeOptions extends ReadOptions {
-  /** The most entries. Default: all. */
-  readonly limit?: number;
-}
-
-/** How to hold a lock or to lead. */
-export interface HoldOptions {
-  /** How long it lasts when this client is gone, in seconds. Default: 15. */
-  readonly ttlSeconds?: number;
-  /** Stops the wait. */
-  readonly signal?: AbortSignal;
-}
-
-/** How to lead again and again. */
-export interface LeadingOptions<Value> extends HoldOptions {
-  /** Stops the loop, and aborts the signal of the work. */
-  readonly signal?: AbortSignal;
-  /** What `leader(name)` returns while this client leads. Default: no bytes. */
-  readonly value?: Value;
-  /** Gets each error after which the loop goes on. If it throws, the loop ends. Default: prints the error. */
-  readonly onError?: (error: unknown) => unknown;
-}
 
 /** A client of a store, or of etcd. Each method throws a TypeError for an argument that it cannot use. */
 export class StoreClient<Value> {
@@ -144,7 +102,7 @@ export class StoreClient<Value> {
   get(key: string, options?: ReadOptions): Promise<Value | undefined>;
   async get(key: string): Promise<Value | undefined> {
     const span = { key: keyOf(forms.get, key) };
-    const [kv] = (await this.#read(span, readingOf(forms.get, arguments))).kvs;
+    const [kv] = (await read(this.#channel, span, readingOf(forms.get, arguments))).kvs;
     return kv && fromStored(this.#codec, kv);
   }
 
@@ -152,39 +110,18 @@ export class StoreClient<Value> {
   entry(key: string, options?: ReadOptions): Promise<Entry<Value> | undefined>;
   async entry(key: string): Promise<Entry<Value> | undefined> {
     const span = { key: keyOf(forms.entry, key) };
-    const [kv] = (await this.#read(span, readingOf(forms.entry, arguments))).kvs;
+    const [kv] = (await read(this.#channel, span, readingOf(forms.entry, arguments))).kvs;
     return kv && toEntry(this.#codec, kv);
   }
 
   /** The entries of some keys, in the order of the keys. They are of one revision, which the range tells. */
   range(keys: Keys, options?: RangeOptions): Range<Value>;
   range(keys: Keys): Range<Value> {
-    return this.#range(keysOf(forms.range, keys), readingOf(forms.range, arguments));
-  }
-
-  #range(span: Span, reading: Reading): Range<Value> {
-    const codec = this.#codec;
-    let revision = reading.revision;
-    let store: AbortSignal | undefined;
-    const pages = pagesOf(span, reading.limit, this.#channel.timeoutMs, async (page) => {
-      const response = await this.#read(page, { ...reading, revision }, store);
-      store ??= this.#channel.sameStore.signal;
-      revision ||= response.header?.revision ?? 0;
-      return response;
-    });
-    async function* entries(): AsyncGenerator<Entry<Value>, void> {
-      let left = reading.limit;
-      for await (const page of pages) {
-        for (const kv of page) {
-          reading.signal?.throwIfAborted();
-          yield toEntry(codec, kv);
-          if (--left === 0) return;
-        }
-      }
-    }
-    return onlyAsync(
-      forms.range,
-      withRevision(entries(), () => revision),
+    return readRange(
+      this.#channel,
+      this.#codec,
+      keysOf(forms.range, keys),
+      readingOf(forms.range, arguments),
     );
   }
 
@@ -192,18 +129,7 @@ export class StoreClient<Value> {
   count(keys: Keys, options?: ReadOptions): Promise<number>;
   async count(keys: Keys): Promise<number> {
     const request = { countOnly: true, ...keysOf(forms.count, keys) };
-    return (await this.#read(request, readingOf(forms.count, arguments))).count;
-  }
-
-  async #read(
-    request: Partial<RangeRequest>,
-    { revision, serializable, signal }: Reading,
-    store?: AbortSignal,
-  ): Promise<RangeResponse> {
-    signal?.throwIfAborted();
-    const encoded = rangeRequest.encode({ revision, serializable, ...request });
-    const answer = this.#call('KV/Range', encoded, true, store);
-    return rangeResponse.decode(await (signal ? unlessAborted(answer, signal) : answer));
+    return (await read(this.#channel, request, readingOf(forms.count, arguments))).count;
   }
 
   /** Stores a value only if the key does not exist. Returns whether it has. */
@@ -230,7 +156,7 @@ export class StoreClient<Value> {
         value: toStored(this.#codec, name, value),
         lease: lifetime.lease,
       };
-      const answer = await this.#call('KV/Put', putRequest.encode(request), false);
+      const answer = await this.#write('Put', putRequest.encode(request));
       return putResponse.decode(answer).header?.revision ?? 0;
     }
     const plan = {
@@ -262,8 +188,7 @@ export class StoreClient<Value> {
   async delete(keys: Keys): Promise<number> {
     lastArgument(forms.delete, arguments, 0);
     const request = deleteRangeRequest.encode(keysOf(forms.delete, keys));
-    const answer = await this.#call('KV/DeleteRange', request, false);
-    return deleteRangeResponse.decode(answer).deleted;
+    return deleteRangeResponse.decode(await this.#write('DeleteRange', request)).deleted;
   }
 
   /**
@@ -342,20 +267,7 @@ export class StoreClient<Value> {
   }
 
   #watch(span: Span, from: number, signal: AbortSignal | undefined): Watch<Value> {
-    return new Watch<Value>(
-      this.#watching,
-      span,
-      from,
-      ({ type, kv = keyValue.create({}), prevKv }) => ({
-        ...(type === eventTypes.delete
-          ? { kind: 'delete', value: undefined }
-          : { kind: 'put', value: fromStored(this.#codec, kv) }),
-        key: fromByteString(kv.key),
-        before: prevKv && fromStored(this.#codec, prevKv),
-        revision: kv.modRevision,
-      }),
-      signal,
-    );
+    return new Watch(this.#watching, span, from, (event) => toEvent(this.#codec, event), signal);
   }
 
   /**
@@ -377,7 +289,7 @@ export class StoreClient<Value> {
     const signal = signalOf(forms.follow, optionsAt(forms.follow, arguments, 1));
     const states = follow(
       () => this.#watch(span, 0, signal),
-      (revision) => this.#range(span, { ...newest, revision, signal }),
+      (revision) => readRange(this.#channel, this.#codec, span, { ...newest, revision, signal }),
       signal,
     );
     return onlyAsync(forms.follow, states);
@@ -408,7 +320,8 @@ export class StoreClient<Value> {
     const key = nameOf(form, name);
     // A lock that is taken then costs no write.
     const others = { countOnly: true, ...spanBelow(`${key}/`) };
-    if ((await this.#read(others, { ...newest, signal: options.signal })).count > 0) return null;
+    if ((await read(this.#channel, others, { ...newest, signal: options.signal })).count > 0)
+      return null;
     return this.#hold(key, '', options, tryOwnership).catch((error: unknown) => {
       if (error instanceof NameTaken) return null;
       throw error;
@@ -480,7 +393,7 @@ export class StoreClient<Value> {
   async leader(name: string): Promise<Value | undefined> {
     const span = spanBelow(`${nameOf(forms.leader, name)}/`);
     const oldest = { limit: 1, sortOrder: 1, sortTarget: 2, ...span };
-    const [kv] = (await this.#read(oldest, readingOf(forms.leader, arguments))).kvs;
+    const [kv] = (await read(this.#channel, oldest, readingOf(forms.leader, arguments))).kvs;
     return kv && fromStored(this.#codec, kv);
   }
 
@@ -522,13 +435,8 @@ export class StoreClient<Value> {
     return updateMember(this.#channel, nameOrId, address);
   }
 
-  #call(
-    method: string,
-    request: Uint8Array,
-    isRepeatable: boolean,
-    store?: AbortSignal,
-  ): Promise<Buffer> {
-    return this.#channel.call(`/etcdserverpb.${method}`, request, { isRepeatable, store });
+  #write(method: string, request: Uint8Array): Promise<Buffer> {
+    return this.#channel.call(`/etcdserverpb.KV/${method}`, request, { isRepeatable: false });
   }
 
   /** Closes the connection. Watches end, and leases are no longer renewed. */
@@ -546,47 +454,4 @@ export class StoreClient<Value> {
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }
-}
-
-/** `RangeOptions`, checked and with their defaults. */
-interface Reading {
-  readonly revision: number;
-  readonly serializable: boolean;
-  readonly limit: number;
-  readonly signal: AbortSignal | undefined;
-}
-
-const newest: Reading = {
-  revision: 0,
-  serializable: false,
-  limit: Number.POSITIVE_INFINITY,
-  signal: undefined,
-};
-
-/** @param given the arguments of a read */
-function readingOf(form: Form, given: ArrayLike<unknown>): Reading {
-  if (given.length === 1) return newest;
-  const options = optionsAt(form, given, 1);
-  return {
-    revision: integerOf(form, 'revision', options['revision'] ?? 0, 0),
-    serializable: booleanOf(form, 'mayBeOld', options['mayBeOld'] ?? false),
-    limit: form === forms.range ? limitOf(form, options) : newest.limit,
-    signal: signalOf(form, options),
-  };
-}
-
-const holdingOf = (form: Form, options: Fields): Holding => ({
-  ttlSeconds: secondsOf(form, options['ttlSeconds'] ?? 15),
-  signal: signalOf(form, options),
-});
-
-/** The name of a lock or an election as a byte string. It may be a number, such as that of an order. */
-const nameOf = (form: Form, name: unknown): string =>
-  keyOf(form, Number.isFinite(name) || typeof name === 'bigint' ? `${name}` : name, 'the name');
-
-function unlessAborted<Result>(promise: Promise<Result>, signal: AbortSignal): Promise<Result> {
-  return new Promise((resolve, reject) => {
-    const forget = onAbort(signal, () => reject(signal.reason));
-    void promise.then(resolve, reject).finally(forget);
-  });
 }

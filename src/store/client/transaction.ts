@@ -13,8 +13,8 @@ import { forms } from './forms.ts';
 import { type Keys, keysOf, type Span } from './keys.ts';
 import { type Lease, lifetimeOf, type PutOptions, putOptionsOf } from './lease.ts';
 import { pause } from './pause.ts';
-import { limitOf } from './range.ts';
 import { Read } from './read.ts';
+import { limitOf } from './reading.ts';
 
 /**
  * What a transaction can do. All reads are of one revision, and see the transaction's own writes. The writes happen

@@ -1,0 +1,76 @@
+/** One read of keys, and its options. */
+
+import { onAbort } from '../../common/on-abort.ts';
+import { type RangeRequest, type RangeResponse, rangeRequest, rangeResponse } from '../api/kv.ts';
+import { booleanOf, type Fields, type Form, integerOf, optionsAt, signalOf } from './arguments.ts';
+import type { Channel } from './channel.ts';
+import { forms } from './forms.ts';
+
+/** How to read. */
+export interface ReadOptions {
+  /** An earlier state. Default: the newest. */
+  readonly revision?: number;
+  /** Whether an old state is good enough. It comes sooner, and also from a server without a leader. */
+  readonly mayBeOld?: boolean;
+  /** Stops the wait. The call then throws its reason. */
+  readonly signal?: AbortSignal;
+}
+
+/** How to read a range. */
+export interface RangeOptions extends ReadOptions {
+  /** The most entries. Default: all. */
+  readonly limit?: number;
+}
+
+/** `RangeOptions`, checked and with their defaults. */
+export interface Reading {
+  readonly revision: number;
+  readonly serializable: boolean;
+  readonly limit: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+export const newest: Reading = {
+  revision: 0,
+  serializable: false,
+  limit: Number.POSITIVE_INFINITY,
+  signal: undefined,
+};
+
+/** @param given the arguments of a read */
+export function readingOf(form: Form, given: ArrayLike<unknown>): Reading {
+  if (given.length === 1) return newest;
+  const options = optionsAt(form, given, 1);
+  return {
+    revision: integerOf(form, 'revision', options['revision'] ?? 0, 0),
+    serializable: booleanOf(form, 'mayBeOld', options['mayBeOld'] ?? false),
+    limit: form === forms.range ? limitOf(form, options) : newest.limit,
+    signal: signalOf(form, options),
+  };
+}
+
+/** The option `limit`; infinite without one. */
+export function limitOf(form: Form, { limit }: Fields): number {
+  const all = Number.POSITIVE_INFINITY;
+  return (limit ?? all) === all ? all : integerOf(form, 'limit', limit, 1);
+}
+
+/** @param store aborted when the store is no longer that of an earlier page */
+export async function read(
+  channel: Channel,
+  request: Partial<RangeRequest>,
+  { revision, serializable, signal }: Reading,
+  store?: AbortSignal,
+): Promise<RangeResponse> {
+  signal?.throwIfAborted();
+  const encoded = rangeRequest.encode({ revision, serializable, ...request });
+  const answer = channel.call('/etcdserverpb.KV/Range', encoded, { isRepeatable: true, store });
+  return rangeResponse.decode(await (signal ? unlessAborted(answer, signal) : answer));
+}
+
+function unlessAborted<Result>(promise: Promise<Result>, signal: AbortSignal): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    const forget = onAbort(signal, () => reject(signal.reason));
+    void promise.then(resolve, reject).finally(forget);
+  });
+}

@@ -15,96 +15,33 @@
  * applies the entries behind it again.
  */
 
-import { messageOf } from '../common/message-of.ts';
 import type { Disk } from '../persistence/disk.ts';
-import { damageOf, type ScrubStep } from '../persistence/file-damage.ts';
-import { checkChange, checkPosition, checkRead } from './arguments.ts';
-import { hashKey } from './bloom.ts';
-import { Compactor } from './compactor.ts';
-import { Contents } from './contents.ts';
+import type { ScrubStep } from '../persistence/file-damage.ts';
+import { checkRead } from './arguments.ts';
 import type { KeyRange } from './cursor.ts';
 import { type DurableLevels, emptyManifest } from './durable-levels.ts';
-import { EngineFault } from './fault.ts';
-import { Flusher } from './flusher.ts';
 import type { Change, Entries, Loaded, Needs, Receiving, Snapshot, View } from './handles.ts';
 import { bytesOf, sumOf } from './levels.ts';
-import {
-  decodeManifest,
-  leastKeys,
-  type Manifest,
-  type Position,
-  tableNumbers,
-} from './manifest.ts';
-import { Memtable } from './memtable.ts';
+import { decodeManifest, type Manifest, type Position, tableNumbers } from './manifest.ts';
 import { type OpenedFiles, openFiles } from './opening.ts';
-import { type EngineOptions, maxFull, shapeFor, withDefaults } from './options.ts';
+import { type EngineOptions, withDefaults } from './options.ts';
 import { type EarlierFiles, SnapshotReceiver } from './receiving.ts';
-import { Room } from './room.ts';
 import { StoredSnapshot } from './snapshot.ts';
-import { SortedChanges } from './sorted-changes.ts';
+import { Writer } from './writer.ts';
 
 /** An ordered key-value engine in a directory. Create it with `Engine.open`. */
 export class Engine {
   readonly #disk: Disk;
   readonly #levels: DurableLevels;
-  readonly #options: Required<EngineOptions>;
-  readonly #flusher: Flusher;
-  readonly #compactor: Compactor;
-  readonly #contents: Contents;
-  #memtable: Memtable;
-  #position: Position;
-  /** Whether more changes of the same log entry will follow. */
-  #isWithinEntry = false;
-  #failure: EngineFault | null = null;
+  readonly #writer: Writer;
   /** The snapshots that are not released. */
   readonly #snapshots = new Set<StoredSnapshot>();
-  #isClosed = false;
-  /** Whether a snapshot takes the place of everything. What is written meanwhile could come back over it. */
-  #isReplacing = false;
   readonly #earlierFiles: EarlierFiles = { checked: new Set(), adopted: [] };
-  readonly #room = new Room(() => !this.#isFlushBehind && !this.#compactor.isFarBehind);
 
-  private constructor({ disk, cache, levels }: OpenedFiles, options: Required<EngineOptions>) {
-    const { tableBytes, pause, space } = options;
-    this.#disk = disk;
-    this.#levels = levels;
-    this.#options = options;
-    const stoppable = async (): Promise<void> => {
-      await pause();
-      if (this.#isClosed || this.#isReplacing) throw this.#ending();
-    };
-    const tables = {
-      disk,
-      get tableBytes() {
-        return Math.min(tableBytes, space.fileBytes);
-      },
-      createNumber: () => levels.createNumber(),
-      pause: stoppable,
-    };
-    this.#flusher = new Flusher({
-      levels,
-      tables,
-      onFlushed: () => this.#onFlushed(),
-      onProgress: () => this.#room.check(),
-    });
-    this.#compactor = new Compactor({
-      levels,
-      shape: shapeFor(options),
-      space,
-      tables,
-      onProgress: () => this.#room.check(),
-      onFailure: (error) => void this.#fail(error),
-      isStopped: () => this.#isClosed || this.#isReplacing,
-    });
-    this.#position = levels.position;
-    this.#memtable = new Memtable(this.#memtableBytes);
-    const memtables = (): readonly Memtable[] => [this.#memtable, ...this.#flusher.memtables];
-    this.#contents = new Contents({ cache, levels, memtables, pause: options.pauseRead });
-    levels.onChange = () => this.#refresh();
-    levels.onFault = (fault) =>
-      fault instanceof EngineFault
-        ? options.onDamage({ where: fault.where, what: fault.what })
-        : options.onReadFailure(fault);
+  private constructor(files: OpenedFiles, options: Required<EngineOptions>) {
+    this.#disk = files.disk;
+    this.#levels = files.levels;
+    this.#writer = new Writer(files, options);
   }
 
   /**
@@ -116,7 +53,7 @@ export class Engine {
   static async open(disk: Disk, options: EngineOptions = {}): Promise<Engine> {
     const all = withDefaults(options);
     const engine = new Engine(await openFiles(disk, all.cacheBytes), all);
-    engine.#compactor.start();
+    engine.#writer.compactor.start();
     return engine;
   }
 
@@ -138,13 +75,13 @@ export class Engine {
     const kept = manifest && decodeManifest(manifest);
     const engine = new Engine(await openFiles(disk, all.cacheBytes, kept), all);
     const snapshot = engine.#presentSnapshot();
-    engine.#compactor.start();
+    engine.#writer.compactor.start();
     return { engine, snapshot };
   }
 
   /** The position of the last write; after opening, that of the contents on disk. */
   get position(): Position {
-    return this.#position;
+    return this.#writer.position;
   }
 
   /** Everything up to here is on disk. The caller's log is needed only behind it. */
@@ -188,22 +125,17 @@ export class Engine {
 
   /** The size of the changes that are only in memory. A flush needs at most about this much space. */
   get unwrittenBytes(): number {
-    const { memtables } = this.#flusher;
-    return memtables.reduce((sum, { size }) => sum + size, this.#memtable.size);
+    return this.#writer.unwrittenBytes;
   }
 
   /** Whether merges or thinning have found no space. `compacted` tries them again. */
   get waitsForSpace(): boolean {
-    return this.#compactor.waitsForSpace;
+    return this.#writer.compactor.waitsForSpace;
   }
 
   /** Whether a table is being thinned. */
   get isThinning(): boolean {
-    return this.#compactor.isThinning;
-  }
-
-  get #memtableBytes(): number {
-    return Math.min(this.#options.memtableBytes, this.#options.space.fileBytes);
+    return this.#writer.compactor.isThinning;
   }
 
   /**
@@ -214,38 +146,8 @@ export class Engine {
    * that are not in the log, and that the caller would make again after a restart. Default: this one
    * @throws EngineFault when the disk has refused an earlier write. Then nothing has changed
    */
-  write(changes: readonly Change[], position: Position | null = this.#position): void {
-    this.#checkWritable();
-    if (position !== null) checkPosition(position);
-    if (position !== null && !(position.index >= this.#position.index)) {
-      const last = this.#position.index;
-      throw new RangeError(`position ${position.index} comes before the last one, ${last}`);
-    }
-    // An iterator can be read only once.
-    const all: readonly Change[] = Array.isArray(changes) ? changes : [...changes];
-    for (const change of all) checkChange(change);
-    for (const [key, value] of all) {
-      this.#memtable.set(key, hashKey(key, 0, key.length), value);
-      this.#compactor.noteWrite(key.length + (value?.length ?? 0));
-    }
-    this.#isWithinEntry = position === null;
-    if (position === null) return;
-    this.#position = position;
-    const { size, meanKeyBytes } = this.#memtable;
-    if (size >= Math.max(this.#memtableBytes, leastKeys * meanKeyBytes)) this.#endMemtable();
-  }
-
-  #checkWritable(): void {
-    if (this.#failure !== null) throw this.#failure;
-    this.#checkOpen();
-  }
-
-  #checkOpen(): void {
-    if (this.#isClosed || this.#isReplacing) throw this.#ending();
-  }
-
-  #checkWhole(): void {
-    if (this.#isWithinEntry) throw new Error('the position of the last changes is missing');
+  write(changes: readonly Change[], position: Position | null = this.#writer.position): void {
+    this.#writer.write(changes, position);
   }
 
   /**
@@ -255,14 +157,8 @@ export class Engine {
    *
    * @throws EngineFault when they are not sorted, or the disk refuses them. Then none is written
    */
-  async writeSorted(changes: Iterable<Change>): Promise<void> {
-    this.#checkWritable();
-    this.#checkWhole();
-    if (!this.#memtable.isEmpty) this.#endMemtable();
-    return new Promise((resolve, reject) => {
-      this.#flusher.addSorted(new SortedChanges(changes), this.#position, resolve);
-      this.#flush().catch(reject);
-    });
+  writeSorted(changes: Iterable<Change>): Promise<void> {
+    return this.#writer.writeSorted(changes);
   }
 
   /**
@@ -270,31 +166,22 @@ export class Engine {
    * behind. Writes are still accepted, and use more and more memory.
    */
   room(): Promise<void> | null {
-    return this.#failure === null ? this.#room.wait() : Promise.reject(this.#failure);
-  }
-
-  /** Each part of a flush makes room for more writes. So they wait often and briefly, and not for a whole flush. */
-  get #isFlushBehind(): boolean {
-    if (this.#flusher.memtables.length <= maxFull) return false;
-    return this.#flusher.owedBytes + this.#memtable.size > (maxFull + 1) * this.#memtableBytes;
+    return this.#writer.room();
   }
 
   /** Whether flushes or compactions begin to fall behind. They should not rest then. */
   get hasBacklog(): boolean {
-    const isFlushing = this.#flusher.memtables.length > 0;
-    return (
-      this.#compactor.hasBacklog || (isFlushing && 4 * this.#memtable.size > this.#memtableBytes)
-    );
+    return this.#writer.hasBacklog;
   }
 
   /** Whether compactions should hurry. Writes are slowed down to their pace. */
   get isLagging(): boolean {
-    return this.#compactor.isLagging;
+    return this.#writer.compactor.isLagging;
   }
 
   /** The value of a key: see `View.get`. */
   get(key: Uint8Array): Uint8Array | undefined | Promise<Uint8Array | undefined> {
-    return this.#contents.get(key);
+    return this.#writer.contents.get(key);
   }
 
   /**
@@ -302,13 +189,13 @@ export class Engine {
    * stay until it is collected as garbage.
    */
   view(): View {
-    return this.#contents.view();
+    return this.#writer.contents.view();
   }
 
   /** Some entries of a range: see `View.read`. */
   read(range: KeyRange, limit: number, isReverse = false): Entries | Promise<Entries> {
     checkRead(range, limit, isReverse);
-    return this.#contents.read(range, limit, isReverse);
+    return this.#writer.contents.read(range, limit, isReverse);
   }
 
   /**
@@ -316,37 +203,7 @@ export class Engine {
    * something must be read from the disk.
    */
   load(needs: Needs): Loaded | Promise<Loaded> {
-    return this.#contents.load(needs);
-  }
-
-  #refresh(): void {
-    this.#contents.refresh();
-    this.#room.check();
-  }
-
-  /** Begins a new memtable, and flushes the old one. */
-  #endMemtable(onDurable?: () => void): void {
-    this.#flusher.add(this.#memtable, this.#position, onDurable);
-    this.#beginMemtable();
-    // Callers of `flush` get the failure, and so do later writes.
-    this.#flush().catch(() => {});
-  }
-
-  #beginMemtable(): void {
-    this.#memtable = new Memtable(this.#memtableBytes);
-    this.#contents.addMemtable(this.#memtable);
-    this.#refresh();
-  }
-
-  #flush(): Promise<void> {
-    return this.#flusher.flush().catch((error) => {
-      throw this.#fail(error);
-    });
-  }
-
-  #onFlushed(): void {
-    this.#refresh();
-    this.#compactor.start();
+    return this.#writer.contents.load(needs);
   }
 
   /**
@@ -356,32 +213,7 @@ export class Engine {
    * @throws EngineFault when the disk refuses it. What was durable before still is
    */
   flush(): Promise<void> {
-    return this.#flushAll();
-  }
-
-  /** @param onDurable called when the tables have what is here now, and nothing later */
-  async #flushAll(onDurable?: () => void): Promise<void> {
-    this.#checkOpen();
-    this.#checkWhole();
-    const position = this.#position;
-    if (this.#failure !== null) {
-      // What is under way may fail for the same reason. Until this succeeds, nothing is written.
-      await this.#ended();
-      this.#checkOpen();
-      await this.#flush();
-      this.#checkOpen();
-      this.#failure = null;
-      this.#compactor.start();
-    }
-    if (onDurable !== undefined || !this.#memtable.isEmpty) this.#endMemtable(onDurable);
-    await this.#flush();
-    if (this.#levels.position.index >= position.index) return;
-    // Entries that have changed nothing.
-    await this.#levels
-      .commit([], (levels) => levels, position)
-      .catch((error) => {
-        throw this.#fail(error);
-      });
+    return this.#writer.flushAll();
   }
 
   /**
@@ -389,10 +221,8 @@ export class Engine {
    *
    * @throws EngineFault when the disk refuses a compaction
    */
-  async compacted(): Promise<void> {
-    this.#compactor.start();
-    await this.#compactor.ended();
-    if (this.#failure !== null) throw this.#failure;
+  compacted(): Promise<void> {
+    return this.#writer.compacted();
   }
 
   /**
@@ -403,7 +233,7 @@ export class Engine {
    */
   async purge(): Promise<void> {
     await this.flush();
-    this.#compactor.purge();
+    this.#writer.compactor.purge();
     await this.compacted();
   }
 
@@ -414,7 +244,7 @@ export class Engine {
    */
   async thin(): Promise<void> {
     await this.flush();
-    this.#compactor.thin();
+    this.#writer.compactor.thin();
     await this.compacted();
   }
 
@@ -436,10 +266,12 @@ export class Engine {
   snapshot(): Promise<Snapshot> {
     return new Promise((resolve, reject) => {
       let isWanted = true;
-      this.#flushAll(() => isWanted && resolve(this.#presentSnapshot())).catch((error) => {
-        isWanted = false;
-        reject(error);
-      });
+      this.#writer
+        .flushAll(() => isWanted && resolve(this.#presentSnapshot()))
+        .catch((error) => {
+          isWanted = false;
+          reject(error);
+        });
     });
   }
 
@@ -477,59 +309,15 @@ export class Engine {
     return this.#replace(manifest === null ? emptyManifest : decodeManifest(manifest));
   }
 
-  async #replace(manifest: Manifest): Promise<Snapshot> {
-    this.#checkOpen();
-    this.#isReplacing = true;
-    try {
-      await this.#ended();
-      await this.#levels.replace(manifest, () => {
-        this.#flusher.clear();
-        this.#compactor.clear();
-        this.#position = manifest.position;
-        this.#failure = null;
-        this.#beginMemtable();
-      });
-    } catch (error) {
-      this.#isReplacing = false;
-      throw this.#fail(error);
-    }
-    this.#isReplacing = false;
-    const snapshot = this.#presentSnapshot();
-    this.#compactor.start();
-    return snapshot;
-  }
-
-  /** Resolves when nothing is under way in the background. */
-  async #ended(): Promise<void> {
-    await this.#flusher.ended();
-    await this.#compactor.ended();
-  }
-
-  #fail(error: unknown): EngineFault {
-    if (this.#isClosed || this.#isReplacing) return this.#ending();
-    const what = `${messageOf(error)}. What was durable still is. No write is accepted until \`flush\` succeeds`;
-    const isKnown = error instanceof EngineFault;
-    if (isKnown && damageOf(error) !== null) this.#levels.onFault(error);
-    this.#failure = isKnown ? error : new EngineFault('failed', this.#disk.path, what, error);
-    this.#room.fail(this.#failure);
-    return this.#failure;
-  }
-
-  #ending(): EngineFault {
-    const what = this.#isClosed ? 'the engine is closed' : 'a snapshot replaces the contents';
-    return new EngineFault('closed', this.#disk.path, what);
+  #replace(manifest: Manifest): Promise<Snapshot> {
+    return this.#writer.replace(manifest, () => this.#presentSnapshot());
   }
 
   /**
    * Ends all work, and closes the files. What was written since the last flush is lost, and must be
    * applied again. Call `flush` before, so that the next start is faster.
    */
-  async close(): Promise<void> {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.#room.fail(this.#ending());
-    await this.#ended();
-    await this.#levels.close();
-    await this.#disk.release();
+  close(): Promise<void> {
+    return this.#writer.close();
   }
 }

@@ -1,0 +1,264 @@
+/** The write path of an engine: the memtable, flushes, compactions, and their failures. `Engine` documents the methods. */
+
+import { messageOf } from '../common/message-of.ts';
+import type { Disk } from '../persistence/disk.ts';
+import { damageOf } from '../persistence/file-damage.ts';
+import { checkChange, checkPosition } from './arguments.ts';
+import { hashKey } from './bloom.ts';
+import { Compactor } from './compactor.ts';
+import { Contents } from './contents.ts';
+import type { DurableLevels } from './durable-levels.ts';
+import { EngineFault } from './fault.ts';
+import { Flusher } from './flusher.ts';
+import type { Change, Snapshot } from './handles.ts';
+import { leastKeys, type Manifest, type Position } from './manifest.ts';
+import { Memtable } from './memtable.ts';
+import type { OpenedFiles } from './opening.ts';
+import { type EngineOptions, maxFull, shapeFor } from './options.ts';
+import { Room } from './room.ts';
+import { SortedChanges } from './sorted-changes.ts';
+
+export class Writer {
+  readonly #disk: Disk;
+  readonly #levels: DurableLevels;
+  readonly #options: Required<EngineOptions>;
+  readonly #flusher: Flusher;
+  readonly compactor: Compactor;
+  readonly contents: Contents;
+  #memtable: Memtable;
+  position: Position;
+  /** Whether more changes of the same log entry will follow. */
+  #isWithinEntry = false;
+  #failure: EngineFault | null = null;
+  #isClosed = false;
+  /** Whether a snapshot takes the place of everything. What is written meanwhile could come back over it. */
+  #isReplacing = false;
+  readonly #room = new Room(() => !this.#isFlushBehind && !this.compactor.isFarBehind);
+
+  constructor({ disk, cache, levels }: OpenedFiles, options: Required<EngineOptions>) {
+    const { tableBytes, pause, space } = options;
+    this.#disk = disk;
+    this.#levels = levels;
+    this.#options = options;
+    const stoppable = async (): Promise<void> => {
+      await pause();
+      if (this.#isClosed || this.#isReplacing) throw this.#ending();
+    };
+    const tables = {
+      disk,
+      get tableBytes() {
+        return Math.min(tableBytes, space.fileBytes);
+      },
+      createNumber: () => levels.createNumber(),
+      pause: stoppable,
+    };
+    this.#flusher = new Flusher({
+      levels,
+      tables,
+      onFlushed: () => this.#onFlushed(),
+      onProgress: () => this.#room.check(),
+    });
+    this.compactor = new Compactor({
+      levels,
+      shape: shapeFor(options),
+      space,
+      tables,
+      onProgress: () => this.#room.check(),
+      onFailure: (error) => void this.#fail(error),
+      isStopped: () => this.#isClosed || this.#isReplacing,
+    });
+    this.position = levels.position;
+    this.#memtable = new Memtable(this.#memtableBytes);
+    const memtables = (): readonly Memtable[] => [this.#memtable, ...this.#flusher.memtables];
+    this.contents = new Contents({ cache, levels, memtables, pause: options.pauseRead });
+    levels.onChange = () => this.#refresh();
+    levels.onFault = (fault) =>
+      fault instanceof EngineFault
+        ? options.onDamage({ where: fault.where, what: fault.what })
+        : options.onReadFailure(fault);
+  }
+
+  get unwrittenBytes(): number {
+    const { memtables } = this.#flusher;
+    return memtables.reduce((sum, { size }) => sum + size, this.#memtable.size);
+  }
+
+  get #memtableBytes(): number {
+    return Math.min(this.#options.memtableBytes, this.#options.space.fileBytes);
+  }
+
+  write(changes: readonly Change[], position: Position | null): void {
+    this.#checkWritable();
+    if (position !== null) checkPosition(position);
+    if (position !== null && !(position.index >= this.position.index)) {
+      const last = this.position.index;
+      throw new RangeError(`position ${position.index} comes before the last one, ${last}`);
+    }
+    // An iterator can be read only once.
+    const all: readonly Change[] = Array.isArray(changes) ? changes : [...changes];
+    for (const change of all) checkChange(change);
+    for (const [key, value] of all) {
+      this.#memtable.set(key, hashKey(key, 0, key.length), value);
+      this.compactor.noteWrite(key.length + (value?.length ?? 0));
+    }
+    this.#isWithinEntry = position === null;
+    if (position === null) return;
+    this.position = position;
+    const { size, meanKeyBytes } = this.#memtable;
+    if (size >= Math.max(this.#memtableBytes, leastKeys * meanKeyBytes)) this.#endMemtable();
+  }
+
+  #checkWritable(): void {
+    if (this.#failure !== null) throw this.#failure;
+    this.#checkOpen();
+  }
+
+  #checkOpen(): void {
+    if (this.#isClosed || this.#isReplacing) throw this.#ending();
+  }
+
+  #checkWhole(): void {
+    if (this.#isWithinEntry) throw new Error('the position of the last changes is missing');
+  }
+
+  async writeSorted(changes: Iterable<Change>): Promise<void> {
+    this.#checkWritable();
+    this.#checkWhole();
+    if (!this.#memtable.isEmpty) this.#endMemtable();
+    return new Promise((resolve, reject) => {
+      this.#flusher.addSorted(new SortedChanges(changes), this.position, resolve);
+      this.#flush().catch(reject);
+    });
+  }
+
+  room(): Promise<void> | null {
+    return this.#failure === null ? this.#room.wait() : Promise.reject(this.#failure);
+  }
+
+  /** Each part of a flush makes room for more writes. So they wait often and briefly, and not for a whole flush. */
+  get #isFlushBehind(): boolean {
+    if (this.#flusher.memtables.length <= maxFull) return false;
+    return this.#flusher.owedBytes + this.#memtable.size > (maxFull + 1) * this.#memtableBytes;
+  }
+
+  get hasBacklog(): boolean {
+    const isFlushing = this.#flusher.memtables.length > 0;
+    return (
+      this.compactor.hasBacklog || (isFlushing && 4 * this.#memtable.size > this.#memtableBytes)
+    );
+  }
+
+  #refresh(): void {
+    this.contents.refresh();
+    this.#room.check();
+  }
+
+  /** Begins a new memtable, and flushes the old one. */
+  #endMemtable(onDurable?: () => void): void {
+    this.#flusher.add(this.#memtable, this.position, onDurable);
+    this.#beginMemtable();
+    // Callers of `flush` get the failure, and so do later writes.
+    this.#flush().catch(() => {});
+  }
+
+  #beginMemtable(): void {
+    this.#memtable = new Memtable(this.#memtableBytes);
+    this.contents.addMemtable(this.#memtable);
+    this.#refresh();
+  }
+
+  #flush(): Promise<void> {
+    return this.#flusher.flush().catch((error) => {
+      throw this.#fail(error);
+    });
+  }
+
+  #onFlushed(): void {
+    this.#refresh();
+    this.compactor.start();
+  }
+
+  /** @param onDurable called when the tables have what is here now, and nothing later */
+  async flushAll(onDurable?: () => void): Promise<void> {
+    this.#checkOpen();
+    this.#checkWhole();
+    const position = this.position;
+    if (this.#failure !== null) {
+      // What is under way may fail for the same reason. Until this succeeds, nothing is written.
+      await this.#ended();
+      this.#checkOpen();
+      await this.#flush();
+      this.#checkOpen();
+      this.#failure = null;
+      this.compactor.start();
+    }
+    if (onDurable !== undefined || !this.#memtable.isEmpty) this.#endMemtable(onDurable);
+    await this.#flush();
+    if (this.#levels.position.index >= position.index) return;
+    // Entries that have changed nothing.
+    await this.#levels
+      .commit([], (levels) => levels, position)
+      .catch((error) => {
+        throw this.#fail(error);
+      });
+  }
+
+  async compacted(): Promise<void> {
+    this.compactor.start();
+    await this.compactor.ended();
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  /** @param takeSnapshot called before a compaction can change the new tables */
+  async replace(manifest: Manifest, takeSnapshot: () => Snapshot): Promise<Snapshot> {
+    this.#checkOpen();
+    this.#isReplacing = true;
+    try {
+      await this.#ended();
+      await this.#levels.replace(manifest, () => {
+        this.#flusher.clear();
+        this.compactor.clear();
+        this.position = manifest.position;
+        this.#failure = null;
+        this.#beginMemtable();
+      });
+    } catch (error) {
+      this.#isReplacing = false;
+      throw this.#fail(error);
+    }
+    this.#isReplacing = false;
+    const snapshot = takeSnapshot();
+    this.compactor.start();
+    return snapshot;
+  }
+
+  /** Resolves when nothing is under way in the background. */
+  async #ended(): Promise<void> {
+    await this.#flusher.ended();
+    await this.compactor.ended();
+  }
+
+  #fail(error: unknown): EngineFault {
+    if (this.#isClosed || this.#isReplacing) return this.#ending();
+    const what = `${messageOf(error)}. What was durable still is. No write is accepted until \`flush\` succeeds`;
+    const isKnown = error instanceof EngineFault;
+    if (isKnown && damageOf(error) !== null) this.#levels.onFault(error);
+    this.#failure = isKnown ? error : new EngineFault('failed', this.#disk.path, what, error);
+    this.#room.fail(this.#failure);
+    return this.#failure;
+  }
+
+  #ending(): EngineFault {
+    const what = this.#isClosed ? 'the engine is closed' : 'a snapshot replaces the contents';
+    return new EngineFault('closed', this.#disk.path, what);
+  }
+
+  async close(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#room.fail(this.#ending());
+    await this.#ended();
+    await this.#levels.close();
+    await this.#disk.release();
+  }
+}

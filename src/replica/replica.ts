@@ -1,30 +1,23 @@
-import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
+import type { SessionCommand } from '../machine/session-command.ts';
 import { statusAfter } from '../raft/explaining/status.ts';
 import {
   createRandom,
   defaultSettings,
-  type Effect,
   hasQuorum,
   type Input,
   type LogIndex,
   type NodeId,
-  type PersistEffect,
   Raft,
   type RaftStatus,
-  type Refusal,
-  type RequestId,
-  type RoleChange,
-  type SnapshotMeta,
 } from '../raft/index.ts';
 import { drawLife } from '../raft/life.ts';
 import { linkTicks, longestPatience, patienceFor } from '../raft/timing/links.ts';
-import { Applier, reasonOf } from './applier.ts';
-import { type ControlOutcome, Controls } from './controls.ts';
-import { type Answer, CoreRequests, outcomeOf } from './core-requests.ts';
+import { reasonOf } from './applier.ts';
+import type { ControlOutcome } from './controls.ts';
 import { Dispatcher } from './dispatcher.ts';
+import { Effects } from './effects.ts';
 import { fittingPart } from './fitting-part.ts';
 import { ForwardedRequests } from './forwarded-requests.ts';
-import { StoreWithFiles } from './log-store-with-files.ts';
 import type { Operation, Outcome } from './operation.ts';
 import {
   checked,
@@ -32,7 +25,6 @@ import {
   defaultTickMs,
   type ReplicaMessage,
   type ReplicaOptions,
-  sessionBytes,
 } from './replica-options.ts';
 import { load, withFiles } from './restoring.ts';
 import { headStartTicks, Ticks } from './ticks.ts';
@@ -57,9 +49,7 @@ const spreadingLookMs = 1000;
 export class Replica<Command, Query, Result> {
   readonly #options: ReplicaOptions<Command, Query, Result>;
   readonly #core: Raft<SessionCommand<Command>>;
-  readonly #coreRequests = new CoreRequests<Query, Result>();
-  readonly #controls = new Controls();
-  readonly #applier: Applier<SessionCommand<Command>, Query, SessionResult<Result>>;
+  readonly #effects: Effects<Command, Query, Result>;
   /** Requests of this node's clients. */
   readonly #dispatcher: Dispatcher<Command, Query, Result>;
   /** Requests of other nodes' clients. */
@@ -68,9 +58,6 @@ export class Replica<Command, Query, Result> {
   /** When a long message last moved slowly on a link. */
   #slowAtMs = Number.NEGATIVE_INFINITY;
   #isDrainDue = false;
-  /** The first failure of a write. The core gets only its message. */
-  #storeFailure: Error | undefined;
-  #applyingBytes = 0;
   #isStopped = false;
   #stopReason: string | null = null;
 
@@ -81,7 +68,19 @@ export class Replica<Command, Query, Result> {
     const { id, clock, seed, sizeOf, isLargeResult, tickMs = defaultTickMs } = options;
     this.#options = options;
     this.#core = core;
-    this.#applier = new Applier(options, (error) => this.#halt(reasonOf(error), error));
+    this.#effects = new Effects(options, {
+      step: (input) => this.#step(input),
+      halt: (reason, cause) => this.#halt(reason, cause),
+      isStopped: () => this.#isStopped,
+      onLeader: (leader) => {
+        if (leader !== this.leader) this.#dispatcher.follow(leader);
+      },
+      onApplying: (entries) => {
+        // The entries behind a large one have waited for it, and still need their own round trips.
+        if (entries.some(isSpreading)) this.#slowAtMs = clock.now();
+      },
+      onResult: (entry, result) => this.#dispatcher.noteResult(entry, result),
+    });
     this.#dispatcher = new Dispatcher({
       id,
       clock,
@@ -91,9 +90,9 @@ export class Replica<Command, Query, Result> {
       patienceMs: () => this.patienceMs(),
       slowUntilMs: () => this.slowUntilMs,
       canServe: (leader) => this.#canServe(leader),
-      send: (message) => this.#send(message),
-      propose: (command, bytes, answer) => this.#propose(command, bytes, answer),
-      read: (query, answer) => this.#read(query, answer),
+      send: (message) => this.#effects.send(message),
+      propose: (command, bytes, answer) => this.#effects.propose(command, bytes, answer),
+      read: (query, answer) => this.#effects.read(query, answer),
       onForwarded: (outcome) => options.observer?.onForwarded?.(outcome),
     });
     this.#forwarded = new ForwardedRequests({
@@ -102,8 +101,8 @@ export class Replica<Command, Query, Result> {
       patienceMs: (node) => this.patienceMs(node),
       sizeOf,
       isLargeResult,
-      send: (message) => this.#send(message),
-      propose: (command, bytes, answer) => this.#propose(command, bytes, answer),
+      send: (message) => this.#effects.send(message),
+      propose: (command, bytes, answer) => this.#effects.propose(command, bytes, answer),
     });
     this.#ticks = new Ticks(clock, tickMs, () => this.#onTimer(), options.isHeld);
     this.#setTimer();
@@ -207,12 +206,16 @@ export class Replica<Command, Query, Result> {
     learners: readonly NodeId[] = [],
   ): Promise<ControlOutcome> {
     const kind = 'changeMembership';
-    return this.#control((requestId) => ({ kind, requestId, voters, learners }));
+    return this.#effects.control((requestId) => ({ kind, requestId, voters, learners }));
   }
 
   /** Hands leadership over to a voter, or to the best one. Only the leader accepts this. */
   transferLeadership(target: NodeId | null = null): Promise<ControlOutcome> {
-    return this.#control((requestId) => ({ kind: 'transferLeadership', requestId, target }));
+    return this.#effects.control((requestId) => ({
+      kind: 'transferLeadership',
+      requestId,
+      target,
+    }));
   }
 
   /**
@@ -233,7 +236,7 @@ export class Replica<Command, Query, Result> {
   get unappliedBytes(): number {
     const { log, applyingIndex } = this.#core.view;
     const waiting = log.entries.slice(Math.max(0, applyingIndex - log.baseIndex));
-    return waiting.reduce((sum, { bytes }) => sum + bytes, this.#applyingBytes);
+    return waiting.reduce((sum, { bytes }) => sum + bytes, this.#effects.applyingBytes);
   }
 
   /** Stops the node. A leader first tries to hand over its leadership. */
@@ -249,13 +252,6 @@ export class Replica<Command, Query, Result> {
     if (leader !== id) return reaches(leader);
     const membership = this.#core.view.memberships.at(-1)?.membership;
     return membership !== undefined && hasQuorum(membership, reaches);
-  }
-
-  #control(
-    input: (requestId: RequestId) => Input<SessionCommand<Command>>,
-  ): Promise<ControlOutcome> {
-    if (this.#isStopped) return Promise.resolve({ kind: 'stopped' });
-    return this.#controls.open((requestId) => this.#step(input(requestId)));
   }
 
   /** Handles a message from another node. Its fields must already be checked. */
@@ -277,7 +273,7 @@ export class Replica<Command, Query, Result> {
         return this.#setTimer();
       case 'appendRequest': {
         const { maxUnappliedBytes = Number.POSITIVE_INFINITY } = this.#options;
-        const isBusy = this.#applyingBytes > maxUnappliedBytes;
+        const isBusy = this.#effects.applyingBytes > maxUnappliedBytes;
         const fits = (part: typeof message): boolean => !isBusy && hasRoomFor(part);
         return this.#step({
           kind: 'receive',
@@ -320,8 +316,7 @@ export class Replica<Command, Query, Result> {
     this.#ticks.stop();
     this.#dispatcher.stop();
     this.#forwarded.stop();
-    this.#controls.stop();
-    this.#applier.stop();
+    this.#effects.stop();
   }
 
   #setTimer(): void {
@@ -363,7 +358,7 @@ export class Replica<Command, Query, Result> {
           break;
         }
         this.#options.observer?.onDrain?.(effects, this.#core.view);
-        for (const effect of effects) this.#carryOut(effect);
+        for (const effect of effects) this.#effects.carryOut(effect);
       }
     } catch (error) {
       this.#halt(reasonOf(error), error);
@@ -382,135 +377,5 @@ export class Replica<Command, Query, Result> {
     } finally {
       this.stop(reason); // also when an observer throws
     }
-  }
-
-  #carryOut(effect: Effect<SessionCommand<Command>>): void {
-    switch (effect.kind) {
-      case 'send':
-        return this.#send(effect.message);
-      case 'persist':
-        return this.#persist(effect);
-      case 'apply':
-        return this.#apply(effect);
-      case 'readReady':
-        return this.#answerQuery(effect.requestId, effect.index);
-      case 'takeSnapshot':
-        return this.#takeSnapshot(effect.snapshot);
-      case 'restore':
-        return this.#restore(effect.snapshot);
-      case 'readSnapshot':
-        return this.#readSnapshot(effect);
-      case 'compact':
-        return this.#options.store.compact(effect.index);
-      case 'transferred':
-        return this.#controls.settle(effect.requestId, { kind: 'done' });
-      case 'refuse':
-        return this.#refused(effect.requestId, effect.refusal);
-      case 'roleChange':
-        return this.#roleChanged(effect);
-      case 'drop':
-        return this.#options.observer?.onDropped?.(effect.message, effect.from, effect.reason);
-      case 'halt':
-        return this.#halt(effect.reason, this.#storeFailure);
-    }
-  }
-
-  #send(message: ReplicaMessage<Command, Result>): void {
-    this.#options.observer?.onSent?.(message);
-    this.#options.transport.send(message);
-  }
-
-  #persist(effect: PersistEffect<SessionCommand<Command>>): void {
-    this.#options.store.write(effect, (failure) => {
-      this.#storeFailure ??= failure ?? undefined;
-      if (failure !== null) return this.#step({ kind: 'storageFailed', reason: failure.message });
-      if (this.#isStopped) return;
-      for (const message of effect.messages) this.#send(message);
-      if (effect.snapshotChunk !== null) this.#skipKnownFiles();
-      this.#step({ kind: 'persisted', token: effect.token });
-    });
-  }
-
-  #skipKnownFiles(): void {
-    const { store } = this.#options;
-    const known = store instanceof StoreWithFiles ? store.known : null;
-    if (known !== null) this.#step({ kind: 'snapshotKnown', ...known });
-  }
-
-  #takeSnapshot(snapshot: SnapshotMeta): void {
-    this.#applier.takeSnapshot(snapshot, (failure) => {
-      const kind = failure === null ? 'snapshotTaken' : 'snapshotFailed';
-      this.#step({ kind, index: snapshot.index });
-    });
-  }
-
-  #restore(snapshot: SnapshotMeta): void {
-    this.#applier.restore(snapshot, (isRestored) => {
-      if (isRestored) this.#step({ kind: 'applied', index: snapshot.index });
-      else this.#halt(`the store has lost the snapshot at ${snapshot.index}`);
-    });
-  }
-
-  #readSnapshot(wanted: Extract<Effect<SessionCommand<Command>>, { kind: 'readSnapshot' }>): void {
-    const { peer, snapshotIndex, offset, maxBytes } = wanted;
-    this.#options.store.readSnapshot(snapshotIndex, offset, maxBytes, (part) => {
-      if (part === null) this.#step({ kind: 'snapshotLost', peer, snapshotIndex });
-      else this.#step({ kind: 'snapshotRead', peer, chunk: { snapshotIndex, offset, ...part } });
-    });
-  }
-
-  #apply(effect: Extract<Effect<SessionCommand<Command>>, { kind: 'apply' }>): void {
-    const { entries, requestIds } = effect;
-    const firstIndex = entries[0]?.index ?? 0;
-    let bytes = 0;
-    for (const entry of entries) bytes += entry.bytes;
-    this.#applyingBytes += bytes;
-    // The entries behind a large one have waited for it, and still need their own round trips.
-    if (entries.some(isSpreading)) this.#slowAtMs = this.#options.clock.now();
-    this.#applier.apply(
-      entries,
-      (entry, result) => {
-        const request = this.#coreRequests.take(requestIds[entry.index - firstIndex] ?? null);
-        if (request === null) this.#dispatcher.noteResult(entry, result);
-        else request.answer({ kind: 'done', result, index: entry.index });
-      },
-      () => {
-        this.#applyingBytes -= bytes;
-        for (const requestId of requestIds) this.#controls.settle(requestId, { kind: 'done' });
-        const last = entries.at(-1);
-        if (last !== undefined) this.#step({ kind: 'applied', index: last.index });
-      },
-    );
-  }
-
-  /** Answers a query. The machine has already applied everything up to `index`. */
-  #answerQuery(requestId: RequestId, index: LogIndex): void {
-    const request = this.#coreRequests.take(requestId);
-    if (request === null || !('query' in request)) return;
-    this.#applier.query(request.query, (result) => request.answer({ kind: 'done', result, index }));
-  }
-
-  #refused(requestId: RequestId, refusal: Refusal): void {
-    const request = this.#coreRequests.take(requestId);
-    if (request === null) return this.#controls.settle(requestId, { kind: 'refused', refusal });
-    request.answer(outcomeOf(refusal));
-  }
-
-  #roleChanged(change: RoleChange): void {
-    this.#options.observer?.onRoleChange?.(change);
-    if (change.leader !== this.leader) this.#dispatcher.follow(change.leader);
-  }
-
-  #read(query: Query, answer: Answer<Result>): void {
-    const { readConsistency: consistency = 'linearizable' } = this.#options;
-    const requestId = this.#coreRequests.open({ answer, query });
-    this.#step({ kind: 'read', requestId, consistency });
-  }
-
-  #propose(command: SessionCommand<Command>, bytes: number, answer: Answer<Result>): void {
-    const requestId = this.#coreRequests.open({ answer });
-    const input = { kind: 'propose', requestId, command, bytes: sessionBytes + bytes } as const;
-    if (!this.#options.gather || command.kind !== 'command') return this.#step(input);
-    this.#options.gather(command.command, () => this.#step(input));
   }
 }

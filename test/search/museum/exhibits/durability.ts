@@ -57,16 +57,18 @@ export const durability: readonly Exhibit[] = [
     title: 'an ack after a failed fsync',
     note: 'The node halts, but it has already acknowledged data that is not durable.',
     seen: 'https://github.com/rostamlabs/rostam/issues/94',
-    file: 'replica/replica.ts',
+    file: 'replica/effects.ts',
     find: `
-      if (failure !== null) return this.#step({ kind: 'storageFailed', reason: failure.message });
-      if (this.#isStopped) return;
-      for (const message of effect.messages) this.#send(message);
+      if (failure !== null)
+        return this.#owner.step({ kind: 'storageFailed', reason: failure.message });
+      if (this.#owner.isStopped()) return;
+      for (const message of effect.messages) this.send(message);
 `,
     replace: `
-      if (this.#isStopped) return;
-      for (const message of effect.messages) this.#send(message);
-      if (failure !== null) return this.#step({ kind: 'storageFailed', reason: failure.message });
+      if (this.#owner.isStopped()) return;
+      for (const message of effect.messages) this.send(message);
+      if (failure !== null)
+        return this.#owner.step({ kind: 'storageFailed', reason: failure.message });
 `,
     caughtBy: {
       stories: 'replica/replica.test: nothing is acknowledged after a failed write',

@@ -30,17 +30,20 @@ export interface DiskState {
   readonly fileBytes: number;
 }
 
+const endlessDisk: DiskState = {
+  roomFor: () => Number.POSITIVE_INFINITY,
+  fileBytes: Number.POSITIVE_INFINITY,
+};
+
 export class DeferredDeletions {
   readonly #owner: Owner;
   readonly #thresholds: Thresholds;
   /** The oldest first. */
   #all: readonly DeferredDeletion[] = [];
-  disk: DiskState = {
-    roomFor: () => Number.POSITIVE_INFINITY,
-    fileBytes: Number.POSITIVE_INFINITY,
-  };
+  readonly disk: DiskState;
 
-  constructor(owner: Owner, thresholds: Thresholds) {
+  constructor(owner: Owner, thresholds: Thresholds, disk: DiskState = endlessDisk) {
+    this.disk = disk;
     this.#thresholds = thresholds;
     this.#owner = owner;
   }

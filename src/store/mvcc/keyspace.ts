@@ -8,7 +8,7 @@
 import { defaultThresholds, type Thresholds } from '../tuning/thresholds.ts';
 import { Collector } from './collector.ts';
 import { copyBytesIn } from './copy-bytes.ts';
-import { DeferredDeletions } from './deferred-deletions.ts';
+import { DeferredDeletions, type DiskState } from './deferred-deletions.ts';
 import { oldEntry, viewsAfter } from './deferred-views.ts';
 import { deleted, type HistoryState } from './history.ts';
 import { type Lease, Leases } from './leases.ts';
@@ -58,7 +58,7 @@ export type KeyspaceView = HistoryState & RangeState & Held;
 export class Keyspace {
   readonly versions: Versions;
   readonly thresholds: Thresholds;
-  readonly leases: Leases = new Leases();
+  readonly leases: Leases;
   /** Whether it may keep values apart, and defer deletions. 0.2.0 cannot read the snapshots then. */
   usesNewForms = false;
   /** The deletions that are left to the background. */
@@ -83,11 +83,11 @@ export class Keyspace {
   /** The state before the request that is being applied. */
   #before: { readonly view: KeyspaceView; readonly uses: UseCount } | null = null;
 
-  constructor(versions: Versions, thresholds: Thresholds = defaultThresholds) {
+  constructor(versions: Versions, thresholds: Thresholds = defaultThresholds, disk?: DiskState) {
     this.versions = versions;
     this.thresholds = thresholds;
     this.recent = new RecentChanges(thresholds.liveBytes);
-    this.leases.onMoved = (key, before, after) => versions.noteLease?.(key, before, after);
+    this.leases = new Leases(versions);
     this.#collector = new Collector(versions, (version) => {
       this.sizes.remove(version);
       this.collectedBytes += bytesOf(version);
@@ -107,6 +107,7 @@ export class Keyspace {
         forget: (version) => this.#collector.forget(version),
       },
       thresholds,
+      disk,
     );
   }
 

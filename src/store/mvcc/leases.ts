@@ -8,6 +8,7 @@
 import { isIn, type KeyRange } from './ordered-map.ts';
 import { RefusedRequest } from './requests.ts';
 import type { Steps } from './steps.ts';
+import type { Versions } from './versions.ts';
 
 export interface Lease {
   readonly id: bigint;
@@ -27,15 +28,15 @@ export class Leases {
   >();
   /** The term of the last leader that has ended leases, or announced that it will. */
   term = 0;
-  /** Called when a key's lease changes. */
-  onMoved: (key: string, before: bigint, after: bigint) => void = () => {};
-  /** Called when a lease has ended. */
-  onRemoved: (lease: Lease) => void = () => {};
-
+  readonly #versions: Pick<Versions, 'noteLease'>;
   /** How many keys have a lease. */
   keyCount = 0;
   /** About how much memory their names take. */
   keysBytes = 0;
+
+  constructor(versions: Pick<Versions, 'noteLease'> = {}) {
+    this.#versions = versions;
+  }
 
   /** About how much memory they take. */
   get bytes(): number {
@@ -63,9 +64,7 @@ export class Leases {
   }
 
   remove(id: bigint): void {
-    const lease = this.#leases.get(id);
     this.#leases.delete(id);
-    if (lease !== undefined) this.onRemoved(lease);
   }
 
   /** Moves a key from one lease to another. 0 means no lease. */
@@ -76,7 +75,7 @@ export class Leases {
       this.keysBytes -= keyBytes + key.length;
     }
     this.restoreKey(key, after);
-    this.onMoved(key, before, after);
+    this.#versions.noteLease?.(key, before, after);
   }
 
   /** Takes the keys of a range from their leases. */

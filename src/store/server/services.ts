@@ -43,6 +43,7 @@ import type { Log } from './log/logger.ts';
 import type { Problems } from './log/problems.ts';
 import { noteRepairedFile } from './log/repaired-file.ts';
 import { type CommandKind, commandKinds } from './machine/commands.ts';
+import type { Announce, MachineEvent } from './machine/events.ts';
 import { leaseExpiry } from './machine/lease-expiry.ts';
 import { CorruptionCheck } from './maintenance/corruption-check.ts';
 import { healthService } from './maintenance/health-service.ts';
@@ -55,7 +56,7 @@ import { AuditLog } from './request-log/audit-log.ts';
 import { roundTripOfRequests, withSlowRequests } from './request-log/slow-requests.ts';
 import { DiskSpace, type DiskSpaceOptions } from './space/disk-space.ts';
 import { SpaceReports } from './space/reports.ts';
-import { keepCollecting } from './state/garbage-collection.ts';
+import { GarbageCollection } from './state/garbage-collection.ts';
 import type { MemberState } from './state/member-state.ts';
 import { limitReplacedTables } from './state/replaced-tables.ts';
 import { WatchHub } from './watches/watch-hub.ts';
@@ -78,6 +79,8 @@ export interface ServicesOptions {
   readonly clock: Clock;
   /** Sends bytes to `receive` of another member. They may be lost. */
   readonly tell: (member: string, bytes: Uint8Array) => void;
+  /** Called when the roster may have changed. */
+  readonly onMembers: () => void;
   readonly log: Log;
   readonly problems: Problems;
   /** Null: there is no audit log. */
@@ -94,255 +97,300 @@ export interface ServicesOptions {
 /** The kinds of messages that members exchange besides Raft's. The first byte is the kind. */
 const channels = { leases: 1, hashes: 2, doctor: 3, space: 10, leadership: 9 } as const;
 
-export class Services {
+export interface Services {
   readonly methods: ReadonlyMap<string, Method>;
   readonly hub: WatchHub;
   readonly quota: Quota;
   readonly space: DiskSpace;
+  readonly garbage: GarbageCollection;
   readonly health: Health;
   readonly leaseClock: LeaseClock;
   readonly leaseTimes: LeaseTimes;
   readonly preferredLeader: PreferredLeader;
   readonly auditLog: AuditLog | null;
   readonly backups: BackupSchedule | null;
-  /** Stops all background work. */
-  readonly stop: () => void;
-  readonly #corruptionCheck: CorruptionCheck;
-  readonly #doctor: Doctor;
-
-  constructor({
-    member,
-    state,
-    disk,
-    flags,
-    host,
-    guard,
-    clusterName,
-    maxMessageBytes,
-    clock: given,
-    tell,
-    log,
-    problems,
-    auditFile: file,
-    vitals,
-    evidence,
-    signedTokens,
-    drain,
-  }: ServicesOptions) {
-    const { machine, loop, thresholds } = member;
-    const clock = new TimerScope(given);
-    // Otherwise timers and retries would run for ever, and the process could not exit.
-    this.stop = () => clock.end();
-    // Events leave together with the answer to the write. A promise costs less than `queueMicrotask`.
-    const soon: Pick<Clock, 'after' | 'defer'> = {
-      after: (ms, action) => clock.after(ms, action),
-      defer: (action) => void Promise.resolve().then(action),
-    };
-    const hub = new WatchHub({
-      keyspace: () => machine.keyspace,
-      clock: soon,
-      log,
-      loop,
-      onTooLarge: ({ from }, revision) =>
-        problems.note('large-revision', {
-          what: 'a watch is cancelled, because one revision has too many events for it',
-          cause:
-            'they do not fit into the memory budget. Its client is told that the revision is compacted',
-          remedy: 'delete large ranges in parts, or give this member more memory',
-          details: { key: from.slice(0, 200), revision },
-        }),
-    });
-    const leaseClock = new LeaseClock({
-      clock,
-      thresholds,
-      leases: () => machine.keyspace.leases,
-      hasLeader: () => member.replica.leader !== null,
-      allowanceMs: () => quorumWaitMs(member),
-      roundTripMs: () => roundTripMs(member),
-      submit: (expiry) => ownCommand(member, commandKinds.leaseExpire, leaseExpiry.encode(expiry)),
-    });
-    const tellOn =
-      (channel: number) =>
-      (to: string, bytes: Uint8Array): void =>
-        tell(to, Buffer.concat([Uint8Array.of(channel), bytes]));
-    const times = new LeaseTimes({
-      member,
-      leaseClock,
-      clock,
-      tell: tellOn(channels.leases),
-      firstNumber: host.randomBytes(5).readUIntBE(0, 5),
-    });
-    machine.onChanged = () => hub.changed();
-    machine.onCompacting = () => hub.beforeCompaction();
-    limitReplacedTables(state, thresholds, clock, () => member.renewSnapshot());
-    machine.onLeaseGranted = (lease) => leaseClock.granted(lease);
-    machine.onLeaseExpiry = (expiry) => leaseClock.ages.follow(expiry);
-    const { retention } = flags;
-    const compact = (revision: number): Promise<boolean> =>
-      ownCommand(member, commandKinds.ownCompact, compactionRequest.encode({ revision }));
-    if (retention !== null) {
-      compactRegularly({
-        retention,
-        clock,
-        compact,
-        keyspace: () => machine.keyspace,
-        isLeader: () => member.replica.leader === member.node,
-        file: new SampleFile(
-          flags.dataDir,
-          () => guard.cluster?.id ?? null,
-          host.files,
-          (damage) => noteRepairedFile(problems, damage),
-        ),
-      });
-    }
-    this.hub = hub;
-    this.leaseClock = leaseClock;
-    this.leaseTimes = times;
-    syncMembership(member, guard, clock);
-    const intervalMs = flags.corruptCheckMs;
-    this.#corruptionCheck = new CorruptionCheck({
-      member,
-      clock,
-      intervalMs,
-      isFirst: flags.isComparedFirst,
-      tell: tellOn(channels.hashes),
-      log,
-    });
-    const { quotaBytes } = flags;
-    const reports = new SpaceReports({ member, guard, clock });
-    const history = flags.compactsForSpace
-      ? new SpaceCompaction({ member, quotaBytes, disks: reports, clock, compact, log })
-      : null;
-    const quota = new Quota(member, quotaBytes, reports, history);
-    this.quota = quota;
-    const reads = new Reads(thresholds, clock, loop);
-    const admission = new Admission({ member, quota, reports, problems, clock });
-    const ofSpace = { ...disk, state, reports, tell: tellOn(channels.space) };
-    const space = new DiskSpace({ ...ofSpace, member, clock, onReport: admission.advance });
-    this.space = space;
-    keepCollecting(machine, clock, loop, async () => {
-      admission.advance();
-      if (await state.reclaim(machine.keyspace)) member.renewSnapshot();
-    });
-    const shared = { member, flags, clock, log, problems };
-    const health = new Health({ ...shared, ...evidence, quota, space, reports });
-    this.health = health;
-    const isReady = (): boolean => health.obstacles.length === 0;
-    const ask = (leader: string): void => tell(leader, Uint8Array.of(channels.leadership));
-    const mayLead = (): boolean =>
-      isReady() && space.volumes.every((it) => it.roomFor('merges') >= 0);
-    this.preferredLeader = new PreferredLeader({ ...shared, ask, isReady: mayLead });
-    // The last lines are written when all other timers have ended.
-    const lasting = {
-      now: () => clock.now(),
-      every: clock.every.bind(clock),
-      after: given.after.bind(given),
-    };
-    this.auditLog = file && new AuditLog({ file, member, flags, clock: lasting, log, problems });
-    watchRestoreClock(member, clock, problems);
-    const taking = {
-      dataDir: flags.dataDir,
-      budgetBytes: thresholds.budgetBytes,
-      spare: async (directory: string) => {
-        const { device } = await host.statfs(directory);
-        const own = space.volumes.filter((volume) => volume.device === device);
-        return Math.min(await spareOnDisk(directory), ...own.map((it) => it.roomFor('merges')));
-      },
-    };
-    const backups =
-      flags.backups &&
-      new BackupSchedule({
-        flags: flags.backups,
-        source: sourceOf({ member, clusterName, guard, ...taking }),
-        spare: taking.spare,
-        clock: given,
-        loop,
-        timeOfDayMs,
-        log,
-        problems,
-      });
-    this.backups = backups;
-    const syncs = evidence.logDisk;
-    const reporter = new Reporter({ ...shared, ...vitals, guard, backups, health, syncs });
-    this.#doctor = new Doctor({ member, reporter, clock, tell: tellOn(channels.doctor) });
-    const tokens = new Tokens(clock, flags.tokenTtlMs);
-    machine.onToken = (note) => {
-      // Tokens in the log from before the start may have expired long ago.
-      if (member.hasCaughtUp) tokens.add(note, machine.access.revision);
-    };
-    clock.every(1000, () => tokens.deleteEnded(machine.access));
-    const isolation = new Isolation(member, clock);
-    const leases = () => machine.keyspace.leases;
-    const limits = {
-      admission,
-      checkLeases: leaseRoom(leases, thresholds.leasesBytes, problems),
-      ...flags,
-    };
-    const drawLeaseId = (): bigint => newLeaseId(host.randomBytes);
-    const passwords = new PasswordQueue({ host, clock, bcryptCost: flags.bcryptCost });
-    const methods = [
-      ...kvService(member, reads, limits),
-      rangeStream(member, reads),
-      ...watchService(member, {
-        hub,
-        clock,
-        maxFragmentBytes: maxMessageBytes,
-        progressIntervalMs: flags.progressIntervalMs,
-      }),
-      ...leaseService(member, times, limits, drawLeaseId),
-      ...concurrencyServices(
-        member,
-        new Locks({ member, hub, times, clock, newLeaseId: drawLeaseId }),
-        admission,
-      ),
-      ...browseService(member, clock),
-      snapshotService(member, { clock, problems, ...taking }),
-      ...clusterService(member, {
-        clock,
-        guard,
-        levels: vitals.levels,
-        randomBytes: host.randomBytes,
-        isChecked: flags.isReconfigChecked,
-        maxLearners: flags.maxLearners,
-        isReady,
-      }),
-      ...healthService,
-      this.#doctor.method,
-      ...maintenanceServices(member, {
-        compareKeys: () => this.#corruptionCheck.compareSoon(),
-        clock,
-        quota,
-        health,
-        admission,
-        freeSpace: () => space.free(),
-        drain,
-        onMoved: () => this.preferredLeader.noteMoved(),
-      }),
-      ...authService({ member, host, passwords, isolation, tokens, signedTokens }),
-    ];
-    // The check of a user may wait for a leader, so it comes second.
-    const checked = withUsers(methods, { member, tokens, signedTokens });
-    const admitted = withRequiredLeader(checked, member, isolation);
-    const audited = this.auditLog?.watch(admitted) ?? admitted;
-    this.methods = withSlowRequests(audited, {
-      member,
-      problems,
-      clock,
-      slowMs: flags.slowMs,
-      roundTripMs: () => roundTripOfRequests(member.replica),
-    });
-  }
-
+  readonly follow: Announce;
   /** Handles a message that another member has sent by `tell`. */
-  receive(from: string, bytes: Uint8Array): void {
-    const body = bytes.subarray(1);
-    if (bytes[0] === channels.leases) this.leaseTimes.receive(from, body);
-    else if (bytes[0] === channels.hashes) this.#corruptionCheck.receive(from, body);
-    else if (bytes[0] === channels.leadership) this.preferredLeader.receive(from);
-    else if (bytes[0] === channels.space) this.space.receive(from, body);
-    else if (bytes[0] === channels.doctor) this.#doctor.receive(from, body);
+  readonly receive: (from: string, bytes: Uint8Array) => void;
+  /** Stops all background work. Otherwise timers and retries would keep the process alive. */
+  readonly stop: () => void;
+}
+
+export function createServices(given: ServicesOptions): Services {
+  const clock = new TimerScope(given.clock);
+  const options = { ...given, clock };
+  const parts = createParts(options, given.clock);
+  return {
+    ...parts,
+    methods: createMethods(options, parts),
+    follow: (event) => follow(options, parts, event),
+    receive: (from, bytes) => receive(parts, from, bytes),
+    stop: () => clock.end(),
+  };
+}
+
+type Parts = ReturnType<typeof createParts>;
+
+/** @param lasting a clock whose timers go on when the services have stopped */
+function createParts(options: ServicesOptions, lasting: Clock) {
+  const { member, state, flags, guard, clock, log } = options;
+  const hub = createHub(options);
+  const leases = createLeases(options);
+  limitReplacedTables(state, member.thresholds, clock, () => member.renewSnapshot());
+  startAutoCompaction(options);
+  syncMembership(member, guard, clock);
+  const corruptionCheck = new CorruptionCheck({
+    member,
+    clock,
+    intervalMs: flags.corruptCheckMs,
+    isFirst: flags.isComparedFirst,
+    tell: tellOn(options, channels.hashes),
+    log,
+  });
+  const room = createRoom(options);
+  const operations = createOperations(options, room, lasting);
+  const tokens = new Tokens(clock, flags.tokenTtlMs);
+  clock.every(1000, () => tokens.deleteEnded(member.machine.access));
+  return { hub, corruptionCheck, tokens, ...leases, ...room, ...operations };
+}
+
+function createHub({ member, clock, log, problems }: ServicesOptions): WatchHub {
+  // Events leave together with the answer to the write. A promise costs less than `queueMicrotask`.
+  const soon: Pick<Clock, 'after' | 'defer'> = {
+    after: (ms, action) => clock.after(ms, action),
+    defer: (action) => void Promise.resolve().then(action),
+  };
+  return new WatchHub({
+    keyspace: () => member.machine.keyspace,
+    clock: soon,
+    log,
+    loop: member.loop,
+    onTooLarge: ({ from }, revision) =>
+      problems.note('large-revision', {
+        what: 'a watch is cancelled, because one revision has too many events for it',
+        cause:
+          'they do not fit into the memory budget. Its client is told that the revision is compacted',
+        remedy: 'delete large ranges in parts, or give this member more memory',
+        details: { key: from.slice(0, 200), revision },
+      }),
+  });
+}
+
+function createLeases(options: ServicesOptions) {
+  const { member, host, clock } = options;
+  const { machine, thresholds } = member;
+  const leaseClock = new LeaseClock({
+    clock,
+    thresholds,
+    leases: () => machine.keyspace.leases,
+    hasLeader: () => member.replica.leader !== null,
+    allowanceMs: () => quorumWaitMs(member),
+    roundTripMs: () => roundTripMs(member),
+    submit: (expiry) => ownCommand(member, commandKinds.leaseExpire, leaseExpiry.encode(expiry)),
+  });
+  const tell = tellOn(options, channels.leases);
+  const firstNumber = host.randomBytes(5).readUIntBE(0, 5);
+  const leaseTimes = new LeaseTimes({ member, leaseClock, clock, tell, firstNumber });
+  return { leaseClock, leaseTimes };
+}
+
+function startAutoCompaction({ member, flags, host, guard, clock, problems }: ServicesOptions) {
+  if (flags.retention === null) return;
+  const cluster = (): string | null => guard.cluster?.id ?? null;
+  compactRegularly({
+    retention: flags.retention,
+    clock,
+    compact: compactorOf(member),
+    keyspace: () => member.machine.keyspace,
+    isLeader: () => member.replica.leader === member.node,
+    file: new SampleFile(flags.dataDir, cluster, host.files, (damage) =>
+      noteRepairedFile(problems, damage),
+    ),
+  });
+}
+
+/** The parts that keep room for writes, within the quota and on the disks. */
+function createRoom(options: ServicesOptions) {
+  const { member, state, disk, flags, guard, clock, log, problems } = options;
+  const { quotaBytes } = flags;
+  const garbage: GarbageCollection = new GarbageCollection({
+    machine: state.machine,
+    clock,
+    loop: member.loop,
+    pause: () => space.holdCollector() ?? state.pause(),
+    reclaim: async () => {
+      admission.advance();
+      if (await state.reclaim()) member.renewSnapshot();
+    },
+  });
+  const reports = new SpaceReports({ member, guard, clock });
+  const compact = compactorOf(member);
+  const history = flags.compactsForSpace
+    ? new SpaceCompaction({ member, garbage, quotaBytes, disks: reports, clock, compact, log })
+    : null;
+  const quota = new Quota(member, quotaBytes, reports, history);
+  const admission = new Admission({ member, quota, reports, problems, clock });
+  const ofSpace = { ...disk, state, garbage, reports, tell: tellOn(options, channels.space) };
+  const space = new DiskSpace({ ...ofSpace, member, clock, onReport: admission.advance });
+  return { garbage, reports, quota, admission, space };
+}
+
+/** The parts that operators use. */
+function createOperations(
+  options: ServicesOptions,
+  { quota, space, reports }: ReturnType<typeof createRoom>,
+  lasting: Clock,
+) {
+  const { member, flags, host, guard, clock, log, problems, evidence, vitals } = options;
+  const shared = { member, flags, clock, log, problems };
+  const health = new Health({ ...shared, ...evidence, quota, space, reports });
+  const preferredLeader = new PreferredLeader({
+    ...shared,
+    ask: (leader) => options.tell(leader, Uint8Array.of(channels.leadership)),
+    isReady: () =>
+      health.obstacles.length === 0 && space.volumes.every((it) => it.roomFor('merges') >= 0),
+  });
+  // The last lines are written when all other timers have ended.
+  const auditClock = {
+    now: () => clock.now(),
+    every: clock.every.bind(clock),
+    after: lasting.after.bind(lasting),
+  };
+  const file = options.auditFile;
+  const auditLog = file && new AuditLog({ ...shared, file, clock: auditClock });
+  watchRestoreClock(member, clock, problems);
+  const taking = {
+    dataDir: flags.dataDir,
+    budgetBytes: member.thresholds.budgetBytes,
+    spare: async (directory: string) => {
+      const { device } = await host.statfs(directory);
+      const own = space.volumes.filter((volume) => volume.device === device);
+      return Math.min(await spareOnDisk(directory), ...own.map((it) => it.roomFor('merges')));
+    },
+  };
+  const backups =
+    flags.backups &&
+    new BackupSchedule({
+      flags: flags.backups,
+      source: sourceOf({ member, clusterName: options.clusterName, guard, ...taking }),
+      spare: taking.spare,
+      clock: lasting,
+      loop: member.loop,
+      timeOfDayMs,
+      log,
+      problems,
+    });
+  const syncs = evidence.logDisk;
+  const reporter = new Reporter({ ...shared, ...vitals, guard, backups, health, syncs });
+  const doctor = new Doctor({ member, reporter, clock, tell: tellOn(options, channels.doctor) });
+  return { health, preferredLeader, auditLog, taking, backups, doctor };
+}
+
+function createMethods(options: ServicesOptions, parts: Parts): Services['methods'] {
+  const { member, flags, host, guard, clock, problems, signedTokens, vitals, drain } = options;
+  const { hub, leaseTimes: times, quota, admission, space, garbage, health, tokens } = parts;
+  const { machine, thresholds, loop } = member;
+  const reads = new Reads(thresholds, clock, loop);
+  const isolation = new Isolation(member, clock);
+  const checkLeases = leaseRoom(() => machine.keyspace.leases, thresholds.leasesBytes, problems);
+  const limits = { admission, checkLeases, ...flags };
+  const drawLeaseId = (): bigint => newLeaseId(host.randomBytes);
+  const passwords = new PasswordQueue({ host, clock, bcryptCost: flags.bcryptCost });
+  const methods = [
+    ...kvService(member, reads, limits, garbage),
+    rangeStream(member, reads),
+    ...watchService(member, {
+      hub,
+      clock,
+      maxFragmentBytes: options.maxMessageBytes,
+      progressIntervalMs: flags.progressIntervalMs,
+    }),
+    ...leaseService(member, times, limits, drawLeaseId),
+    ...concurrencyServices(
+      member,
+      new Locks({ member, hub, times, clock, newLeaseId: drawLeaseId }),
+      admission,
+    ),
+    ...browseService(member, clock),
+    snapshotService(member, { clock, problems, ...parts.taking }),
+    ...clusterService(member, {
+      clock,
+      guard,
+      levels: vitals.levels,
+      randomBytes: host.randomBytes,
+      isChecked: flags.isReconfigChecked,
+      maxLearners: flags.maxLearners,
+      isReady: () => health.obstacles.length === 0,
+    }),
+    ...healthService,
+    parts.doctor.method,
+    ...maintenanceServices(member, {
+      compareKeys: () => parts.corruptionCheck.compareSoon(),
+      clock,
+      quota,
+      health,
+      admission,
+      freeSpace: () => space.free(),
+      drain,
+      onMoved: () => parts.preferredLeader.noteMoved(),
+    }),
+    ...authService({ member, host, passwords, isolation, tokens, signedTokens }),
+  ];
+  // The check of a user may wait for a leader, so it comes second.
+  const checked = withUsers(methods, { member, tokens, signedTokens });
+  const admitted = withRequiredLeader(checked, member, isolation);
+  const audited = parts.auditLog?.watch(admitted) ?? admitted;
+  return withSlowRequests(audited, {
+    member,
+    problems,
+    clock,
+    slowMs: flags.slowMs,
+    roundTripMs: () => roundTripOfRequests(member.replica),
+  });
+}
+
+function follow({ member, onMembers }: ServicesOptions, parts: Parts, event: MachineEvent): void {
+  switch (event.kind) {
+    case 'changed':
+      return parts.hub.changed();
+    case 'compacting':
+      return parts.hub.beforeCompaction();
+    case 'garbage':
+      return parts.garbage.start();
+    case 'members':
+      return onMembers();
+    case 'spaceDisarmed':
+      return parts.quota.noteDisarmed();
+    case 'leaseGranted':
+      return parts.leaseClock.granted(event.lease);
+    case 'leaseExpiry':
+      return parts.leaseClock.ages.follow(event.expiry);
+    case 'leaseEnding':
+      return parts.auditLog?.onLeaseEnding(event);
+    case 'leaseEnded':
+      return parts.leaseClock.ended(event.lease);
+    case 'token':
+      // Tokens in the log from before the start may have expired long ago.
+      if (member.hasCaughtUp) parts.tokens.add(event.note, member.machine.access.revision);
   }
 }
+
+function receive(parts: Parts, from: string, bytes: Uint8Array): void {
+  const body = bytes.subarray(1);
+  if (bytes[0] === channels.leases) parts.leaseTimes.receive(from, body);
+  else if (bytes[0] === channels.hashes) parts.corruptionCheck.receive(from, body);
+  else if (bytes[0] === channels.leadership) parts.preferredLeader.receive(from);
+  else if (bytes[0] === channels.space) parts.space.receive(from, body);
+  else if (bytes[0] === channels.doctor) parts.doctor.receive(from, body);
+}
+
+const tellOn =
+  ({ tell }: ServicesOptions, channel: number): ServicesOptions['tell'] =>
+  (to, bytes) =>
+    tell(to, Buffer.concat([Uint8Array.of(channel), bytes]));
+
+const compactorOf = (member: Member) => (revision: number) =>
+  ownCommand(member, commandKinds.ownCompact, compactionRequest.encode({ revision }));
 
 /** Proposes a command that no client has asked for. Resolves to whether it was applied. */
 function ownCommand(member: Member, kind: CommandKind, request: Uint8Array): Promise<boolean> {

@@ -171,13 +171,12 @@ test('compacted versions are collected while a later deletion is carried out', (
 });
 
 test('many rewritten keys are skipped by reads, and make puts wait for the deletion', () => {
-  const keyspace = keyspaceInMemory();
+  // On a tight disk, puts do not wait.
+  const disk = { roomFor: () => -1, fileBytes: 0 };
+  const keyspace = keyspaceInMemory(defaultThresholds, disk);
   for (const key of ['a', 'y', 'z']) atOnce(keyspace.put(putOf(key)));
   keyspace.restore(5, 0);
   const { deferred } = keyspace;
-  // On a tight disk, puts do not wait.
-  const disk = { roomFor: () => -1, fileBytes: 0 };
-  deferred.disk = disk;
   deferred.add({ revision: 4, position: 0 }, oneKey('0'));
   deferred.add({ revision: 5, position: 0 }, { from: 'a', to: null });
   for (let at = 0; !deferred.isOverrun; at++) atOnce(keyspace.put(putOf(`b${at}`.padEnd(4000))));

@@ -1,5 +1,6 @@
 /** A keyspace that needs no disk, and never waits. */
 
+import type { DiskState } from '../../../src/store/mvcc/deferred-deletions.ts';
 import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import { MemoryMap } from '../../../src/store/mvcc/memory-map.ts';
 import type { Bytes } from '../../../src/store/mvcc/requests.ts';
@@ -26,5 +27,5 @@ export function versionsInMemory(): Versions {
   return { live, old, changes, values, view };
 }
 
-export const keyspaceInMemory = (thresholds?: Thresholds): Keyspace =>
-  new Keyspace(versionsInMemory(), thresholds);
+export const keyspaceInMemory = (thresholds?: Thresholds, disk?: DiskState): Keyspace =>
+  new Keyspace(versionsInMemory(), thresholds, disk);

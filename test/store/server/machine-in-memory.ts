@@ -1,4 +1,5 @@
 import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
+import type { Announce } from '../../../src/store/server/machine/events.ts';
 import { StoreMachine } from '../../../src/store/server/machine/store-machine.ts';
 import { copyVersions } from '../mvcc/copy-versions.ts';
 import { versionsInMemory } from '../mvcc/in-memory.ts';
@@ -7,8 +8,9 @@ import { versionsInMemory } from '../mvcc/in-memory.ts';
 export class MachineInMemory extends StoreMachine {
   readonly #tables: { versions: Keyspace['versions'] };
 
-  constructor(tables: { versions: Keyspace['versions'] } = { versions: versionsInMemory() }) {
-    super(() => new Keyspace(tables.versions));
+  constructor(announce?: Announce) {
+    const tables = { versions: versionsInMemory() };
+    super(() => new Keyspace(tables.versions), null, announce);
     this.#tables = tables;
   }
 

@@ -5,6 +5,7 @@ import { realLoop } from '../../../src/replica/event-loop.ts';
 import type { KeyEvent } from '../../../src/store/mvcc/history.ts';
 import { atOnce } from '../../../src/store/mvcc/steps.ts';
 import type { Log } from '../../../src/store/server/log/logger.ts';
+import type { MachineEvent } from '../../../src/store/server/machine/events.ts';
 import type { StoreMachine } from '../../../src/store/server/machine/store-machine.ts';
 import { type Watch, WatchHub } from '../../../src/store/server/watches/watch-hub.ts';
 
@@ -12,7 +13,7 @@ export const turn = (): Promise<void> => new Promise((resolve) => setImmediate(r
 
 /** The watches of a machine, without real time. */
 export function createHub(machine: StoreMachine, log: Log = () => {}): WatchHub {
-  const hub = new WatchHub({
+  return new WatchHub({
     keyspace: () => machine.keyspace,
     clock: {
       defer: queueMicrotask,
@@ -25,14 +26,16 @@ export function createHub(machine: StoreMachine, log: Log = () => {}): WatchHub 
     log,
     loop: realLoop,
   });
-  machine.onChanged = () => hub.changed();
-  machine.onCompacting = () => hub.beforeCompaction();
-  machine.onGarbage = () => {
-    setImmediate(() => {
-      while (atOnce(machine.keyspace.collect()));
-    });
-  };
-  return hub;
+}
+
+/** Passes an event of a machine on to its hub, and collects its garbage. */
+export function tellHub(hub: WatchHub, machine: StoreMachine, { kind }: MachineEvent): void {
+  if (kind === 'changed') hub.changed();
+  if (kind === 'compacting') hub.beforeCompaction();
+  if (kind !== 'garbage') return;
+  setImmediate(() => {
+    while (atOnce(machine.keyspace.collect()));
+  });
 }
 
 /** A client that wants to see each event of its keys once, in order. */

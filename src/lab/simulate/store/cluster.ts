@@ -240,7 +240,7 @@ export class Cluster {
     if (!life || !machine?.keyspace.sizes.isMeasured) return;
     this.#world.tell(`${name} forgets its size`);
     machine.keyspace.sizes.restore(machine.keyspace.bytes, undefined);
-    machine.onGarbage();
+    life.offer?.services.garbage.start();
   }
 
   /** Ends all faults. */

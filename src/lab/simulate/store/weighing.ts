@@ -13,17 +13,19 @@ const pauseMs = 100;
 export async function weigh(root: Client, write: Write): Promise<void> {
   const { world, ledger } = root.scene;
   const { machine } = root.connection.offer.member;
+  const { space } = root.connection.offer.services;
   const before = ledger.now;
   // After a linearizable read, the member has applied all earlier writes.
   if ((await root.read(authStatus)).error) return;
-  const { keyspace, holdBackground } = machine;
+  const { keyspace } = machine;
+  const { holdCollector } = space;
   const revokedKeys = write.revokes ? ledger.model.keysOf(write.revokes, ledger.model.state) : [];
   const priced = { hasPut: true, operation: { requestTxn: write.changes }, revokedKeys };
   const price = await releasing(keyspace.view(), (view) =>
     stepByStep(priceOf(view, priced, write.request.length, Number.POSITIVE_INFINITY), () => null),
   );
   const pause = world.sleep(2 * pauseMs);
-  machine.holdBackground = () => pause;
+  space.holdCollector = () => pause;
   await world.sleep(pauseMs);
   const priceBytes = price.bytes + Math.min(price.rangeBytes, keyspace.copyBytes);
   const { keysBytes } = keyspace.leases;
@@ -40,7 +42,7 @@ export async function weigh(root: Client, write: Write): Promise<void> {
   const writing = root.write(write);
   await world.sleep(pauseMs - 1);
   versions.write = store;
-  machine.holdBackground = holdBackground;
+  space.holdCollector = holdCollector;
   // Another write, such as the end of a lease, would have counted too.
   if (ledger.now === before + 1) {
     world.reach('a write is weighed');

@@ -16,13 +16,14 @@ import { syncFlags } from '../../../persistence/windows-files.ts';
 import { realLoop } from '../../../replica/event-loop.ts';
 import { load, withFiles } from '../../../replica/restoring.ts';
 import type { AccessState } from '../../mvcc/access.ts';
-import type { Keyspace } from '../../mvcc/keyspace.ts';
+import { Keyspace } from '../../mvcc/keyspace.ts';
 import { everything, releasing } from '../../mvcc/ordered-map.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
 import { DataFault } from '../directory/data-fault.ts';
 import { checkNotInterrupted } from '../directory/interrupted.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
+import { StoreMachine } from '../machine/store-machine.ts';
 import { pauses } from '../pauses.ts';
 import { MemberState } from '../state/member-state.ts';
 import { engineOptions, type OnProgress, type RestoredState } from './restoring.ts';
@@ -51,7 +52,7 @@ export async function readDirectory(
   const { node, cluster } = await readIdentity(disk);
   const logStore = new FileStore({ disk, node, cluster, format: storedFormat.command });
   const state = new CopiedState(join(disk.path, stateDirectory), directory, onProgress);
-  const old = state.createMachine();
+  const old = state.machine;
   const replicated = withSessions(old);
   try {
     const { snapshot, entries } = await load(withFiles({ store: logStore, machine: replicated }));
@@ -85,7 +86,10 @@ export async function restoredFrom(
 ): Promise<RestoredState> {
   while (await stepByStep(keyspace.deferred.carryOut(), () => files.pause()));
   // The new machine has the same versions, and no members.
-  const machine = files.createMachine();
+  const machine = new StoreMachine(
+    () => new Keyspace(keyspace.versions, keyspace.thresholds),
+    files,
+  );
   machine.keyspace.restore(keyspace.revision, keyspace.compactRevision);
   const { memoryBytes, databaseBytes, isMeasured } = keyspace.sizes;
   machine.keyspace.sizes.restore(memoryBytes, isMeasured ? databaseBytes : undefined);

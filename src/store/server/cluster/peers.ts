@@ -38,6 +38,8 @@ export interface PeersOptions {
   /** The data directory. */
   readonly disk: Disk;
   readonly machine: StoreMachine;
+  /** Null until the services have started. */
+  readonly member: () => Member | null;
   readonly clock: Clock;
   readonly log: Log;
   readonly problems: Problems;
@@ -69,7 +71,6 @@ export class Peers {
   readonly #discovery: PeerDiscovery;
   readonly #links: LinkWatch;
   #tls: Certificates | null;
-  #member: Member | null = null;
   #standing: Standing['kind'] | null = null;
   #timers: Cancel[] = [];
   #isStopped = false;
@@ -152,6 +153,10 @@ export class Peers {
     });
   }
 
+  get #member(): Member | null {
+    return this.#options.member();
+  }
+
   get #status(): RaftStatus | null {
     return this.#member?.replica.status() ?? null;
   }
@@ -187,12 +192,9 @@ export class Peers {
 
   /** Called once the member runs and its data directory exists. */
   begin(member: Member): void {
-    const { flags, peerTls, machine, clock, log, problems } = this.#options;
-    this.#member = member;
+    const { flags, peerTls, clock, log, problems } = this.#options;
     member.identify(this.guard.cluster, this.guard.standing);
-    member.damageOf = (node) => this.guard.damageOf(node);
     this.#addressBook.begin();
-    machine.onMembers = () => this.#addressBook.changed();
     const plain = flags.listenPeerUrls.filter((url) => !isSecure(url));
     if (peerTls?.cert !== undefined && plain.length > 0) {
       problems.set('peer-tls', {
@@ -219,6 +221,11 @@ export class Peers {
         addressBook: this.#addressBook,
       }),
     ];
+  }
+
+  /** Called when the roster may have changed. */
+  followRoster(): void {
+    this.#addressBook.changed();
   }
 
   stop(): void {

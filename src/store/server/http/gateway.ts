@@ -67,10 +67,16 @@ export async function answerJson(
   const timeoutMs = timeout ? timeoutMsOf(timeout) : Number.POSITIVE_INFINITY;
   if (timeoutMs === null) return refuse(codes.invalidArgument, `invalid grpc-timeout: ${timeout}`);
   exchange.upgrade?.();
-  const isStream = method.kind === 'stream';
-  const { response } = route;
-  const call = new JsonCall({ exchange, fields, response, isStream, account, timeoutMs });
-  call.onHandled = observer?.onStarted?.(route.method, method);
+  const call = new JsonCall({
+    exchange,
+    fields,
+    response: route.response,
+    isStream: method.kind === 'stream',
+    account,
+    timeoutMs,
+    openStreams,
+    onHandled: observer?.onStarted?.(route.method, method),
+  });
   call.limitTime();
   const begin = (): MessageReceiver => {
     if (method.kind === 'unary') {
@@ -78,7 +84,6 @@ export async function answerJson(
     }
     call.hasBegun = true;
     const receiver = method.handle(call);
-    call.onClosed = () => openStreams?.delete(call);
     if (!call.isOver) openStreams?.add(call);
     return receiver;
   };

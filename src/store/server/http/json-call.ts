@@ -57,6 +57,9 @@ export interface JsonCallOptions {
   readonly isStream: boolean;
   readonly account: Account;
   readonly timeoutMs: number;
+  /** The call removes itself from this set when it ends. */
+  readonly openStreams: { delete(call: JsonCall): unknown } | undefined;
+  readonly onHandled: OnHandled | undefined;
 }
 
 export class JsonCall implements StreamCall {
@@ -69,10 +72,7 @@ export class JsonCall implements StreamCall {
   #hasStatus = false;
   isOver = false;
   onCancel: (() => void) | null = null;
-  /** Called when nothing more is sent. */
-  onClosed: () => void = () => {};
   onOver: OnOver | null = null;
-  onHandled: OnHandled | undefined = undefined;
   readonly #startMs = performance.now();
   #sentBytes = 0;
   #cancelTimer: (() => void) | null = null;
@@ -102,9 +102,9 @@ export class JsonCall implements StreamCall {
   #close(error: Fault | null): void {
     this.isOver = true;
     this.#cancelTimer?.();
-    this.onClosed();
+    this.#options.openStreams?.delete(this);
     const durationMs = performance.now() - this.#startMs;
-    this.onHandled?.(error?.code ?? codes.ok, durationMs);
+    this.#options.onHandled?.(error?.code ?? codes.ok, durationMs);
     this.onOver?.(error, durationMs, this.#sentBytes);
   }
 

@@ -14,7 +14,7 @@ import {
 } from '../machine/writes.ts';
 import type { Member } from '../member/member.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
-import { collectGarbage } from '../state/garbage-collection.ts';
+import type { GarbageCollection } from '../state/garbage-collection.ts';
 import type { Admission } from './admission.ts';
 import { mayBeTooLarge, returnedRanges, tryRanges } from './large-results.ts';
 import { answerRange, answerTransaction } from './read-answers.ts';
@@ -36,8 +36,8 @@ export function kvService(
   member: Member,
   reads: Reads,
   limits: KvLimits,
+  garbage: Pick<GarbageCollection, 'collect'>,
 ): [path: string, method: Method][] {
-  const { machine } = member;
   const batches = new ReadBatches(member);
   const read = (
     request: Buffer,
@@ -130,7 +130,7 @@ export function kvService(
         const { physical } = compactionRequest.decode(bytes);
         member.command(commandKinds.compact, bytes, call, (_, revision) => {
           const reply = (): void => call.reply(member.header(revision));
-          if (physical) void collectGarbage(machine, member.loop).then(reply);
+          if (physical) void garbage.collect().then(reply);
           else reply();
         });
       }),

@@ -11,11 +11,11 @@ export class Quota {
   alarm: 'raised' | 'disarmed' | null = null;
   /** Null if the member does not compact for space. */
   readonly history: SpaceCompaction | null;
-  readonly #member: Pick<Member, 'machine'>;
+  readonly #member: Pick<Member, 'machine' | 'hasCaughtUp'>;
   readonly #disks: Pick<SpaceReports, 'isShort'>;
 
   constructor(
-    member: Pick<Member, 'machine'>,
+    member: Pick<Member, 'machine' | 'hasCaughtUp'>,
     bytes: number,
     disks: Pick<SpaceReports, 'isShort'>,
     history: SpaceCompaction | null = null,
@@ -24,6 +24,11 @@ export class Quota {
     this.bytes = bytes;
     this.#disks = disks;
     this.history = history;
+  }
+
+  /** A client has disarmed the alarm. Commands from before the start say nothing about the present. */
+  noteDisarmed(): void {
+    if (this.#member.hasCaughtUp) this.alarm = 'disarmed';
   }
 
   get isExceeded(): boolean {

@@ -9,10 +9,11 @@ import type { Clock } from '../../../replica/index.ts';
 import type { Log } from '../log/logger.ts';
 import type { Member } from '../member/member.ts';
 import type { SpaceReports } from '../space/reports.ts';
-import { collectGarbage } from '../state/garbage-collection.ts';
+import type { GarbageCollection } from '../state/garbage-collection.ts';
 
 export interface SpaceCompactionOptions {
-  readonly member: Pick<Member, 'machine' | 'loop' | 'hasCaughtUp' | 'thresholds'>;
+  readonly member: Pick<Member, 'machine' | 'hasCaughtUp' | 'thresholds'>;
+  readonly garbage: Pick<GarbageCollection, 'collect'>;
   readonly quotaBytes: number;
   readonly disks: Pick<SpaceReports, 'ofQuorum'>;
   readonly clock: Pick<Clock, 'every'>;
@@ -80,7 +81,7 @@ export class SpaceCompaction {
   }
 
   async #compact(share: number): Promise<void> {
-    const { member, compact, log } = this.#options;
+    const { member, garbage, compact, log } = this.#options;
     const { isSizeExact, deferred, databaseBytes, revision: newest } = member.machine.keyspace;
     // Otherwise an earlier compaction, perhaps of another member, may still free enough.
     if (isSizeExact || deferred.isPostponed) {
@@ -90,6 +91,6 @@ export class SpaceCompaction {
       if (await compact(revision))
         log('info', 'compacted the oldest history for space', { revision });
     }
-    await collectGarbage(member.machine, member.loop);
+    await garbage.collect();
   }
 }

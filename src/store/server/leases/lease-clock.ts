@@ -90,9 +90,7 @@ export class LeaseClock {
   /** The ages of the machine's current leases. */
   get ages(): LeaseAges {
     const leases = this.#options.leases();
-    if (this.#ages?.leases === leases) return this.#ages;
-    leases.onRemoved = (lease) => this.#forget(lease);
-    this.#ages = new LeaseAges(leases, this.#options.thresholds);
+    if (this.#ages?.leases !== leases) this.#ages = new LeaseAges(leases, this.#options.thresholds);
     return this.#ages;
   }
 
@@ -221,7 +219,7 @@ export class LeaseClock {
     else known.add(timing);
   }
 
-  #forget(lease: Lease): void {
+  ended(lease: Lease): void {
     this.ages.forget(lease);
     const timing = this.#timings.get(lease);
     if (timing === undefined) return;

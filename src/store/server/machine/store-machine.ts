@@ -8,7 +8,6 @@ import { compactionRequest, deleteRangeRequest, putResponse } from '../../api/kv
 import { leaseGrantRequest, leaseGrantResponse, leaseRequest } from '../../api/lease.ts';
 import { AccessControl, type AccessState } from '../../mvcc/access.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
-import type { Lease } from '../../mvcc/leases.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import { Rights } from '../../mvcc/rights.ts';
 import { atOnce, runSteps, type Steps } from '../../mvcc/steps.ts';
@@ -17,8 +16,9 @@ import { accessChangeOf } from './access-changes.ts';
 import { encodeDeletion, encodeTxn } from './answers.ts';
 import { BatchResult, commandsIn } from './batch.ts';
 import { clientKinds, commandKinds } from './commands.ts';
+import type { Announce } from './events.ts';
 import type { KeyStorage } from './key-storage.ts';
-import { type LeaseExpiry, leaseExpiry } from './lease-expiry.ts';
+import { leaseExpiry } from './lease-expiry.ts';
 import { OperationCounts } from './operation-counts.ts';
 import { finishRestore, type PendingRestore, restoreEnd } from './restored-revision.ts';
 import { encodeLongResult, encodeRefusal, encodeResult } from './results.ts';
@@ -31,7 +31,7 @@ import {
 } from './roster.ts';
 import { SnapshotReader, snapshotParts } from './snapshot-format.ts';
 import { decodeSnapshotHeader, encodeSnapshotHeader } from './snapshot-header.ts';
-import { type TokenNote, tokenNote } from './token-note.ts';
+import { tokenNote } from './token-note.ts';
 import { decodeUserCommand } from './user-command.ts';
 import { receivedPut, receivedTxn } from './writes.ts';
 
@@ -45,27 +45,8 @@ export class StoreMachine
 {
   #keyspace: Keyspace;
   readonly #createKeyspace: () => Keyspace;
+  readonly #announce: Announce;
   #roster = new Roster();
-  /** Called after a compaction or a deferred deletion, so that garbage collection can start. */
-  onGarbage: () => void = () => {};
-  /** Called after each write, and after a snapshot was restored. */
-  onChanged: () => void = () => {};
-  /** Called before a compaction is applied. */
-  onCompacting: () => void = () => {};
-  onLeaseGranted: (lease: Lease) => void = () => {};
-  /**
-   * Called just before a lease ends, while it has its keys. It gets the revision after the end, and the term of the
-   * leader that lets it expire, or null if it is revoked.
-   */
-  onLeaseEnding: ((lease: Lease, revision: number, term: number | null) => void) | null = null;
-  /** Called before the command is applied. */
-  onLeaseExpiry: (expiry: LeaseExpiry) => void = () => {};
-  onToken: (note: TokenNote) => void = () => {};
-  onSpaceDisarmed: () => void = () => {};
-  /** Called when the roster may have changed. */
-  onMembers: () => void = () => {};
-  /** Returns a promise while background work must not write, because the disk has no space. */
-  holdBackground: () => Promise<void> | null = () => null;
   #access = new AccessControl();
   #pendingRestore: PendingRestore | undefined;
   readonly counts: OperationCounts = new OperationCounts();
@@ -73,7 +54,12 @@ export class StoreMachine
   readonly #pause = (): Promise<void> | null => this.#disk?.pause() ?? null;
   readonly files?: MachineFiles;
 
-  constructor(createKeyspace: () => Keyspace, disk: KeyStorage | null = null) {
+  constructor(
+    createKeyspace: () => Keyspace,
+    disk: KeyStorage | null = null,
+    announce: Announce = () => {},
+  ) {
+    this.#announce = announce;
     this.#createKeyspace = createKeyspace;
     this.#keyspace = createKeyspace();
     this.#disk = disk;
@@ -90,11 +76,6 @@ export class StoreMachine
 
   get access(): AccessControl {
     return this.#access;
-  }
-
-  /** Call it between the steps of background work that writes. It waits while the disk lags behind. */
-  pause(): Promise<void> | null {
-    return this.holdBackground() ?? this.#pause();
   }
 
   /** Whether the state is still that of a backup. Clients must not see it yet. */
@@ -143,8 +124,8 @@ export class StoreMachine
         if (!(error instanceof RefusedRequest)) throw error;
         results.add(encodeRefusal(error.refusal, keyspace.revision));
       }
-      if (keyspace.deferred.isDue) this.onGarbage();
-      this.onChanged();
+      if (keyspace.deferred.isDue) this.#announce({ kind: 'garbage' });
+      this.#announce({ kind: 'changed' });
       yield;
     }
     return yield* results.encode();
@@ -194,81 +175,82 @@ export class StoreMachine
         this.counts.noteTransaction(result);
         return yield* encodeLongResult(result.revision, yield* encodeTxn(result, stepEntries));
       }
-      case commandKinds.compact:
-      case commandKinds.ownCompact:
-        this.onCompacting();
-        keyspace.compact(compactionRequest.decode(request).revision);
-        this.onGarbage();
-        return encodeResult(keyspace.revision, nothing);
-      case commandKinds.finishRestore: {
-        const end = restoreEnd.decode(request);
-        if (this.#pendingRestore) finishRestore(this, this.#pendingRestore, end);
-        this.#pendingRestore = undefined;
-        this.onGarbage();
-        return encodeResult(keyspace.revision, nothing);
-      }
-      case commandKinds.member: {
-        this.#roster.publish(parsePublication(request));
-        this.onMembers();
-        return encodeResult(keyspace.revision, nothing);
-      }
-      case commandKinds.memberChange:
-        this.#roster.change(parseMemberChange(request));
-        this.onMembers();
-        return encodeResult(keyspace.revision, nothing);
-      case commandKinds.renewal: {
-        const renewal = parseRenewal(request);
-        this.#roster.renew(renewal);
-        if (renewal.disarmed === 'NOSPACE') this.onSpaceDisarmed();
-        this.onMembers();
-        return encodeResult(keyspace.revision, nothing);
-      }
-      case commandKinds.corrupt:
-        this.#roster.noteCorrupt(Buffer.from(request).toString());
-        this.onMembers();
-        return encodeResult(keyspace.revision, nothing);
-      case commandKinds.level:
-        this.#roster.raise(parseLevelRise(request));
-        keyspace.usesNewForms = this.#roster.level >= newFormsLevel;
-        this.onMembers();
-        return encodeResult(keyspace.revision, nothing);
       case commandKinds.leaseGrant: {
         const { ID, TTL } = leaseGrantRequest.decode(request);
-        this.onLeaseGranted(keyspace.leases.grant(ID, TTL));
+        this.#announce({ kind: 'leaseGranted', lease: keyspace.leases.grant(ID, TTL) });
         return encodeResult(keyspace.revision, leaseGrantResponse.encode({ ID, TTL }));
       }
       case commandKinds.leaseRevoke: {
         const { ID } = leaseRequest.decode(request);
-        this.#noteEnding([ID], null);
-        return encodeResult(yield* keyspace.revoke(ID), nothing);
+        return yield* this.#endLeases([ID], null, keyspace.revoke(ID));
       }
       case commandKinds.leaseExpire: {
         const expiry = leaseExpiry.decode(request);
         const { term, ids } = expiry;
-        this.onLeaseExpiry(expiry);
-        if (term >= keyspace.leases.term) this.#noteEnding(ids, term);
-        return encodeResult(yield* keyspace.expire(term, ids), nothing);
+        this.#announce({ kind: 'leaseExpiry', expiry });
+        const ending = term >= keyspace.leases.term ? ids : [];
+        return yield* this.#endLeases(ending, term, keyspace.expire(term, ids));
       }
-      case commandKinds.access:
-        accessChangeOf(request).apply(this.#access, request.subarray(1));
-        return encodeResult(keyspace.revision, nothing);
-      case commandKinds.token:
-        this.onToken(tokenNote.decode(request));
-        return encodeResult(keyspace.revision, nothing);
       default:
-        throw new Error(
-          `a command has the unknown kind ${command[0]}: a newer version has written it`,
-        );
+        this.#administer(command[0], request);
+        return encodeResult(keyspace.revision, nothing);
     }
   }
 
-  #noteEnding(ids: readonly bigint[], term: number | null): void {
-    if (this.onLeaseEnding === null) return;
-    let { revision } = this.#keyspace;
-    for (const lease of ids.flatMap((id) => this.#keyspace.leases.get(id) ?? [])) {
-      if (lease.keys.size > 0) revision++;
-      this.onLeaseEnding(lease, revision, term);
+  /** Carries out a write that changes no key or lease, and whose answer is only a header. */
+  #administer(kind: number | undefined, request: Uint8Array): void {
+    const keyspace = this.#keyspace;
+    switch (kind) {
+      case commandKinds.compact:
+      case commandKinds.ownCompact:
+        this.#announce({ kind: 'compacting' });
+        keyspace.compact(compactionRequest.decode(request).revision);
+        return this.#announce({ kind: 'garbage' });
+      case commandKinds.finishRestore: {
+        const end = restoreEnd.decode(request);
+        if (this.#pendingRestore) finishRestore(this, this.#pendingRestore, end);
+        this.#pendingRestore = undefined;
+        return this.#announce({ kind: 'garbage' });
+      }
+      case commandKinds.member:
+        this.#roster.publish(parsePublication(request));
+        return this.#announce({ kind: 'members' });
+      case commandKinds.memberChange:
+        this.#roster.change(parseMemberChange(request));
+        return this.#announce({ kind: 'members' });
+      case commandKinds.renewal: {
+        const renewal = parseRenewal(request);
+        this.#roster.renew(renewal);
+        if (renewal.disarmed === 'NOSPACE') this.#announce({ kind: 'spaceDisarmed' });
+        return this.#announce({ kind: 'members' });
+      }
+      case commandKinds.corrupt:
+        this.#roster.noteCorrupt(Buffer.from(request).toString());
+        return this.#announce({ kind: 'members' });
+      case commandKinds.level:
+        this.#roster.raise(parseLevelRise(request));
+        keyspace.usesNewForms = this.#roster.level >= newFormsLevel;
+        return this.#announce({ kind: 'members' });
+      case commandKinds.access:
+        return accessChangeOf(request).apply(this.#access, request.subarray(1));
+      case commandKinds.token:
+        return this.#announce({ kind: 'token', note: tokenNote.decode(request) });
+      default:
+        throw new Error(`a command has the unknown kind ${kind}: a newer version has written it`);
     }
+  }
+
+  /** Runs the steps that end leases, and announces each lease before and after them. */
+  *#endLeases(ids: readonly bigint[], term: number | null, end: Steps<number>): Steps<Uint8Array> {
+    const leases = ids.flatMap((id) => this.#keyspace.leases.get(id) ?? []);
+    let { revision } = this.#keyspace;
+    for (const lease of leases) {
+      if (lease.keys.size > 0) revision++;
+      this.#announce({ kind: 'leaseEnding', lease, revision, term });
+    }
+    const result = encodeResult(yield* end, nothing);
+    for (const lease of leases) this.#announce({ kind: 'leaseEnded', lease });
+    return result;
   }
 
   /** @throws RefusedRequest when the user lacks the rights */
@@ -346,9 +328,9 @@ export class StoreMachine
         keyspace.usesNewForms = this.#roster.level >= newFormsLevel;
         this.#pendingRestore = pendingRestore;
         // The member that took the snapshot may not have finished its garbage collection.
-        this.onGarbage();
-        this.onChanged();
-        this.onMembers();
+        this.#announce({ kind: 'garbage' });
+        this.#announce({ kind: 'changed' });
+        this.#announce({ kind: 'members' });
       },
     };
   }

@@ -35,10 +35,6 @@ export interface AlarmOptions {
 export function alarmMethod(member: Member, options: AlarmOptions): Method {
   const { quota, health, clock, compareKeys } = options;
   const { machine, replica } = member;
-  machine.onSpaceDisarmed = () => {
-    // Commands from before the start say nothing about the present.
-    if (member.hasCaughtUp) quota.alarm = 'disarmed';
-  };
   let seconds = 0;
   clock.every(1000, () => {
     seconds = !quota.isFull && quota.alarm !== null ? seconds + 1 : 0;

@@ -54,6 +54,8 @@ export interface MemberOptions {
   /** Default: real time. */
   readonly clock?: Pick<Clock, 'now'>;
   readonly loop?: EventLoop;
+  readonly damageOf?: Member['damageOf'];
+  readonly onCommand?: OnCommand | undefined;
   /** Only tests set it. */
   readonly neededLevels?: ReadonlyMap<CommandKind, number>;
 }
@@ -105,10 +107,10 @@ export class Member {
   /** False while its cluster has not admitted it, or it has lost data. Its copy then means nothing. */
   takesPart = true;
   /** The damage that this member or another one has met, or null. */
-  damageOf: (node: string) => string | null = () => null;
+  readonly damageOf: (node: string) => string | null;
   /** While it is true, this member leaves the end of a restore to the others: see after-restore.ts. */
   defersRestore = false;
-  onCommand: OnCommand | null = null;
+  readonly #onCommand: OnCommand | undefined;
   /** The highest index of a command that this member has acknowledged. */
   #acknowledgedIndex = 0;
   /** The highest revision that this member has acknowledged. */
@@ -123,6 +125,8 @@ export class Member {
   constructor(options: MemberOptions) {
     const { node, cluster, replica, machine, clock = realClock, loop = realLoop } = options;
     this.#neededLevels = options.neededLevels ?? neededLevels;
+    this.damageOf = options.damageOf ?? (() => null);
+    this.#onCommand = options.onCommand;
     this.#name = cluster;
     this.node = node;
     this.identify(null, { kind: 'unidentified' });
@@ -232,7 +236,7 @@ export class Member {
             encodeUserCommand({ identity: call.identity, command: sent }),
           )
         : sent;
-    const onEnd = this.onCommand?.(kind, command.subarray(command.length - request.length), call);
+    const onEnd = this.#onCommand?.(kind, command.subarray(command.length - request.length), call);
     this.#writes.add(command, this.#waitOf(call), (outcome) => {
       account.requests.giveBack(bytes);
       if (outcome.kind === 'done')

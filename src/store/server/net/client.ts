@@ -2,6 +2,8 @@
 
 import type { Socket } from 'node:net';
 import type { GrpcError } from '../../../rpc/grpc/status.ts';
+import type { Connection } from '../../../rpc/http2/connection.ts';
+import { errors } from '../../../rpc/http2/protocol.ts';
 import { type Account, type Pool, Share } from '../../../rpc/shares.ts';
 
 export type ClientSocket = Pick<
@@ -97,14 +99,8 @@ export class Client implements Account {
   readonly refuse: () => GrpcError;
   /** With TLS, the encrypted socket takes its place after the handshake. */
   socket: ClientSocket;
-  /** The bytes that wait for the client outside the socket. */
-  queuedBytes: () => number = () => 0;
-  /** 0 if it is not known. */
-  roundTripMs: () => number = () => 0;
-  /** Null unless the client speaks HTTP/2. */
-  ping: (() => void) | null = null;
-  /** Tells the client that the member begins no more of its calls, so it may repeat those that are on their way. */
-  goAway: () => void = () => {};
+  /** Null until the first bytes show that the client speaks HTTP/2. */
+  http2: Connection | null = null;
   /** The reserve that it is in, if it is beyond the limit of connections. */
   reserve: ListenerKind | null = null;
   hasCalled = false;
@@ -143,7 +139,8 @@ export class Client implements Account {
 
   get stalledMs(): number {
     const { first, slow } = stallMs;
-    return this.#isSlow ? slow : Math.min(slow, first + stallRoundTrips * this.roundTripMs());
+    const roundTripMs = this.http2?.roundTripMs ?? 0;
+    return this.#isSlow ? slow : Math.min(slow, first + stallRoundTrips * roundTripMs);
   }
 
   sent(bytes: number): void {
@@ -153,7 +150,7 @@ export class Client implements Account {
   }
 
   countUnread(): void {
-    this.sent(this.socket.writableLength + this.queuedBytes() - this.#unreadBytes);
+    this.sent(this.socket.writableLength + (this.http2?.queuedBytes ?? 0) - this.#unreadBytes);
   }
 
   /** To be called regularly. */
@@ -181,6 +178,12 @@ export class Client implements Account {
     this.#silentLooks = sign === this.#signOfLife ? this.#silentLooks + 1 : 0;
     this.#signOfLife = sign;
     return this.#silentLooks;
+  }
+
+  /** Tells the client that the member begins no more of its calls, so it may repeat those that are on their way. */
+  goAway(): void {
+    this.http2?.output.goAway(this.http2.ids.lastRemote, errors.noError, '');
+    this.http2?.output.flush();
   }
 
   closed(): void {

@@ -209,9 +209,9 @@ export class Clients {
     const pingLooks = looksOf(keepalive.intervalMs);
     const closeLooks = pingLooks + looksOf(keepalive.timeoutMs);
     for (const client of this.#open) {
-      if (client.ping === null) continue;
+      if (client.http2 === null) continue;
       const looks = client.countSilence();
-      if (looks === pingLooks) client.ping();
+      if (looks === pingLooks) client.http2.ping();
       else if (looks >= closeLooks) this.#close(client);
     }
   }

@@ -260,12 +260,6 @@ function serveHttp2(
     onStream: (stream, headers) =>
       client.reserve === null ? serve(stream, headers) : serveInReserve(stream, headers),
   });
-  client.queuedBytes = () => connection.queuedBytes;
-  client.roundTripMs = () => connection.roundTripMs;
-  client.ping = () => connection.ping();
-  client.goAway = () => {
-    connection.output.goAway(connection.ids.lastRemote, errors.noError, '');
-    connection.output.flush();
-  };
+  client.http2 = connection;
   return connection;
 }

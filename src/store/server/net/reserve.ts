@@ -101,7 +101,7 @@ export class Reserve {
     const older = byCrowdOfHost([...part]).slice(0, partSize / 2);
     const leaving = older.find(({ socket }) => socket.bytesRead === 0) ?? older[0];
     if (leaving === undefined) return;
-    if (leaving.ping !== null) this.takeTurns();
+    if (leaving.http2 !== null) this.takeTurns();
     close(leaving);
   }
 }

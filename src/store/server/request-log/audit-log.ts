@@ -10,10 +10,10 @@ import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import { cancellation, type Method, type UnaryCall } from '../../../rpc/grpc/server.ts';
 import { isApiError } from '../../api/errors.ts';
 import { leaseRequest } from '../../api/lease.ts';
-import type { Lease } from '../../mvcc/leases.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problems } from '../log/problems.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
+import type { LeaseEnding } from '../machine/events.ts';
 import { leaseExpiry } from '../machine/lease-expiry.ts';
 import {
   type Answering,
@@ -89,12 +89,9 @@ export class AuditLog {
   #time = { ms: 0, text: '' };
 
   constructor(options: AuditLogOptions) {
-    const { member, clock } = options;
     this.#options = options;
     this.#file = new AuditFile(options);
-    clock.every(lookMs, () => this.#look());
-    member.onCommand = (kind, request, call) => this.#onCommand(kind, request, call);
-    member.machine.onLeaseEnding = (...ending) => this.#onLeaseEnding(...ending);
+    options.clock.every(lookMs, () => this.#look());
   }
 
   /** The same methods, whose changes get lines. */
@@ -137,7 +134,8 @@ export class AuditLog {
     };
   }
 
-  #onCommand(
+  /** See `OnCommand`. */
+  onCommand(
     kind: CommandKind,
     bytes: Uint8Array,
     call: Answering,
@@ -186,7 +184,7 @@ export class AuditLog {
     this.#ownTerms = [...this.#ownTerms, term].slice(-maxOwnTerms);
   }
 
-  #onLeaseEnding({ id, keys }: Lease, revision: number, term: number | null): void {
+  onLeaseEnding({ lease: { id, keys }, revision, term }: LeaseEnding): void {
     const deletions = function* (): Iterable<KeyChange> {
       for (const key of keys) yield { action: 'delete', key };
     };

@@ -4,12 +4,12 @@ import type { FileStore } from '../../../persistence/index.ts';
 import { asNodeId } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import { wait } from '../pauses.ts';
-import { collectGarbage, isCollecting } from '../state/garbage-collection.ts';
+import type { GarbageCollection } from '../state/garbage-collection.ts';
 import { Intake, type IntakeOptions, manifestCopies } from './intake.ts';
 import { type Action, decide, type Measurements } from './pressure.ts';
 import { requestCopies } from './price.ts';
 import { parseReport, repeatMs, type SpaceReport, type SpaceReports } from './reports.ts';
-import type { Volume } from './volume.ts';
+import type { Owner, Volume } from './volume.ts';
 
 export interface DiskSpaceOptions extends IntakeOptions {
   readonly logStore: Pick<FileStore<never>, 'logUsage' | 'compact'>;
@@ -17,13 +17,14 @@ export interface DiskSpaceOptions extends IntakeOptions {
   readonly snapshotBytes: () => number;
   /** Deletes what a healing has set aside, if the member may do without it. */
   readonly deleteSetAside: () => Promise<void>;
+  readonly garbage: Pick<GarbageCollection, 'collect' | 'isRunning'>;
   readonly reports: SpaceReports;
   readonly onReport: () => void;
   readonly tell: (member: string, bytes: Uint8Array) => void;
   readonly clock: Clock;
 }
 
-export class DiskSpace {
+export class DiskSpace implements Owner {
   readonly volumes: readonly Volume[];
   readonly intake: Intake;
   readonly #options: DiskSpaceOptions;
@@ -40,25 +41,30 @@ export class DiskSpace {
   #renewedBytes = 0;
   #releaseCollector: (() => void) | null = null;
   #told = { text: 'null', atMs: 0 };
+  isClosed = false;
 
   constructor(options: DiskSpaceOptions) {
-    const { member, state, logStore, snapshotBytes } = options;
     const { data, log } = options.volumes;
     this.#options = options;
     this.volumes = [...new Set([data, log])];
     this.intake = new Intake(options);
-    const logBytes = (): number => logStore.logUsage?.bytes ?? 0;
-    const lookSoon = this.#lookSoon;
-    log.owner = { ownBytes: logBytes, debtBytes: () => 0, lookSoon };
-    data.owner = {
-      ownBytes: () =>
-        state.diskBytes + state.replacedBytes + snapshotBytes() + (log === data ? logBytes() : 0),
-      debtBytes: () => this.#unwrittenBytes + this.#renewedBytes,
-      lookSoon,
-    };
-    member.machine.holdBackground = () => this.#holdCollector();
+  }
+
+  /** Begins to look at the volumes. They must see this as their owner by now. */
+  begin(): void {
     this.#step();
-    lookSoon();
+    this.lookSoon();
+  }
+
+  ownBytes(volume: Volume): number {
+    const { volumes, state, logStore, snapshotBytes } = this.#options;
+    const logBytes = volume === volumes.log ? (logStore.logUsage?.bytes ?? 0) : 0;
+    if (volume !== volumes.data) return logBytes;
+    return state.diskBytes + state.replacedBytes + snapshotBytes() + logBytes;
+  }
+
+  debtBytes(volume: Volume): number {
+    return volume === this.#options.volumes.data ? this.#unwrittenBytes + this.#renewedBytes : 0;
   }
 
   /** Whether space may come back in a moment. Files that were just released take a while to go. */
@@ -70,14 +76,14 @@ export class DiskSpace {
 
   /** Whether compacted versions stay on the disk, because their tombstones do not fit. */
   get holdsCollector(): boolean {
-    const { member, volumes } = this.#options;
-    return isCollecting(member.machine) && volumes.data.roomFor('thinning') < 0;
+    const { garbage, volumes } = this.#options;
+    return garbage.isRunning && volumes.data.roomFor('thinning') < 0;
   }
 
   /** Resolves when the garbage of the last compaction is collected, and no more space will come back. */
   async free(): Promise<void> {
-    const { machine, loop, thresholds } = this.#options.member;
-    if (!machine.keyspace.isSizeExact) await collectGarbage(machine, loop);
+    const { machine, thresholds } = this.#options.member;
+    if (!machine.keyspace.isSizeExact) await this.#options.garbage.collect();
     this.#step();
     while (this.isFreeing && this.volumes.some((volume) => volume.roomFor('merges') < 0))
       await wait(this.#options.clock, thresholds.spaceLookMs);
@@ -97,12 +103,12 @@ export class DiskSpace {
 
   /** Ends the waits of writes, too. */
   async close(): Promise<void> {
-    for (const volume of this.volumes) volume.owner = null;
+    this.isClosed = true;
     await this.#looking?.catch(() => {});
   }
 
   /** Looks follow each other, because they would pile up on a disk that stalls. */
-  readonly #lookSoon = (): void => {
+  readonly lookSoon = (): void => {
     if (this.#cancelRest === null) return;
     this.#cancelRest();
     this.#cancelRest = null;
@@ -113,16 +119,16 @@ export class DiskSpace {
   };
 
   async #look(): Promise<void> {
-    const { clock, member, volumes } = this.#options;
+    const { clock, member } = this.#options;
     let restMs = member.thresholds.spaceLookMs;
     try {
       for (const volume of this.volumes) await volume.measure();
-      if (volumes.data.owner === null) return;
+      if (this.isClosed) return;
       this.#step();
       if (this.#isCalm) restMs = repeatMs;
       for (const volume of this.volumes) if (await volume.adjustReserve()) restMs = 0;
     } finally {
-      this.#cancelRest = clock.after(restMs, this.#lookSoon);
+      this.#cancelRest = clock.after(restMs, this.lookSoon);
     }
   }
 
@@ -131,7 +137,8 @@ export class DiskSpace {
   }
 
   #step(): void {
-    const { member, state, clock, snapshotBytes, deleteSetAside, onReport } = this.#options;
+    const { member, state, garbage, clock, snapshotBytes, deleteSetAside, onReport } =
+      this.#options;
     const { tables } = state;
     this.#renewedBytes = snapshotBytes() + manifestCopies * (tables?.manifestBytes ?? 0);
     for (const volume of this.volumes)
@@ -144,7 +151,7 @@ export class DiskSpace {
     if (tables?.waitsForSpace) this.#run('merge', () => tables.compacted());
     const isHeld = this.#options.volumes.data.decision.actions.holdCollector;
     if (!isHeld) this.#releaseCollector?.();
-    if (this.#isThinning || (isCollecting(member.machine) && !isHeld)) this.#workedMs = clock.now();
+    if (this.#isThinning || (garbage.isRunning && !isHeld)) this.#workedMs = clock.now();
     this.#report();
     onReport();
   }
@@ -159,7 +166,7 @@ export class DiskSpace {
   }
 
   #measure(volume: Volume): Measurements {
-    const { member, state, volumes, logStore, snapshotBytes } = this.#options;
+    const { member, state, garbage, volumes, logStore, snapshotBytes } = this.#options;
     const { segments = 0, bytes = 0 } = (volume === volumes.log && logStore.logUsage) || {};
     const ofLog = {
       ...volume.measurements,
@@ -181,7 +188,7 @@ export class DiskSpace {
       dirtyBytes: state.dirtyBytes,
       hasReplacedTables: state.replacedBytes > 0,
       isThinning: this.#isThinning,
-      garbage: isCollecting(member.machine) ? 'collecting' : isThinned ? 'thinned' : 'collected',
+      garbage: garbage.isRunning ? 'collecting' : isThinned ? 'thinned' : 'collected',
       behind: this.#behind,
     };
   }
@@ -219,12 +226,11 @@ export class DiskSpace {
   }
 
   async #thin(): Promise<void> {
-    const { member, state, clock } = this.#options;
+    const { member, state, garbage, clock } = this.#options;
     const { machine, thresholds } = member;
-    const compactRevision = isCollecting(machine) ? -1 : machine.keyspace.compactRevision;
+    const compactRevision = garbage.isRunning ? -1 : machine.keyspace.compactRevision;
     const look = (): Promise<void> => wait(clock, thresholds.spaceLookMs);
     thresholds.onMode?.('tables are thinned');
-    machine.keyspace.collectedBytes = 0;
     await state.thin();
     // Larger tables may fit once a snapshot has released those that were replaced.
     let beforeBytes = Number.POSITIVE_INFINITY;
@@ -239,7 +245,7 @@ export class DiskSpace {
   }
 
   /** The collector asks before each step, because it writes much between two looks. */
-  #holdCollector(): Promise<void> | null {
+  holdCollector(): Promise<void> | null {
     const { member, volumes, clock } = this.#options;
     if (volumes.data.roomFor('merges') >= 0) return null;
     // Puts that follow a compaction must learn at once that it is worth a wait.

@@ -22,10 +22,13 @@ import { Reserve } from './reserve.ts';
 
 /** The running member. */
 export interface Owner {
-  ownBytes(): number;
-  debtBytes(): number;
+  ownBytes(volume: Volume): number;
+  debtBytes(volume: Volume): number;
   lookSoon(): void;
+  readonly isClosed: boolean;
 }
+
+type FindOwner = () => Owner | undefined;
 
 /** One and the same, unless the log is on another file system. */
 export type Volumes = Readonly<Record<'data' | 'log', Volume>>;
@@ -33,9 +36,13 @@ export type Volumes = Readonly<Record<'data' | 'log', Volume>>;
 type Flags = Pick<MemberFlags, 'dataDir' | 'walDir' | 'thresholds' | 'isWithoutSync'>;
 
 /** Changes no file, because another process may own the directories. */
-export async function openVolumes(flags: Flags, host: Host): Promise<Volumes> {
+export async function openVolumes(
+  flags: Flags,
+  host: Host,
+  findOwner: FindOwner,
+): Promise<Volumes> {
   const open = async (path: string): Promise<Volume> => {
-    const volume = new Volume(path, flags, host);
+    const volume = new Volume(path, flags, host, findOwner);
     await volume.measure();
     volume.decision = decide(volume.measurements, flags.thresholds);
     return volume;
@@ -48,13 +55,12 @@ export async function openVolumes(flags: Flags, host: Host): Promise<Volumes> {
 export class Volume implements StateSpace {
   readonly path: string;
   readonly reserve: Reserve;
-  /** Null while the member starts or stops. Then no merge begins, and no write waits. */
-  owner: Owner | null = null;
   decision: Decision;
   device: number | undefined;
   /** Both are infinite if the file system reports no size. */
   totalBytes: number = Number.POSITIVE_INFINITY;
   freeBytes: number = Number.POSITIVE_INFINITY;
+  readonly #findOwner: FindOwner;
   readonly #host: Host;
   readonly #thresholds: Thresholds;
   #promisedBytes = 0;
@@ -68,24 +74,36 @@ export class Volume implements StateSpace {
   #refusedMs = Number.NEGATIVE_INFINITY;
   #stalledMs = Number.NEGATIVE_INFINITY;
 
-  constructor(path: string, { thresholds, isWithoutSync }: Flags, host: Host) {
+  constructor(
+    path: string,
+    { thresholds, isWithoutSync }: Flags,
+    host: Host,
+    findOwner: FindOwner,
+  ) {
     const disk = host.disk(join(path, reserveDirectory), undefined, true);
     this.path = path;
     this.reserve = new Reserve(isWithoutSync ? withoutSync(disk) : disk, host);
     this.decision = decide(nothingMeasured, thresholds);
+    this.#findOwner = findOwner;
     this.#host = host;
     this.#thresholds = thresholds;
   }
 
+  /** Null while the member starts or stops. Then no merge begins, and no write waits. */
+  get #owner(): Owner | null {
+    const owner = this.#findOwner();
+    return owner === undefined || owner.isClosed ? null : owner;
+  }
+
   get availableBytes(): number {
-    const owedBytes = this.#promisedBytes + (this.owner?.debtBytes() ?? 0);
+    const owedBytes = this.#promisedBytes + (this.#owner?.debtBytes(this) ?? 0);
     return this.freeBytes + this.reserve.bytes - owedBytes;
   }
 
   /** Negative if space is missing. */
   roomFor(work: keyof Floors): number {
     const bytes = this.availableBytes - this.decision.floors[work];
-    return this.isStalled || this.owner === null ? Math.min(bytes, -1) : bytes;
+    return this.isStalled || this.#owner === null ? Math.min(bytes, -1) : bytes;
   }
 
   get fileBytes(): number {
@@ -108,7 +126,7 @@ export class Volume implements StateSpace {
   }
 
   get #heldBytes(): number {
-    return (this.owner?.ownBytes() ?? 0) + this.reserve.bytes;
+    return (this.#owner?.ownBytes(this) ?? 0) + this.reserve.bytes;
   }
 
   /** As far as the file system shows them. */
@@ -119,8 +137,8 @@ export class Volume implements StateSpace {
       freeBytes: this.freeBytes,
       reserveBytes: this.reserve.bytes,
       availableBytes: this.availableBytes,
-      ownBytes: this.owner?.ownBytes() ?? 0,
-      debtBytes: this.owner?.debtBytes() ?? 0,
+      ownBytes: this.#owner?.ownBytes(this) ?? 0,
+      debtBytes: this.#owner?.debtBytes(this) ?? 0,
       allowedBytes: this.#limitBytes - this.#heldBytes,
       idleMs: nowMs - this.#grownMs,
       sinceRefusalMs: nowMs - this.#refusedMs,
@@ -169,12 +187,12 @@ export class Volume implements StateSpace {
 
   claimUrgently(bytes: number): SpaceClaim | null {
     // A step that writes no table needs only a manifest, which is among the debts.
-    return bytes === 0 && this.owner ? endlessSpace.claim(0) : this.claim(bytes, 'thinning');
+    return bytes === 0 && this.#owner ? endlessSpace.claim(0) : this.claim(bytes, 'thinning');
   }
 
   noteWritten(bytes: number): void {
     this.#writtenSinceLook += bytes;
-    if (this.#writtenSinceLook > this.decision.marginBytes / 8) this.owner?.lookSoon();
+    if (this.#writtenSinceLook > this.decision.marginBytes / 8) this.#owner?.lookSoon();
   }
 
   /** Lets a file grow. The reserve makes way first, because some file systems refuse only the sync. */
@@ -206,7 +224,7 @@ export class Volume implements StateSpace {
     const limit = { bytes: this.#heldBytes, untilMs: clock.now() + hiddenLimitMs };
     // Some file systems keep a few blocks that they report as free.
     const keptBytes = this.decision.cushionBytes + 16 * leastFileBytes;
-    if (this.owner !== null && (await this.#ask()) > keptBytes) {
+    if (this.#owner !== null && (await this.#ask()) > keptBytes) {
       this.#thresholds.onMode?.('a file system has a hidden limit');
       diskLimits.set(this.path, limit);
     }
@@ -214,14 +232,14 @@ export class Volume implements StateSpace {
     const hasPiece = this.reserve.bytes > 0;
     if (hasPiece) this.#giveUp();
     await this.#removal;
-    this.owner?.lookSoon();
+    this.#owner?.lookSoon();
     return hasPiece;
   }
 
   /** Resolves to whether to repeat a refused call. */
   async makeRoom(): Promise<boolean> {
     if (await this.noteRefusal()) return true;
-    if (this.owner === null) return false;
+    if (this.#owner === null) return false;
     this.#thresholds.onMode?.('the member waits for space');
     this.#stalledMs = this.#host.clock.now();
     await wait(this.#host.clock, this.#thresholds.spaceLookMs);

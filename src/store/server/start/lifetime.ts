@@ -25,7 +25,7 @@ const resources = [
   'logStore',
 ] as const;
 
-type Part = (typeof workers)[number] | 'front' | (typeof resources)[number];
+type Part = (typeof workers)[number] | 'replica' | 'front' | (typeof resources)[number];
 
 export class Lifetime {
   /** The clock of all background tasks. An error in one of them becomes a problem. */
@@ -33,10 +33,6 @@ export class Lifetime {
   /** Like `tasks`, but its timers end with the member. */
   readonly timers: Clock;
   readonly problems: Problems;
-  /** Stops the replica, which ends the member. The phase that starts the replica sets it. */
-  stopReplica: () => void = () => {};
-  /** Stops the member gracefully. The phase that starts the services sets it. */
-  stop: (waitMs?: number) => Promise<void> = async () => {};
   /** Not null if the member ends in order to look for its cluster again. It then also asks at these addresses. */
   wrongCluster: {
     readonly callers: readonly string[];
@@ -75,6 +71,11 @@ export class Lifetime {
   /** Sets how a part is closed. A phase calls it as soon as it has opened that part. */
   atEnd(part: Part, close: () => Promise<void> | void): void {
     this.#closers.set(part, close);
+  }
+
+  /** Stops the replica, if it has started. That ends the member. */
+  stopReplica(): void {
+    void this.#close('replica');
   }
 
   /** Logs why the member cannot continue. */

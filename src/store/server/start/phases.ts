@@ -10,7 +10,6 @@ import {
   type LogStore,
 } from '../../../persistence/index.ts';
 import { withLoading } from '../../../persistence/with-loading.ts';
-import type { RoleChange } from '../../../raft/index.ts';
 import { joinObservers, type SessionCommand } from '../../../replica/index.ts';
 import type { FileWatch } from '../../../startup/file-watch.ts';
 import { type ReplicaConnection, startReplica } from '../../../startup/start-replica.ts';
@@ -25,20 +24,19 @@ import { stateDirectory } from '../directory/state-directory.ts';
 import { LogDisk } from '../health/log-disk.ts';
 import { checkCommand } from '../machine/check-command.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
-import type { StoreMachine, StoreQuery } from '../machine/store-machine.ts';
+import type { StoreQuery } from '../machine/store-machine.ts';
 import { registerStoreMetrics, type StoreMetrics } from '../maintenance/metrics.ts';
 import { Member } from '../member/member.ts';
 import { Clients } from '../net/clients.ts';
 import { descriptorsForClients, reservePartSize } from '../net/descriptors.ts';
-import { Services } from '../services.ts';
-import type { Intake } from '../space/intake.ts';
+import { createServices } from '../services.ts';
 import { patientDisk } from '../space/patient-disk.ts';
 import { openVolumes, type Volumes } from '../space/volume.ts';
 import { MemberState } from '../state/member-state.ts';
 import { withoutSync } from '../state/without-sync.ts';
 import type { Lifetime } from './lifetime.ts';
 import { createFileWatch } from './scrubbing.ts';
-import type { Offer, Setup } from './setup.ts';
+import type { Serving, Setup, Upstairs } from './setup.ts';
 import { handOver, stopGracefully } from './stopping.ts';
 
 /** What each phase returns. */
@@ -49,7 +47,6 @@ interface Parts {
   };
   readonly storage: {
     readonly state: MemberState;
-    readonly machine: StoreMachine;
     readonly logStore: FileStore<SessionCommand<Uint8Array>>;
     /** The data directory. */
     readonly disk: Disk;
@@ -66,14 +63,8 @@ interface Parts {
     /** Sends bytes to the services of another member. They may be lost. */
     readonly tell: (member: string, bytes: Uint8Array) => void;
     readonly snapshotBytes: () => number;
-    /** The services set these handlers. Earlier events are dropped. */
-    readonly handlers: {
-      onTold: (from: string, bytes: Uint8Array) => void;
-      onRoleChange: (change: RoleChange) => void;
-      hasRoomFor: Intake['hasRoomFor'];
-    };
   };
-  readonly serving: Pick<Offer, 'member' | 'services' | 'maxMessageBytes'>;
+  readonly serving: Serving;
 }
 
 /** Phase 1: the metrics, and the observers of the disk. */
@@ -88,13 +79,14 @@ export function createMonitors({ host, registry }: Setup): Parts['monitors'] {
 export async function createStorage(
   setup: Setup,
   life: Lifetime,
+  upstairs: Upstairs,
   { metrics, logDisk }: Parts['monitors'],
 ): Promise<Parts['storage']> {
   const { flags, host, bootstrap } = setup;
   const { dataDir, thresholds } = flags;
-  const files = createFileWatch(setup, life);
+  const files = createFileWatch(setup, life, upstairs);
   const onDamage = (damage: FileDamage): void => files.noteDamage(damage);
-  const volumes = await openVolumes(flags, host);
+  const volumes = await openVolumes(flags, host, () => upstairs()?.services.space);
   const tablesDir = join(dataDir, stateDirectory);
   const diskOf = (path: string, observer?: DiskObserver, neverWaits = true): Disk => {
     const disk = host.disk(path, observer, neverWaits);
@@ -106,6 +98,7 @@ export async function createStorage(
     ...thresholds,
     loop: host.loop,
     space: volumes.data,
+    announce: (event) => upstairs()?.services.follow(event),
     onDamage,
     onReadFailure: (error) => files.noteFailure(error),
   });
@@ -123,21 +116,15 @@ export async function createStorage(
   });
   life.atEnd('logStore', () => logStore.close());
   metrics.wal.onOpen?.(() => logStore.logUsage);
-  return {
-    state,
-    machine: state.createMachine(),
-    logStore,
-    disk: diskOf(dataDir),
-    volumes,
-    files,
-  };
+  return { state, logStore, disk: diskOf(dataDir), volumes, files };
 }
 
 /** Phase 3: the bookkeeping for connections with clients and with other members. No socket is open yet. */
 export function createNetwork(
   setup: Setup,
   life: Lifetime,
-  { state, machine, disk, files }: Parts['storage'],
+  upstairs: Upstairs,
+  { state, disk, files }: Parts['storage'],
 ): Parts['network'] {
   const { flags, log, maxFiles } = setup;
   const { timers, problems } = life;
@@ -154,10 +141,11 @@ export function createNetwork(
     version,
     clock: life.tasks,
     disk,
-    machine,
+    machine: state.machine,
     problems,
     checkFiles: () => files.scrub.checkNow(),
-    leave: () => void life.stop(),
+    member: () => upstairs()?.member ?? null,
+    leave: () => void upstairs()?.stop(),
     fail: (error) => {
       life.noteFailure(error.message, error);
       life.stopReplica();
@@ -185,16 +173,12 @@ export function createNetwork(
 export async function startRaft(
   { flags, bootstrap, host, observer = {}, wrapNetwork }: Setup,
   life: Lifetime,
+  upstairs: Upstairs,
   { monitors, storage, network }: Pick<Parts, 'monitors' | 'storage' | 'network'>,
 ): Promise<Parts['raft']> {
   const { thresholds } = flags;
   const { metrics } = monitors;
   const { peers, leadership } = network;
-  const handlers: Parts['raft']['handlers'] = {
-    onTold: () => {},
-    onRoleChange: () => {},
-    hasRoomFor: () => true,
-  };
   let snapshotBytes = 0;
   const noteSnapshot = (bytes: number): void => {
     snapshotBytes = bytes;
@@ -209,7 +193,7 @@ export async function startRaft(
     seed,
     clock: host.clock,
     settings: raftSettings(flags, seed),
-    machine: withSessions(storage.machine),
+    machine: withSessions(storage.state.machine),
     store: withFittingSnapshots(storage),
     sizeOf: ({ length }) => length,
     isLargeResult: ({ length }) => {
@@ -218,7 +202,7 @@ export async function startRaft(
       return isLarge;
     },
     maxUnappliedBytes: 2 * thresholds.logBytes,
-    hasRoomFor: (message) => handlers.hasRoomFor(message),
+    hasRoomFor: (message) => upstairs()?.services.space.intake.hasRoomFor(message) ?? true,
     links: {
       cluster: bootstrap.cluster,
       isDurable: true,
@@ -226,13 +210,14 @@ export async function startRaft(
       relaying: true,
       format: storedFormat,
       checkCommand: (command) => command.kind === 'command' && checkCommand(command.command),
-      onTold: (from, bytes) => handlers.onTold(from, bytes),
+      onTold: (from, bytes) => upstairs()?.services.receive(from, bytes),
       onMalformed: (from, fault) => peers.noteMalformed(from, fault),
     },
     observer: joinObservers(metrics.observer, observer, {
-      onRoleChange: (change) => {
-        leadership.follow(change.leader, change.term);
-        handlers.onRoleChange(change);
+      onRoleChange: ({ role, leader, term }) => {
+        leadership.follow(leader, term);
+        upstairs()?.member.follow(leader, term);
+        upstairs()?.services.leaseClock.lead(role === 'leader' ? term : null);
       },
       onSnapshotLoaded: noteSnapshot,
       onSnapshotTaken: noteSnapshot,
@@ -246,10 +231,9 @@ export async function startRaft(
     },
     onStopped: () => void life.end(),
   });
-  life.stopReplica = () => replica.stop();
+  life.atEnd('replica', () => replica.stop());
   return {
     replica,
-    handlers,
     snapshotBytes: () => snapshotBytes,
     tell: (to, bytes) => links?.tell(to, bytes),
   };
@@ -264,26 +248,30 @@ const withFittingSnapshots = ({
     logStore.saveSnapshotParts(meta, volumes.data.ifFitting(parts), done),
 });
 
-/** Phase 5: the services, and all background work that needs the replica. */
-export function startServices(
+/** Phase 5: the services. */
+export function buildServices(
   { flags, log, bootstrap, host, front, signedTokens, auditFile }: Setup,
   life: Lifetime,
+  upstairs: Upstairs,
   { monitors, storage, network, raft }: Omit<Parts, 'serving'>,
 ): Parts['serving'] {
-  const { state, machine, logStore, volumes, files } = storage;
+  const { state, logStore, volumes, files } = storage;
   const { peers } = network;
-  const { replica, handlers } = raft;
   const member = new Member({
     ...bootstrap,
-    replica,
-    machine,
+    replica: raft.replica,
+    machine: state.machine,
     firstPeerURLs: new Map(bootstrap.etcdPeerURLs ?? flags.initialCluster),
     clock: host.clock,
     loop: host.loop,
+    damageOf: (node) => peers.guard.damageOf(node),
+    onCommand: auditFile
+      ? (...command) => upstairs()?.services.auditLog?.onCommand(...command) ?? null
+      : undefined,
   });
   const maxMessageBytes = flags.maxRequestBytes + flags.thresholds.messageOverheadBytes;
   let isDrained = false;
-  const services: Services = new Services({
+  const services = createServices({
     member,
     flags,
     host,
@@ -307,6 +295,7 @@ export function startServices(
     vitals: { version, levels: peers.levels, isDrained: () => isDrained },
     evidence: { peers, leadership: network.leadership, files, logDisk: monitors.logDisk },
     guard: peers.guard,
+    onMembers: () => peers.followRoster(),
     clusterName: bootstrap.cluster,
     tell: raft.tell,
     // A drained member still takes part in Raft.
@@ -318,31 +307,30 @@ export function startServices(
       void front.close();
     },
   });
-  const { auditLog, backups, leaseClock, space } = services;
+  const { auditLog, backups, space } = services;
   life.atEnd('space', () => space.close());
   life.atEnd('services', services.stop);
   if (backups !== null) life.atEnd('backups', () => backups.stop());
   if (auditLog !== null) life.atEnd('auditLog', () => auditLog.close());
-  life.stop = (waitMs) => stopGracefully({ member, services, front, life }, waitMs);
-  handlers.hasRoomFor = (message) => space.intake.hasRoomFor(message);
-  handlers.onTold = (from, bytes) => services.receive(from, bytes);
-  handlers.onRoleChange = ({ role, term, leader }) => {
-    member.follow(leader, term);
-    leaseClock.lead(role === 'leader' ? term : null);
-  };
-  const { role, currentTerm } = replica.status();
+  const parts = { member, services, front, life };
+  return { member, services, maxMessageBytes, stop: (waitMs) => stopGracefully(parts, waitMs) };
+}
+
+/** Begins the background work for which the lower floors must reach the services. */
+export function startServices(
+  { flags }: Setup,
+  { problems }: Lifetime,
+  { monitors, storage: { state }, network: { peers }, serving }: Omit<Parts, 'raft'>,
+): void {
+  const { member, services } = serving;
+  const { space, garbage, leaseClock } = services;
+  space.begin();
+  // Garbage collection may not have finished before the restart.
+  garbage.start();
+  const { role, currentTerm } = member.replica.status();
   if (role === 'leader') leaseClock.lead(currentTerm);
-  monitors.metrics.attach({
-    member,
-    services,
-    peers,
-    state,
-    space,
-    flags,
-    problems: life.problems,
-  });
+  monitors.metrics.attach({ member, services, peers, state, space, flags, problems });
   peers.begin(member);
-  return { member, services, maxMessageBytes };
 }
 
 /** Begins to check all files. The log comes first, so that nothing is written into a directory that was emptied. */

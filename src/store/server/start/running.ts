@@ -8,6 +8,7 @@ import { closeLater } from '../log/line-file.ts';
 import type { Problems } from '../log/problems.ts';
 import { Lifetime } from './lifetime.ts';
 import {
+  buildServices,
   createMonitors,
   createNetwork,
   createStorage,
@@ -17,7 +18,7 @@ import {
   watchFiles,
 } from './phases.ts';
 import { smallFilesOf } from './scrubbing.ts';
-import type { Setup } from './setup.ts';
+import type { Serving, Setup, Upstairs } from './setup.ts';
 
 /** A member that has started. */
 export interface Running
@@ -48,11 +49,14 @@ async function runPhases(given: Setup, life: Lifetime): Promise<Running> {
   if (auditFile !== null) life.atEnd('auditLog', () => closeLater(auditFile));
   const files = smallFilesOf(given);
   const setup = { ...given, host: { ...given.host, files } };
+  let serving: Serving | null = null;
+  const upstairs: Upstairs = () => serving;
   const monitors = createMonitors(setup);
-  const storage = await createStorage(setup, life, monitors);
-  const network = createNetwork(setup, life, storage);
-  const raft = await startRaft(setup, life, { monitors, storage, network });
-  const serving = startServices(setup, life, { monitors, storage, network, raft });
+  const storage = await createStorage(setup, life, upstairs, monitors);
+  const network = createNetwork(setup, life, upstairs, storage);
+  const raft = await startRaft(setup, life, upstairs, { monitors, storage, network });
+  serving = buildServices(setup, life, upstairs, { monitors, storage, network, raft });
+  startServices(setup, life, { monitors, storage, network, serving });
   watchFiles(files, { storage, network, serving });
   await openFront(setup, life, { monitors, network, serving });
   // The member may have failed or ended during a phase, before all its parts were open.
@@ -76,6 +80,6 @@ async function runPhases(given: Setup, life: Lifetime): Promise<Running> {
         const isLeader = (): void => resolve(member.replica.leader === member.node);
         member.query(isLeader, { timeoutMs, fail: () => resolve(false) });
       }),
-    stop: life.stop,
+    stop: serving.stop,
   };
 }

@@ -8,7 +8,7 @@ import { SmallFiles } from '../directory/small-files.ts';
 import { noteFailedTask } from '../log/failed-tasks.ts';
 import { noteRepairedFile } from '../log/repaired-file.ts';
 import type { Lifetime } from './lifetime.ts';
-import type { Setup } from './setup.ts';
+import type { Setup, Upstairs } from './setup.ts';
 
 export function smallFilesOf({ flags: { dataDir, walDir }, host }: Setup): SmallFiles {
   return new SmallFiles(host.files, [
@@ -17,7 +17,11 @@ export function smallFilesOf({ flags: { dataDir, walDir }, host }: Setup): Small
   ]);
 }
 
-export function createFileWatch({ flags, host, log, registry }: Setup, life: Lifetime): FileWatch {
+export function createFileWatch(
+  { flags, host, log, registry }: Setup,
+  life: Lifetime,
+  upstairs: Upstairs,
+): FileWatch {
   const { clock } = host;
   let repairs = 0;
   const watch = new FileWatch({
@@ -30,7 +34,7 @@ export function createFileWatch({ flags, host, log, registry }: Setup, life: Lif
     mayRejoin: flags.isRejoining,
     onConsent(consent) {
       life.next = { kind: 'setAside', consent };
-      void life.stop();
+      void upstairs()?.stop();
     },
     onTidied: () => log('info', 'the files of earlier healings are deleted'),
     onRepaired(damage) {

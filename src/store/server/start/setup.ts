@@ -16,13 +16,25 @@ import type { Clients } from '../net/clients.ts';
 import type { Services } from '../services.ts';
 import type { KeyMaterial } from './key-material.ts';
 
-/** What a member offers to its clients. */
-export interface Offer {
+/** The upper floors of a member. */
+export interface Serving {
   readonly member: Member;
   readonly services: Services;
-  readonly clients: Clients;
+  /** See `stopGracefully`. */
+  readonly stop: (waitMs?: number) => Promise<void>;
   /** The longest message of a client, in bytes. */
   readonly maxMessageBytes: number;
+}
+
+/**
+ * The only way from the lower floors to the upper ones. The machine and the replica must run before the services can
+ * be built. Until then this returns null, and their events are dropped.
+ */
+export type Upstairs = () => Serving | null;
+
+/** What a member offers to its clients. */
+export interface Offer extends Serving {
+  readonly clients: Clients;
   /** Resolves when calls may begin. */
   readonly ready: Promise<void>;
   readonly metrics: StoreMetrics;

@@ -2,70 +2,75 @@
 
 import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
-import { stepByStep } from '../../mvcc/steps.ts';
+import { type Pause, stepByStep } from '../../mvcc/steps.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
-
-const running = new WeakMap<StoreMachine, Promise<void>>();
-
-/** The machines that had another compaction since their current pass began. */
-const again = new WeakSet<StoreMachine>();
-
-/** The error with which a machine's last pass has ended. */
-const failures = new WeakMap<StoreMachine, unknown>();
 
 /** How soon a pass that has failed is tried again, in milliseconds. */
 const retryMs = 10_000;
 
-/**
- * Collects after each compaction. The error of a pass is thrown in an action of the clock, which then tries again.
- *
- * @param reclaim called after each pass, to give the space on disk back
- */
-export function keepCollecting(
-  machine: StoreMachine,
-  clock: Pick<Clock, 'every'>,
-  loop: EventLoop,
-  reclaim?: () => Promise<void>,
-): void {
-  machine.onGarbage = () => {
-    collectGarbage(machine, loop)
-      .then(reclaim)
-      .catch((error: unknown) => failures.set(machine, error));
-  };
-  // Garbage collection may not have finished before the restart.
-  machine.onGarbage();
-  clock.every(retryMs, () => {
-    // Writes into the range of a deferred deletion can make it due.
-    if (machine.keyspace.deferred.isDue) machine.onGarbage();
-    const failure = failures.get(machine);
-    if (!failures.delete(machine)) return;
-    machine.onGarbage();
-    throw failure;
-  });
+interface GarbageCollectionOptions {
+  readonly machine: Pick<StoreMachine, 'keyspace'>;
+  /** The error of a pass is thrown in an action of this clock, which also tries again. */
+  readonly clock: Pick<Clock, 'every'>;
+  readonly loop: EventLoop;
+  /** Called before each step. Returns a promise while the disk is full or lags behind. */
+  readonly pause?: Pause;
+  /** Gives the space on disk back. */
+  readonly reclaim?: () => Promise<void>;
 }
 
-export const isCollecting = (machine: StoreMachine): boolean => running.has(machine);
+export class GarbageCollection {
+  readonly #options: GarbageCollectionOptions;
+  #pass: Promise<void> | null = null;
+  /** Whether there may be garbage that the current pass does not know. */
+  #isDue = false;
+  #failure: { readonly error: unknown } | null = null;
 
-/** Resolves when all compacted versions are deleted, or the attempt has failed. */
-export function collectGarbage(machine: StoreMachine, loop: EventLoop): Promise<void> {
-  again.add(machine);
-  const known = running.get(machine);
-  if (known !== undefined) return known;
-  const work = collectAll(machine, loop);
-  running.set(machine, work);
-  return work;
-}
-
-async function collectAll(machine: StoreMachine, loop: EventLoop): Promise<void> {
-  const nextTurn = (): Promise<void> => new Promise((resolve) => loop.nextTurn(resolve));
-  try {
-    while (again.delete(machine)) {
-      do await (machine.pause() ?? nextTurn());
-      while (await stepByStep(machine.keyspace.collect(), () => null));
-    }
-  } catch (error) {
-    // The error is reported later, because a member that stops closes its tables during a pass.
-    failures.set(machine, error);
+  constructor(options: GarbageCollectionOptions) {
+    this.#options = options;
+    options.clock.every(retryMs, () => {
+      // Writes into the range of a deferred deletion can make it due.
+      if (options.machine.keyspace.deferred.isDue) this.start();
+      const failure = this.#failure;
+      if (failure === null) return;
+      this.#failure = null;
+      this.start();
+      throw failure.error;
+    });
   }
-  running.delete(machine);
+
+  get isRunning(): boolean {
+    return this.#pass !== null;
+  }
+
+  /** Collects in the background, and then reclaims the space. */
+  start(): void {
+    this.collect().then(this.#options.reclaim).catch(this.#noteFailure);
+  }
+
+  /** Resolves when all compacted versions are deleted, or the attempt has failed. */
+  collect(): Promise<void> {
+    this.#isDue = true;
+    this.#pass ??= this.#collectAll();
+    return this.#pass;
+  }
+
+  async #collectAll(): Promise<void> {
+    const { machine, loop, pause } = this.#options;
+    try {
+      while (this.#isDue) {
+        this.#isDue = false;
+        do await (pause?.() ?? new Promise<void>((resolve) => loop.nextTurn(resolve)));
+        while (await stepByStep(machine.keyspace.collect(), () => null));
+      }
+    } catch (error) {
+      this.#noteFailure(error);
+    }
+    this.#pass = null;
+  }
+
+  /** The error is reported later, because a member that stops closes its tables during a pass. */
+  readonly #noteFailure = (error: unknown): void => {
+    this.#failure = { error };
+  };
 }

@@ -20,6 +20,7 @@ import { Keyspace } from '../../mvcc/keyspace.ts';
 import { everything } from '../../mvcc/ordered-map.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
 import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
+import type { Announce } from '../machine/events.ts';
 import type { KeyStorage } from '../machine/key-storage.ts';
 import { StoreMachine } from '../machine/store-machine.ts';
 import { type Pace, pauses, sharedPauses } from '../pauses.ts';
@@ -50,6 +51,7 @@ export interface StateOptions extends Partial<Thresholds> {
   /** See `EngineOptions`. */
   readonly onDamage?: (damage: FileDamage) => void;
   readonly onReadFailure?: (error: Error) => void;
+  readonly announce?: Announce;
   readonly loop?: EventLoop;
   /** Default: there is always enough. */
   readonly space?: StateSpace;
@@ -61,7 +63,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   readonly #loop: EventLoop;
   readonly #space: StateSpace;
   readonly files: this = this;
-  #machine: StoreMachine | null = null;
+  readonly machine: StoreMachine;
   #versions: EngineVersions;
   /** The tables that are arriving from the leader. */
   #receiving: Receiving | null = null;
@@ -81,6 +83,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     {
       onDamage = () => {},
       onReadFailure = () => {},
+      announce,
       loop = realLoop,
       space = endlessStateSpace,
       ...given
@@ -105,16 +108,8 @@ export class MemberState implements KeyStorage, MachineFiles {
     this.#loop = loop;
     this.#versions = new EngineVersions(this.#files, thresholds, loop);
     this.#pauseCommands = pauses(loop);
-  }
-
-  createMachine(): StoreMachine {
-    const createKeyspace = (): Keyspace => {
-      const keyspace = new Keyspace(this.#versions, this.#thresholds);
-      keyspace.deferred.disk = this.#space;
-      return keyspace;
-    };
-    this.#machine = new StoreMachine(createKeyspace, this);
-    return this.#machine;
+    const createKeyspace = (): Keyspace => new Keyspace(this.#versions, thresholds, space);
+    this.machine = new StoreMachine(createKeyspace, this, announce);
   }
 
   get #pace(): Pace {
@@ -127,8 +122,8 @@ export class MemberState implements KeyStorage, MachineFiles {
 
   /** Undefined while that would take a scan. */
   get keyCount(): number | undefined {
-    const keyspace = this.#machine?.keyspace;
-    if (!keyspace?.deferred.isEmpty || !this.#has(keyspace)) return undefined;
+    const { keyspace } = this.machine;
+    if (!keyspace.deferred.isEmpty || !this.#has(keyspace)) return undefined;
     if (!this.#versions.live.counts.isComplete) return undefined;
     const { live, release } = this.#versions.view();
     const count = live.count(everything) as number;
@@ -162,8 +157,7 @@ export class MemberState implements KeyStorage, MachineFiles {
 
   /** The most that the deletion of all keys with leases writes. It copies each, with its value if that is small. */
   get leasedBytes(): number {
-    if (this.#machine === null) return 0;
-    const { leases, leasedValueBytes, databaseBytes } = this.#machine.keyspace;
+    const { leases, leasedValueBytes, databaseBytes } = this.machine.keyspace;
     const valueBytes = Math.max(this.#thresholds.apartBytes, leasedValueBytes);
     return Math.min(databaseBytes, leases.keyCount * valueBytes) + keyCopies * leases.keysBytes;
   }
@@ -199,7 +193,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   #afterRestore(action: () => void, isRestored = false): void {
     if (this.#isClosed) return;
     if (isRestored) return action();
-    const hasNew = this.#machine !== null && this.#has(this.#machine.keyspace);
+    const hasNew = this.#has(this.machine.keyspace);
     this.#loop.after(restoreGraceMs, () => this.#afterRestore(action, hasNew));
   }
 
@@ -246,7 +240,8 @@ export class MemberState implements KeyStorage, MachineFiles {
    *
    * @returns whether it has done so. The space is then back with the next snapshot
    */
-  async reclaim(keyspace: Keyspace): Promise<boolean> {
+  async reclaim(): Promise<boolean> {
+    const { keyspace } = this.machine;
     const { collectedBytes, bytes } = keyspace;
     const { memtableBytes, plentyBytes } = this.#thresholds;
     const dueBytes = this.#space.roomFor('merges') < plentyBytes ? bytes / 4 : bytes;
@@ -268,6 +263,7 @@ export class MemberState implements KeyStorage, MachineFiles {
 
   /** See `Engine.thin`. */
   async thin(): Promise<void> {
+    this.machine.keyspace.collectedBytes = 0;
     if (!this.#isOpening) await this.#files.engine.thin();
     this.#versions.dirtyBytes = 0;
   }

@@ -115,7 +115,7 @@ async function reopened(
 ): Promise<StoreMachine> {
   const saved = await files.save().finally(() => files.close());
   loaded.beginRestore(new AccessControl().save(), { raisesRevision: false });
-  const machine = state.createMachine();
+  const { machine } = state;
   (await state.open(saved?.manifest ?? null)).release();
   const restoring = machine.restoreParts();
   for (const part of loaded.snapshotParts()) restoring.add(part);

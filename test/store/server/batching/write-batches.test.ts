@@ -244,7 +244,7 @@ test('a malformed result leaves the outcome of its writes unknown', async () => 
 /** A machine that defers deletions of more than four keys. */
 async function openMachine(loop = realLoop) {
   const state = new MemberState(new MemoryDisk(), { loop, shortKeys: 4 });
-  const machine = state.createMachine();
+  const { machine } = state;
   await state.open(null);
   const apply = async (commands: readonly Uint8Array[]) => {
     const batch = batchOf(commands);

@@ -21,13 +21,16 @@ import { StoreMachine } from '../../../../src/store/server/machine/store-machine
 import { Member } from '../../../../src/store/server/member/member.ts';
 import { watchService } from '../../../../src/store/server/watches/watch-service.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
-import { createHub, turn } from '../watching-client.ts';
+import { createHub, tellHub, turn } from '../watching-client.ts';
 
 const call = { timeoutMs: 1000, fail: (error: object) => assert.fail(String(error)) };
 
 /** A member that only applies what its leader has applied, and answers reads, when `catchUp` is called. */
 class LateMember {
-  readonly machine = new StoreMachine(keyspaceInMemory);
+  readonly machine: StoreMachine = new StoreMachine(keyspaceInMemory, null, (event) =>
+    tellHub(this.hub, this.machine, event),
+  );
+  readonly hub = createHub(this.machine);
   readonly #leader = new StoreMachine(keyspaceInMemory);
   readonly #commands: Uint8Array[] = [];
   readonly #queries: (() => void)[] = [];
@@ -111,7 +114,7 @@ test('a serializable read fails if the copy does not get the write in time', asy
 
 test('a new watch begins after the write, and its progress includes the next one', async () => {
   const late = new LateMember();
-  const hub = createHub(late.machine);
+  const { hub } = late;
   const clock = { ...realClock, every: () => () => {} };
   const options = { hub, clock, maxFragmentBytes: 1e6, progressIntervalMs: 1000 };
   const [, method] = watchService(late.member, options)[0] ?? [];

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
 import { realClock } from '../../../../src/replica/index.ts';
 import type { Method, StreamCall } from '../../../../src/rpc/grpc/server.ts';
@@ -21,6 +22,7 @@ import { commandKinds, commandOf } from '../../../../src/store/server/machine/co
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { encodeUserCommand } from '../../../../src/store/server/machine/user-command.ts';
 import { Member } from '../../../../src/store/server/member/member.ts';
+import { GarbageCollection } from '../../../../src/store/server/state/garbage-collection.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { isDeep } from '../../../support/tiers.ts';
@@ -70,7 +72,12 @@ class Service {
       realClock,
       member.loop,
     );
-    const methods = kvService(member, reads, limits);
+    const garbage = new GarbageCollection({
+      machine,
+      clock: new VirtualClock(),
+      loop: member.loop,
+    });
+    const methods = kvService(member, reads, limits, garbage);
     this.#methods = new Map([...methods, rangeStream(member, reads)]);
   }
 
@@ -216,7 +223,7 @@ test('users are refused what they may not do, and get the same answers to all el
 test('a store on disk answers every request as the API says', async () => {
   for (let seed = 1; seed <= (isDeep ? 100 : 2); seed++) {
     const state = new MemberState(new MemoryDisk(), { shortKeys: 2 });
-    const machine = state.createMachine();
+    const { machine } = state;
     await state.open(null);
     await new Service(machine).apply(allAreNew);
     await run(seed, machine);

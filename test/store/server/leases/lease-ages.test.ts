@@ -94,7 +94,9 @@ class Cluster {
       : expiry;
     for (const { keyspace, leaseClock } of this.#members.values()) {
       leaseClock.ages.follow(written);
+      const ending = expiry.ids.flatMap((id) => keyspace.leases.get(id) ?? []);
       atOnce(keyspace.expire(expiry.term, expiry.ids));
+      for (const lease of ending) leaseClock.ended(lease);
     }
     return true;
   }

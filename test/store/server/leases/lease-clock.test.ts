@@ -5,8 +5,12 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
+import { leaseRequest } from '../../../../src/store/api/lease.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
+import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
+import { leaseExpiry } from '../../../../src/store/server/machine/lease-expiry.ts';
+import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { wait } from '../../../../src/store/server/pauses.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { countRetained } from '../../../support/retained.ts';
@@ -15,7 +19,14 @@ import { countIn, putOf } from '../../mvcc/requests.ts';
 
 function start(isAnswering: () => boolean | Promise<boolean> = () => true, roundTripMs = 0) {
   const clock = new VirtualClock();
-  const keyspace = keyspaceInMemory();
+  const machine = new StoreMachine(keyspaceInMemory, null, (event) => {
+    if (event.kind === 'leaseEnded') leaseClock.ended(event.lease);
+  });
+  const { keyspace } = machine;
+  const expire = (term: number, ids: readonly bigint[]): void =>
+    void machine.apply(commandOf(commandKinds.leaseExpire, leaseExpiry.encode({ term, ids })));
+  const revoke = (ID: bigint): void =>
+    void machine.apply(commandOf(commandKinds.leaseRevoke, leaseRequest.encode({ ID })));
   const commands: number[] = [];
   const leaseClock = new LeaseClock({
     thresholds: defaultThresholds,
@@ -26,14 +37,14 @@ function start(isAnswering: () => boolean | Promise<boolean> = () => true, round
     roundTripMs: () => roundTripMs,
     async submit({ term, ids }) {
       if (!(await isAnswering())) return false;
-      atOnce(keyspace.expire(term, ids));
+      expire(term, ids);
       commands.push(ids.length);
       return true;
     },
   });
   const grant = (id: bigint, ttl: number): void =>
     leaseClock.granted(keyspace.leases.grant(id, ttl));
-  return { clock, keyspace, commands, leaseClock, grant };
+  return { clock, keyspace, commands, leaseClock, grant, revoke };
 }
 
 test('a lease ends after its time, and later if it is renewed', async () => {
@@ -222,11 +233,11 @@ test('ten thousand leases that end at once end in many small steps', async () =>
 });
 
 test('a lease that has the id of an earlier one has its own time', async () => {
-  const { clock, keyspace, leaseClock, grant } = start();
+  const { clock, keyspace, leaseClock, grant, revoke } = start();
   leaseClock.lead(1);
   await clock.advance(10);
   grant(1n, 2);
-  atOnce(keyspace.revoke(1n));
+  revoke(1n);
   grant(1n, 8);
   await clock.advance(7500);
   assert.equal(keyspace.leases.size, 1);
@@ -236,7 +247,7 @@ test('a lease that has the id of an earlier one has its own time', async () => {
 
 test('a lease that is revoked and granted again while many others end does not end with them', async () => {
   let asked = 0;
-  const { clock, keyspace, leaseClock, grant } = start(async () => {
+  const { clock, keyspace, leaseClock, grant, revoke } = start(async () => {
     asked++;
     await new Promise<void>((resolve) => void clock.after(100, resolve));
     return true;
@@ -245,7 +256,7 @@ test('a lease that is revoked and granted again while many others end does not e
   await clock.advance(500);
   for (let id = 1n; id <= 101n; id++) grant(id, 2);
   while (asked === 1) await clock.advance(10);
-  atOnce(keyspace.revoke(101n));
+  revoke(101n);
   grant(101n, 8);
   await clock.advance(5000);
   assert.equal(keyspace.leases.size, 1);
@@ -278,7 +289,7 @@ test('a member that stops when it has just been elected does not try for ever to
 });
 
 test('a lease that is revoked is freed at once, however long its time', async () => {
-  const { clock, keyspace, leaseClock, grant } = start();
+  const { clock, keyspace, leaseClock, grant, revoke } = start();
   leaseClock.lead(1);
   await clock.advance(10);
   const revoked = Array.from({ length: 100 }, (_, at) => {
@@ -286,7 +297,7 @@ test('a lease that is revoked is freed at once, however long its time', async ()
     grant(id, 1_000_000 + at);
     const lease = new WeakRef(keyspace.leases.get(id) ?? {});
     assert.equal(leaseClock.ages.unsure.size, at === 0 ? 1 : 0);
-    atOnce(keyspace.revoke(id));
+    revoke(id);
     return lease;
   });
   assert.equal(await countRetained(revoked), 0);

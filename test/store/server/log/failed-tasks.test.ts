@@ -12,10 +12,7 @@ import { surviving } from '../../../../src/store/server/log/failed-tasks.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import type { HttpExchange } from '../../../../src/store/server/net/http-exchange.ts';
-import {
-  collectGarbage,
-  keepCollecting,
-} from '../../../../src/store/server/state/garbage-collection.ts';
+import { GarbageCollection } from '../../../../src/store/server/state/garbage-collection.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 
 const failure = (code: string): Error => Object.assign(new Error(`${code}: failed`), { code });
@@ -63,8 +60,9 @@ test('garbage collection that has failed is reported, and continues without anot
   mock.mockImplementationOnce(() => {
     throw failure('EIO');
   });
-  keepCollecting(machine, clock, realLoop);
-  await collectGarbage(machine, realLoop);
+  const garbage = new GarbageCollection({ machine, clock, loop: realLoop });
+  garbage.start();
+  await garbage.collect();
   await virtual.advance(10_000);
   while (mock.callCount() < 2) await setImmediate();
   assert.deepEqual(lines, ['EIO: failed']);

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { SessionMachine } from '../../../../src/machine/sessions.ts';
 import { MemoryStore } from '../../../../src/persistence/memory.ts';
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
@@ -25,7 +26,7 @@ import {
   StoreMachine,
   type StoreQuery,
 } from '../../../../src/store/server/machine/store-machine.ts';
-import { collectGarbage } from '../../../../src/store/server/state/garbage-collection.ts';
+import { GarbageCollection } from '../../../../src/store/server/state/garbage-collection.ts';
 import { copyVersions } from '../../mvcc/copy-versions.ts';
 import { delayedVersions } from '../../mvcc/delayed-versions.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
@@ -163,20 +164,28 @@ test('a member that crashes while it applies commands comes back to the same rev
 const compactionAt = (revision: number): Uint8Array =>
   commandOf(commandKinds.compact, compactionRequest.encode({ revision }));
 
-/** A machine with many versions of a key, which deletes useless ones by itself. */
-function withVersions(): StoreMachine {
-  const machine = new StoreMachine(keyspaceInMemory);
-  machine.onGarbage = () => void collectGarbage(machine, realLoop);
+/** A machine that deletes useless versions by itself. */
+function collecting(createKeyspace: () => Keyspace) {
+  const machine: StoreMachine = new StoreMachine(createKeyspace, null, ({ kind }) => {
+    if (kind === 'garbage') garbage.start();
+  });
+  const garbage = new GarbageCollection({ machine, clock: new VirtualClock(), loop: realLoop });
+  return { machine, garbage };
+}
+
+/** The same with many versions of a key. */
+function withVersions() {
+  const { machine, garbage } = collecting(keyspaceInMemory);
   for (let at = 0; at < 2000; at++) {
     machine.apply(commandOf(commandKinds.put, putRequest.encode({ key: 'a', value: `${at}` })));
   }
-  return machine;
+  return { machine, garbage };
 }
 
 const oldVersions = ({ keyspace }: StoreMachine): number => countIn(keyspace, 'old');
 
 test('a compaction during the last step of another one gives its space back, too', async () => {
-  const machine = withVersions();
+  const { machine, garbage } = withVersions();
   const { keyspace } = machine;
   const collect = keyspace.collect.bind(keyspace);
   keyspace.collect = function* () {
@@ -186,15 +195,14 @@ test('a compaction during the last step of another one gives its space back, too
     return hasMore;
   };
   machine.apply(compactionAt(1000));
-  await collectGarbage(machine, realLoop);
+  await garbage.collect();
   assert.equal(oldVersions(machine), 0);
 });
 
 test('a member goes on with a compaction that had not ended when its snapshot was taken', async () => {
-  const machine = withVersions();
+  const { machine } = withVersions();
   machine.apply(compactionAt(machine.keyspace.revision));
-  const other = new StoreMachine(() => new Keyspace(machine.keyspace.versions));
-  other.onGarbage = () => void collectGarbage(other, realLoop);
+  const { machine: other } = collecting(() => new Keyspace(machine.keyspace.versions));
   other.restore(machine.snapshot());
   assert.equal(oldVersions(other), 1999);
   for (let turns = 0; turns < 100; turns++) await setImmediate();

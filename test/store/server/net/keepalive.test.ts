@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { after, test } from 'node:test';
+import type { Connection } from '../../../../src/rpc/http2/connection.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { Clients } from '../../../../src/store/server/net/clients.ts';
 import { type ListenerOptions, listen } from '../../../../src/store/server/net/listener.ts';
@@ -73,7 +74,8 @@ test('a silent client gets one ping, and is closed unless it answers or reads', 
   let pings = 0;
   for (const socket of sockets) {
     const client = clients.admit(socket);
-    if (client !== null && socket !== http1) client.ping = () => pings++;
+    if (client !== null && socket !== http1)
+      client.http2 = { ping: () => pings++ } as unknown as Connection;
   }
   pass(9500);
   assert.equal(pings, 0);

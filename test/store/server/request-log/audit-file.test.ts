@@ -110,7 +110,7 @@ test('a stalled file costs limited memory, is told, and gets a line for the gap'
   const audit = new AuditLog({ member, flags, log: () => {}, ...options });
   const call = { timeoutMs: 0, fail: () => {} };
   for (let at = 0; at < 10_000; at++) {
-    const onEnd = member.onCommand?.(commandKinds.ownCompact, Buffer.of(), call);
+    const onEnd = audit.onCommand(commandKinds.ownCompact, Buffer.of(), call);
     onEnd?.({ outcome: 'unknown', error: 'timed out' });
   }
   await until(() => problems.open.length === 2);

@@ -42,7 +42,7 @@ function writeEmpty(path: string, bootstrap: Bootstrap): Promise<void> {
   return writeNewDirectory(path, async (parts) => {
     const files = new MemberState(nodeDisk(join(parts, 'state')), {});
     (await files.open(null)).release();
-    await writeLogStore(parts, bootstrap, { machine: files.createMachine(), files, leases: [] });
+    await writeLogStore(parts, bootstrap, { machine: files.machine, files, leases: [] });
     await files.close();
   });
 }

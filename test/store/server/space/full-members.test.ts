@@ -355,7 +355,8 @@ integrationTest('tiny values that wait for a second compaction do not hold the q
   const { first, load } = await found(1, 1, ['--quota-backend-bytes=50000']);
   await load.fill(100);
   const { deferred } = memberAt(first).machine.keyspace;
-  deferred.disk = { roomFor: () => -1, fileBytes: 0 };
+  // Only the deletions see a tight disk.
+  Object.assign(deferred, { disk: { roomFor: () => -1, fileBytes: 0 } });
   await load.makeRoom(1);
   assert.ok(deferred.isPostponed);
   await load.compact();

@@ -34,8 +34,12 @@ const options = { memtableBytes: 100_000, cacheBytes: 50_000, shortKeys: 2 };
 
 class Twins {
   readonly #disk = new MemoryDisk();
-  #state = new MemberState(this.#disk, options);
-  machine = this.#state.createMachine();
+  readonly events: string[] = [];
+  #state = new MemberState(this.#disk, {
+    ...options,
+    announce: ({ kind }) => this.events.push(kind),
+  });
+  machine = this.#state.machine;
   readonly reference = new StoreMachine(keyspaceInMemory);
 
   /** Both have the keys k100 to k199. */
@@ -57,7 +61,7 @@ class Twins {
     const [snapshot, files] = [this.machine.snapshot(), await this.#state.save()];
     await this.#state.close();
     this.#state = new MemberState(this.#disk, options);
-    this.machine = this.#state.createMachine();
+    this.machine = this.#state.machine;
     await this.#state.open(files.manifest);
     this.machine.restore(snapshot);
   }
@@ -103,11 +107,13 @@ const forms = {
 for (const [form, commands] of Object.entries(forms)) {
   test(`nobody waits for the keys of a deletion that ${form}`, async () => {
     const twins = await Twins.start();
-    let isCollecting = false;
-    twins.machine.onGarbage = () => (isCollecting = true);
+    twins.events.length = 0;
     for (const command of commands) await twins.apply(command);
     const left = await twins.machine.keyspace.versions.view().live.count(everything);
-    assert.ok(left >= 99 && isCollecting, `${left} keys are left for the background`);
+    assert.ok(
+      left >= 99 && twins.events.includes('garbage'),
+      `${left} keys are left for the background`,
+    );
     await twins.restart();
     await twins.assertSame();
     await twins.finish();

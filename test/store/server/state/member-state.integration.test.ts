@@ -65,7 +65,7 @@ async function open(
   cacheBytes = options.cacheBytes,
 ): Promise<[MemberState, StoreMachine]> {
   const state = new MemberState(disk, { ...options, cacheBytes });
-  const machine = state.createMachine();
+  const { machine } = state;
   await state.open(saved?.files.manifest ?? null);
   if (saved !== null) machine.restore(saved.state);
   return [state, machine];
@@ -153,7 +153,7 @@ async function run(seed: number, steps: number): Promise<void> {
       await both([commandOf(commandKinds.compact, compactionRequest.encode({ revision }))]);
       await collect();
       let isOver = false;
-      const reclaiming = state.reclaim(machine.keyspace).finally(() => (isOver = true));
+      const reclaiming = state.reclaim().finally(() => (isOver = true));
       for (let left = 5; left > 0 && !isOver; left--) {
         const put = putRequest.encode(putOf(`k${left}`, `${step}`.repeat(100 * left)));
         await both([commandOf(commandKinds.put, put)]);
@@ -283,7 +283,7 @@ test('a snapshot of level 5, as its first version wrote it, opens', async () => 
   for (const name of ['snapshot', 'snapshot-with-size']) {
     const disk = new MemoryDisk(files);
     const state = new MemberState(disk, {});
-    const machine = state.createMachine();
+    const { machine } = state;
     await state.open(await disk.read('snapshot-manifest'));
     machine.restore(await disk.read(name));
     assert.equal(machine.keyspace.sizes.isMeasured, name !== 'snapshot');

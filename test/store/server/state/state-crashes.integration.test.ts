@@ -65,7 +65,7 @@ class Node {
   private constructor(disks: Disks) {
     const small = { memtableBytes: 1000, tableBytes: 1000 };
     this.#state = new MemberState(disks.state, small);
-    this.machine = this.#state.createMachine();
+    this.machine = this.#state.machine;
     this.#files = new FileStore({ disk: disks.log, node: 'n1', format, segmentBytes: 2048 });
     this.#logStore = withFiles({ store: this.#files, machine: this.machine }).store;
   }

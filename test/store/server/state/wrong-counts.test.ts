@@ -16,7 +16,7 @@ for (const wrongCount of [0, 1_000_000]) {
   test(`lists and deletions follow the keys, although each count is ${wrongCount}`, async (t) => {
     t.mock.method(KeyCounts.prototype, 'view', () => () => wrongCount);
     const state = new MemberState(new MemoryDisk(), { shortKeys: -1 });
-    const machine = state.createMachine();
+    const { machine } = state;
     await state.open(null);
     const apply = async (command: Uint8Array): Promise<void> => {
       await machine.prepare();

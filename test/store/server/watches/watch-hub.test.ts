@@ -18,10 +18,12 @@ import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { allAreNew } from '../all-are-new.ts';
 import { MachineInMemory } from '../machine-in-memory.ts';
-import { createHub, turn, WatchingClient } from '../watching-client.ts';
+import { createHub, tellHub, turn, WatchingClient } from '../watching-client.ts';
 
 class Member {
-  readonly machine = new MachineInMemory();
+  readonly machine: MachineInMemory = new MachineInMemory((event) =>
+    tellHub(this.hub, this.machine, event),
+  );
   readonly hub = createHub(this.machine);
   applied = 0;
 
@@ -230,7 +232,7 @@ test('a watch that ends with its first event is gone, also if it had to read the
 });
 
 test('a watch goes on when the disk can be read again, and the log has both once', async () => {
-  const machine = new StoreMachine(keyspaceInMemory);
+  const machine: StoreMachine = new MachineInMemory((event) => tellHub(hub, machine, event));
   const messages: string[] = [];
   const hub = createHub(machine, (level, message) => messages.push(`${level}: ${message}`));
   const puts = Array.from({ length: 10 }, () =>
@@ -265,15 +267,17 @@ test('a watch goes on when the disk can be read again, and the log has both once
 });
 
 test('many megabytes of events are delivered in steps', async () => {
-  const state = new MemberState(new MemoryDisk(), {});
-  const machine = state.createMachine();
+  const state: MemberState = new MemberState(new MemoryDisk(), {
+    announce: (event) => tellHub(hub, machine, event),
+  });
+  const { machine } = state;
+  const hub = createHub(machine);
   await state.open(null);
   const apply = async (commands: readonly Uint8Array[]): Promise<void> => {
     await machine.prepare();
     for (const command of commands) machine.apply(command);
   };
   await apply([allAreNew, commandOf(commandKinds.put, putRequest.encode({ key: 'other' }))]);
-  const hub = createHub(machine);
   const client = new WatchingClient('a', 'b');
   client.moveTo(hub);
   const put = putRequest.encode({ key: 'a', value: 'v'.repeat(500_000) });

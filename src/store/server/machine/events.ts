@@ -1,0 +1,33 @@
+/** What the machine announces while it applies commands. It does not know who listens, and gets no answer. */
+
+import type { Lease } from '../../mvcc/leases.ts';
+import type { LeaseExpiry } from './lease-expiry.ts';
+import type { TokenNote } from './token-note.ts';
+
+export type MachineEvent =
+  /** A write was applied, or a snapshot was restored. */
+  | { readonly kind: 'changed' }
+  /** A compaction is about to be applied. */
+  | { readonly kind: 'compacting' }
+  /** A compaction or a deferred deletion has left work for garbage collection. */
+  | { readonly kind: 'garbage' }
+  /** The roster may have changed. */
+  | { readonly kind: 'members' }
+  | { readonly kind: 'spaceDisarmed' }
+  | { readonly kind: 'token'; readonly note: TokenNote }
+  | { readonly kind: 'leaseGranted' | 'leaseEnded'; readonly lease: Lease }
+  /** A leader's command is about to be applied. */
+  | { readonly kind: 'leaseExpiry'; readonly expiry: LeaseExpiry }
+  | LeaseEnding;
+
+/** A lease is about to end, and still has its keys. */
+export interface LeaseEnding {
+  readonly kind: 'leaseEnding';
+  readonly lease: Lease;
+  /** The revision after its end. */
+  readonly revision: number;
+  /** The term of the leader that lets it expire. Null if it is revoked. */
+  readonly term: number | null;
+}
+
+export type Announce = (event: MachineEvent) => void;

@@ -149,6 +149,10 @@ export class Keyspace {
     return this.#collector.collectedRevision === this.#compactRevision && this.sizes.isMeasured;
   }
 
+  get isDeletionPostponed(): boolean {
+    return this.deferred.isPostponed;
+  }
+
   /** Sets the revisions, when the keyspace is restored from a snapshot or a backup. */
   restore(revision: number, compactRevision: number): void {
     this.#revision = revision;

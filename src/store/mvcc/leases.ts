@@ -17,6 +17,8 @@ export interface Lease {
   readonly keys: ReadonlySet<string>;
 }
 
+export type LeaseReader = Readonly<Pick<Leases, 'get' | 'all' | 'size' | 'bytes' | 'term'>>;
+
 /** About how much memory a lease takes with its timer, and a key of it besides its name; in bytes. */
 const leaseBytes = 500;
 const keyBytes = 60;

@@ -1,7 +1,7 @@
 /** Checks requests against the permissions of a user. */
 
 import type { AccessControl, Identity } from './access.ts';
-import type { Leases } from './leases.ts';
+import type { LeaseReader } from './leases.ts';
 import type { KeyRange } from './ordered-map.ts';
 import {
   type DeleteRequest,
@@ -20,11 +20,11 @@ const only = (key: string): Keys => ({ key, rangeEnd: '' });
 /** Each method returns if the request is allowed. Otherwise it throws a `RefusedRequest`. */
 export class Rights {
   readonly #access: AccessControl;
-  readonly #leases: Leases;
+  readonly #leases: LeaseReader;
   readonly #user: string;
 
   /** @throws RefusedRequest when the identity is no longer valid */
-  constructor(access: AccessControl, leases: Leases, identity: Identity) {
+  constructor(access: AccessControl, leases: LeaseReader, identity: Identity) {
     if (access.isEnabled) access.checkIdentity(identity);
     this.#access = access;
     this.#leases = leases;

@@ -154,14 +154,14 @@ function createParts(options: ServicesOptions, lasting: Clock) {
   return { hub, corruptionCheck, tokens, ...leases, ...room, ...operations };
 }
 
-function createHub({ member, clock, log, problems }: ServicesOptions): WatchHub {
+function createHub({ member, state, clock, log, problems }: ServicesOptions): WatchHub {
   // Events leave together with the answer to the write. A promise costs less than `queueMicrotask`.
   const soon: Pick<Clock, 'after' | 'defer'> = {
     after: (ms, action) => clock.after(ms, action),
     defer: (action) => void Promise.resolve().then(action),
   };
   return new WatchHub({
-    keyspace: () => member.machine.keyspace,
+    keyspace: () => state.machine.keyspace,
     clock: soon,
     log,
     loop: member.loop,
@@ -182,7 +182,7 @@ function createLeases(options: ServicesOptions) {
   const leaseClock = new LeaseClock({
     clock,
     thresholds,
-    leases: () => machine.keyspace.leases,
+    leases: () => machine.leases,
     hasLeader: () => member.replica.leader !== null,
     allowanceMs: () => quorumWaitMs(member),
     roundTripMs: () => roundTripMs(member),
@@ -201,7 +201,7 @@ function startAutoCompaction({ member, flags, host, guard, clock, problems }: Se
     retention: flags.retention,
     clock,
     compact: compactorOf(member),
-    keyspace: () => member.machine.keyspace,
+    keyspace: () => member.machine.keys,
     isLeader: () => member.replica.leader === member.node,
     file: new SampleFile(flags.dataDir, cluster, host.files, (damage) =>
       noteRepairedFile(problems, damage),
@@ -292,7 +292,7 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
   const { machine, thresholds, loop } = member;
   const reads = new Reads(thresholds, clock, loop);
   const isolation = new Isolation(member, clock);
-  const checkLeases = leaseRoom(() => machine.keyspace.leases, thresholds.leasesBytes, problems);
+  const checkLeases = leaseRoom(() => machine.leases, thresholds.leasesBytes, problems);
   const limits = { admission, checkLeases, ...flags };
   const drawLeaseId = (): bigint => newLeaseId(host.randomBytes);
   const passwords = new PasswordQueue({ host, clock, bcryptCost: flags.bcryptCost });

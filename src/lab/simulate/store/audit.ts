@@ -296,7 +296,7 @@ export class Audit {
   /** Makes the cached counts of one member wrong. Its lists must still end rightly, and it must still delete. */
   async #spoilCounts(): Promise<void> {
     const machine = this.#dice.one(this.#cluster.machines);
-    const versions = machine.life?.offer?.member.machine.keyspace.versions;
+    const versions = machine.life?.offer?.machine.keyspace.versions;
     if (!(versions instanceof EngineVersions) || this.#dice.chance(0.5)) return;
     this.#scene.world.tell(`${machine.name} counts no keys`);
     const { counts } = versions.live;
@@ -375,7 +375,7 @@ export class Audit {
           await root.read(range(rangeRequest.create(all))),
           await root.call(defragmentation),
         ];
-        const { keyspace } = root.connection.offer.member.machine;
+        const { keyspace } = root.connection.offer.machine;
         if (replies.some(({ error }) => error) || keyspace.compactRevision < revision) return false;
         const versions = keyspace.versions as EngineVersions;
         const { old, changes, values, leased } = versions;
@@ -409,8 +409,9 @@ export class Audit {
     const { machines, spare } = this.#cluster;
     const machine =
       machines.includes(spare) && this.#dice.chance(0.7) ? spare : this.#dice.one(machines);
-    const member = machine.life?.offer?.member;
-    if (member === undefined || world.violation !== null) return;
+    const offer = machine.life?.offer;
+    if (!offer || world.violation !== null) return;
+    const { member } = offer;
     const { voters } = member.replica.status().membership;
     if (2 * voters.filter((voter) => voter !== member.node).length <= voters.length) return;
     // A write that it has acknowledged but not applied yet could replace the damage.
@@ -429,7 +430,7 @@ export class Audit {
       version: 2,
       lease: 0n,
     };
-    member.machine.keyspace.versions.live.set(pair.key, pair);
+    offer.machine.keyspace.versions.live.set(pair.key, pair);
     await this.#demand(
       () => ledger.blamed.size > 0,
       () => `nobody finds that ${machine.name} is damaged`,

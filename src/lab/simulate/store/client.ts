@@ -81,7 +81,7 @@ export class Client {
 
   /** The position of the first moment that the member may be at. */
   get localMoment(): number {
-    const { revision, compactRevision } = this.connection.offer.member.machine.keyspace;
+    const { revision, compactRevision } = this.connection.offer.machine.keyspace;
     return this.scene.ledger.moments.findIndex(
       ({ state }) => state.revision >= revision && state.compactRevision >= compactRevision,
     );
@@ -185,7 +185,7 @@ export class Client {
     const tag = ledger.expect(write, this.caller?.user ?? null);
     // A member takes puts while it measures its size.
     const { measurements } = life.counts;
-    const wasMeasured = offer.member.machine.keyspace.sizes.isMeasured;
+    const wasMeasured = offer.machine.keyspace.sizes.isMeasured;
     const isExcused = (): boolean =>
       (!wasMeasured || life.counts.measurements > measurements) && world.excuse('unmeasured');
     const judge = (ended: Ended<Response>): void => {

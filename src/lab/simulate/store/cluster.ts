@@ -236,7 +236,7 @@ export class Cluster {
   /** The member goes on as after a snapshot of a release that stores no size. */
   forgetSize(dice: Dice): void {
     const { name, life } = dice.one(this.machines);
-    const machine = life?.offer?.member.machine;
+    const machine = life?.offer?.machine;
     if (!life || !machine?.keyspace.sizes.isMeasured) return;
     this.#world.tell(`${name} forgets its size`);
     machine.keyspace.sizes.restore(machine.keyspace.bytes, undefined);

@@ -17,7 +17,7 @@ export const plainCall = <Response extends Answer>(
 /** Resolves to the member's status. Its size must be that of the model. */
 export async function askStatus(client: Client): Promise<api.StatusResponse | undefined> {
   const operation = plainCall('Maintenance/Status', new Uint8Array(0), api.statusResponse);
-  const { machine } = client.connection.offer.member;
+  const { machine } = client.connection.offer;
   const { answer } = await client.call(operation, ({ reply: { answer }, local, hasWaited }) => {
     if (answer === undefined) return;
     const states = local.filter(({ revision }) => revision === answer.header?.revision);

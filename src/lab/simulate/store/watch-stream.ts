@@ -132,7 +132,7 @@ export class WatchStream {
     if (!client.mayBePermitted({ isPermitted }, states))
       this.#break(`the watch ${name} has no right to its keys`);
     const { life, offer } = client.connection;
-    const { compactRevision, sizes } = offer.member.machine.keyspace;
+    const { compactRevision, sizes } = offer.machine.keyspace;
     const atFirst = {
       ...life.counts,
       ms: life.clock.now(),
@@ -199,7 +199,7 @@ export class WatchStream {
     const isLost =
       life.counts.snapshots > 0 ||
       life.clock.now() - atFirst.ms >= keptHistoryMs ||
-      offer.member.machine.keyspace.sizes.writtenBytes - atFirst.writtenBytes > revisionBytes;
+      offer.machine.keyspace.sizes.writtenBytes - atFirst.writtenBytes > revisionBytes;
     if (isCompacted && isLost) return void world.excuse('lostHistory');
     const detail = `the watch ${name} from revision ${from} ends as compacted at ${compactRevision}`;
     world.break('a watch that keeps up is not cancelled', detail);

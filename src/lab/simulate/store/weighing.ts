@@ -12,7 +12,7 @@ const pauseMs = 100;
 
 export async function weigh(root: Client, write: Write): Promise<void> {
   const { world, ledger } = root.scene;
-  const { machine } = root.connection.offer.member;
+  const { machine } = root.connection.offer;
   const { space } = root.connection.offer.services;
   const before = ledger.now;
   // After a linearizable read, the member has applied all earlier writes.

@@ -53,7 +53,7 @@ export function authService(options: LoginOptions): Entry[] {
     unary((bytes, call) => {
       const request = Buffer.from(bytes);
       member.query(
-        ({ keyspace }) => call.reply(member.header(keyspace.revision), answer(request, call)),
+        ({ keys }) => call.reply(member.header(keys.revision), answer(request, call)),
         call,
       );
     }),

@@ -58,7 +58,7 @@ async function logInWithMajority(
   if (!access.isEnabled) throw apiError('authNotEnabled');
   // Users may change while the password is checked.
   const { revision } = access;
-  const header = member.header(member.machine.keyspace.revision);
+  const header = member.header(member.machine.keys.revision);
   const known = access.find(user);
   if (known?.password === '') {
     const text = 'auth: authentication failed, password was given for no password user';
@@ -90,7 +90,7 @@ async function logInAlone(
   // This code makes other clients retry, because the majority may come back.
   if (!hasOwnCopy(member)) throw new GrpcError(codes.unavailable, noOwnCopy);
   const { isEnabled, revision } = access;
-  const header = member.header(member.machine.keyspace.revision);
+  const header = member.header(member.machine.keys.revision);
   const known = access.find(user);
   if (!isEnabled || known === undefined || !(await hasPassword(known.password))) return;
   const token =

@@ -4,10 +4,10 @@ import type { Member as MemberMessage } from '../../api/maintenance.ts';
 import type { Entry } from '../../bolt/index.ts';
 import type { AccessState } from '../../mvcc/access.ts';
 import type { HistoryState } from '../../mvcc/history.ts';
-import type { Keyspace } from '../../mvcc/keyspace.ts';
-import type { Lease } from '../../mvcc/leases.ts';
+import type { Lease, LeaseReader } from '../../mvcc/leases.ts';
 import type { Held } from '../../mvcc/ordered-map.ts';
 import type { Steps } from '../../mvcc/steps.ts';
+import type { KeyReader } from '../machine/readers.ts';
 import type { ExternalSort } from './external-sort.ts';
 import { known, sortPairs, type TakeEntry, visitKeyBucket } from './key-bucket.ts';
 import {
@@ -22,7 +22,8 @@ import {
 import { userEntries } from './users.ts';
 
 export interface BackupOptions {
-  readonly keyspace: Keyspace;
+  readonly keys: KeyReader;
+  readonly leases: LeaseReader;
   /** Users and roles. */
   readonly access: AccessState;
   readonly members: readonly MemberMessage[];
@@ -37,18 +38,18 @@ const stepLeases = 200;
 
 /** The state at the time of its creation. Later writes do not change it. */
 export class BackupContents {
-  readonly #options: Omit<BackupOptions, 'keyspace'>;
+  readonly #options: Omit<BackupOptions, 'keys' | 'leases'>;
   readonly #state: HistoryState & Held;
   readonly #leases: Lease[];
   readonly #users: ReturnType<typeof userEntries>;
   readonly #sortedPairs: ExternalSort;
   readonly #sortedLeases: ExternalSort;
 
-  constructor({ keyspace, ...options }: BackupOptions) {
+  constructor({ keys, leases, ...options }: BackupOptions) {
     this.#options = options;
-    this.#state = keyspace.view();
-    this.#users = userEntries(options.access, keyspace.revision);
-    this.#leases = [...keyspace.leases.all()];
+    this.#state = keys.view();
+    this.#users = userEntries(options.access, keys.revision);
+    this.#leases = [...leases.all()];
     this.#sortedPairs = options.createSort();
     this.#sortedLeases = options.createSort();
   }

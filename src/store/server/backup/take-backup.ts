@@ -37,12 +37,13 @@ export async function takeBackup(
   send: SendBlob,
   pause: () => Promise<void> | null,
 ): Promise<Taken> {
-  const { keyspace, access } = member.machine;
-  const { revision } = keyspace;
+  const { keys, size, leases, access } = member.machine;
+  const { revision } = keys;
   const { appliedIndex, currentTerm: term } = member.replica.status();
   const directory = join(dataDir, stateDirectory);
   const contents = new BackupContents({
-    keyspace,
+    keys,
+    leases,
     access: access.save(),
     members: membersOf(member),
     appliedIndex,
@@ -51,7 +52,7 @@ export async function takeBackup(
   });
   try {
     // Copies of pairs only save time. The backup itself may need the same disk.
-    const hasRoom = (await spare(directory).catch(() => 0)) > 4 * keyspace.bytes;
+    const hasRoom = (await spare(directory).catch(() => 0)) > 4 * size.bytes;
     await stepByStep(contents.sort(hasRoom ? copiedBytes : 0), pause);
     await stepByStep(sendFile(contents, send), pause);
     return { revision, appliedIndex };

@@ -25,7 +25,7 @@ import { SpaceSurvey } from './space-survey.ts';
 const mostLists = 16;
 
 export function browseService(member: Member, clock: Clock): [path: string, method: Method][] {
-  const view = (): RangeState & Held => member.machine.keyspace.view();
+  const view = (): RangeState & Held => member.machine.keys.view();
   const survey = new SpaceSurvey({ clock, view, header: (revision) => member.header(revision) });
   const readable = (call: UnaryCall): readonly KeyRange[] =>
     member.rightsOf(call)?.readable() ?? [everything];

@@ -13,7 +13,7 @@ import type { PeerNetwork } from '../host.ts';
 import { remedyFor } from '../log/failed-tasks.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problems } from '../log/problems.ts';
-import type { StoreMachine } from '../machine/store-machine.ts';
+import type { MachineReader } from '../machine/readers.ts';
 import { type Bootstrap, type Published, saveBootstrap } from './bootstrap.ts';
 import type { Introduction } from './introduction.ts';
 
@@ -61,7 +61,7 @@ export interface AddressBookOptions {
   readonly flags: MemberFlags;
   readonly network: PeerNetwork;
   readonly files: TextFiles;
-  readonly machine: StoreMachine;
+  readonly machine: MachineReader;
   readonly log: Log;
   readonly problems: Problems;
   readonly status: () => RaftStatus | null;

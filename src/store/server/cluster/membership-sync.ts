@@ -3,7 +3,7 @@
 import { bindingOf, type ClusterRecord, type Guard } from '../../../identity/index.ts';
 import { asNodeId, type Membership, type RaftStatus } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
-import type { Roster } from '../machine/roster.ts';
+import type { MachineReader } from '../machine/readers.ts';
 import type { Member } from '../member/member.ts';
 
 /** How often the leader compares the two, in milliseconds. */
@@ -20,7 +20,7 @@ export interface Wanted {
  */
 export function nextMembers(
   status: RaftStatus,
-  roster: Roster,
+  roster: MachineReader['roster'],
   cluster: ClusterRecord | null = null,
 ): Wanted | null {
   const { id, membership, peers, electionTicks } = status;

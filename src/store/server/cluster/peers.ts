@@ -12,7 +12,7 @@ import type { Host, PeerNetwork } from '../host.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import { commandKinds } from '../machine/commands.ts';
-import type { StoreMachine } from '../machine/store-machine.ts';
+import type { MachineReader } from '../machine/readers.ts';
 import type { Member } from '../member/member.ts';
 import { quorumWaitMs } from '../member/waits.ts';
 import { peerConnections } from '../net/descriptors.ts';
@@ -37,7 +37,7 @@ export interface PeersOptions {
   readonly maxFiles: number;
   /** The data directory. */
   readonly disk: Disk;
-  readonly machine: StoreMachine;
+  readonly machine: MachineReader;
   /** Null until the services have started. */
   readonly member: () => Member | null;
   readonly clock: Clock;
@@ -305,13 +305,13 @@ export class Peers {
   /** Whether this member has never taken part, or has always been alone and holds no client data. */
   #isDispensable(): boolean {
     const { bootstrap, machine } = this.#options;
-    const { keyspace, access, roster } = machine;
+    const { keys, leases, access, roster } = machine;
     const status = this.#status;
     if (status === null || this.#isStopped) return false;
     if (status.currentTerm === 0) return true;
     const isAlone = bootstrap.first.join() === bootstrap.node && roster.removed.size === 0;
     const hasOthers = [...roster.members].some(({ node }) => node !== bootstrap.node);
-    const isEmpty = keyspace.revision === 1 && keyspace.leases.size === 0 && access.revision === 1;
+    const isEmpty = keys.revision === 1 && leases.size === 0 && access.revision === 1;
     return isAlone && !hasOthers && isEmpty && status.appliedIndex === status.lastIndex;
   }
 

@@ -122,10 +122,7 @@ export class Doctor {
       attempt(call, () => {
         const isRoot = call.identity && member.machine.access.isRoot(call.identity.user);
         const shown = hasUsers && !isRoot ? all.map(withoutDetails) : all;
-        call.reply(
-          member.header(member.machine.keyspace.revision),
-          diagnosis.encode(diagnose(shown)),
-        );
+        call.reply(member.header(member.machine.keys.revision), diagnosis.encode(diagnose(shown)));
       });
     }
   }

@@ -66,7 +66,7 @@ export class Reporter {
     clock.every(1000, () => {
       const kept = this.#earlier.push(member.replica.status());
       if (kept > earlierSeconds.most + 1) this.#earlier.shift();
-      const revision = member.machine.keyspace.compactRevision;
+      const revision = member.machine.keys.compactRevision;
       if (revision !== this.#compaction.revision)
         this.#compaction = { revision, atMs: clock.now() };
     });
@@ -81,7 +81,7 @@ export class Reporter {
   report(): Report {
     const { member, flags, guard, clock, problems, syncs, isDrained, backups } = this.#options;
     const conditions = this.#options.health.examine();
-    const { keyspace, access } = member.machine;
+    const { keys, size, access } = member.machine;
     const status = member.replica.status();
     const { currentTerm: term, commitIndex, appliedIndex } = status;
     const { least, most } = earlierSeconds;
@@ -102,10 +102,10 @@ export class Reporter {
       isStuck: earlier?.currentTerm === term && earlier.lastIndex > commitIndex,
       ...syncs.summary(),
       isFull: conditions.has('alarm:NOSPACE'),
-      stateBytes: keyspace.databaseBytes,
+      stateBytes: size.databaseBytes,
       quotaBytes: flags.quotaBytes,
-      revision: keyspace.revision,
-      compactRevision: keyspace.compactRevision,
+      revision: keys.revision,
+      compactRevision: keys.compactRevision,
       compactsRegularly: flags.retention !== null || flags.compactsForSpace,
       uncompactedSeconds: Math.floor((clock.now() - this.#compaction.atMs) / 1000),
       certificateEnd: firstEnd(

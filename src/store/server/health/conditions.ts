@@ -200,7 +200,7 @@ export const conditions: { readonly [key: string]: Row } = {
   },
 
   quota({ member, quota }, isOpen) {
-    const share = member.machine.keyspace.databaseBytes / quota.bytes;
+    const share = member.machine.size.databaseBytes / quota.bytes;
     const least = quota.history ? compactedShare : quotaShares[isOpen ? 'end' : 'begin'];
     if (share < least || (share > 1 && !isOpen)) return null;
     return {
@@ -260,6 +260,6 @@ const noSpace = ({ node }: Member, { alarm }: Evidence['quota']) =>
   ({ name: 'NOSPACE', nodes: alarm === 'disarmed' ? [] : [node] }) as const;
 
 const quotaReasons = ({ machine }: Member, { bytes, history }: Evidence['quota']) => ({
-  cause: `the keys and their history take ${sizeText(machine.keyspace.databaseBytes)}, and the quota is ${sizeText(bytes)}`,
+  cause: `the keys and their history take ${sizeText(machine.size.databaseBytes)}, and the quota is ${sizeText(bytes)}`,
   remedy: history ? phrase`delete keys, or raise ${setting('quota-backend-bytes')}` : makeRoom,
 });

@@ -103,7 +103,7 @@ export class Admission {
       await new Promise((done, fail) => member.query(done, { timeoutMs: call.timeoutMs, fail }));
     const mostBytes = Math.max(0, ...Array.from(reports.known.values(), (it) => it.copyBytes));
     await this.#reads.run(call, operations.length, function* (slot) {
-      price = yield* priceOf(slot.view(member.machine.keyspace), write, requestBytes, mostBytes);
+      price = yield* priceOf(slot.view(member.machine.keys), write, requestBytes, mostBytes);
     });
     return price;
   }

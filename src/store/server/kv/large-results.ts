@@ -37,7 +37,7 @@ export function mayBeTooLarge(
   call: UnaryCall,
   pairBytes: number,
 ): boolean {
-  const { bytes } = machine.keyspace;
+  const { bytes } = machine.size;
   let most = 0;
   for (const { rangeEnd } of ranges) most += rangeEnd === '' ? Math.min(pairBytes, bytes) : bytes;
   // A single pair can always be returned.

@@ -32,9 +32,9 @@ export class Quota {
   }
 
   get isExceeded(): boolean {
-    const { databaseBytes, deferred } = this.#member.machine.keyspace;
+    const { databaseBytes, isDeletionPostponed } = this.#member.machine.size;
     // A postponed deletion waits for a compaction, which needs a new revision.
-    return databaseBytes > this.bytes && !deferred.isPostponed;
+    return databaseBytes > this.bytes && !isDeletionPostponed;
   }
 
   /** Whether it is exceeded, and stays so until a person acts. */
@@ -57,6 +57,6 @@ export class Quota {
    * the last compaction has freed. Calls wait for that, so that all members answer alike.
    */
   get isSettled(): boolean {
-    return this.#member.machine.keyspace.isSizeExact && this.isExceeded === this.isUsedUp;
+    return this.#member.machine.size.isSizeExact && this.isExceeded === this.isUsedUp;
   }
 }

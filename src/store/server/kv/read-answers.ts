@@ -45,7 +45,7 @@ function* sendKey(
   call: UnaryCall,
   slot: ReadSlot,
 ): Steps<void> {
-  const result = yield* readRange(slot.view(member.machine.keyspace), request);
+  const result = yield* readRange(slot.view(member.machine.keys), request);
   const [kv] = result.kvs;
   if (kv !== undefined && !slot.hold(mostBytes(kv)))
     return yield* sendRange(member, request, call, slot);
@@ -139,7 +139,7 @@ export function viewFor(member: Member, call: UnaryCall, slot: ReadSlot): RangeS
     const maxBytes = maxHeldBytes(call);
     throw heldBytes > maxBytes ? tooLarge(maxBytes) : call.account.refuse();
   };
-  return { hold, ...slot.view(member.machine.keyspace) };
+  return { hold, ...slot.view(member.machine.keys) };
 }
 
 const tooLong = (bytes: number): GrpcError =>

@@ -12,10 +12,11 @@ import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import type { Account } from '../../../rpc/shares.ts';
-import type { Keyspace, KeyspaceView } from '../../mvcc/keyspace.ts';
+import type { KeyspaceView } from '../../mvcc/keyspace.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
 import { type Pause, runSteps, type Steps, until } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
+import type { KeyReader } from '../machine/readers.ts';
 import { progressBytes } from '../net/client.ts';
 import { isUnread, nextCheckMs, sharedPauses, wait } from '../pauses.ts';
 import { ReadSlots } from './read-slots.ts';
@@ -106,8 +107,8 @@ export class ReadSlot {
   }
 
   /** The current state. It is released when the read ends. */
-  view(keyspace: Keyspace): RangeState {
-    this.#view ??= keyspace.view();
+  view(keys: KeyReader): RangeState {
+    this.#view ??= keys.view();
     return this.#view;
   }
 

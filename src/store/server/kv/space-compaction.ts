@@ -55,14 +55,14 @@ export class SpaceCompaction {
 
   get #historyRevisions(): number {
     const { hasCaughtUp, machine } = this.#options.member;
-    const { revision, compactRevision } = machine.keyspace;
+    const { revision, compactRevision } = machine.keys;
     // Until it has caught up, the member passes through earlier states.
     return hasCaughtUp ? revision - Math.max(1, compactRevision) : 0;
   }
 
   get #isNearlyFull(): boolean {
     const { member, quotaBytes, disks } = this.#options;
-    const { databaseBytes } = member.machine.keyspace;
+    const { databaseBytes } = member.machine.size;
     if (databaseBytes > compactedShare * quotaBytes) return true;
     const spareBytes = disks.ofQuorum(({ putBytes, reserveBytes, isFreeing }) => {
       // A disk takes a while to get back what the last step has freed.
@@ -82,9 +82,10 @@ export class SpaceCompaction {
 
   async #compact(share: number): Promise<void> {
     const { member, garbage, compact, log } = this.#options;
-    const { isSizeExact, deferred, databaseBytes, revision: newest } = member.machine.keyspace;
+    const { isSizeExact, isDeletionPostponed, databaseBytes } = member.machine.size;
+    const newest = member.machine.keys.revision;
     // Otherwise an earlier compaction, perhaps of another member, may still free enough.
-    if (isSizeExact || deferred.isPostponed) {
+    if (isSizeExact || isDeletionPostponed) {
       member.thresholds.onMode?.('little space causes a compaction');
       this.#steppedAtBytes = databaseBytes;
       const revision = newest - Math.floor((1 - share) * this.#historyRevisions);

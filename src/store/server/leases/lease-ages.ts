@@ -13,13 +13,13 @@
  * etcd's checkpoints do the reverse: they write the remaining time of each long lease to the log, every five minutes.
  */
 
-import type { Lease, Leases } from '../../mvcc/leases.ts';
+import type { Lease, LeaseReader } from '../../mvcc/leases.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { LeaseExpiry } from '../machine/lease-expiry.ts';
 
 /** The ages of one set of leases. A snapshot from the leader replaces the set. */
 export class LeaseAges {
-  readonly leases: Leases;
+  readonly leases: LeaseReader;
   readonly #thresholds: Thresholds;
   #countedMs = 0;
   /** When each lease was granted or renewed, in `#countedMs`. */
@@ -31,7 +31,7 @@ export class LeaseAges {
   /** The leases about which the leader may know more. Null until `unsure` is first read. */
   #unsure: Set<Lease> | null = null;
 
-  constructor(leases: Leases, thresholds: Thresholds) {
+  constructor(leases: LeaseReader, thresholds: Thresholds) {
     this.leases = leases;
     this.#thresholds = thresholds;
   }

@@ -99,7 +99,8 @@ export class LeaseAnswers {
 
   #read({ number, isRenewal, ids }: LeaseNote): LeaseNote {
     const { member, leaseClock } = this.#options;
-    const { leases, revision } = member.machine.keyspace;
+    const { leases } = member.machine;
+    const { revision } = member.machine.keys;
     if (isRenewal) this.renewedCount += ids.length;
     return leaseNote.create({
       number,

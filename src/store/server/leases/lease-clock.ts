@@ -10,7 +10,7 @@
  */
 
 import type { Clock } from '../../../replica/index.ts';
-import type { Lease, Leases } from '../../mvcc/leases.ts';
+import type { Lease, LeaseReader } from '../../mvcc/leases.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { LeaseExpiry } from '../machine/lease-expiry.ts';
 import { wait } from '../pauses.ts';
@@ -19,7 +19,7 @@ import { LeaseAges } from './lease-ages.ts';
 export interface LeaseClockOptions {
   readonly clock: Clock;
   readonly thresholds: Thresholds;
-  readonly leases: () => Leases;
+  readonly leases: () => LeaseReader;
   readonly hasLeader: () => boolean;
   /** What a new leader adds to each lease, in milliseconds. */
   readonly allowanceMs: () => number;

@@ -63,7 +63,7 @@ export function leaseService(
       '/etcdserverpb.Lease/LeaseRevoke',
       unary((bytes, call) => {
         // A malformed request would stop every member that applies it.
-        const revokedKeys = member.machine.keyspace.leases.get(leaseRequest.decode(bytes).ID)?.keys;
+        const revokedKeys = member.machine.leases.get(leaseRequest.decode(bytes).ID)?.keys;
         admission.admit(bytes, call, { hasPut: false, revokedKeys }, (admitted) =>
           member.answer(commandKinds.leaseRevoke, admitted, call),
         );
@@ -92,9 +92,9 @@ export function leaseService(
           if (ttl !== undefined && (!keys || seconds < 0)) {
             return attempt(call, () => reply(seconds, { ttl, keys: new Set() }, revision));
           }
-          member.query(({ keyspace }) => {
+          member.query((machine) => {
             if (keys) member.rightsOf(call)?.readLease(ID);
-            reply(seconds, keyspace.leases.get(ID), keyspace.revision);
+            reply(seconds, machine.leases.get(ID), machine.keys.revision);
           }, call);
         };
         times.ask(false, ID, read, (error) => call.fail(error));
@@ -103,11 +103,11 @@ export function leaseService(
     [
       '/etcdserverpb.Lease/LeaseLeases',
       unary((_, call) =>
-        member.query(({ keyspace }) => {
+        member.query((machine) => {
           const rights = member.rightsOf(call);
-          const leases = [...keyspace.leases.all()].map(({ id }) => ({ ID: id }));
+          const leases = [...machine.leases.all()].map(({ id }) => ({ ID: id }));
           for (const { ID } of leases) rights?.readLease(ID);
-          replyIfRoom(member, call, keyspace.revision, leaseLeasesResponse.encode({ leases }));
+          replyIfRoom(member, call, machine.keys.revision, leaseLeasesResponse.encode({ leases }));
         }, call),
       ),
     ],

@@ -99,7 +99,7 @@ export class LeaseTimes {
     const waiting = this.#waiting;
     this.#waiting = [];
     const { member, leaseClock } = this.#options;
-    const { leases, thresholds } = member.machine.keyspace;
+    const { leases, thresholds } = member.machine;
     const short: Question[] = [];
     const long: Question[] = [];
     const others: Question[] = [];

@@ -255,10 +255,9 @@ export class Locks {
       const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: reject };
       const read = (): void => {
         member.rightsOf({ identity })?.read(keys);
-        const { keyspace } = member.machine;
         const range = rangeRequest.create({ ...keys, limit: 1, ...request });
         resolve(
-          releasing(keyspace.view(), (state) =>
+          releasing(member.machine.keys.view(), (state) =>
             stepByStep(readRange(state, range), sharedPauses(member.loop)),
           ),
         );

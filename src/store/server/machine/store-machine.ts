@@ -8,9 +8,11 @@ import { compactionRequest, deleteRangeRequest, putResponse } from '../../api/kv
 import { leaseGrantRequest, leaseGrantResponse, leaseRequest } from '../../api/lease.ts';
 import { AccessControl, type AccessState } from '../../mvcc/access.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
+import type { LeaseReader } from '../../mvcc/leases.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import { Rights } from '../../mvcc/rights.ts';
 import { atOnce, runSteps, type Steps } from '../../mvcc/steps.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
 import { newFormsLevel } from '../config/version.ts';
 import { accessChangeOf } from './access-changes.ts';
 import { encodeDeletion, encodeTxn } from './answers.ts';
@@ -20,6 +22,7 @@ import type { Announce } from './events.ts';
 import type { KeyStorage } from './key-storage.ts';
 import { leaseExpiry } from './lease-expiry.ts';
 import { OperationCounts } from './operation-counts.ts';
+import type { KeyReader, MachineReader, SizeReader } from './readers.ts';
 import { finishRestore, type PendingRestore, restoreEnd } from './restored-revision.ts';
 import { encodeLongResult, encodeRefusal, encodeResult } from './results.ts';
 import {
@@ -36,12 +39,12 @@ import { decodeUserCommand } from './user-command.ts';
 import { receivedPut, receivedTxn } from './writes.ts';
 
 /** A read of this member's copy of the state. It is called when the read is linearizable. */
-export type StoreQuery = (machine: StoreMachine) => void;
+export type StoreQuery = (machine: MachineReader) => void;
 
 const nothing = new Uint8Array(0);
 
 export class StoreMachine
-  implements SteppingMachine<Uint8Array, StoreQuery, Uint8Array, Uint8Array>
+  implements MachineReader, SteppingMachine<Uint8Array, StoreQuery, Uint8Array, Uint8Array>
 {
   #keyspace: Keyspace;
   readonly #createKeyspace: () => Keyspace;
@@ -66,8 +69,25 @@ export class StoreMachine
     if (disk?.files !== undefined) this.files = disk.files;
   }
 
+  /** For the state and for restores. Services get a `MachineReader`. */
   get keyspace(): Keyspace {
     return this.#keyspace;
+  }
+
+  get keys(): KeyReader {
+    return this.#keyspace;
+  }
+
+  get size(): SizeReader {
+    return this.#keyspace;
+  }
+
+  get leases(): LeaseReader {
+    return this.#keyspace.leases;
+  }
+
+  get thresholds(): Thresholds {
+    return this.#keyspace.thresholds;
   }
 
   get roster(): Roster {

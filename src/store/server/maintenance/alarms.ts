@@ -43,7 +43,7 @@ export function alarmMethod(member: Member, options: AlarmOptions): Method {
   return unary((bytes, call) => {
     const { action, memberID, alarm: type } = alarmRequest.decode(bytes);
     const { timeoutMs } = call;
-    const reply = (found: readonly Alarm[], revision = machine.keyspace.revision): void => {
+    const reply = (found: readonly Alarm[], revision = machine.keys.revision): void => {
       const alarms = found.map(({ node, name }) => ({
         memberID: member.idOfMember(node),
         alarm: alarmTypes[name],

@@ -97,7 +97,7 @@ export class CorruptionCheck {
     if (member.replica.leader !== member.node) return;
     const { voters, learners } = member.replica.status().membership;
     if (voters.length + learners.length === 1) return;
-    this.#revision = member.machine.keyspace.revision;
+    this.#revision = member.machine.keys.revision;
     this.#hashes = new Map();
     const question = hashNote.encode({ revision: this.#revision });
     const others = [...voters, ...learners].filter((node) => node !== member.node);
@@ -126,14 +126,14 @@ export class CorruptionCheck {
   async #hash(revision: number, answer: (hash: number) => void): Promise<void> {
     const { member, clock, intervalMs } = this.#options;
     const untilMs = clock.now() + Math.max(intervalMs || behindMs, quorumWaitMs(member));
-    while (member.machine.keyspace.revision < revision) {
+    while (member.machine.keys.revision < revision) {
       if (clock.now() > untilMs) return;
       await wait(clock, lookMs);
     }
     try {
       const pause = pauses(member.loop, () => pace);
       answer(
-        await releasing(member.machine.keyspace.view(), (state) => hashOf(state, revision, pause)),
+        await releasing(member.machine.keys.view(), (state) => hashOf(state, revision, pause)),
       );
     } catch (error) {
       // The revision may have been compacted meanwhile.

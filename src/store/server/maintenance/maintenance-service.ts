@@ -51,7 +51,7 @@ export function maintenanceServices(
       if (call.isOver) throw cancellation;
       return pause();
     };
-    const view = machine.keyspace.view();
+    const view = machine.keys.view();
     return (await releasing(view, (state) => hashOf(state, revision, pauseOrEnd))) || 1;
   };
   return [
@@ -59,7 +59,7 @@ export function maintenanceServices(
       '/etcdserverpb.Maintenance/Status',
       unary((_, call) =>
         options.admission.whenExact(call, () =>
-          call.reply(member.header(machine.keyspace.revision), statusOf(member, options)),
+          call.reply(member.header(machine.keys.revision), statusOf(member, options)),
         ),
       ),
     ],
@@ -75,7 +75,7 @@ export function maintenanceServices(
     [
       '/etcdserverpb.Maintenance/Hash',
       unary((_, call) => {
-        const { revision } = machine.keyspace;
+        const { revision } = machine.keys;
         hashAt(revision, call).then(
           (hash) => call.reply(member.header(revision), hashResponse.encode({ hash })),
           (error) => call.fail(grpcErrorOf(error)),
@@ -85,7 +85,7 @@ export function maintenanceServices(
     [
       '/etcdserverpb.Maintenance/HashKV',
       unary((bytes, call) => {
-        const { revision, compactRevision } = machine.keyspace;
+        const { revision, compactRevision } = machine.keys;
         const hashRevision = hashKvRequest.decode(bytes).revision || revision;
         hashAt(hashRevision, call).then(
           (hash) => {
@@ -124,7 +124,7 @@ export function maintenanceServices(
           );
         }
         const body = downgradeResponse.encode({ version: apiVersion.replace(/\.\d+$/, '') });
-        call.reply(member.header(machine.keyspace.revision), body);
+        call.reply(member.header(machine.keys.revision), body);
       }),
     ],
     [

@@ -281,12 +281,12 @@ function registerEtcdFamilies(
   gauge(
     'etcd_debugging_mvcc_current_revision',
     'The newest revision.',
-    () => machine.keyspace.revision,
+    () => machine.keys.revision,
   );
   gauge(
     'etcd_debugging_mvcc_compact_revision',
     'The compacted revision.',
-    () => machine.keyspace.compactRevision,
+    () => machine.keys.compactRevision,
   );
   const { counts } = machine;
   counter('etcd_mvcc_put_total', 'Puts, also those in transactions.', () => counts.puts);
@@ -420,7 +420,7 @@ function registerCoordination(
     'Events that were sent to watches.',
     () => hub.sentEvents,
   );
-  gauge('raftwright_leases', 'Leases in the store.', () => machine.keyspace.leases.size);
+  gauge('raftwright_leases', 'Leases in the store.', () => machine.leases.size);
   counter(
     'etcd_debugging_server_lease_expired_total',
     'Leases that this member has ended as leader.',

@@ -37,7 +37,7 @@ export function watchRestoreClock(
   problems: Pick<Problems, 'set'>,
 ): void {
   const { machine, replica } = member;
-  const { revision } = machine.keyspace;
+  const { revision } = machine.keys;
   const behind = (): string | null => whyClockIsBehind(timeOfDayMs(), revision);
   if (!machine.isRaisePending || behind() === null) return;
   member.defersRestore = true;

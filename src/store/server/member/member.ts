@@ -21,8 +21,9 @@ import {
   longCommand,
   neededLevels,
 } from '../machine/commands.ts';
+import type { MachineReader } from '../machine/readers.ts';
 import { decodeResult } from '../machine/results.ts';
-import type { StoreMachine, StoreQuery } from '../machine/store-machine.ts';
+import type { StoreQuery } from '../machine/store-machine.ts';
 import { encodeUserCommand } from '../machine/user-command.ts';
 import { attempt, grpcErrorOf } from '../net/unary.ts';
 
@@ -48,7 +49,7 @@ export interface MemberOptions {
   readonly node: string;
   readonly cluster: string;
   readonly replica: Replica<Uint8Array, StoreQuery, Uint8Array>;
-  readonly machine: StoreMachine;
+  readonly machine: MachineReader;
   /** The addresses of the first members, until they publish their own. */
   readonly firstPeerURLs?: ReadonlyMap<string, readonly string[]>;
   /** Default: real time. */
@@ -96,7 +97,7 @@ export class Member {
   #cluster: ClusterRecord | null = null;
   readonly node: string;
   readonly replica: Replica<Uint8Array, StoreQuery, Uint8Array>;
-  readonly machine: StoreMachine;
+  readonly machine: MachineReader;
   readonly loop: EventLoop;
   readonly thresholds: Thresholds;
   readonly firstPeerURLs: ReadonlyMap<string, readonly string[]>;
@@ -134,7 +135,7 @@ export class Member {
     this.raftTerm = replica.status().currentTerm;
     this.machine = machine;
     this.loop = loop;
-    this.thresholds = machine.keyspace.thresholds;
+    this.thresholds = machine.thresholds;
     this.firstPeerURLs = options.firstPeerURLs ?? new Map();
     this.#writes = new WriteBatches({
       submit: (command, ...limits) => replica.submit({ kind: 'command', command }, ...limits),
@@ -194,7 +195,7 @@ export class Member {
 
   /** The newest revision that this member's clients know. Its copy may not have it yet. */
   get revision(): number {
-    return Math.max(this.machine.keyspace.revision, this.#acknowledgedRevision);
+    return Math.max(this.machine.keys.revision, this.#acknowledgedRevision);
   }
 
   /**
@@ -280,7 +281,7 @@ export class Member {
    * use. So it is what the quota counts, and all of it is in use. Never 0, because tools divide by it.
    */
   get databaseBytes(): number {
-    return Math.max(1, this.machine.keyspace.databaseBytes);
+    return Math.max(1, this.machine.size.databaseBytes);
   }
 
   /**
@@ -290,9 +291,9 @@ export class Member {
    * @throws GrpcError when the user is not known
    */
   rightsOf(call: Pick<Answering, 'identity' | 'metadata'>): Rights | null {
-    const { access, keyspace } = this.machine;
+    const { access, leases } = this.machine;
     if (!access.isEnabled) return null;
-    if (call.identity !== undefined) return new Rights(access, keyspace.leases, call.identity);
+    if (call.identity !== undefined) return new Rights(access, leases, call.identity);
     const hasToken = call.metadata?.('token') ?? call.metadata?.('authorization');
     throw apiError(hasToken === undefined ? 'userEmpty' : 'invalidToken');
   }

@@ -204,11 +204,11 @@ export class AuditLog {
   #checkSpace(): void {
     const { member, flags } = this.#options;
     const had = this.#hasSpace;
-    const has = member.machine.keyspace.databaseBytes <= flags.quotaBytes;
+    const has = member.machine.size.databaseBytes <= flags.quotaBytes;
     if (has === had || !member.hasCaughtUp) return;
     this.#hasSpace = has;
     if (had === null) return;
-    const ending = { outcome: 'done', revision: member.machine.keyspace.revision } as const;
+    const ending = { outcome: 'done', revision: member.machine.keys.revision } as const;
     const subject = { alarm: 'NOSPACE', targetMember: hexOf(member.id) };
     this.#write(ownOrigin(has ? 'AlarmClear' : 'AlarmRaise'), ending, subject);
   }

@@ -83,7 +83,7 @@ export class DiskSpace implements Owner {
   /** Resolves when the garbage of the last compaction is collected, and no more space will come back. */
   async free(): Promise<void> {
     const { machine, thresholds } = this.#options.member;
-    if (!machine.keyspace.isSizeExact) await this.#options.garbage.collect();
+    if (!machine.size.isSizeExact) await this.#options.garbage.collect();
     this.#step();
     while (this.isFreeing && this.volumes.some((volume) => volume.roomFor('merges') < 0))
       await wait(this.#options.clock, thresholds.spaceLookMs);
@@ -176,7 +176,7 @@ export class DiskSpace implements Owner {
       wasShort: volume.decision.pressure === 'short' && this.#options.reports.isShort,
     };
     if (volume !== volumes.data) return ofLog;
-    const isThinned = member.machine.keyspace.compactRevision === this.#thinnedRevision;
+    const isThinned = member.machine.keys.compactRevision === this.#thinnedRevision;
     return {
       ...ofLog,
       dataBytes: state.diskBytes + snapshotBytes(),
@@ -228,7 +228,7 @@ export class DiskSpace implements Owner {
   async #thin(): Promise<void> {
     const { member, state, garbage, clock } = this.#options;
     const { machine, thresholds } = member;
-    const compactRevision = garbage.isRunning ? -1 : machine.keyspace.compactRevision;
+    const compactRevision = garbage.isRunning ? -1 : machine.keys.compactRevision;
     const look = (): Promise<void> => wait(clock, thresholds.spaceLookMs);
     thresholds.onMode?.('tables are thinned');
     await state.thin();
@@ -272,8 +272,8 @@ export class DiskSpace implements Owner {
   /** Null without pressure. */
   #ownReport(): SpaceReport | null {
     const { member, volumes } = this.#options;
-    const { databaseBytes, deferred, revision, compactRevision, copyBytes } =
-      member.machine.keyspace;
+    const { bytes, databaseBytes, copyBytes, isDeletionPostponed } = member.machine.size;
+    const { revision, compactRevision } = member.machine.keys;
     const { isFreeing, intake } = this;
     const isBehind = intake.lack !== null;
     const least = (work: 'puts' | 'deletions'): number => {
@@ -281,10 +281,9 @@ export class DiskSpace implements Owner {
       return Math.floor(Math.min(isBehind ? -1 : Number.MAX_SAFE_INTEGER, ...rooms));
     };
     // A deletion that is not deferred may copy the whole state, with each key several times.
-    if (this.#isCalm && least('puts') > Math.min(copyBytes, 3 * member.machine.keyspace.bytes))
-      return null;
+    if (this.#isCalm && least('puts') > Math.min(copyBytes, 3 * bytes)) return null;
     // The compacted revision keeps its tombstones. Only a new revision lets the next compaction drop them.
-    const needsPut = (deferred.isPostponed || databaseBytes === 0) && revision === compactRevision;
+    const needsPut = (isDeletionPostponed || databaseBytes === 0) && revision === compactRevision;
     const takesOne = needsPut && !isBehind && intake.roomFor('entries') > 0;
     return {
       putBytes: takesOne ? Math.max(1, least('puts')) : least('puts'),

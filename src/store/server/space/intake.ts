@@ -18,7 +18,7 @@ export interface Lack {
 export interface IntakeOptions {
   readonly member: Member;
   readonly volumes: Volumes;
-  readonly state: MemberState;
+  readonly state: Omit<MemberState, 'machine'>;
 }
 
 /** A flush and a merge may each prepare a manifest, and a snapshot has a copy. */

@@ -352,13 +352,14 @@ export function watchFiles(
 export async function openFront(
   { flags, log, host, front, onReady }: Setup,
   life: Lifetime,
-  { monitors, network, serving }: Pick<Parts, 'monitors' | 'network' | 'serving'>,
+  { monitors, storage, network, serving }: Omit<Parts, 'raft'>,
 ): Promise<void> {
   const { member } = serving;
   const hasEnded = (): boolean => life.isEnding;
   life.atEnd('front', () => front.close());
   const advertiseClientUrls = await front.open({
     ...serving,
+    machine: storage.state.machine,
     clients: network.clients,
     ready: caughtUp(member, host.clock),
     metrics: monitors.metrics,

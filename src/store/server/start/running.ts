@@ -58,7 +58,7 @@ async function runPhases(given: Setup, life: Lifetime): Promise<Running> {
   serving = buildServices(setup, life, upstairs, { monitors, storage, network, raft });
   startServices(setup, life, { monitors, storage, network, serving });
   watchFiles(files, { storage, network, serving });
-  await openFront(setup, life, { monitors, network, serving });
+  await openFront(setup, life, { monitors, storage, network, serving });
   // The member may have failed or ended during a phase, before all its parts were open.
   if (life.hasFailed) life.stopReplica();
   if (life.isEnding) await life.endServing();

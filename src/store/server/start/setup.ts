@@ -10,6 +10,7 @@ import type { Host } from '../host.ts';
 import type { OpenFile } from '../log/line-file.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problems } from '../log/problems.ts';
+import type { StoreMachine } from '../machine/store-machine.ts';
 import type { StoreMetrics } from '../maintenance/metrics.ts';
 import type { Member } from '../member/member.ts';
 import type { Clients } from '../net/clients.ts';
@@ -34,6 +35,8 @@ export type Upstairs = () => Serving | null;
 
 /** What a member offers to its clients. */
 export interface Offer extends Serving {
+  /** Only for the simulator, which inspects and damages the keyspace. */
+  readonly machine: StoreMachine;
   readonly clients: Clients;
   /** Resolves when calls may begin. */
   readonly ready: Promise<void>;

@@ -7,6 +7,13 @@ import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Keyspace, KeyspaceView } from '../../mvcc/keyspace.ts';
 import { UseCount } from '../../mvcc/use-count.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
+import type { KeyReader } from '../machine/readers.ts';
+
+/** What watches need of the keyspace. */
+export interface WatchedKeys extends KeyReader, Pick<Keyspace, 'thresholds'> {
+  readonly sizes: { readonly writtenBytes: number };
+  readonly recent: Pick<Keyspace['recent'], 'take'>;
+}
 
 interface Kept {
   readonly view: KeyspaceView;
@@ -34,7 +41,7 @@ export class KeptHistory {
   }
 
   /** Call it before a compaction. */
-  keep(keyspace: Keyspace): void {
+  keep(keyspace: WatchedKeys): void {
     const { writtenBytes } = keyspace.sizes;
     const { revisionBytes, keptHistoryMs } = this.#thresholds;
     // Views keep what was written between them in memory.
@@ -48,7 +55,7 @@ export class KeptHistory {
   }
 
   /** A view that has this revision, and as much after it as possible. The caller releases it. */
-  viewFrom(revision: number, keyspace: Keyspace): KeyspaceView {
+  viewFrom(revision: number, keyspace: WatchedKeys): KeyspaceView {
     const kept = this.#kept.findLast(({ view }) => view.compactRevision <= revision);
     if (kept === undefined || revision >= keyspace.compactRevision) return keyspace.view();
     this.#thresholds.onMode?.('history is kept for a watch');

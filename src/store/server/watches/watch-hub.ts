@@ -21,7 +21,6 @@ import {
   readHistory,
   type Wanted,
 } from '../../mvcc/history.ts';
-import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
 import { releasing } from '../../mvcc/ordered-map.ts';
 import type { RevisionChanges } from '../../mvcc/recent-changes.ts';
@@ -29,7 +28,7 @@ import { atOnce, ifAtOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { Log } from '../log/logger.ts';
 import { pauses, wait } from '../pauses.ts';
-import { KeptHistory } from './kept-history.ts';
+import { KeptHistory, type WatchedKeys } from './kept-history.ts';
 import { WatchIndex } from './watch-index.ts';
 
 export interface Watch extends KeyRange {
@@ -53,7 +52,7 @@ export interface Watch extends KeyRange {
 }
 
 export interface WatchHubOptions {
-  readonly keyspace: () => Keyspace;
+  readonly keyspace: () => WatchedKeys;
   readonly clock: Pick<Clock, 'after' | 'defer'>;
   readonly log: Log;
   readonly loop: EventLoop;
@@ -72,7 +71,7 @@ export class WatchHub {
   readonly #refusedBytes = new WeakMap<Watch, number>();
   readonly #thresholds: Thresholds;
   readonly #kept: KeptHistory;
-  #keyspace: Keyspace;
+  #keyspace: WatchedKeys;
   /** The live watches have all events up to this revision. */
   #seen: number;
   #isAdvanceDue = false;

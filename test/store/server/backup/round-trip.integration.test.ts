@@ -40,7 +40,8 @@ function allEvents(keyspace: Keyspace): KeyEvent[] {
 
 async function backupOf(keyspace: Keyspace, copiedBytes = 1024): Promise<Buffer> {
   const contents = new BackupContents({
-    keyspace,
+    keys: keyspace,
+    leases: keyspace.leases,
     access: new AccessControl().save(),
     members: [],
     appliedIndex: 1,

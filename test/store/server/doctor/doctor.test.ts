@@ -20,7 +20,7 @@ class World {
 
   constructor(reports: readonly Report[], { delayMs = 1, patienceMs = 200 } = {}) {
     const machine = {
-      keyspace: { revision: 1 },
+      keys: { revision: 1 },
       access: { isRoot: (user: string) => user === 'root' },
     };
     for (const own of reports) {

@@ -28,7 +28,7 @@ function examined(electionMs = 1000) {
     ...indices,
   };
   const transfers: string[] = [];
-  const machine = { keyspace: { databaseBytes: 0, deferred: {} }, roster: new Roster() };
+  const machine = { size: { databaseBytes: 0 }, roster: new Roster() };
   const member = {
     node: 'a',
     hasCaughtUp: true,
@@ -196,7 +196,7 @@ test('trouble with files takes a member out of service only while another one is
 test('the quota and alarms are reported while they last', async () => {
   const { clock, machine, problems } = examined();
   const openAt = async (bytes: number): Promise<string> => {
-    machine.keyspace.databaseBytes = bytes;
+    machine.size.databaseBytes = bytes;
     await clock.advance(1000);
     return problems.open.map(({ key }) => key).join();
   };

@@ -112,7 +112,7 @@ test('a follower that is behind renews a lease that it does not know yet, and te
   assert.equal(await renew(cluster, behind, ID, 300), 30);
   const { TTL, grantedTTL } = await timeToLive(cluster, behind, ID, 300);
   assert.deepEqual([TTL, grantedTTL], [29, 30]);
-  assert.equal(memberAt(behind).machine.keyspace.leases.size, 0);
+  assert.equal(memberAt(behind).machine.leases.size, 0);
 });
 
 test('a leader that is cut off renews nothing, and a follower asks the next one', async () => {

@@ -11,6 +11,7 @@ import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
 import { type LeaseTime, LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
 import type { LeaseExpiry } from '../../../../src/store/server/machine/lease-expiry.ts';
+import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import type { Member } from '../../../../src/store/server/member/member.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { integrationTest } from '../../../support/tiers.ts';
@@ -68,7 +69,7 @@ class Cluster {
     const member = {
       node,
       replica,
-      machine: { keyspace },
+      machine: new StoreMachine(() => keyspace),
       thresholds: defaultThresholds,
       hasCaughtUp: true,
       timeoutMs: 7000,

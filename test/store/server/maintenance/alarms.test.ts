@@ -59,7 +59,7 @@ test('a disarmed CORRUPT ends, and the members compare their keys again', async 
   const member = {
     node: 'a',
     idOfMember: (node: string) => (node === 'a' ? 1n : 2n),
-    machine: { roster, keyspace: { databaseBytes: 0 } },
+    machine: { roster, keys: { revision: 1 }, size: { databaseBytes: 0 } },
     replica: { status: () => ({ membership: { voters: ['a', 'b'], learners: [] } }) },
     header() {},
     rightsOf: () => null,

@@ -43,7 +43,7 @@ async function findOne(
       loop: realLoop,
       node,
       replica: { leader: 'a', patienceMs: () => 140, status },
-      machine: { keyspace, roster: new Roster() },
+      machine: { keys: keyspace, roster: new Roster() },
       command: (_: number, name: Uint8Array) => corrupt.push(Buffer.from(name).toString()),
     } as unknown as Member;
     const tell = (to: string, bytes: Uint8Array): void => all.get(to)?.receive(node, bytes);
@@ -73,7 +73,7 @@ test('a leader begins no comparison alone, or while its last hash is not finishe
         patienceMs: () => 140,
         status: () => ({ membership: { voters, learners: [] } }),
       },
-      machine: { keyspace: { revision: 1, view } },
+      machine: { keys: { revision: 1, view } },
     } as unknown as Member;
     new CorruptionCheck({ member, clock, intervalMs: 1000, isFirst: false, tell() {}, log() {} });
     await clock.advance(10_000);
@@ -88,7 +88,7 @@ test('the next comparison waits for a far member, because it would discard its a
     loop: realLoop,
     node: 'a',
     replica: { leader: 'a', patienceMs: () => 2000, status },
-    machine: { keyspace: keyspaceInMemory() },
+    machine: { keys: keyspaceInMemory() },
   } as unknown as Member;
   const askedMs: number[] = [];
   const tell = (): void => void askedMs.push(clock.now());
@@ -134,7 +134,7 @@ test('members compare soon after their start, and then once in each period, unde
       node,
       replica,
       loop: realLoop,
-      machine: { keyspace: keyspaceInMemory() },
+      machine: { keys: keyspaceInMemory() },
     } as unknown as Member;
     const tell = (to: string, bytes: Uint8Array): void => {
       if (node !== replica.leader) return;

@@ -30,7 +30,12 @@ async function backupAt(revision: number, ID: bigint): Promise<Buffer> {
   const keyspace = keyspaceInMemory();
   while (keyspace.revision < revision) atOnce(keyspace.put(putOf('a', 'x'.repeat(1000))));
   const contents = new BackupContents({
-    ...{ keyspace, access: new AccessControl().save(), members: [member.create({ ID })] },
+    ...{
+      keys: keyspace,
+      leases: keyspace.leases,
+      access: new AccessControl().save(),
+      members: [member.create({ ID })],
+    },
     ...{ appliedIndex: 1, term: 1, createSort: () => new ExternalSort(blockingScratch(root), 1e6) },
   });
   const blobs: Buffer[] = [];

@@ -62,8 +62,8 @@ async function found(
     cluster.until(`${sign}`, () => cluster.world.story.some((line) => sign.test(line)));
   const untilCaughtUp = (): Promise<void> =>
     cluster.until('the catching up', () => {
-      const revision = small.life?.offer?.member.machine.keyspace.revision;
-      return revision === memberAt(first).machine.keyspace.revision;
+      const revision = small.life?.offer?.member.machine.keys.revision;
+      return revision === memberAt(first).machine.keys.revision;
     });
   return { cluster, first, small, load: loadAt(first), problemsOf, untilLogged, untilCaughtUp };
 }
@@ -129,7 +129,8 @@ integrationTest('the collector leaves space for thinning while a view keeps tabl
   await assert.rejects(async () => {
     for (let at = 0; ; at = (at + 50) % 100) await load.put(at, 50);
   }, noSpace);
-  const view = memberAt(small).machine.keyspace.versions.view();
+  assert.ok(small.life?.offer);
+  const view = small.life.offer.machine.keyspace.versions.view();
 
   await load.compact();
   await cluster.pass(8000);
@@ -354,7 +355,8 @@ integrationTest(
 integrationTest('tiny values that wait for a second compaction do not hold the quota', async () => {
   const { first, load } = await found(1, 1, ['--quota-backend-bytes=50000']);
   await load.fill(100);
-  const { deferred } = memberAt(first).machine.keyspace;
+  assert.ok(first.life?.offer);
+  const { deferred } = first.life.offer.machine.keyspace;
   // Only the deletions see a tight disk.
   Object.assign(deferred, { disk: { roomFor: () => -1, fileBytes: 0 } });
   await load.makeRoom(1);

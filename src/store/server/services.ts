@@ -296,9 +296,9 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
   const limits = { admission, checkLeases, ...flags };
   const drawLeaseId = (): bigint => newLeaseId(host.randomBytes);
   const passwords = new PasswordQueue({ host, clock, bcryptCost: flags.bcryptCost });
-  const methods = [
+  const methods = {
     ...kvService(member, reads, limits, garbage),
-    rangeStream(member, reads),
+    ...rangeStream(member, reads),
     ...watchService(member, {
       hub,
       clock,
@@ -312,7 +312,7 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
       admission,
     ),
     ...browseService(member, clock),
-    snapshotService(member, { clock, problems, ...parts.taking }),
+    ...snapshotService(member, { clock, problems, ...parts.taking }),
     ...clusterService(member, {
       clock,
       guard,
@@ -323,7 +323,7 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
       isReady: () => health.obstacles.length === 0,
     }),
     ...healthService,
-    parts.doctor.method,
+    ...parts.doctor.methods,
     ...maintenanceServices(member, {
       compareKeys: () => parts.corruptionCheck.compareSoon(),
       clock,
@@ -335,7 +335,7 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
       onMoved: () => parts.preferredLeader.noteMoved(),
     }),
     ...authService({ member, host, passwords, isolation, tokens, signedTokens }),
-  ];
+  };
   // The check of a user may wait for a leader, so it comes second.
   const checked = withUsers(methods, { member, tokens, signedTokens });
   const admitted = withRequiredLeader(checked, member, isolation);

@@ -17,97 +17,84 @@ import { apiError } from '../../api/errors.ts';
 import { type Permission, permissionTypes, root } from '../../mvcc/access.ts';
 import { accessChanges, toMessage } from '../machine/access-changes.ts';
 import { commandKinds } from '../machine/commands.ts';
-import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
+import { attempt, grpcErrorOf, type Methods, unary } from '../net/unary.ts';
 import { isBcrypt } from '../passwords/bcrypt.ts';
 import { type LoginOptions, logIn } from './login.ts';
 import type { PasswordQueue } from './password-queue.ts';
 import { newSecret } from './tokens.ts';
 
-type Entry = [path: string, method: Method];
-
 const service = '/etcdserverpb.Auth/';
 
-export function authService(options: LoginOptions): Entry[] {
+export function authService(options: LoginOptions): Methods {
   const { member, host, passwords } = options;
   const { machine } = member;
   const change = (name: string, request: Uint8Array, call: UnaryCall): void => {
     const command = Buffer.concat([Uint8Array.of(accessChanges[name]?.kind ?? 0), request]);
     member.answer(commandKinds.access, command, call);
   };
+  const checkedChange = (name: string): Method =>
+    unary((bytes, call) => {
+      // A malformed request would stop every member that applies it.
+      accessChanges[name]?.check(bytes);
+      if (name === 'RoleGrantPermission') checkPermission(bytes);
+      change(name, bytes, call);
+    });
   const changes = Object.keys(accessChanges)
     .filter((name) => name !== 'UserAdd' && name !== 'UserChangePassword')
-    .map(
-      (name): Entry => [
-        service + name,
-        unary((bytes, call) => {
-          // A malformed request would stop every member that applies it.
-          accessChanges[name]?.check(bytes);
-          if (name === 'RoleGrantPermission') checkPermission(bytes);
-          change(name, bytes, call);
-        }),
-      ],
-    );
+    .map((name) => [service + name, checkedChange(name)] as const);
   /** A linearizable read, which any member can answer. */
-  const read = (name: string, answer: (bytes: Buffer, call: UnaryCall) => Uint8Array): Entry => [
-    service + name,
+  const read = (answer: (bytes: Buffer, call: UnaryCall) => Uint8Array): Method =>
     unary((bytes, call) => {
       const request = Buffer.from(bytes);
       member.query(
         ({ keys }) => call.reply(member.header(keys.revision), answer(request, call)),
         call,
       );
+    });
+  return {
+    ...Object.fromEntries(changes),
+    [`${service}UserAdd`]: unary((bytes, call) => {
+      const { name, password, options, hashedPassword } = userAddRequest.decode(bytes);
+      if (name === '') throw apiError('userEmpty');
+      const add = (hash: string): void =>
+        change('UserAdd', userAddRequest.encode({ name, hashedPassword: hash }), call);
+      if (options?.noPassword) add('');
+      else withHash(passwords, { password, hashedPassword }, call, add);
     }),
-  ];
-  return [
-    ...changes,
-    [
-      `${service}UserAdd`,
-      unary((bytes, call) => {
-        const { name, password, options, hashedPassword } = userAddRequest.decode(bytes);
-        if (name === '') throw apiError('userEmpty');
-        const add = (hash: string): void =>
-          change('UserAdd', userAddRequest.encode({ name, hashedPassword: hash }), call);
-        if (options?.noPassword) add('');
-        else withHash(passwords, { password, hashedPassword }, call, add);
-      }),
-    ],
-    [
-      `${service}UserChangePassword`,
-      unary((bytes, call) => {
-        const { name, password, hashedPassword } = passwordRequest.decode(bytes);
-        const set = (hash: string): void => {
-          // A user that was added without a password never gets one.
-          const hasNone = machine.access.find(name)?.password === '';
-          const request = passwordRequest.encode({ name, hashedPassword: hasNone ? '' : hash });
-          change('UserChangePassword', request, call);
-        };
-        // An empty password is often a mistake. A random secret in its place refuses every login.
-        const chosen = password || newSecret(host.randomBytes).secret;
-        withHash(passwords, { password: chosen, hashedPassword }, call, (hash) =>
-          member.query(() => set(hash), call),
-        );
-      }),
-    ],
-    [`${service}Authenticate`, unary((bytes, call) => logIn(options, bytes, call))],
-    read('AuthStatus', (_, call) => {
+    [`${service}UserChangePassword`]: unary((bytes, call) => {
+      const { name, password, hashedPassword } = passwordRequest.decode(bytes);
+      const set = (hash: string): void => {
+        // A user that was added without a password never gets one.
+        const hasNone = machine.access.find(name)?.password === '';
+        const request = passwordRequest.encode({ name, hashedPassword: hasNone ? '' : hash });
+        change('UserChangePassword', request, call);
+      };
+      // An empty password is often a mistake. A random secret in its place refuses every login.
+      const chosen = password || newSecret(host.randomBytes).secret;
+      withHash(passwords, { password: chosen, hashedPassword }, call, (hash) =>
+        member.query(() => set(hash), call),
+      );
+    }),
+    [`${service}Authenticate`]: unary((bytes, call) => logIn(options, bytes, call)),
+    [`${service}AuthStatus`]: read((_, call) => {
       member.rightsOf(call)?.demandRoot();
       const { isEnabled: enabled, revision } = machine.access;
       return authStatusResponse.encode({ enabled, authRevision: BigInt(revision) });
     }),
-    read('UserList', (_, call) => {
+    [`${service}UserList`]: read((_, call) => {
       member.rightsOf(call)?.demandRoot();
       return userListResponse.encode({ users: machine.access.users.map(({ name }) => name) });
     }),
-    read('RoleList', (_, call) => {
+    [`${service}RoleList`]: read((_, call) => {
       member.rightsOf(call)?.demandRoot();
       return rolesResponse.encode({ roles: machine.access.roles.map(({ name }) => name) });
     }),
-    read('UserGet', (bytes, call) => {
+    [`${service}UserGet`]: read((bytes, call) => {
       const { name } = nameRequest.decode(bytes);
       if (name !== call.identity?.user) member.rightsOf(call)?.demandRoot();
       return rolesResponse.encode({ roles: machine.access.user(name).roles });
     }),
-    read('RoleGet', (bytes, call) => {
+    [`${service}RoleGet`]: read((bytes, call) => {
       const { role } = roleRequest.decode(bytes);
       const { access } = machine;
       const hasRole = access.find(call.identity?.user ?? '')?.roles.includes(role) === true;
@@ -117,7 +104,7 @@ export function authService(options: LoginOptions): Entry[] {
         perm: (role === root ? [everything] : permissions).map(toMessage),
       });
     }),
-  ];
+  };
 }
 
 const everything: Permission = { permType: permissionTypes.readWrite, key: '', rangeEnd: '\0' };

@@ -8,7 +8,7 @@ import { drainMethod, snapshotMethod } from '../../api/maintenance.ts';
 import { accessChanges } from '../machine/access-changes.ts';
 import { queryAfterRestore } from '../member/after-restore.ts';
 import type { Member } from '../member/member.ts';
-import { attempt, grpcErrorOf } from '../net/unary.ts';
+import { attempt, grpcErrorOf, type Methods } from '../net/unary.ts';
 import type { SignedTokens } from './signed-tokens.ts';
 import { Tokens, tokenOf } from './tokens.ts';
 
@@ -48,11 +48,10 @@ export interface UsersOptions {
 }
 
 /** The same methods, for calls that come with a token. */
-export function withUsers(
-  methods: readonly (readonly [path: string, method: Method])[],
-  options: UsersOptions,
-): ReadonlyMap<string, Method> {
-  return new Map(methods.map(([path, method]) => [path, withUser(path, method, options)]));
+export function withUsers(methods: Methods, options: UsersOptions): ReadonlyMap<string, Method> {
+  return new Map(
+    Object.entries(methods).map(([path, method]) => [path, withUser(path, method, options)]),
+  );
 }
 
 function withUser(path: string, method: Method, options: UsersOptions): Method {

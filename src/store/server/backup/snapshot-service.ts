@@ -8,14 +8,14 @@
 
 import { realLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
-import type { Method, StreamCall } from '../../../rpc/grpc/server.ts';
+import type { StreamCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { apiError } from '../../api/errors.ts';
 import { snapshotMethod, snapshotResponse } from '../../api/maintenance.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 import { hasOwnCopy, noOwnCopy } from '../member/own-copy.ts';
-import { grpcErrorOf } from '../net/unary.ts';
+import { grpcErrorOf, type Methods } from '../net/unary.ts';
 import { sharedPauses, wait } from '../pauses.ts';
 import { backupsAtOnce } from './limits.ts';
 import { storageVersion } from './schema.ts';
@@ -37,10 +37,7 @@ const maxQueuedBytes = 256 * 1024;
 /** For how long a client may read nothing, and for how long if another backup waits. In milliseconds. */
 const patienceMs = { alone: 300_000, withOthers: 10_000 } as const;
 
-export function snapshotService(
-  member: Member,
-  options: SnapshotOptions,
-): [path: string, method: Method] {
+export function snapshotService(member: Member, options: SnapshotOptions): Methods {
   const backups = new Backups(member, options);
   const handle = (call: StreamCall) => {
     let hasAsked = false;
@@ -56,7 +53,7 @@ export function snapshotService(
       onEnd() {},
     };
   };
-  return [snapshotMethod, { kind: 'stream', handle }];
+  return { [snapshotMethod]: { kind: 'stream', handle } };
 }
 
 class Backups {

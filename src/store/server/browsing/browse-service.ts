@@ -1,7 +1,7 @@
 /** The methods with which the page looks at keys. They read this member's own copy, so they work without a leader. */
 
 import type { Clock } from '../../../replica/index.ts';
-import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
+import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import {
   historyMethod,
   historyRequest,
@@ -17,14 +17,14 @@ import { checkKey } from '../../mvcc/checks.ts';
 import { everything, type Held, type KeyRange, releasing } from '../../mvcc/ordered-map.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
 import type { Member } from '../member/member.ts';
-import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
+import { grpcErrorOf, type Methods, streaming, unary } from '../net/unary.ts';
 import { listKeys, listVersions } from './listing.ts';
 import { SpaceSurvey } from './space-survey.ts';
 
 /** The most lists that a member makes at once. */
 const mostLists = 16;
 
-export function browseService(member: Member, clock: Clock): [path: string, method: Method][] {
+export function browseService(member: Member, clock: Clock): Methods {
   const view = (): RangeState & Held => member.machine.keys.view();
   const survey = new SpaceSurvey({ clock, view, header: (revision) => member.header(revision) });
   const readable = (call: UnaryCall): readonly KeyRange[] =>
@@ -39,37 +39,21 @@ export function browseService(member: Member, clock: Clock): [path: string, meth
       .catch((error: unknown) => call.fail(grpcErrorOf(error)))
       .finally(() => lists--);
   };
-  return [
-    [
-      listMethod,
-      unary((bytes, call) => {
-        const request = listRequest.decode(bytes);
-        answer(call, async (state) =>
-          listResponse.encode(await listKeys(state, readable(call), request)),
-        );
-      }),
-    ],
-    [
-      historyMethod,
-      unary((bytes, call) => {
-        const { key } = historyRequest.decode(bytes);
-        checkKey({ key });
-        member.rightsOf(call)?.read({ key, rangeEnd: '' });
-        answer(call, async (state) => historyResponse.encode(await listVersions(state, key)));
-      }),
-    ],
-    [
-      spaceMethod,
-      {
-        kind: 'stream',
-        handle: (call) => ({
-          onMessage: (bytes) =>
-            attempt(call, () =>
-              survey.answer(call, readable(call), spaceRequest.decode(bytes).fresh),
-            ),
-          onEnd() {},
-        }),
-      },
-    ],
-  ];
+  return {
+    [listMethod]: unary((bytes, call) => {
+      const request = listRequest.decode(bytes);
+      answer(call, async (state) =>
+        listResponse.encode(await listKeys(state, readable(call), request)),
+      );
+    }),
+    [historyMethod]: unary((bytes, call) => {
+      const { key } = historyRequest.decode(bytes);
+      checkKey({ key });
+      member.rightsOf(call)?.read({ key, rangeEnd: '' });
+      answer(call, async (state) => historyResponse.encode(await listVersions(state, key)));
+    }),
+    [spaceMethod]: streaming((bytes, call) =>
+      survey.answer(call, readable(call), spaceRequest.decode(bytes).fresh),
+    ),
+  };
 }

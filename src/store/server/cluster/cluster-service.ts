@@ -4,7 +4,7 @@ import type { Guard } from '../../../identity/index.ts';
 import { type Membership, membersOf as raftMembersOf } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { endOfWait } from '../../../replica/requests.ts';
-import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
+import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
 import {
   type Member as MemberMessage,
@@ -19,7 +19,7 @@ import type { Host } from '../host.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { MemberChange } from '../machine/roster.ts';
 import { type Answering, type Member, slowRequestMs } from '../member/member.ts';
-import { unary } from '../net/unary.ts';
+import { type Methods, unary } from '../net/unary.ts';
 import type { Levels } from './levels.ts';
 import { checkAddition, checkRemoval, type Voter } from './reconfiguration.ts';
 
@@ -89,7 +89,7 @@ export interface ClusterServiceOptions extends Pick<Host, 'randomBytes'> {
 export function clusterService(
   member: Member,
   { clock, guard, levels, isChecked, maxLearners, isReady, randomBytes }: ClusterServiceOptions,
-): [path: string, method: Method][] {
+): Methods {
   const { replica } = member;
   /** The voters that stay, as this member sees them. */
   const voters = (): Voter[] => {
@@ -165,86 +165,71 @@ export function clusterService(
     };
     look();
   };
-  return [
-    [
-      '/etcdserverpb.Cluster/MemberList',
-      unary((bytes, call) => {
-        if (memberListRequest.decode(bytes).linearizable)
-          member.query(() => replyList(call, !isReady()), call);
-        else replyList(call);
-      }),
-    ],
-    [
-      '/etcdserverpb.Cluster/MemberAdd',
-      unary((bytes, call) => {
-        const { peerURLs: stated, isLearner } = memberAddRequest.decode(bytes);
-        const peerURLs = checkedURLs(stated);
-        if (isChecked) checkAddition(voters(), isLearner);
-        const node = randomBytes(8).toString('hex');
-        const add = (): void =>
-          change(call, { kind: 'add', node, peerURLs, isLearner }, (revision) => {
-            const members = membersOf(member);
-            const added = members.find(({ ID }) => ID === member.idOfMember(node));
-            // The member is a learner until it has the data. Report the requested role, because etcdctl prints it.
-            const wanted = added && { ...added, isLearner };
-            call.reply(
-              member.header(revision),
-              memberAddResponse.encode({ member: wanted, members }),
-            );
-          });
-        if (!isLearner || maxLearners === Number.POSITIVE_INFINITY) return add();
-        // The count needs all earlier changes.
-        member.query(() => {
-          reserveLearner(node, call);
-          add();
-        }, call);
-      }),
-    ],
-    [
-      '/etcdserverpb.Cluster/MemberRemove',
-      unary((bytes, call) => {
-        const { ID } = memberUpdateRequest.decode(bytes);
-        const remove = (): void => {
-          const node = nodeOf(ID);
-          const reply = (): void =>
-            replyWhen(call, (membership) => !isIn(raftMembersOf(membership), node));
-          // An earlier call may have changed the roster and then timed out.
-          if (member.machine.roster.removed.has(node)) return reply();
-          // The last voter cannot leave now, and would leave unexpectedly when another member joins.
-          if (voters().every((voter) => voter.node === node)) throw apiError('notEnoughStarted');
-          if (isChecked) checkRemoval(voters(), node);
-          change(call, { kind: 'remove', node }, reply);
-        };
-        // The check needs all earlier changes.
-        member.query(remove, call);
-      }),
-    ],
-    [
-      '/etcdserverpb.Cluster/MemberUpdate',
-      unary((bytes, call) => {
-        const { ID, peerURLs: stated } = memberUpdateRequest.decode(bytes);
-        const peerURLs = checkedURLs(stated);
-        change(call, { kind: 'update', node: nodeOf(ID), peerURLs }, () => replyList(call));
-      }),
-    ],
-    [
-      '/etcdserverpb.Cluster/MemberPromote',
-      unary((bytes, call) => {
-        const { ID } = memberUpdateRequest.decode(bytes);
-        const promote = (): void => {
-          const node = nodeOf(ID);
-          if (isIn(replica.status().membership.voters, node)) throw apiError('notLearner');
-          // A member publishes its client URLs when it starts. Raft delays the promotion until it has the data.
-          const { clientURLs = [] } = member.machine.roster.get(node) ?? {};
-          const isThere = node === member.node || guard.connectedMs(node) !== null;
-          if (clientURLs.length === 0 || !isThere) throw apiError('learnerNotReady');
-          change(call, { kind: 'promote', node }, () =>
-            replyWhen(call, (membership) => isIn(membership.voters, node)),
+  return {
+    '/etcdserverpb.Cluster/MemberList': unary((bytes, call) => {
+      if (memberListRequest.decode(bytes).linearizable)
+        member.query(() => replyList(call, !isReady()), call);
+      else replyList(call);
+    }),
+    '/etcdserverpb.Cluster/MemberAdd': unary((bytes, call) => {
+      const { peerURLs: stated, isLearner } = memberAddRequest.decode(bytes);
+      const peerURLs = checkedURLs(stated);
+      if (isChecked) checkAddition(voters(), isLearner);
+      const node = randomBytes(8).toString('hex');
+      const add = (): void =>
+        change(call, { kind: 'add', node, peerURLs, isLearner }, (revision) => {
+          const members = membersOf(member);
+          const added = members.find(({ ID }) => ID === member.idOfMember(node));
+          // The member is a learner until it has the data. Report the requested role, because etcdctl prints it.
+          const wanted = added && { ...added, isLearner };
+          call.reply(
+            member.header(revision),
+            memberAddResponse.encode({ member: wanted, members }),
           );
-        };
-        // Read linearizably, because the member may have published its URLs just now.
-        member.query(promote, call);
-      }),
-    ],
-  ];
+        });
+      if (!isLearner || maxLearners === Number.POSITIVE_INFINITY) return add();
+      // The count needs all earlier changes.
+      member.query(() => {
+        reserveLearner(node, call);
+        add();
+      }, call);
+    }),
+    '/etcdserverpb.Cluster/MemberRemove': unary((bytes, call) => {
+      const { ID } = memberUpdateRequest.decode(bytes);
+      const remove = (): void => {
+        const node = nodeOf(ID);
+        const reply = (): void =>
+          replyWhen(call, (membership) => !isIn(raftMembersOf(membership), node));
+        // An earlier call may have changed the roster and then timed out.
+        if (member.machine.roster.removed.has(node)) return reply();
+        // The last voter cannot leave now, and would leave unexpectedly when another member joins.
+        if (voters().every((voter) => voter.node === node)) throw apiError('notEnoughStarted');
+        if (isChecked) checkRemoval(voters(), node);
+        change(call, { kind: 'remove', node }, reply);
+      };
+      // The check needs all earlier changes.
+      member.query(remove, call);
+    }),
+    '/etcdserverpb.Cluster/MemberUpdate': unary((bytes, call) => {
+      const { ID, peerURLs: stated } = memberUpdateRequest.decode(bytes);
+      const peerURLs = checkedURLs(stated);
+      change(call, { kind: 'update', node: nodeOf(ID), peerURLs }, () => replyList(call));
+    }),
+    '/etcdserverpb.Cluster/MemberPromote': unary((bytes, call) => {
+      const { ID } = memberUpdateRequest.decode(bytes);
+      const promote = (): void => {
+        const node = nodeOf(ID);
+        if (isIn(replica.status().membership.voters, node)) throw apiError('notLearner');
+        // A member publishes its client URLs when it starts. Raft delays the promotion until it has the data.
+        const { clientURLs = [] } = member.machine.roster.get(node) ?? {};
+        const isThere = node === member.node || guard.connectedMs(node) !== null;
+        if (clientURLs.length === 0 || !isThere) throw apiError('learnerNotReady');
+        change(call, { kind: 'promote', node }, () =>
+          replyWhen(call, (membership) => isIn(membership.voters, node)),
+        );
+      };
+      // Read linearizably, because the member may have published its URLs just now.
+      member.query(promote, call);
+    }),
+  };
 }

@@ -4,13 +4,13 @@
  */
 
 import type { Clock } from '../../../replica/index.ts';
-import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
+import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { int, message } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { diagnosis, doctorMethod, type Report, report } from '../../api/doctor.ts';
 import { apiError } from '../../api/errors.ts';
 import type { Member } from '../member/member.ts';
-import { attempt, unary } from '../net/unary.ts';
+import { attempt, type Methods, unary } from '../net/unary.ts';
 import { diagnose } from './diagnose.ts';
 import { isEarlier } from './picture.ts';
 import type { Reporter } from './reporter.ts';
@@ -57,10 +57,7 @@ interface Round {
 }
 
 export class Doctor {
-  readonly method: [path: string, method: Method] = [
-    doctorMethod,
-    unary((_, call) => this.#ask(call)),
-  ];
+  readonly methods: Methods = { [doctorMethod]: unary((_, call) => this.#ask(call)) };
   readonly #options: DoctorOptions;
   #rounds = 0;
   #round: Round | null = null;

@@ -1,6 +1,6 @@
 /** etcd's key-value service. */
 
-import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
+import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
 import { compactionRequest, deleteRangeRequest, rangeRequest } from '../../api/kv.ts';
 import { checkKey, checkPut, checkRange, checkTxn } from '../../mvcc/checks.ts';
@@ -13,7 +13,7 @@ import {
   receivedTxn,
 } from '../machine/writes.ts';
 import type { Member } from '../member/member.ts';
-import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
+import { attempt, grpcErrorOf, type Methods, unary } from '../net/unary.ts';
 import type { GarbageCollection } from '../state/garbage-collection.ts';
 import type { Admission } from './admission.ts';
 import { mayBeTooLarge, returnedRanges, tryRanges } from './large-results.ts';
@@ -37,7 +37,7 @@ export function kvService(
   reads: Reads,
   limits: KvLimits,
   garbage: Pick<GarbageCollection, 'collect'>,
-): [path: string, method: Method][] {
+): Methods {
   const batches = new ReadBatches(member);
   const read = (
     request: Buffer,
@@ -74,68 +74,53 @@ export function kvService(
       .then(() => call.isOver || member.answer(kind, kept, call))
       .catch((error: unknown) => call.fail(grpcErrorOf(error)));
   };
-  return [
-    [
-      '/etcdserverpb.KV/Range',
-      unary((bytes, call) => {
-        const request = rangeRequest.decode(bytes);
-        checkRange(request);
-        read(bytes, call, request.serializable, () => answerRange(member, reads, request, call));
-      }),
-    ],
-    [
-      '/etcdserverpb.KV/Put',
-      unary((bytes, call) => {
-        const requestPut = receivedPut.decode(bytes);
-        checkPut(requestPut);
-        const operation = { requestPut };
-        limits.admission.admit(bytes, call, { hasPut: true, operation }, (admitted) => {
-          if (requestPut.lease !== 0n) limits.checkLeases();
-          write(commandKinds.put, admitted, call, operation);
-        });
-      }),
-    ],
-    [
-      '/etcdserverpb.KV/DeleteRange',
-      unary((bytes, call) => {
-        const requestDeleteRange = deleteRangeRequest.decode(bytes);
-        checkKey(requestDeleteRange);
-        const operation = { requestDeleteRange };
-        limits.admission.admit(bytes, call, { hasPut: false, operation }, (admitted) =>
-          write(commandKinds.delete, admitted, call, operation),
-        );
-      }),
-    ],
-    [
-      '/etcdserverpb.KV/Txn',
-      unary((bytes, call) => {
-        const request = receivedTxn.decode(bytes);
-        checkTxn(request, limits.maxTxnOps);
-        const send = (admitted: Buffer): void => {
-          if (hasPut(request, ({ lease }) => lease !== 0n)) limits.checkLeases();
-          write(commandKinds.txn, admitted, call, { requestTxn: request });
-        };
-        if (!isReadOnly(request)) {
-          const kind = { hasPut: hasPut(request, () => true), operation: { requestTxn: request } };
-          return limits.admission.admit(bytes, call, kind, send);
-        }
-        read(bytes, call, isSerializable(request), () =>
-          answerTransaction(member, reads, request, call),
-        );
-      }),
-    ],
-    [
-      '/etcdserverpb.KV/Compact',
-      unary((bytes, call) => {
-        const { physical } = compactionRequest.decode(bytes);
-        member.command(commandKinds.compact, bytes, call, (_, revision) => {
-          const reply = (): void => call.reply(member.header(revision));
-          if (physical) void garbage.collect().then(reply);
-          else reply();
-        });
-      }),
-    ],
-  ];
+  return {
+    '/etcdserverpb.KV/Range': unary((bytes, call) => {
+      const request = rangeRequest.decode(bytes);
+      checkRange(request);
+      read(bytes, call, request.serializable, () => answerRange(member, reads, request, call));
+    }),
+    '/etcdserverpb.KV/Put': unary((bytes, call) => {
+      const requestPut = receivedPut.decode(bytes);
+      checkPut(requestPut);
+      const operation = { requestPut };
+      limits.admission.admit(bytes, call, { hasPut: true, operation }, (admitted) => {
+        if (requestPut.lease !== 0n) limits.checkLeases();
+        write(commandKinds.put, admitted, call, operation);
+      });
+    }),
+    '/etcdserverpb.KV/DeleteRange': unary((bytes, call) => {
+      const requestDeleteRange = deleteRangeRequest.decode(bytes);
+      checkKey(requestDeleteRange);
+      const operation = { requestDeleteRange };
+      limits.admission.admit(bytes, call, { hasPut: false, operation }, (admitted) =>
+        write(commandKinds.delete, admitted, call, operation),
+      );
+    }),
+    '/etcdserverpb.KV/Txn': unary((bytes, call) => {
+      const request = receivedTxn.decode(bytes);
+      checkTxn(request, limits.maxTxnOps);
+      const send = (admitted: Buffer): void => {
+        if (hasPut(request, ({ lease }) => lease !== 0n)) limits.checkLeases();
+        write(commandKinds.txn, admitted, call, { requestTxn: request });
+      };
+      if (!isReadOnly(request)) {
+        const kind = { hasPut: hasPut(request, () => true), operation: { requestTxn: request } };
+        return limits.admission.admit(bytes, call, kind, send);
+      }
+      read(bytes, call, isSerializable(request), () =>
+        answerTransaction(member, reads, request, call),
+      );
+    }),
+    '/etcdserverpb.KV/Compact': unary((bytes, call) => {
+      const { physical } = compactionRequest.decode(bytes);
+      member.command(commandKinds.compact, bytes, call, (_, revision) => {
+        const reply = (): void => call.reply(member.header(revision));
+        if (physical) void garbage.collect().then(reply);
+        else reply();
+      });
+    }),
+  };
 }
 
 function hasPut({ success, failure }: ReceivedTxn, isMeant: (put: PutRequest) => boolean): boolean {

@@ -1,6 +1,6 @@
 /** Long ranges as a stream of parts, as etcd 3.7 has them. Together, they are the answer of `Range`. */
 
-import type { Method, StreamCall } from '../../../rpc/grpc/server.ts';
+import type { StreamCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import {
   type KeyValue,
@@ -15,13 +15,13 @@ import { checkRange } from '../../mvcc/checks.ts';
 import { isInOrder, takeAnswer } from '../../mvcc/ranges.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import type { Member } from '../member/member.ts';
-import { attempt, grpcErrorOf } from '../net/unary.ts';
+import { grpcErrorOf, type Methods, streaming } from '../net/unary.ts';
 import type { ReadSlot, Reads } from './reads.ts';
 
 /** The number of pairs in the first part. Each part has twice as many as the one before. */
 const firstPairs = 10;
 
-export function rangeStream(member: Member, reads: Reads): [path: string, method: Method] {
+export function rangeStream(member: Member, reads: Reads): Methods {
   const handle = (bytes: Buffer, call: StreamCall): void => {
     const request = rangeRequest.decode(bytes);
     checkRange(request);
@@ -36,16 +36,7 @@ export function rangeStream(member: Member, reads: Reads): [path: string, method
     if (request.serializable) member.queryOwn(read, call.timeoutMs, (error) => call.fail(error));
     else member.query(read, call);
   };
-  return [
-    '/etcdserverpb.KV/RangeStream',
-    {
-      kind: 'stream',
-      handle: (call) => ({
-        onMessage: (bytes) => attempt(call, () => handle(bytes, call)),
-        onEnd() {},
-      }),
-    },
-  ];
+  return { '/etcdserverpb.KV/RangeStream': streaming(handle) };
 }
 
 /**

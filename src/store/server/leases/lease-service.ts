@@ -1,6 +1,6 @@
 /** etcd's lease service. */
 
-import type { MessageReceiver, Method, StreamCall, UnaryCall } from '../../../rpc/grpc/server.ts';
+import type { MessageReceiver, StreamCall, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
 import {
   leaseGrantRequest,
@@ -17,7 +17,7 @@ import { mayHold } from '../kv/reads.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
 import { roundTripMs } from '../member/waits.ts';
-import { attempt, unary } from '../net/unary.ts';
+import { attempt, type Methods, unary } from '../net/unary.ts';
 import type { LeaseTime, LeaseTimes } from './lease-times.ts';
 
 /** The shortest and the longest time to live, in seconds. etcd has the same. */
@@ -44,74 +44,62 @@ export function leaseService(
   times: LeaseTimes,
   { admission, checkLeases, electionTimes }: LeaseLimits,
   newLeaseId: () => bigint,
-): [path: string, method: Method][] {
-  return [
-    [
-      '/etcdserverpb.Lease/LeaseGrant',
-      unary((bytes, call) => {
-        const { TTL, ID } = leaseGrantRequest.decode(bytes);
-        admission.admit(bytes, call, { hasPut: true }, () => {
-          checkLeases();
-          if (TTL > ttls.most) throw apiError('ttlTooLarge');
-          const least = leastTtl(member, electionTimes);
-          const request = { TTL: Math.max(TTL, least), ID: ID || newLeaseId() };
-          member.answer(commandKinds.leaseGrant, leaseGrantRequest.encode(request), call);
-        });
-      }),
-    ],
-    [
-      '/etcdserverpb.Lease/LeaseRevoke',
-      unary((bytes, call) => {
-        // A malformed request would stop every member that applies it.
-        const revokedKeys = member.machine.leases.get(leaseRequest.decode(bytes).ID)?.keys;
-        admission.admit(bytes, call, { hasPut: false, revokedKeys }, (admitted) =>
-          member.answer(commandKinds.leaseRevoke, admitted, call),
-        );
-      }),
-    ],
-    [
-      '/etcdserverpb.Lease/LeaseKeepAlive',
-      { kind: 'stream', handle: (call) => new KeepAlives(member, times, call) },
-    ],
-    [
-      '/etcdserverpb.Lease/LeaseTimeToLive',
-      unary((bytes, call) => {
-        const { ID, keys } = leaseTimeToLiveRequest.decode(bytes);
-        const reply = (
-          seconds: number,
-          lease: Pick<Lease, 'ttl' | 'keys'> | undefined,
-          revision: number,
-        ): void => {
-          const isThere = lease !== undefined && seconds >= 0;
-          const known = isThere && { grantedTTL: lease.ttl, keys: keys ? [...lease.keys] : [] };
-          const response = { ID, TTL: isThere ? seconds : -1, ...known };
-          replyIfRoom(member, call, revision, leaseTimeToLiveResponse.encode(response));
-        };
-        const read = ({ seconds, ttl, revision }: LeaseTime): void => {
-          // This member may be far behind, so it uses its own copy only if the leader's answer is not enough.
-          if (ttl !== undefined && (!keys || seconds < 0)) {
-            return attempt(call, () => reply(seconds, { ttl, keys: new Set() }, revision));
-          }
-          member.query((machine) => {
-            if (keys) member.rightsOf(call)?.readLease(ID);
-            reply(seconds, machine.leases.get(ID), machine.keys.revision);
-          }, call);
-        };
-        times.ask(false, ID, read, (error) => call.fail(error));
-      }),
-    ],
-    [
-      '/etcdserverpb.Lease/LeaseLeases',
-      unary((_, call) =>
+): Methods {
+  return {
+    '/etcdserverpb.Lease/LeaseGrant': unary((bytes, call) => {
+      const { TTL, ID } = leaseGrantRequest.decode(bytes);
+      admission.admit(bytes, call, { hasPut: true }, () => {
+        checkLeases();
+        if (TTL > ttls.most) throw apiError('ttlTooLarge');
+        const least = leastTtl(member, electionTimes);
+        const request = { TTL: Math.max(TTL, least), ID: ID || newLeaseId() };
+        member.answer(commandKinds.leaseGrant, leaseGrantRequest.encode(request), call);
+      });
+    }),
+    '/etcdserverpb.Lease/LeaseRevoke': unary((bytes, call) => {
+      // A malformed request would stop every member that applies it.
+      const revokedKeys = member.machine.leases.get(leaseRequest.decode(bytes).ID)?.keys;
+      admission.admit(bytes, call, { hasPut: false, revokedKeys }, (admitted) =>
+        member.answer(commandKinds.leaseRevoke, admitted, call),
+      );
+    }),
+    '/etcdserverpb.Lease/LeaseKeepAlive': {
+      kind: 'stream',
+      handle: (call) => new KeepAlives(member, times, call),
+    },
+    '/etcdserverpb.Lease/LeaseTimeToLive': unary((bytes, call) => {
+      const { ID, keys } = leaseTimeToLiveRequest.decode(bytes);
+      const reply = (
+        seconds: number,
+        lease: Pick<Lease, 'ttl' | 'keys'> | undefined,
+        revision: number,
+      ): void => {
+        const isThere = lease !== undefined && seconds >= 0;
+        const known = isThere && { grantedTTL: lease.ttl, keys: keys ? [...lease.keys] : [] };
+        const response = { ID, TTL: isThere ? seconds : -1, ...known };
+        replyIfRoom(member, call, revision, leaseTimeToLiveResponse.encode(response));
+      };
+      const read = ({ seconds, ttl, revision }: LeaseTime): void => {
+        // This member may be far behind, so it uses its own copy only if the leader's answer is not enough.
+        if (ttl !== undefined && (!keys || seconds < 0)) {
+          return attempt(call, () => reply(seconds, { ttl, keys: new Set() }, revision));
+        }
         member.query((machine) => {
-          const rights = member.rightsOf(call);
-          const leases = [...machine.leases.all()].map(({ id }) => ({ ID: id }));
-          for (const { ID } of leases) rights?.readLease(ID);
-          replyIfRoom(member, call, machine.keys.revision, leaseLeasesResponse.encode({ leases }));
-        }, call),
-      ),
-    ],
-  ];
+          if (keys) member.rightsOf(call)?.readLease(ID);
+          reply(seconds, machine.leases.get(ID), machine.keys.revision);
+        }, call);
+      };
+      times.ask(false, ID, read, (error) => call.fail(error));
+    }),
+    '/etcdserverpb.Lease/LeaseLeases': unary((_, call) =>
+      member.query((machine) => {
+        const rights = member.rightsOf(call);
+        const leases = [...machine.leases.all()].map(({ id }) => ({ ID: id }));
+        for (const { ID } of leases) rights?.readLease(ID);
+        replyIfRoom(member, call, machine.keys.revision, leaseLeasesResponse.encode({ leases }));
+      }, call),
+    ),
+  };
 }
 
 /** For lists, which may be long. */

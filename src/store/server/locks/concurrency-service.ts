@@ -16,14 +16,10 @@ import {
 import type { KeyValue } from '../../api/kv.ts';
 import type { Admission } from '../kv/admission.ts';
 import type { Member } from '../member/member.ts';
-import { grpcErrorOf, unary } from '../net/unary.ts';
+import { grpcErrorOf, type Methods, unary } from '../net/unary.ts';
 import { type Candidacy, fault, type Locks } from './locks.ts';
 
-export function concurrencyServices(
-  member: Member,
-  all: Locks,
-  admission: Admission,
-): [path: string, method: Method][] {
+export function concurrencyServices(member: Member, all: Locks, admission: Admission): Methods {
   const waiting = (handle: Handler): Method =>
     unary((bytes, call) => run(all, handle, bytes, call));
   const putting = (handle: Handler): Method =>
@@ -32,60 +28,42 @@ export function concurrencyServices(
         run(all, handle, admitted, call),
       ),
     );
-  return [
-    [
-      '/v3lockpb.Lock/Lock',
-      putting(async (bytes, locks, signal) => {
-        const { name, lease } = lockRequest.decode(bytes);
-        const { key, wonAt } = await locks.win(name, lease, '', signal);
-        return [member.header(wonAt), lockResponse.encode({ key })];
-      }),
-    ],
-    [
-      '/v3lockpb.Lock/Unlock',
-      waiting(async (bytes, locks) => {
-        const revision = await locks.delete(unlockRequest.decode(bytes).key);
-        return [member.header(revision)];
-      }),
-    ],
-    [
-      '/v3electionpb.Election/Campaign',
-      putting(async (bytes, locks, signal) => {
-        const { name, lease, value } = campaignRequest.decode(bytes);
-        const won = await locks.win(name, lease, value, signal);
-        const leader = { name, key: won.key, rev: won.revision, lease: won.lease };
-        // As in etcd, it is the revision of the write, however long the call has waited.
-        return [member.header(won.enteredAt), campaignResponse.encode({ leader })];
-      }),
-    ],
-    [
-      '/v3electionpb.Election/Proclaim',
-      putting(async (bytes, locks) => {
-        const { leader, value } = proclaimRequest.decode(bytes);
-        const revision = await locks.proclaim(candidacyOf(leader), value);
-        return [member.header(revision)];
-      }),
-    ],
-    [
-      '/v3electionpb.Election/Resign',
-      waiting(async (bytes, locks) => {
-        const revision = await locks.resign(candidacyOf(proclaimRequest.decode(bytes).leader));
-        return [member.header(revision)];
-      }),
-    ],
-    [
-      '/v3electionpb.Election/Leader',
-      waiting(async (bytes, locks) => {
-        const { kv, revision } = await locks.first(leaderRequest.decode(bytes).name);
-        if (kv === undefined) throw fault('election: no leader');
-        return [member.header(revision), leaderResponse.encode({ kv })];
-      }),
-    ],
-    [
-      '/v3electionpb.Election/Observe',
-      { kind: 'stream', handle: (call) => observe(member, all.as(call), call) },
-    ],
-  ];
+  return {
+    '/v3lockpb.Lock/Lock': putting(async (bytes, locks, signal) => {
+      const { name, lease } = lockRequest.decode(bytes);
+      const { key, wonAt } = await locks.win(name, lease, '', signal);
+      return [member.header(wonAt), lockResponse.encode({ key })];
+    }),
+    '/v3lockpb.Lock/Unlock': waiting(async (bytes, locks) => {
+      const revision = await locks.delete(unlockRequest.decode(bytes).key);
+      return [member.header(revision)];
+    }),
+    '/v3electionpb.Election/Campaign': putting(async (bytes, locks, signal) => {
+      const { name, lease, value } = campaignRequest.decode(bytes);
+      const won = await locks.win(name, lease, value, signal);
+      const leader = { name, key: won.key, rev: won.revision, lease: won.lease };
+      // As in etcd, it is the revision of the write, however long the call has waited.
+      return [member.header(won.enteredAt), campaignResponse.encode({ leader })];
+    }),
+    '/v3electionpb.Election/Proclaim': putting(async (bytes, locks) => {
+      const { leader, value } = proclaimRequest.decode(bytes);
+      const revision = await locks.proclaim(candidacyOf(leader), value);
+      return [member.header(revision)];
+    }),
+    '/v3electionpb.Election/Resign': waiting(async (bytes, locks) => {
+      const revision = await locks.resign(candidacyOf(proclaimRequest.decode(bytes).leader));
+      return [member.header(revision)];
+    }),
+    '/v3electionpb.Election/Leader': waiting(async (bytes, locks) => {
+      const { kv, revision } = await locks.first(leaderRequest.decode(bytes).name);
+      if (kv === undefined) throw fault('election: no leader');
+      return [member.header(revision), leaderResponse.encode({ kv })];
+    }),
+    '/v3electionpb.Election/Observe': {
+      kind: 'stream',
+      handle: (call) => observe(member, all.as(call), call),
+    },
+  };
 }
 
 function candidacyOf(leader: LeaderKey | undefined): Candidacy {

@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
-import { cancellation, type Method, type UnaryCall } from '../../../rpc/grpc/server.ts';
+import { cancellation, type UnaryCall } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
 import {
   downgradeRequest,
@@ -19,7 +19,7 @@ import { releasing } from '../../mvcc/ordered-map.ts';
 import { apiVersion, clusterVersion } from '../config/version.ts';
 import type { Member } from '../member/member.ts';
 import { quorumWaitMs } from '../member/waits.ts';
-import { grpcErrorOf, unary } from '../net/unary.ts';
+import { grpcErrorOf, type Methods, unary } from '../net/unary.ts';
 import { sharedPauses, wait } from '../pauses.ts';
 import { type AlarmOptions, alarmMethod } from './alarms.ts';
 import { hashOf } from './hash.ts';
@@ -39,10 +39,7 @@ const cancelDowngrade = 2;
 /** How often to look for the next leader, in milliseconds. */
 const lookMs = 10;
 
-export function maintenanceServices(
-  member: Member,
-  options: MaintenanceOptions,
-): [path: string, method: Method][] {
+export function maintenanceServices(member: Member, options: MaintenanceOptions): Methods {
   const { machine, replica } = member;
   /** Never 0, because JSON omits it and clients would see no hash. */
   const hashAt = async (revision: number, call: UnaryCall): Promise<number> => {
@@ -54,86 +51,65 @@ export function maintenanceServices(
     const view = machine.keys.view();
     return (await releasing(view, (state) => hashOf(state, revision, pauseOrEnd))) || 1;
   };
-  return [
-    [
-      '/etcdserverpb.Maintenance/Status',
-      unary((_, call) =>
-        options.admission.whenExact(call, () =>
-          call.reply(member.header(machine.keys.revision), statusOf(member, options)),
-        ),
+  return {
+    '/etcdserverpb.Maintenance/Status': unary((_, call) =>
+      options.admission.whenExact(call, () =>
+        call.reply(member.header(machine.keys.revision), statusOf(member, options)),
       ),
-    ],
-    ['/etcdserverpb.Maintenance/Alarm', alarmMethod(member, options)],
+    ),
+    '/etcdserverpb.Maintenance/Alarm': alarmMethod(member, options),
     // The engine reclaims space by itself. But operators expect room for puts afterwards.
-    [
-      '/etcdserverpb.Maintenance/Defragment',
-      unary((_, call) => {
-        const reply = (): void => call.reply(emptyMessage.encode({}));
-        void options.freeSpace().then(reply);
-      }),
-    ],
-    [
-      '/etcdserverpb.Maintenance/Hash',
-      unary((_, call) => {
-        const { revision } = machine.keys;
-        hashAt(revision, call).then(
-          (hash) => call.reply(member.header(revision), hashResponse.encode({ hash })),
-          (error) => call.fail(grpcErrorOf(error)),
-        );
-      }),
-    ],
-    [
-      '/etcdserverpb.Maintenance/HashKV',
-      unary((bytes, call) => {
-        const { revision, compactRevision } = machine.keys;
-        const hashRevision = hashKvRequest.decode(bytes).revision || revision;
-        hashAt(hashRevision, call).then(
-          (hash) => {
-            const response = { hash, compactRevision: compactRevision || -1, hashRevision };
-            call.reply(member.header(revision), hashKvResponse.encode(response));
-          },
-          (error) => call.fail(grpcErrorOf(error)),
-        );
-      }),
-    ],
-    [
-      '/etcdserverpb.Maintenance/MoveLeader',
-      unary((bytes, call) => {
-        const { targetID } = moveLeaderRequest.decode(bytes);
-        const { membership, leader } = replica.status();
-        if (leader !== member.node) throw apiError('notLeader');
-        const target = membership.voters.find((node) => member.idOfMember(node) === targetID);
-        if (target === undefined) throw apiError('badTransferee');
-        const reply = (): void => call.reply(emptyMessage.encode({}));
-        if (target === member.node) return reply();
-        void moveLeader(member, target, options.clock).then((isMoved) => {
-          if (!isMoved) return call.fail(apiError('timedOut'));
-          options.onMoved();
-          reply();
-        });
-      }),
-    ],
+    '/etcdserverpb.Maintenance/Defragment': unary((_, call) => {
+      const reply = (): void => call.reply(emptyMessage.encode({}));
+      void options.freeSpace().then(reply);
+    }),
+    '/etcdserverpb.Maintenance/Hash': unary((_, call) => {
+      const { revision } = machine.keys;
+      hashAt(revision, call).then(
+        (hash) => call.reply(member.header(revision), hashResponse.encode({ hash })),
+        (error) => call.fail(grpcErrorOf(error)),
+      );
+    }),
+    '/etcdserverpb.Maintenance/HashKV': unary((bytes, call) => {
+      const { revision, compactRevision } = machine.keys;
+      const hashRevision = hashKvRequest.decode(bytes).revision || revision;
+      hashAt(hashRevision, call).then(
+        (hash) => {
+          const response = { hash, compactRevision: compactRevision || -1, hashRevision };
+          call.reply(member.header(revision), hashKvResponse.encode(response));
+        },
+        (error) => call.fail(grpcErrorOf(error)),
+      );
+    }),
+    '/etcdserverpb.Maintenance/MoveLeader': unary((bytes, call) => {
+      const { targetID } = moveLeaderRequest.decode(bytes);
+      const { membership, leader } = replica.status();
+      if (leader !== member.node) throw apiError('notLeader');
+      const target = membership.voters.find((node) => member.idOfMember(node) === targetID);
+      if (target === undefined) throw apiError('badTransferee');
+      const reply = (): void => call.reply(emptyMessage.encode({}));
+      if (target === member.node) return reply();
+      void moveLeader(member, target, options.clock).then((isMoved) => {
+        if (!isMoved) return call.fail(apiError('timedOut'));
+        options.onMoved();
+        reply();
+      });
+    }),
     // The store has the API of one version only. Cancelling always succeeds, as in etcd.
-    [
-      '/etcdserverpb.Maintenance/Downgrade',
-      unary((bytes, call) => {
-        const { action, version } = downgradeRequest.decode(bytes);
-        if (action !== cancelDowngrade) {
-          throw apiError(
-            /^\d+\.\d+(?:\.\d.*)?$/.test(version) ? 'downgradeTarget' : 'downgradeFormat',
-          );
-        }
-        const body = downgradeResponse.encode({ version: apiVersion.replace(/\.\d+$/, '') });
-        call.reply(member.header(machine.keys.revision), body);
-      }),
-    ],
-    [
-      drainMethod,
-      unary((_, call) => {
-        void options.drain().then(() => call.reply(emptyMessage.encode({})));
-      }),
-    ],
-  ];
+    '/etcdserverpb.Maintenance/Downgrade': unary((bytes, call) => {
+      const { action, version } = downgradeRequest.decode(bytes);
+      if (action !== cancelDowngrade) {
+        throw apiError(
+          /^\d+\.\d+(?:\.\d.*)?$/.test(version) ? 'downgradeTarget' : 'downgradeFormat',
+        );
+      }
+      const body = downgradeResponse.encode({ version: apiVersion.replace(/\.\d+$/, '') });
+      call.reply(member.header(machine.keys.revision), body);
+    }),
+    [drainMethod]: unary((_, call) => {
+      void options.drain().then(() => call.reply(emptyMessage.encode({})));
+    }),
+  };
 }
 
 /** Resolves to whether the target leads. This member steps down a round trip before it hears of the winner. */

@@ -1,18 +1,32 @@
-/** Unary methods, and the errors that they end with. */
+/** Methods with one request, and the errors that they end with. */
 
 import { messageOf } from '../../../common/message-of.ts';
 import { damageOf, damageText } from '../../../persistence/file-damage.ts';
 import { readFailureOf } from '../../../persistence/read-failure.ts';
-import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
+import type { Method, StreamCall, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
 import { apiError } from '../../api/errors.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 
+/** The methods of a service, by their paths. */
+export type Methods = Readonly<Record<string, Method>>;
+
 export function unary(handle: (request: Buffer, call: UnaryCall) => void): Method {
   return {
     kind: 'unary',
     handle: (request, call) => attempt(call, () => handle(request, call)),
+  };
+}
+
+/** A method that answers a request with a stream. */
+export function streaming(handle: (request: Buffer, call: StreamCall) => void): Method {
+  return {
+    kind: 'stream',
+    handle: (call) => ({
+      onMessage: (request) => attempt(call, () => handle(request, call)),
+      onEnd() {},
+    }),
   };
 }
 

@@ -1,7 +1,7 @@
 /** etcd's watch service: any number of watches on one stream. */
 
 import type { Clock } from '../../../replica/index.ts';
-import type { MessageReceiver, Method, StreamCall } from '../../../rpc/grpc/server.ts';
+import type { MessageReceiver, StreamCall } from '../../../rpc/grpc/server.ts';
 import { codeName } from '../../../rpc/grpc/status.ts';
 import { Writer } from '../../../rpc/protobuf/writer.ts';
 import { apiError } from '../../api/errors.ts';
@@ -20,7 +20,7 @@ import { rangeOf } from '../../mvcc/requests.ts';
 import { atOnce, type Steps } from '../../mvcc/steps.ts';
 import { mostBytes } from '../machine/answers.ts';
 import type { Member } from '../member/member.ts';
-import { grpcErrorOf } from '../net/unary.ts';
+import { grpcErrorOf, type Methods } from '../net/unary.ts';
 import type { Watch, WatchHub } from './watch-hub.ts';
 
 export interface WatchServiceOptions {
@@ -41,27 +41,21 @@ const bytesOfWatch = ({ key, rangeEnd }: WatchCreateRequest): number =>
 /** The maximum number of watches on a member. */
 const maxWatches = 1_000_000;
 
-export function watchService(
-  member: Member,
-  options: WatchServiceOptions,
-): [path: string, method: Method][] {
+export function watchService(member: Member, options: WatchServiceOptions): Methods {
   const streams = new Set<WatchStream>();
   options.clock.every(options.progressIntervalMs, () => {
     for (const stream of streams) stream.notifyIdle();
   });
-  return [
-    [
-      '/etcdserverpb.Watch/Watch',
-      {
-        kind: 'stream',
-        handle(call) {
-          const stream = new WatchStream(member, options, call, () => streams.delete(stream));
-          streams.add(stream);
-          return stream;
-        },
+  return {
+    '/etcdserverpb.Watch/Watch': {
+      kind: 'stream',
+      handle(call) {
+        const stream = new WatchStream(member, options, call, () => streams.delete(stream));
+        streams.add(stream);
+        return stream;
       },
-    ],
-  ];
+    },
+  };
 }
 
 class WatchStream implements MessageReceiver {

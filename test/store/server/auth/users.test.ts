@@ -24,7 +24,7 @@ test('a call does not begin when its client has gone before its user is known', 
     return receiver;
   };
   const options = { member, tokens: new Tokens(realClock, 1000), signedTokens: null };
-  const method = withUsers([['/Watch', { kind: 'stream', handle }]], options).get('/Watch');
+  const method = withUsers({ '/Watch': { kind: 'stream', handle } }, options).get('/Watch');
   assert.equal(method?.kind, 'stream');
   // This member has not yet applied the entry of this token.
   const start = (name: string) => {
@@ -53,7 +53,7 @@ test('a certificate tells the user of a stream that has begun before users are c
   const call = { certificateName: root, metadata: () => undefined } as unknown as StreamCall;
   const handle = () => ({ onMessage() {}, onEnd() {} });
   const options = { member, tokens: new Tokens(realClock, 1000), signedTokens: null };
-  const method = withUsers([['/Watch', { kind: 'stream', handle }]], options).get('/Watch');
+  const method = withUsers({ '/Watch': { kind: 'stream', handle } }, options).get('/Watch');
   assert.equal(method?.kind, 'stream');
   method.handle(call);
   access.addUser(root, '');
@@ -73,7 +73,7 @@ test('after a restart, no stream begins before the log has said whether users ar
   } as unknown as Member;
   const handle = () => assert.fail('it has begun');
   const options = { member, tokens: new Tokens(realClock, 1000), signedTokens: null };
-  const method = withUsers([['/Observe', { kind: 'stream', handle }]], options).get('/Observe');
+  const method = withUsers({ '/Observe': { kind: 'stream', handle } }, options).get('/Observe');
   assert.equal(method?.kind, 'stream');
   method.handle({ metadata: () => undefined } as unknown as StreamCall);
   assert.equal(waiting.length, 1);
@@ -90,7 +90,7 @@ test('a stream whose early message is malformed frees what its earlier messages 
   const onMessage = (): void => assert.fail('malformed');
   const handle = () => ({ onMessage, onEnd() {} });
   const options = { member, tokens: new Tokens(realClock, 1000), signedTokens: null };
-  const method = withUsers([['/Watch', { kind: 'stream', handle }]], options).get('/Watch');
+  const method = withUsers({ '/Watch': { kind: 'stream', handle } }, options).get('/Watch');
   assert.equal(method?.kind, 'stream');
   const aborts: unknown[] = [];
   const call = { metadata: () => 'secret.2', abort: (error: unknown) => aborts.push(error) };

@@ -75,14 +75,16 @@ async function started() {
   const clock = new VirtualClock();
   const noted: string[] = [];
   const problems = { note: (key: string) => void noted.push(key) };
-  const [, method] = snapshotService(member, {
-    clock,
-    problems,
-    dataDir: '',
-    spare: spareOnDisk,
-    budgetBytes: 2 ** 28,
-  });
-  assert.ok(method.kind === 'stream');
+  const [method] = Object.values(
+    snapshotService(member, {
+      clock,
+      problems,
+      dataDir: '',
+      spare: spareOnDisk,
+      budgetBytes: 2 ** 28,
+    }),
+  );
+  assert.ok(method?.kind === 'stream');
   const ask = async (isReading: boolean, messages = 1): Promise<Client> => {
     const client = new Client(isReading);
     const receiver = method.handle(client as unknown as StreamCall);

@@ -112,14 +112,16 @@ test('a member that is busy for too long sends its own copy, and only once', asy
     };
     const member = new Member({ node, cluster: 'x', replica, machine });
     member.hasCaughtUp = true;
-    const [, method] = snapshotService(member, {
-      clock: realClock,
-      problems: { note() {} },
-      spare: spareOnDisk,
-      dataDir: '',
-      budgetBytes: 2 ** 28,
-    });
-    assert.ok(method.kind === 'stream');
+    const [method] = Object.values(
+      snapshotService(member, {
+        clock: realClock,
+        problems: { note() {} },
+        spare: spareOnDisk,
+        dataDir: '',
+        budgetBytes: 2 ** 28,
+      }),
+    );
+    assert.ok(method?.kind === 'stream');
     method.handle(call as unknown as StreamCall).onMessage(Buffer.alloc(0));
   });
   replica.stop();

@@ -45,7 +45,7 @@ class World {
       reply: (...parts) => this.answers.push(diagnosis.decode(Buffer.concat(parts))),
       fail: ({ message }) => this.errors.push(message),
     };
-    const method = this.#doctors.get('n1')?.method[1];
+    const [method] = Object.values(this.#doctors.get('n1')?.methods ?? {});
     if (method?.kind === 'unary') method.handle(Buffer.alloc(0), call as UnaryCall);
   }
 

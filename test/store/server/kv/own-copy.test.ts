@@ -117,7 +117,7 @@ test('a new watch begins after the write, and its progress includes the next one
   const { hub } = late;
   const clock = { ...realClock, every: () => () => {} };
   const options = { hub, clock, maxFragmentBytes: 1e6, progressIntervalMs: 1000 };
-  const [, method] = watchService(late.member, options)[0] ?? [];
+  const [method] = Object.values(watchService(late.member, options));
   assert.equal(method?.kind, 'stream');
   const seen: string[] = [];
   const stream = {
@@ -150,11 +150,14 @@ test('nobody needs a user from the answer to `auth disable` on', async () => {
   late.catchUp();
   await late.changeAccess('AuthDisable', undefined, { user: root, since: null });
   let answered = 0;
-  const method = withUsers([['/Range', { kind: 'unary', handle: () => answered++ }]], {
-    member: late.member,
-    tokens: new Tokens(realClock, 1000),
-    signedTokens: null,
-  }).get('/Range');
+  const method = withUsers(
+    { '/Range': { kind: 'unary', handle: () => answered++ } },
+    {
+      member: late.member,
+      tokens: new Tokens(realClock, 1000),
+      signedTokens: null,
+    },
+  ).get('/Range');
   assert.equal(method?.kind, 'unary');
   method.handle(Buffer.of(), { ...call, metadata: () => undefined } as unknown as UnaryCall);
   late.catchUp();

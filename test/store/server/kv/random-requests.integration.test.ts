@@ -78,7 +78,7 @@ class Service {
       loop: member.loop,
     });
     const methods = kvService(member, reads, limits, garbage);
-    this.#methods = new Map([...methods, rangeStream(member, reads)]);
+    this.#methods = new Map(Object.entries({ ...methods, ...rangeStream(member, reads) }));
   }
 
   async apply(command: Uint8Array): Promise<Uint8Array> {

@@ -11,7 +11,6 @@ import type { MemberFlags } from './config/flags.ts';
 import { realHost as host } from './host.ts';
 import { type Failure, failureOf } from './log/advice.ts';
 import type { Log } from './log/logger.ts';
-import type { Problems } from './log/problems.ts';
 import { maxOpenFiles } from './net/descriptors.ts';
 import { openAuditFile } from './request-log/audit-file.ts';
 import { ClientPorts } from './start/client-ports.ts';
@@ -19,20 +18,15 @@ import { type IncarnationsOptions, startIncarnations } from './start/incarnation
 import { readKeyMaterial } from './start/key-material.ts';
 import { Listeners } from './start/listeners.ts';
 import { prepareDirectory } from './start/prepare-directory.ts';
-import { startMember } from './start/running.ts';
+import { type Running, startMember } from './start/running.ts';
 
-export interface RunningMember {
+export interface RunningMember extends Pick<Running, 'problems' | 'leads' | 'stop'> {
   /** Resolves when the member serves clients, and the next one may be stopped. */
   readonly ready: Promise<void>;
   /** Resolves when the member has ended, with the failure if there was one. */
   readonly ended: Promise<Failure | null>;
-  readonly problems: Problems;
   /** The addresses at which it listens for clients, with the ports that the system has chosen. */
   readonly clientUrls: readonly string[];
-  /** Whether it leads, and a majority confirms that within this time. */
-  leads(timeoutMs: number): Promise<boolean>;
-  /** Hands over leadership, answers open calls, and ends. `waitMs` shortens the wait for each of the two. */
-  stop(waitMs?: number): Promise<void>;
 }
 
 export interface ServeOptions extends Pick<IncarnationsOptions, 'isAwaited'> {

@@ -288,7 +288,7 @@ function createOperations(
 
 function createMethods(options: ServicesOptions, parts: Parts): Services['methods'] {
   const { member, flags, host, guard, clock, problems, signedTokens, vitals, drain } = options;
-  const { hub, leaseTimes: times, quota, admission, space, garbage, health, tokens } = parts;
+  const { hub, leaseTimes: times, admission, space, garbage, health, tokens } = parts;
   const { machine, thresholds, loop } = member;
   const reads = new Reads(thresholds, clock, loop);
   const isolation = new Isolation(member, clock);
@@ -325,11 +325,9 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
     ...healthService,
     ...parts.doctor.methods,
     ...maintenanceServices(member, {
+      ...parts,
       compareKeys: () => parts.corruptionCheck.compareSoon(),
       clock,
-      quota,
-      health,
-      admission,
       freeSpace: () => space.free(),
       drain,
       onMoved: () => parts.preferredLeader.noteMoved(),

@@ -79,8 +79,7 @@ export class Peers {
 
   constructor(options: PeersOptions) {
     this.#options = options;
-    const { bootstrap, flags, host, peerTls, version, disk, machine, clock, log, problems } =
-      options;
+    const { bootstrap, flags, host, peerTls, version, disk, clock, problems } = options;
     this.#tls = peerTls;
     const [url] = flags.advertisePeerUrls;
     this.#links = new LinkWatch({
@@ -123,24 +122,16 @@ export class Peers {
       observer: this.#observer(),
     });
     this.#addressBook = new AddressBook({
-      bootstrap,
-      flags,
-      clock,
-      log,
-      machine,
+      ...options,
       network: this.network,
       end: options.leave,
       files: host.files,
-      problems: options.problems,
       status: () => this.#status,
       hasCaughtUp: () => this.#member?.hasCaughtUp ?? false,
       identity: () => this.guard.cluster?.id ?? null,
     });
     this.#discovery = new PeerDiscovery({
-      bootstrap,
-      flags,
-      clock,
-      log,
+      ...options,
       guard: this.guard,
       addressBook: this.#addressBook,
       ask: async (others) => {
@@ -149,7 +140,6 @@ export class Peers {
       },
       hasLeader: () => (this.#status?.leader ?? null) !== null,
       isDispensable: () => this.#isDispensable(),
-      startOver: options.startOver,
     });
   }
 
@@ -192,7 +182,7 @@ export class Peers {
 
   /** Called once the member runs and its data directory exists. */
   begin(member: Member): void {
-    const { flags, peerTls, clock, log, problems } = this.#options;
+    const { flags, peerTls, clock, problems } = this.#options;
     member.identify(this.guard.cluster, this.guard.standing);
     this.#addressBook.begin();
     const plain = flags.listenPeerUrls.filter((url) => !isSecure(url));
@@ -213,10 +203,8 @@ export class Peers {
       clock.every(lookMs, look),
       this.levels.keep(member, clock),
       keepPublished({
+        ...this.#options,
         member,
-        flags,
-        clock,
-        log,
         guard: this.guard,
         addressBook: this.#addressBook,
       }),

@@ -19,7 +19,6 @@ import { encodeDeletion, encodeTxn } from './answers.ts';
 import { BatchResult, commandsIn } from './batch.ts';
 import { clientKinds, commandKinds } from './commands.ts';
 import type { Announce } from './events.ts';
-import type { KeyStorage } from './key-storage.ts';
 import { leaseExpiry } from './lease-expiry.ts';
 import { OperationCounts } from './operation-counts.ts';
 import type { KeyReader, MachineReader, SizeReader } from './readers.ts';
@@ -40,6 +39,15 @@ import { receivedPut, receivedTxn } from './writes.ts';
 
 /** A read of this member's copy of the state. It is called when the read is linearizable. */
 export type StoreQuery = (machine: MachineReader) => void;
+
+/** What the state machine needs of the place where its keys are. */
+export interface KeyStorage {
+  readonly files?: MachineFiles;
+  /** Called before commands are applied. Returns a promise if they must wait. */
+  prepare(): Promise<void> | null;
+  /** Called between two steps of work that writes. Returns a promise if the next one must wait. */
+  pause(): Promise<void> | null;
+}
 
 const nothing = new Uint8Array(0);
 

@@ -35,6 +35,7 @@ const slowApplyMs = 100;
 
 interface MeasuredServices {
   readonly health: Pick<Health, 'examine'>;
+  readonly space: Pick<DiskSpace, 'volumes'>;
   readonly hub: WatchHub;
   readonly leaseClock: LeaseClock;
   readonly leaseTimes: LeaseTimes;
@@ -47,7 +48,6 @@ export interface MeasuredParts {
   readonly services: MeasuredServices;
   readonly peers: Pick<Peers, 'links'>;
   readonly state: { readonly diskBytes: number; readonly keyCount: number | undefined };
-  readonly space: Pick<DiskSpace, 'volumes'>;
   readonly flags: { readonly quotaBytes: number };
 }
 
@@ -172,7 +172,7 @@ export function registerStoreMetrics(
         };
       },
     }),
-    attach({ member, services, peers, state, space, flags, problems }) {
+    attach({ member, services, peers, state, flags, problems }) {
       raft.attach(member.replica);
       const { gauge } = collectorsOf(registry);
       gauge('etcd_server_quota_backend_bytes', 'The limit of the state.', () => flags.quotaBytes);
@@ -183,7 +183,7 @@ export function registerStoreMetrics(
       );
       gauge('raftwright_tables_bytes', "The size of the state's files.", () => state.diskBytes);
       registerHealth(registry, services, problems);
-      registerSpace(registry, space);
+      registerSpace(registry, services.space);
       registerEtcdFamilies(registry, member, () => leaderChanges);
       registerLinks(registry, member, peers);
       registerCoordination(registry, member, services);
@@ -369,7 +369,7 @@ function registerIdentity(registry: Registry, member: Member): void {
   );
 }
 
-function registerSpace(registry: Registry, { volumes }: MeasuredParts['space']): void {
+function registerSpace(registry: Registry, { volumes }: MeasuredServices['space']): void {
   const { gauge } = collectorsOf(registry);
   gauge(
     'raftwright_disk_spare_bytes',

@@ -94,26 +94,20 @@ export class Listeners implements Front {
     if (offer.hasFailed()) return 0;
     const { flags, log, registry, clientTls } = this.#options;
     const { member, services, clients, maxMessageBytes, ready, problems } = offer;
-    const observer = offer.metrics.calls;
+    const shared = { methods, maxMessageBytes, problems, observer: offer.metrics.calls };
     const http = {
+      ...shared,
       member,
-      methods,
       registry,
-      maxMessageBytes,
-      problems,
       recent,
-      observer,
       health: services.health,
       flags: methods.size > 0 ? flags.http : undefined,
     };
     const listener = await listen({
       ...address,
       ...(hasTls && clientTls && { tls: clientTls }),
+      ...shared,
       hasPlain,
-      methods,
-      maxMessageBytes,
-      observer,
-      problems,
       ready,
       clients,
       isProbeTarget,

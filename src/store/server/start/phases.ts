@@ -250,11 +250,12 @@ const withFittingSnapshots = ({
 
 /** Phase 5: the services. */
 export function buildServices(
-  { flags, log, bootstrap, host, front, signedTokens, auditFile }: Setup,
+  setup: Setup,
   life: Lifetime,
   upstairs: Upstairs,
   { monitors, storage, network, raft }: Omit<Parts, 'serving'>,
 ): Parts['serving'] {
+  const { flags, log, bootstrap, host, front, auditFile } = setup;
   const { state, logStore, volumes, files } = storage;
   const { peers } = network;
   const member = new Member({
@@ -272,12 +273,8 @@ export function buildServices(
   const maxMessageBytes = flags.maxRequestBytes + flags.thresholds.messageOverheadBytes;
   let isDrained = false;
   const services = createServices({
+    ...setup,
     member,
-    flags,
-    host,
-    log,
-    signedTokens,
-    auditFile,
     maxMessageBytes,
     clock: life.tasks,
     state,
@@ -329,7 +326,7 @@ export function startServices(
   garbage.start();
   const { role, currentTerm } = member.replica.status();
   if (role === 'leader') leaseClock.lead(currentTerm);
-  monitors.metrics.attach({ member, services, peers, state, space, flags, problems });
+  monitors.metrics.attach({ member, services, peers, state, flags, problems });
   peers.begin(member);
 }
 

@@ -21,7 +21,7 @@ export interface ContentsOptions {
 export class Contents {
   readonly #options: ContentsOptions;
   readonly #loaded = new Set<LoadedView>();
-  /** One for each engine. A shared one would keep an abandoned engine in memory, through the levels of its views. */
+  /** Each engine has its own registry. A shared one would keep an abandoned engine in memory, through its views' levels. */
   readonly #forgotten = new FinalizationRegistry<Levels>((levels) => levels.release());
   /** Everything, later writes included. */
   #present: StoredView;

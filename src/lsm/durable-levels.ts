@@ -61,7 +61,7 @@ export class DurableLevels {
   readonly #disk: Disk;
   readonly #cache: BlockCache;
   #current: Levels;
-  /** As it is in its file. */
+  /** The manifest as it is on the disk. */
   #manifest: Manifest;
   /** The damage of the manifest that the opening has replaced, until a scrub reports it. */
   #repaired: FileDamage | null = null;
@@ -198,7 +198,7 @@ export class DurableLevels {
           if (!this.#open.has(table)) break;
         }
       } catch (error) {
-        // Otherwise a merge has removed it meanwhile.
+        // A table that is no longer open was removed by a merge, so its error does not count.
         if (this.#open.has(table)) throw error;
       }
     }

@@ -98,7 +98,7 @@ export class Levels {
     return this.mayHaveFrom(key, firstLevel === 0 ? 0 : this.#placeOfLevel(firstLevel));
   }
 
-  /** The same for the tables from a place on. */
+  /** Like `mayHave`, for the tables from place `first` on. */
   mayHaveFrom(key: Uint8Array, first: number): boolean {
     const hash = hashKey(key, 0, key.length);
     for (let place = first; place < this.#places; place++) {

@@ -15,7 +15,7 @@ export interface EngineOptions {
   readonly tableBytes?: number;
   /** Lets others have their turn during long work. Default: `setImmediate`. */
   readonly pause?: () => Promise<void>;
-  /** The same during a long read. Default: `pause`. */
+  /** Like `pause`, but called during a long read. Default: `pause`. */
   readonly pauseRead?: () => Promise<void>;
   /** Is asked for space before each merge. Default: there is always enough. */
   readonly space?: EngineSpace;

@@ -14,7 +14,7 @@ export interface EngineSpace {
   readonly fileBytes: number;
   /** Promises space to a merge. Null if there is too little. */
   claim(bytes: number): SpaceClaim | null;
-  /** The same for a small step that gives space back, or keeps reads fast. It may take the last space. */
+  /** Like `claim`, for a small step that frees space or keeps reads fast. The step may take the last space. */
   claimUrgently(bytes: number): SpaceClaim | null;
 }
 

@@ -36,7 +36,7 @@ const entryBytes = 5;
 
 /** The tables that may have garbage. */
 export class Thinning {
-  /** Each with the space that it needs at least, as far as that is known. */
+  /** The tables to thin, each with the least space that it is known to need. */
   readonly #pending = new Map<Table, number>();
 
   get isDone(): boolean {

@@ -2,7 +2,7 @@
 
 import type { AppendRequest, CommitHint, RaftView } from '../raft/index.ts';
 
-/** The append with its first entries. Applying them may make room for the others, which the leader sends again. */
+/** Cuts an append to the entries that fit. Applying them may make room for the rest, which the leader sends again. */
 export function fittingPart<Command>(
   append: AppendRequest<Command>,
   fits: (part: AppendRequest<Command>) => boolean,

@@ -38,7 +38,7 @@ interface ForwardedRequest {
   readonly from: NodeId;
   /** The same for all attempts of a command. */
   readonly key: string;
-  /** Whether its sender asks about it instead of sending it again. */
+  /** Whether the sender asks for the request's state instead of resending it. */
   readonly isLarge: boolean;
   /** The attempts that get this answer. The oldest are dropped when there are very many. */
   readonly attempts: Pick<ForwardRequest<never>, 'id' | 'attempt'>[];

@@ -36,7 +36,7 @@ const slowGraceMs = 5000;
 /** Until it is committed, a large entry counts as a message that moves slowly. */
 const isSpreading = ({ bytes }: { readonly bytes: number }): boolean => bytes >= 64 * 1024;
 
-/** How often a request that waits for such an entry looks again, in milliseconds. */
+/** How often a request that waits for a large entry checks again, in milliseconds. */
 const spreadingLookMs = 1000;
 
 /**

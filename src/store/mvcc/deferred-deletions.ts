@@ -74,7 +74,7 @@ export class DeferredDeletions {
     return this.#all.map(({ remaining }) => remaining);
   }
 
-  /** Whether puts into their ranges must wait until the deletions have passed some of the rewritten keys. */
+  /** Whether puts into deleted ranges must wait until the deletions have passed some of the rewritten keys. */
   get isOverrun(): boolean {
     return this.#rewrittenBytes > 4 * this.#thresholds.rewrittenBytes;
   }
@@ -125,7 +125,7 @@ export class DeferredDeletions {
     return starts.map((from, at) => ({ from, to: starts[at + 1] ?? range.to }));
   }
 
-  /** If its copies do not fit, a deletion gets a place beyond the limit. The member then admits no more such ones. */
+  /** A deletion whose copies do not fit is deferred even beyond the limit. The member then refuses further ones. */
   *mayAdd(newest: VersionsView, range: KeyRange, keys: number): Steps<boolean> {
     const { manyKeys, deferredDeletions, reservedDeletions } = this.#thresholds;
     const most = deferredDeletions + (keys >= manyKeys ? reservedDeletions : 0);

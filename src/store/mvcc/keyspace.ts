@@ -59,7 +59,7 @@ export class Keyspace {
   readonly versions: Versions;
   readonly thresholds: Thresholds;
   readonly leases: Leases;
-  /** Whether it may keep values apart, and defer deletions. 0.2.0 cannot read the snapshots then. */
+  /** Whether values may be kept apart, and deletions deferred. 0.2.0 cannot read the snapshots then. */
   usesNewForms = false;
   /** The deletions that are left to the background. */
   readonly deferred: DeferredDeletions;
@@ -72,7 +72,7 @@ export class Keyspace {
   readonly #collector: Collector;
   /** How many keys the present entry of the log has deleted by ranges, without deferring them. The machine resets it. */
   deletedKeys = 0;
-  /** The size of their copies. */
+  /** The size of the copies of `deletedKeys`. */
   #deletedBytes = 0;
   /** The longest value that was stored with a leased key since the start. */
   leasedValueBytes = 0;

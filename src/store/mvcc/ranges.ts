@@ -168,7 +168,7 @@ export function* takeAnswer(
   const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
   let found = 0;
   const count = yield* takeAt(state, rangeOf(request), revisionAt(state, request.revision), {
-    // One more key tells that there are more. The count must not, because it may come from a cache.
+    // One extra key shows whether there are more. The count cannot decide that, because it may come from a cache.
     limit: countOnly ? 0 : limit + 1,
     take(versions) {
       const wanted = versions.slice(0, Math.max(0, limit - found));

@@ -4,9 +4,9 @@ import type { Bytes } from './requests.ts';
 import { bytesOf, type ChangeRecord, type Version } from './versions.ts';
 
 export interface KnownChange extends ChangeRecord {
-  /** The version that it has replaced. */
+  /** The version that the change has replaced. */
   readonly before?: Version | undefined;
-  /** The version that it has put, and the value of that. */
+  /** The new version, and its value. */
   readonly after?: Version | undefined;
   readonly value?: Bytes | undefined;
 }

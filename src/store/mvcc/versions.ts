@@ -49,7 +49,7 @@ export interface Views {
 }
 
 export interface VersionsView extends Omit<Views, 'changes'> {
-  /** For the sizes of steps. */
+  /** The thresholds limit the size of each step. */
   readonly thresholds: Thresholds;
 }
 

@@ -27,7 +27,7 @@ export interface Host {
   readonly loop: EventLoop;
   readonly sideWork: SideWork;
   readonly randomBytes: (length: number) => Buffer;
-  /** These two are slow, and do not block the event loop. */
+  /** Hashing and checking a password are slow, but do not block the event loop. */
   readonly hashPassword: typeof hashPassword;
   readonly isPassword: typeof isPassword;
   readonly files: TextFiles;

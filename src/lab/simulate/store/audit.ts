@@ -96,7 +96,7 @@ export class Audit {
     await this.#spoilCounts();
     await this.#makeRoom();
     await this.#checkRemains();
-    // Their clients need room for puts.
+    // The clients that run during passing faults need room for puts.
     if (plan.capacities !== null) await this.#tryPassingFaults();
     if (hasNetwork(plan)) await this.#tryNetwork();
     if (ledger.blamed.size > 0) world.break('no intact member is blamed', `${[...ledger.blamed]}`);
@@ -357,7 +357,7 @@ export class Audit {
         const { error } = await root.write(put(putRequest.create({ key: machine.name })));
         if (!/space/.test(error?.message ?? '')) return error === undefined;
         if (plan.capacities === null) world.break('an operator can leave NOSPACE', machine.name);
-        // A disk gets its space back in steps, and that of tiny values with the next compaction.
+        // A disk gets its space back in steps. The space of tiny values needs one more compaction.
         await root.write(compaction(ledger.model.state.revision, false));
         return false;
       });
@@ -414,7 +414,7 @@ export class Audit {
     const { member } = offer;
     const { voters } = member.replica.status().membership;
     if (2 * voters.filter((voter) => voter !== member.node).length <= voters.length) return;
-    // A write that it has acknowledged but not applied yet could replace the damage.
+    // A write that the member has acknowledged but not applied yet could overwrite the damage.
     await this.#demand(
       () => member.hasAcknowledged,
       () => `${machine.name} does not apply its writes`,

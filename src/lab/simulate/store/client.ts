@@ -69,7 +69,7 @@ export class Client {
   readonly scene: Scene;
   readonly connection: Connection;
   readonly caller: Caller | null;
-  /** For the story. */
+  /** The client's name in the story of a run. */
   readonly name: string;
 
   constructor(scene: Scene, connection: Connection, caller: Caller | null, step: string) {
@@ -218,7 +218,7 @@ export class Client {
     return this.call(write, judge, Buffer.concat([write.request, tagField.encode({ tag })]));
   }
 
-  /** Whether it has ended with an error that its member could rightly give without asking the others. */
+  /** Whether the call has ended with an error that a member may give without asking the others. */
   isRefusedEarly(
     operation: Refusable & Pick<Write, 'isPermitted' | 'faults'>,
     { reply: { error }, local, hasWaited }: Pick<Ended<unknown>, 'reply' | 'local' | 'hasWaited'>,

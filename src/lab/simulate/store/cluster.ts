@@ -19,7 +19,7 @@ const clusterOf = (machines: readonly Machine[]): string =>
 const nameAt = (address: string): string => address.replace(/^tcp:\/\/|(\.new)*:\d+$/g, '');
 
 export class Cluster {
-  /** Those that are meant to run. */
+  /** The machines that should be running. */
   readonly machines: Machine[];
   /** The spare machine runs only when a client has added it. */
   readonly spare: Machine;

@@ -16,7 +16,7 @@ export interface CallError {
 /** How a client says who it is. */
 export interface Caller {
   readonly user: string;
-  /** Without it, the client shows a certificate. */
+  /** Without a token, the client shows a certificate. */
   readonly token?: string | undefined;
 }
 

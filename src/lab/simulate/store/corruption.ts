@@ -113,7 +113,7 @@ export class Corruption {
     });
   }
 
-  /** The others check their files after the report. So each must have noticed a certain harm from before it. */
+  /** The other members check their files after the report, so each must have found any certain harm that is older. */
   #judgeHealing(machine: Machine): void {
     const { world } = this.#scene;
     const { machines, spare } = this.#cluster;

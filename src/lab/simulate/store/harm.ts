@@ -9,7 +9,7 @@ import type { Dice } from './dice.ts';
 import type { Volume } from './volume.ts';
 
 export interface Harm {
-  /** For the story. */
+  /** The description in the story of a run. */
   readonly text: string;
   /** Whether the member certainly needs a byte that is still wrong. Other harms may have hit unused bytes. */
   readonly isCertain: () => boolean;

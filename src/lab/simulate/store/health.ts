@@ -3,19 +3,19 @@
 import type { Harm } from './harm.ts';
 import { dayMs, type World } from './world.ts';
 
-/** As docs/store/damage.md promises. */
+/** The limit that docs/store/damage.md promises. */
 const healingsPerDay = 3;
 
 export class Health {
   /** False until the member has joined, and from each damage or loss until it is back in its role. */
   isWhole = false;
-  /** Whether it has been whole at some time since it got its directory. */
+  /** Whether the member has been whole at some time since it got its directory. */
   hasJoined = false;
   /** When the member has first called itself damaged since it was whole. */
   reportedMs: number | null = null;
   readonly #name: string;
   readonly #world: World;
-  /** Those that are not set aside, and that no scrub has got past. */
+  /** The harms whose files are not set aside, and that no scrub has passed. */
   #harms: (Harm & { readonly atMs: number })[] = [];
   /** How many scrubs have found all files intact since the last harm. */
   #scrubs = 0;

@@ -19,7 +19,7 @@ export interface HostOptions {
   readonly address: string;
   readonly volume: Volume;
   readonly hosts: Hosts;
-  /** Of the process. */
+  /** The clock of the member's process. */
   readonly clock: Clock;
   readonly threads: Threads;
   readonly dice: Dice;

@@ -44,7 +44,7 @@ export class LeaseCalls {
     // The moment of the last grant of this id.
     const has = this.#scene.ledger.moments.map(({ state }) => state.leases.has(answer.ID));
     const moment = has.lastIndexOf(false, has.lastIndexOf(true)) + 1;
-    // If that is a later grant, it may have a shorter time.
+    // A later grant of the same id may have a shorter time.
     if (this.#scene.ledger.moments[moment]?.state.leases.get(answer.ID) !== answer.TTL) return;
     this.#assure({ id: answer.ID, moment, untilMs: startMs + 1000 * answer.TTL });
   }

@@ -32,7 +32,7 @@ export interface Moment {
 interface Sent {
   readonly write: Write;
   readonly user: string | null;
-  /** Its client was told that it will have no effect. */
+  /** Whether the client was told that the write will have no effect. */
   isRefused: boolean;
   isApplied: boolean;
 }
@@ -58,7 +58,7 @@ export class Ledger {
   readonly #world: World;
   readonly #sent: Sent[] = [];
   readonly #sessions = new SessionsModel();
-  /** Of each applied entry, by its index. */
+  /** The term of each applied entry, by its index. */
   readonly #terms = new Map<number, number>();
   #cluster: string | null = null;
 

@@ -127,7 +127,7 @@ export class LockCalls {
     };
     const { leader } =
       (await this.#win(client, wish, dice, call, ({ leader }, ended) => {
-        // As in etcd, the header is that of the write with which it has entered the queue.
+        // As in etcd, the header has the revision at which the candidate entered the queue.
         const written = leader && ownWrite(ended, lockWriteName('put', leader.key))?.state;
         if (!leader || !written || this.#pairOf(leader, written)?.value !== wish.value) return null;
         const leads = (state: State): boolean =>

@@ -7,7 +7,7 @@ import type { Pair } from '../../check/store/timeline.ts';
 import type { Model } from './model.ts';
 import { deletion, revocation, transaction, type Write } from './operations.ts';
 
-/** They lie among the other keys, so other calls delete and watch them, too. */
+/** Locks lie among the other keys, so other calls delete and watch them, too. */
 export const lockNames: readonly string[] = ['a/lock', 'c/lock'];
 
 export const ownerOf = ({ timeline }: Model, name: string, revision: number): Pair | undefined =>

@@ -46,20 +46,20 @@ export interface Life {
   readonly clock: NodeClock;
   readonly thresholds: Thresholds;
   running: Incarnations | null;
-  /** Null until its parts have started. */
+  /** Null until the member's parts have started. */
   member: Offer['member'] | null;
-  /** Null unless it takes calls. */
+  /** Null unless the member accepts calls. */
   offer: Offer | null;
-  /** Whether it has joined its cluster. */
+  /** Whether the member has joined its cluster. */
   isReady: boolean;
   isStopping: boolean;
-  /** Whether it has said that it cannot start for lack of space. */
+  /** Whether the member has logged that it cannot start for lack of space. */
   awaitsSpace: boolean;
   /** What closes the connections of its clients. */
   readonly closers: Set<() => void>;
   /** Whether an error of its disks, or its end, explains a failure. */
   readonly isTroubled: () => boolean;
-  /** How often it has installed a snapshot, and has reached the modes that exemptions depend on. */
+  /** Counts installed snapshots, and the modes that exemptions depend on. */
   readonly counts: Record<'snapshots' | 'largeRevisions' | 'measurements' | 'hastyCopies', number>;
 }
 
@@ -75,22 +75,22 @@ export class Machine {
   readonly #dice: Dice;
   readonly volume: Volume;
   readonly thresholds: Thresholds;
-  /** More flags for its next starts. */
+  /** More flags for the member's next starts. */
   ownFlags: readonly string[] = [];
   life: Life | null = null;
   readonly health: Health;
-  /** Whether it is meant to vote. */
+  /** Whether the member should be a voter. */
   isVoter = true;
   onSetAside: () => void = () => {};
-  /** Called while it cannot write for lack of space. */
+  /** Called while the member cannot write for lack of space. */
   onNoSpace: () => void = () => {};
   sideFault: SideFault | null = null;
   isBusy = true;
-  /** Whether it must not start. */
+  /** True keeps the member from starting. */
   isHeld = false;
-  /** When it has last had no room for a message. */
+  /** When the member last had no room for a message. */
   ignoredMs: number = Number.NEGATIVE_INFINITY;
-  /** How often it has stopped leading in order to wait for its disk. */
+  /** How often the member has stopped leading in order to wait for its disk. */
   haltsAsLeader = 0;
   /** A member has a trouble until it has joined its cluster. */
   #endTrouble: () => void;
@@ -119,7 +119,7 @@ export class Machine {
     return this.life?.running?.running.problems.open ?? [];
   }
 
-  /** Whether it serves clients, is in the membership as it is meant to be, and knows of no damage. */
+  /** Whether the member serves clients, has its intended role in the membership, and knows of no damage. */
   get isInItsRole(): boolean {
     const member = this.life?.offer?.member;
     if (!this.life?.isReady || !member?.takesPart || member.isCorrupt()) return false;
@@ -128,7 +128,7 @@ export class Machine {
     return outgoing.length === 0 && peers.includes(member.node);
   }
 
-  /** Whether it says that it stays behind, or cannot write, for lack of space. */
+  /** Whether the member reports that it lags or cannot write for lack of space. */
   get asksForSpace(): boolean {
     return this.life?.awaitsSpace || this.conditions.some(({ key }) => key === 'space');
   }
@@ -339,7 +339,7 @@ export class Machine {
     else world.break('only a failed write ends a running member', `${name}: ${failure}`);
   }
 
-  /** As by SIGTERM. The machine starts it again. */
+  /** Stops the member as SIGTERM does. The machine then restarts it. */
   stop(): void {
     const { name, life } = this;
     if (!life?.isReady) return;

@@ -10,7 +10,7 @@ import type { Volume } from './volume.ts';
 
 export interface Mount {
   readonly volume: Volume;
-  /** Of the process, so that nothing ends after it. */
+  /** The clock of the process, so that no disk operation completes after a crash. */
   readonly clock: Clock;
   readonly threads: Threads;
   readonly dice: Dice;

@@ -32,7 +32,7 @@ export interface State {
   readonly pairsBytes: number;
 }
 
-/** As docs/store/limits.md#the-quota defines it. */
+/** The size that the quota counts: see docs/store/limits.md#the-quota. */
 export const sizeOf = ({ pairsBytes, leases }: State): number => pairsBytes + 24 * leases.size;
 
 const bytesOf = ({ key, value }: Write): number =>

@@ -13,7 +13,7 @@ import {
 import type { Dice } from './dice.ts';
 
 export interface Network {
-  /** By names such as `n1-n3`. Those that are left out are perfect. */
+  /** The links by names such as `n1-n3`. A link that is not listed is perfect. */
   readonly links: ReadonlyMap<string, Link>;
   /** The value of `--election-timeout`, or 0 for no timer flags. */
   readonly electionMs: number;

@@ -18,7 +18,7 @@ export interface Operation<Response extends Answer = Answer> {
   /** The package `etcdserverpb` is left out. */
   readonly method: string;
   readonly request: Uint8Array;
-  /** For the story. */
+  /** The description in the story of a run. */
   readonly text: string;
   readonly response: {
     encode(response: Partial<Response>): Uint8Array;
@@ -28,7 +28,7 @@ export interface Operation<Response extends Answer = Answer> {
   readonly join?: (messages: readonly Buffer[]) => readonly Uint8Array[];
   /** Default: longer than a member takes to give a request up. */
   readonly timeoutMs?: number;
-  /** The errors that it deserves in any state. */
+  /** The errors that the request should get in any state. */
   readonly faults?: readonly ApiErrorName[];
   isPermitted(model: Model, state: State, user: string): boolean;
 }
@@ -42,10 +42,10 @@ export interface Read<Response extends Answer = Answer> extends Operation<Respon
 export interface Write<Response extends Answer = Answer> extends Operation<Response> {
   /** Whether the quota may refuse it. */
   readonly takesSpace?: boolean;
-  /** What it does to keys, or the lease that it ends. A full disk may refuse either, even if the quota may not. */
+  /** The write's changes of keys, or the lease that it ends. A full disk may refuse either, even if the quota may not. */
   readonly changes?: kv.TxnRequest;
   readonly revokes?: bigint;
-  /** How to find it in the log, if the member encodes its request again. Other requests carry a tag. */
+  /** Identifies the write in the log, if the member encodes the request again. Other requests carry a tag. */
   readonly name?: string;
   /** @throws Refused */
   apply(model: Model): Partial<Response>;
@@ -195,7 +195,7 @@ export const revocation = (id: bigint): Write => ({
   },
 });
 
-/** The same for all users. */
+/** All users have this password. */
 export const password = 'secret';
 
 const encoders: { readonly [method: string]: (change: UsersChange) => Uint8Array } = {

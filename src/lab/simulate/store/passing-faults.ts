@@ -36,7 +36,7 @@ export const faults: { readonly [kind in FaultKind]: Begin } = {
 export interface Fault {
   readonly kind: FaultKind;
   readonly target: 'leader' | 'follower' | 'learner' | 'all';
-  /** Whether its members start again while it lasts. */
+  /** Whether the affected members restart during the fault. */
   readonly restarts: boolean;
 }
 

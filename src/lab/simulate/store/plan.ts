@@ -70,7 +70,7 @@ type SideKind = (typeof sideKinds)[number];
 export type Victims = 'none' | 'any' | 'inTurn' | 'same' | 'majority';
 
 export interface Step {
-  /** Its place in the whole plan, from 1. */
+  /** The step's position in the whole plan, from 1. */
   readonly number: number;
   readonly atMs: number;
   readonly kind: StepKind;
@@ -78,13 +78,13 @@ export interface Step {
 }
 
 export interface Plan {
-  /** For the network, the disks and the members. */
+  /** The seed of the network, the disks and the members. */
   readonly seed: number;
   /** How many members found the cluster. */
   readonly founders: number;
   /** The cluster's level during the steps. Below the highest one, the last founder starts only in the audit. */
   readonly firstLevel: number;
-  /** Of the founders, and of one more member that may be added. */
+  /** The thresholds of each founder, and of one more member that may be added. */
   readonly thresholds: readonly DrawnThresholds[];
   /** The flags that all members get. */
   readonly flags: readonly string[];
@@ -113,21 +113,21 @@ export interface Plan {
   readonly strandsWatches: boolean;
   /** How many writes the audit compares with their price. */
   readonly weighedWrites: number;
-  /** They come one at a time, after the steps. */
+  /** Passing faults run one at a time, after the steps. */
   readonly passingFaults: readonly PassingFault[];
 }
 
 /** The parts of a plan to keep. */
 export interface Selection {
-  /** By their numbers. Default: all. */
+  /** The numbers of the steps to run. Default: all. */
   readonly steps?: readonly number[];
-  /** The others have their defaults. Default: all. */
+  /** The thresholds that keep their drawn values. Default: all. */
   readonly thresholds?: readonly ThresholdName[];
-  /** By their names. The others are perfect. Default: all. */
+  /** The names of the links that stay as drawn. Other links are perfect. Default: all. */
   readonly links?: readonly string[];
 }
 
-/** Whether its seed has drawn a network, even if a selection has left out all links. */
+/** Whether the plan's seed has drawn a network, even if a selection has left out all links. */
 export const hasNetwork = ({ largeValueBytes }: Plan): boolean => largeValueBytes > 0;
 
 /** The name of the member at a position. */
@@ -148,7 +148,7 @@ const spaceModeEvery = 17;
 /** A disk of this many times `leastFileBytes` has all promises: 256 MiB with the default. */
 export const promisedFiles = 4096;
 
-/** The least size of such a disk in a run. A larger one would take long to fill. */
+/** The least size of a small disk in a run. A larger one would take long to fill. */
 const promisedBytes = promisedFiles * 1000;
 
 /** The defaults have these proportions to 256 MiB. */
@@ -229,7 +229,7 @@ export function drawPlan(seed: number): Plan {
       floods: hasSmallDisks ? 2 : 0,
       corruptions: { none: 0, any: 5, inTurn: 2 * founders, same: 8, majority: 3 }[victims],
     }).map((step) => ({ ...step, atMs: pace * step.atMs })),
-    // Their clients need room for puts.
+    // The clients that run during passing faults need room for puts.
     passingFaults:
       quotaBytes < 2 ** 31
         ? []

@@ -98,7 +98,7 @@ export class Requests {
     return ids.length > 0 && this.#dice.chance(0.95) ? this.#dice.one(ids) : this.leaseId();
   }
 
-  /** One of few, so that leases are granted again. */
+  /** Draws from few ids, so that the same id is granted again. */
   leaseId(): bigint {
     return this.#dice.one([1n, 2n, 3n, 255n, 256n, -1n, 2n ** 63n - 1n]);
   }
@@ -205,7 +205,7 @@ export class Requests {
   #comparison(): kv.Compare {
     const dice = this.#dice;
     const keys = dice.chance(0.5) ? { key: this.key(), rangeEnd: '' } : this.keys();
-    // Then it holds for some keys of a range, and not for others.
+    // A comparison with an existing pair holds for some keys of a range, and not for others.
     const pair = dice.one(within(this.#model.timeline.stateAt(this.#model.state.revision), keys));
     const target = dice.below(5);
     const wanted = [

@@ -4,13 +4,13 @@ import type { SessionCommand } from '../../../machine/session-command.ts';
 
 interface Session {
   readonly node: string;
-  /** A command below it was given up, and takes no effect after a later one has said so. */
+  /** Commands with a lower number were given up, and have no effect any more. */
   floor: number;
   readonly applied: Set<number>;
 }
 
 export class SessionsModel {
-  /** By their ids, the least recently used first. */
+  /** The sessions by id, the least recently used first. */
   readonly #sessions = new Map<number, Session>();
   #nextId = 1;
 

@@ -34,7 +34,7 @@ function neededBytes(write: Refusable, { timeline }: Model, { revision }: State)
   return bytes;
 }
 
-/** What is left of a disk beside all that its member may keep free. */
+/** The free space of a disk, minus all that its member may keep free. */
 export function spareBytes({ volume, life, thresholds }: Machine): number {
   const marginBytes = Math.min(thresholds.reserveBytes, volume.capacityBytes / 8);
   const unappliedBytes = life?.member?.replica.unappliedBytes ?? 0;

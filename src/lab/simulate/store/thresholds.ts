@@ -7,7 +7,7 @@ export type DrawnThresholds = Partial<Pick<Thresholds, ThresholdName>>;
 
 type Range = readonly [least: number, most: number];
 
-/** Null for one that is not drawn, because only sockets, flags and backups use it. */
+/** Null marks a threshold that is not drawn, because only sockets, flags and backups use it. */
 const ranges: { readonly [name in ThresholdName]: Range | null } = {
   budgetBytes: null,
   peerBytes: null,
@@ -79,7 +79,7 @@ export const drawnNames: readonly ThresholdName[] = (Object.keys(ranges) as Thre
 /** All members of a cluster must have the same. */
 const shared: readonly ThresholdName[] = ['sentResultBytes', 'resultBytes', 'longLeaseMs'];
 
-/** With their defaults, a run would spend its time on filling megabytes with zeros. */
+/** With the defaults of these thresholds, a run would spend its time filling megabytes with zeros. */
 export const alwaysDrawn: readonly ThresholdName[] = [
   'segmentBytes',
   'memtableBytes',
@@ -87,7 +87,7 @@ export const alwaysDrawn: readonly ThresholdName[] = [
   'leastFileBytes',
 ];
 
-/** These keep their defaults in a seed that draws a network, because its rules would not hold otherwise. */
+/** A seed that draws a network keeps these defaults, because the rules for networks depend on them. */
 const keptForNetworks: readonly ThresholdName[] = [
   // Small pools refuse large values, and leases.
   'callsBytes',

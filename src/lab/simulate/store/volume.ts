@@ -30,9 +30,9 @@ export class Volume {
   /** Whether a write or a sync has failed in that life. Lack of space does not count. */
   hasFailedWrite = false;
   capacityBytes: number = hugeBytes;
-  /** Whether it is below the size for which docs/store/disk-space.md makes all promises. */
+  /** Whether the volume is below the size for which docs/store/disk-space.md makes all promises. */
   isTiny = false;
-  /** When it has last answered ENOSPC although it reported free space. */
+  /** When the volume last answered ENOSPC although it reported free space. */
   surprisedMs: number = Number.NEGATIVE_INFINITY;
   /** Until when another program has filled it. */
   takenMs: number = Number.NEGATIVE_INFINITY;
@@ -42,7 +42,7 @@ export class Volume {
   #options: SimulatedDiskOptions;
   /** Null unless another program fills the disk. It leaves this much to the member's files, or takes each free byte. */
   #left: number | 'nothing' | null = null;
-  /** By their paths. */
+  /** The folders by path. */
   readonly #folders = new Map<string, SimulatedDisk>();
 
   constructor(dataDir: string, options: SimulatedDiskOptions & { readonly clock: Clock }) {
@@ -100,7 +100,7 @@ export class Volume {
     return this.capacityBytes < hugeBytes;
   }
 
-  /** The size of the largest file with such a name. */
+  /** The size of the largest file whose name matches. */
   largestBytes(pattern: RegExp): number {
     let bytes = 0;
     for (const { files } of this.#folders.values())
@@ -162,7 +162,7 @@ export class Volume {
     };
   }
 
-  /** Creates it if necessary. */
+  /** Creates the folder if it is missing. */
   folder(path: string): SimulatedDisk {
     const disk = this.#folders.get(path) ?? new SimulatedDisk(this.#options);
     this.#folders.set(path, disk);
@@ -173,7 +173,7 @@ export class Volume {
     return this.#folders.get(dirname(path))?.files.get(basename(path));
   }
 
-  /** Of files and folders. */
+  /** Lists both files and folders. */
   namesIn(folder: string): string[] {
     const below = this.#within(folder).map((path) => path.slice(folder.length + 1).split('/')[0]);
     const names = [...(this.#folders.get(folder)?.files.keys() ?? []), ...below];

@@ -26,7 +26,7 @@ interface Watch {
   readonly seen: StoreEvent[];
   /** The member has said that the watch has all events up to this revision. */
   until: number;
-  /** Whether its last message was a fragment. */
+  /** Whether the watch's last message was a fragment. */
   isInMessage: boolean;
   /** How things stood at its member when it was created. */
   readonly atFirst: Life['counts'] & {

@@ -48,7 +48,7 @@ interface Means {
   readonly dice: Dice;
   readonly requests: Requests;
   readonly client: Client;
-  /** The same with all rights. */
+  /** A client with all rights. */
   readonly root: Client;
   /** The same client at any member. Null if none takes calls. */
   readonly elsewhere: () => Client | null;

@@ -21,7 +21,7 @@ const rememberedMs = 10_000;
 
 export interface Caller {
   readonly call: Pick<UnaryCall, 'isOver' | 'timeoutMs' | 'account'>;
-  /** When its call has arrived. */
+  /** When the call arrived. */
   readonly sinceMs: number;
 }
 

@@ -141,7 +141,7 @@ function identify(call: UnaryCall, { member, tokens, signedTokens }: UsersOption
     if (claims === null) return true;
     const { username: user, revision } = claims;
     const since = access.find(user)?.since;
-    // Otherwise, the user's password has changed since the login.
+    // A higher `since` means that the user's password has changed since the login.
     if (since !== undefined && since <= revision) call.identity = { user, since, revision };
     return revision <= access.revision;
   }

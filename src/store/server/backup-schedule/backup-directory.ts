@@ -29,7 +29,7 @@ export class BackupDirectory extends SideVolume {
     super(path, { clock, limitMs: hangingMs });
   }
 
-  /** The names of its plain files. It creates a missing directory. */
+  /** Lists the plain files. Creates the directory if it is missing. */
   async list(): Promise<string[]> {
     const read = () => readdir(this.path, { withFileTypes: true });
     const entries = await this.call(read).catch(nullIfGone);

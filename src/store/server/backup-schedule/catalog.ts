@@ -13,7 +13,7 @@ const trustedMs = 24 * 3_600_000;
 const aheadMs = 1000;
 
 interface Entry extends NamedBackup {
-  /** When it was taken, on the member's monotonic clock. Minus infinity if that is unknown. */
+  /** When the backup was taken, on the member's monotonic clock. Minus infinity if unknown. */
   readonly takenMs: number;
   /**
    * Null until it is checked. Until then it counts as good, because its author has verified it.
@@ -81,7 +81,7 @@ export class Catalog {
     const nowMs = clock.now();
     const ageMs = timeOfDayMs() - timeMs;
     const namedMs = nowMs - Math.max(0, ageMs);
-    // This member has seen it appear, so it is recent, whatever the clock of its author says.
+    // This member has seen the backup appear, so it is recent, whatever its author's clock says.
     if (this.#quietMs !== null && number > (this.newest?.number ?? 0))
       return Math.max(namedMs, this.#quietMs);
     return ageMs < -aheadMs ? Number.NEGATIVE_INFINITY : namedMs;

@@ -65,7 +65,7 @@ export class Drafts {
         use(name, this.#writerOf(file)).finally(this.#keepTouching(file)),
       );
     } finally {
-      // Otherwise the next sweep deletes it.
+      // If this fails, the next sweep deletes the draft.
       await directory.remove(name).catch(() => {});
     }
   }

@@ -6,7 +6,7 @@ export class BadBackup extends DataFault {
   readonly finding: string;
 
   constructor(finding: string, advice?: string) {
-    // A start meets it in the directory of etcd that it takes over.
+    // A starting member can get this error while it takes over a directory of etcd.
     super(advice === undefined ? finding : `${finding}. ${advice}`, { code: 'DIRECTORY_DAMAGED' });
     this.finding = finding;
   }

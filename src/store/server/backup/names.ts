@@ -10,7 +10,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 
 export interface BackupName {
-  /** When its state was current, by the clock of its author. In milliseconds since 1970. */
+  /** When the backup's state was current, by its author's clock. In milliseconds since 1970. */
   readonly timeMs: number;
   /** See `clusterTag`. */
   readonly cluster: string;

@@ -37,7 +37,7 @@ export interface BackupReading {
 
 /** An event, with its encoded pair. */
 export interface ReadEvent extends BackupEvent {
-  /** For a deletion, it has only the key. */
+  /** The pair of a deletion has only its key. */
   readonly kv: KeyValue;
   readonly entry: PlacedEntry;
   /** About how many bytes of the file this event and those before it take. */

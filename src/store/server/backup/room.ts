@@ -40,7 +40,7 @@ export function checkFits(directory: string, bytes: number, spareBytes: number):
   );
 }
 
-/** For a command, which may block. @throws NoRoom */
+/** Blocks, so only commands may use it. @throws NoRoom */
 export function checkRoom(directory: string, bytes: number): void {
   checkFits(directory, bytes, spareOf(directory, statfsSync(directory)));
 }

@@ -30,7 +30,7 @@ export interface OtherMember {
   readonly url: string;
   /** Its ID for etcdctl, if that is known. */
   readonly id?: bigint | null;
-  /** The address that it reports while it is connected to this member. */
+  /** The address that the peer reports while it is connected to this member. */
   readonly toldUrl?: string | null;
 }
 

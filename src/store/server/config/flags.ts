@@ -38,7 +38,7 @@ export interface MemberFlags
   readonly http: HttpFlags;
   /** The permissions of Unix sockets for clients. Left out: those that the umask allows. */
   readonly socketMode?: number;
-  /** True if only its own program knows its address for clients. That client does not check the host. */
+  /** True if only the embedding program knows the client address. Its client does not check the host. */
   readonly isForOwnClient?: boolean;
   /** Whether a client's certificate names its user. */
   readonly hasCertificateUsers: boolean;

@@ -29,7 +29,7 @@ export interface TuningFlags {
   readonly progressIntervalMs: number;
   /** How often members compare their keys, in milliseconds; 0 for never. */
   readonly corruptCheckMs: number;
-  /** Whether they also compare their keys when this member starts. */
+  /** Whether the members also compare their keys when this member starts. */
   readonly isComparedFirst: boolean;
   /** A request that takes longer is logged. In milliseconds. */
   readonly slowMs: number;

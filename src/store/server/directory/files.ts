@@ -96,7 +96,7 @@ function hasContents(path: string, contents: string | Uint8Array): boolean {
  */
 export function replaceFile(path: string, contents: string | Uint8Array): void {
   if (hasContents(path, contents)) {
-    // Its writer may have ended before the sync.
+    // The process that wrote the file may have ended before the sync.
     syncFile(path);
   } else {
     const draft = `${path}.tmp`;

@@ -41,7 +41,7 @@ export function backlogReasons(
 
 /** The recent past of one link. */
 class Backlog {
-  /** Whether it was full at each look, oldest first. A calm link forgets them. */
+  /** Whether the link was full at each check, oldest first. Cleared when the link is calm. */
   #looks: boolean[] = [];
   /** The last looks in a row at which many bytes were waiting. */
   #busyLooks = 0;

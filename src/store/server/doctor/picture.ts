@@ -17,7 +17,7 @@ export interface Seen extends MemberHealth {
   readonly known: KnownMember;
   readonly report: Report | undefined;
   readonly isEarlier: boolean;
-  /** The damage that it reports, or has last told another member of. Empty if there is none. */
+  /** The damage that the member reports, or last reported to another member. Empty if there is none. */
   readonly damage: string;
   /** Whether the connection of any member to it is open. */
   readonly isConnected: boolean;

@@ -29,7 +29,7 @@ const calmMs = 10_000;
 interface Waiting {
   readonly index: number;
   ownMs: number;
-  /** Until it was committed. */
+  /** How long the entry waited until it was committed. */
   majorityMs: number;
 }
 

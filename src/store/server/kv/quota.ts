@@ -37,12 +37,12 @@ export class Quota {
     return databaseBytes > this.bytes && !isDeletionPostponed;
   }
 
-  /** Whether it is exceeded, and stays so until a person acts. */
+  /** Whether the quota is exceeded, and stays so until a person acts. */
   get isUsedUp(): boolean {
     return this.isExceeded && !this.history?.mayHelp;
   }
 
-  /** The same for the disks of a quorum. */
+  /** Whether the disks of a quorum are full, and stay so until a person acts. */
   get areDisksFull(): boolean {
     return this.#disks.isShort && !this.history?.mayHelp;
   }

@@ -84,7 +84,7 @@ export class SpaceCompaction {
     const { member, garbage, compact, log } = this.#options;
     const { isSizeExact, isDeletionPostponed, databaseBytes } = member.machine.size;
     const newest = member.machine.keys.revision;
-    // Otherwise an earlier compaction, perhaps of another member, may still free enough.
+    // While the size is not exact, an earlier compaction, perhaps of another member, may still free enough.
     if (isSizeExact || isDeletionPostponed) {
       member.thresholds.onMode?.('little space causes a compaction');
       this.#steppedAtBytes = databaseBytes;

@@ -48,9 +48,9 @@ interface Timing {
   period: number;
   /** When this leader proposed the last renewal that is in the log, by the clock. */
   loggedMs: number | null;
-  /** Whether that is under way. */
+  /** Whether a renewal is being written to the log. */
   isLogging: boolean;
-  /** How many of its renewals wait for their answer. Meanwhile it does not end. */
+  /** How many renewals wait for their answer. Meanwhile the lease does not end. */
   holds: number;
 }
 

@@ -21,7 +21,7 @@ export interface LeaseTime {
   readonly term: number;
   /** The granted time, if the leader has sent it. */
   readonly ttl: number | undefined;
-  /** Of the state that the leader has read. */
+  /** The revision of the state that the leader has read. */
   readonly revision: number;
 }
 
@@ -122,7 +122,7 @@ export class LeaseTimes {
     const ids = questions.map(({ id }) => id);
     const number = this.#nextNumber++;
     const untilMs = clock.now() + member.timeoutMs;
-    // For a leader that sends no revision. As in etcd, a lease that is alive has outlasted this one.
+    // Used if the leader sends no revision. As in etcd, a lease that is alive has outlasted this revision.
     const { revision: known } = member;
     let last = { term: 0, againMs: 0 };
     const look = (): void => {

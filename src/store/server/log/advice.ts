@@ -41,7 +41,7 @@ export function failureOf(error: unknown, directory: string): Failure {
   return { code, text: withRemedy(textOf(error), error) };
 }
 
-/** For a member that has run. The reason has the stack trace, which only an unknown error needs. */
+/** Explains why a running member has halted. Only an unknown error keeps the stack trace of `reason`. */
 export function failureOfHalt(reason: string, cause: unknown, directory: string): Failure {
   if (isOfFiles(cause) || cause instanceof PhrasedError) return failureOf(cause, directory);
   return { code: codeOf(cause), text: withRemedy(reason, cause) };

@@ -11,7 +11,7 @@ export interface PastTime {
   readonly event: string;
 }
 
-/** This code was written later. */
+/** A date before this code was written. A clock that shows an earlier one is wrong. */
 const writtenMs = Date.UTC(2026, 0, 1);
 
 /** The clocks of other machines, and the time zones of file systems, may be ahead by this much. In milliseconds. */

@@ -101,7 +101,7 @@ export class Client implements Account {
   socket: ClientSocket;
   /** Null until the first bytes show that the client speaks HTTP/2. */
   http2: Connection | null = null;
-  /** The reserve that it is in, if it is beyond the limit of connections. */
+  /** The reserve that holds this connection, if it is beyond the limit of connections. */
   reserve: ListenerKind | null = null;
   hasCalled = false;
   /** When it was last seen to be in use. */

@@ -2,7 +2,7 @@
 
 import { isWindows } from '../../../common/is-windows.ts';
 
-/** For Node.js, the log, snapshots, and the two connections to each other member. */
+/** Descriptors kept for Node.js, the log, snapshots, and the two connections to each other member. */
 const reserved = 80;
 
 /** This many clients are accepted, however low the limit is. */

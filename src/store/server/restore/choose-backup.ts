@@ -10,7 +10,7 @@ import { DataFault } from '../directory/data-fault.ts';
 
 export interface Candidate {
   readonly path: string;
-  /** When it was taken, or else when its file was written. In milliseconds since 1970. */
+  /** When the backup was taken, or else when its file was written. In milliseconds since 1970. */
   readonly timeMs: number;
   readonly revision: number;
 }

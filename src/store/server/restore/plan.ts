@@ -34,7 +34,7 @@ export interface Plan {
   readonly bumpRevision: number | null;
   /** The members are those of etcd, which ignores the token and `--initial-cluster` after its first start. */
   readonly isContinued?: boolean;
-  /** Their addresses are from etcd's data, and not from the flags. */
+  /** Whether the members' addresses come from etcd's data, and not from the flags. */
   readonly hasAddressesOfEtcd?: boolean;
 }
 

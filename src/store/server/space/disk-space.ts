@@ -29,7 +29,7 @@ export class DiskSpace implements Owner {
   readonly intake: Intake;
   readonly #options: DiskSpaceOptions;
   #looking: Promise<void> | null = null;
-  /** Null unless it rests between two looks. */
+  /** Cancels the wait between two looks. Null during a look. */
   #cancelRest: Cancel | null = () => {};
   readonly #running = new Set<Action | 'merge'>();
   #workedMs = Number.NEGATIVE_INFINITY;

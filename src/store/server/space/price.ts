@@ -10,7 +10,7 @@ import { lengthOf, type VersionsView } from '../../mvcc/versions.ts';
 export const requestCopies = 4;
 
 export interface Write {
-  /** Whether it may add a key or a lease. */
+  /** Whether the write may add a key or a lease. */
   readonly hasPut: boolean;
   readonly operation?: Partial<Operation>;
   /** The keys of the lease that it revokes. */
@@ -19,7 +19,7 @@ export interface Write {
 
 export interface Price {
   bytes: number;
-  /** What its deletions of ranges need besides, at a member that does not defer them. */
+  /** The extra space for the write's deletions of ranges, at a member that does not defer them. */
   rangeBytes: number;
 }
 

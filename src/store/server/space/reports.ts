@@ -93,7 +93,7 @@ export class SpaceReports {
       if (sinceMs === null) return Math.min(...ofVoters.map(valueIn));
       const report = this.known.get(voter);
       if (report !== undefined) return valueIn(report);
-      // Its first report may still come.
+      // The first report of a voter that has just connected may still come.
       const alike = sinceMs < 2 * repeatMs ? ofVoters : [];
       return Math.min(...alike.map((it) => valueIn({ ...it, isFreeing: true })));
     });
@@ -118,7 +118,7 @@ export class SpaceReports {
       const neededBytes = price.bytes + Math.min(price.rangeBytes, report.copyBytes);
       if (neededBytes > roomBytes) return report.isFreeing ? verdicts.wait : verdicts.refuse;
       bytes = Math.max(bytes, neededBytes);
-      // Each voter may have let as much pass.
+      // Each other voter may have admitted as many bytes as this member.
       const uncountedBytes = this.#passedBytes - report.countedBytes;
       const fits =
         this.#status.membership.voters.length * uncountedBytes + neededBytes <= roomBytes;

@@ -13,7 +13,7 @@ export class Reserve {
   bytes = 0;
   readonly #disk: Disk;
   readonly #host: Pick<Host, 'files' | 'randomBytes'>;
-  /** Their lengths, by their names. */
+  /** The length of each piece, by its name. */
   readonly #pieces = new Map<string, number>();
 
   constructor(disk: Disk, host: Pick<Host, 'files' | 'randomBytes'>) {

@@ -30,7 +30,7 @@ export interface Owner {
 
 type FindOwner = () => Owner | undefined;
 
-/** One and the same, unless the log is on another file system. */
+/** Both are the same volume, unless the log is on another file system. */
 export type Volumes = Readonly<Record<'data' | 'log', Volume>>;
 
 type Flags = Pick<MemberFlags, 'dataDir' | 'walDir' | 'thresholds' | 'isWithoutSync'>;
@@ -67,7 +67,7 @@ export class Volume implements StateSpace {
   /** All growth of files that has begun, and the part of it that is under way. */
   #grownBytes = 0;
   #writingBytes = 0;
-  /** Of the pieces that the reserve has given up. */
+  /** Resolves when the pieces that the reserve has given up are deleted. */
   #removal = Promise.resolve();
   #writtenSinceLook = 0;
   #grownMs = Number.NEGATIVE_INFINITY;
@@ -129,7 +129,7 @@ export class Volume implements StateSpace {
     return (this.#owner?.ownBytes(this) ?? 0) + this.reserve.bytes;
   }
 
-  /** As far as the file system shows them. */
+  /** The measurements that the volume can take by itself. `DiskSpace` adds the others. */
   get measurements(): Measurements {
     const nowMs = this.#host.clock.now();
     return {
@@ -246,7 +246,7 @@ export class Volume implements StateSpace {
     return true;
   }
 
-  /** Resolves to whether it has added a piece. */
+  /** Resolves to whether the reserve has grown by a piece. */
   async adjustReserve(): Promise<boolean> {
     const step = this.decision.reserve;
     if (step === 'shrink') this.#giveUp();

@@ -43,7 +43,7 @@ export interface Offer extends Serving {
   readonly metrics: StoreMetrics;
   readonly peers: Pick<Peers, 'renewTls'>;
   readonly problems: Problems;
-  /** Its timers end with the member. */
+  /** The timers of this clock end with the member. */
   readonly clock: Clock;
   readonly hasFailed: () => boolean;
 }

@@ -27,7 +27,7 @@ export class EngineVersions implements Versions, SharedEngine {
   readonly old: EngineMap<Version> = new EngineMap(this, 'o', oldFormat);
   readonly changes: EngineMap<ChangeRecord> = new EngineMap(this, 'c', changeFormat);
   readonly leased: EngineMap<true> = new EngineMap(this, 'e', keyFormat);
-  /** Its prefix is the last one. So new values sort after all other keys, and the engine need not merge them. */
+  /** This map has the last prefix. So new values sort after all other keys, and the engine need not merge them. */
   readonly values: EngineMap<Bytes> = new EngineMap(this, 'v', valueFormat);
   /** The size of the changes since the last thinning. */
   dirtyBytes = 0;

@@ -68,7 +68,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   #receiving: Receiving | null = null;
   #isOpening = false;
   #isClosed = false;
-  /** Null before it is open. */
+  /** Null until `open` has ended. */
   #engine: Engine | null = null;
   /** Whether commands wait for the engine. */
   #isLate = false;

@@ -41,7 +41,7 @@ export interface EtcdDirectory {
 
 export interface EtcdReading {
   readonly walDir: string | null;
-  /** Then the records may be of different times, and are good only for a survey. */
+  /** If etcd may be running, the records may be of different times, and are good only for a survey. */
   readonly mayRun: boolean;
   readonly onProgress: OnProgress;
 }

@@ -41,7 +41,7 @@ const spreadingLookMs = 1000;
 
 /**
  * One node of a replicated state machine. It owns a core, a state machine and their open requests,
- * and carries out the core's effects on the store, the transport and the clock that it was given.
+ * and connects them with the store, the transport and the clock that it was given.
  *
  * Each event is passed to the core at once. The effects are drained later, once for all events that
  * happened together (`Clock.defer`). So a busy node puts more into each write and message.

@@ -22,7 +22,8 @@ const hooksIn = (text: string): string[] =>
 
 /** The fields of other objects to which a function is assigned. */
 const assignmentsIn = (text: string): string[] =>
-  text.match(/(?<!this)\.\w+(?= =\s+(async )?(function|\([^()]*\)(: [^=;]+)? =>))/g) ?? [];
+  text.match(/(?<!this|typeof \w+)\.\w+(?= =\s+(async )?(function|\([^()]*\)(: [^=;]+)? =>))/g) ??
+  [];
 
 test('the search finds hooks and their assignments, and nothing else', () => {
   const text = `export class Part {

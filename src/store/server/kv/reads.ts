@@ -135,7 +135,7 @@ export class ReadSlot {
     this.hold(-this.#heldBytes);
   }
 
-  /** Moves the read to a streaming slot. Returns false if none is free. The read must then send nothing, and end its step. */
+  /** Takes a streaming slot. Returns false if none is free. The read must then end its step, and send nothing. */
   beginStreaming(): boolean {
     return this.#moveTo('streaming');
   }

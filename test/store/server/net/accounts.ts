@@ -1,6 +1,7 @@
 /** Connections with limits, without a member. */
 
 import { type Clock, realClock } from '../../../../src/replica/index.ts';
+import type { Connection } from '../../../../src/rpc/http2/connection.ts';
 import type { Problem } from '../../../../src/store/server/log/problems.ts';
 import type { Client } from '../../../../src/store/server/net/client.ts';
 import { Clients } from '../../../../src/store/server/net/clients.ts';
@@ -50,3 +51,8 @@ export function clientsOf({
 
 export const accountOf = (clients: Clients = clientsOf()): Client =>
   clients.admit(new FakeSocket()) as Client;
+
+/** A connection of HTTP/2 that sends nothing. */
+export function quietConnection(parts: Partial<Connection>): Connection {
+  return { ids: {}, output: { goAway() {}, flush() {} }, ...parts } as Connection;
+}

@@ -3,11 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
-import type { Connection } from '../../../../src/rpc/http2/connection.ts';
 import { guaranteedBytes, type Share } from '../../../../src/rpc/shares.ts';
 import type { Problem } from '../../../../src/store/server/log/problems.ts';
 import type { Client } from '../../../../src/store/server/net/client.ts';
-import { type ClientsSetup, clientsOf, FakeSocket } from './accounts.ts';
+import { type ClientsSetup, clientsOf, FakeSocket, quietConnection } from './accounts.ts';
 
 const mebibyte = 2 ** 20;
 
@@ -89,7 +88,7 @@ test('a client that is slow or far may pause for longer before it has stalled', 
   const { clock, connect } = setUp();
   const all = [connect(), connect(), connect()] as const;
   const [, far, slow] = all;
-  far.client.http2 = { roundTripMs: 600 } as Connection;
+  far.client.http2 = quietConnection({ roundTripMs: 600 });
   for (const { socket } of all) [socket.bytesWritten, socket.writableLength] = [7e6, 7e6];
   const closedAfter = async (seconds: number): Promise<boolean[]> => {
     for (let look = 0; look < 2 * seconds; look++) {

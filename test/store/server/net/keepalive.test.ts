@@ -4,12 +4,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { after, test } from 'node:test';
-import type { Connection } from '../../../../src/rpc/http2/connection.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { Clients } from '../../../../src/store/server/net/clients.ts';
 import { type ListenerOptions, listen } from '../../../../src/store/server/net/listener.ts';
 import { hangMs } from '../../../support/process.ts';
-import { clientsOf, FakeSocket } from './accounts.ts';
+import { clientsOf, FakeSocket, quietConnection } from './accounts.ts';
 
 const parse = (...args: string[]) => parseMemberFlags(args, {});
 
@@ -75,7 +74,7 @@ test('a silent client gets one ping, and is closed unless it answers or reads', 
   for (const socket of sockets) {
     const client = clients.admit(socket);
     if (client !== null && socket !== http1)
-      client.http2 = { ping: () => pings++ } as unknown as Connection;
+      client.http2 = quietConnection({ ping: () => pings++ });
   }
   pass(9500);
   assert.equal(pings, 0);

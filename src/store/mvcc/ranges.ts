@@ -211,9 +211,10 @@ function* takeNewest(
   let step = thresholds.firstPairs;
   while (count < limit) {
     const wanted = Math.min(step, limit - count);
-    const entries = yield* awaited(
-      live.read(rest, wanted, false, count === 0 ? thresholds.stepBytes / 8 : thresholds.stepBytes),
-    );
+    const found = live.read(rest, wanted, false, thresholds.stepBytes / (count === 0 ? 8 : 1));
+    // The same as `awaited` alone, whose generator would add a tenth to the time of a short range.
+    if (!(found instanceof Promise)) yield;
+    const entries = found instanceof Promise ? yield* awaited(found) : found;
     count += entries.length;
     yield* take(entries.map(([, kv]) => kv));
     if (!mayHaveMore(entries, wanted)) return count;

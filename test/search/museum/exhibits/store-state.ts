@@ -19,7 +19,7 @@ export const storeState: readonly Exhibit[] = [
     note: 'With a wrong count, one member skips the deletion, and the members diverge. This was a defect of the store.',
     file: 'store/mvcc/keyspace.ts',
     find: 'if (first.length === 0) return 0;',
-    replace: 'if ((yield newest.live.count(range)) === 0) return 0;',
+    replace: 'if ((yield* awaited(newest.live.count(range))) === 0) return 0;',
     caughtBy: { 'simulated store': '100' },
   },
   {

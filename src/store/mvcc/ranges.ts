@@ -212,7 +212,7 @@ function* takeNewest(
   while (count < limit) {
     const wanted = Math.min(step, limit - count);
     const found = live.read(rest, wanted, false, thresholds.stepBytes / (count === 0 ? 8 : 1));
-    // The same as `awaited` alone, whose generator would add a tenth to the time of a short range.
+    // The same as `awaited` alone, whose generator would add 5 % to the time of a short range.
     if (!(found instanceof Promise)) yield;
     const entries = found instanceof Promise ? yield* awaited(found) : found;
     count += entries.length;

@@ -47,9 +47,6 @@ export function* pairOf(values: Values, version: Version): Steps<KeyValue> {
   return found instanceof Promise ? yield* awaited(found) : found;
 }
 
-const isFound = (pair: KeyValue | Promise<KeyValue>): pair is KeyValue =>
-  !(pair instanceof Promise);
-
 /** Hands versions over with their values, some at a time. The values of one step are read side by side. */
 export function* takePairs(
   { values, thresholds: { stepBytes } }: Pick<VersionsView, 'values' | 'thresholds'>,
@@ -64,7 +61,8 @@ export function* takePairs(
       found.push(findPair(values, version));
       if (!isPair(version)) left -= bytesOf(version);
     }
-    const waiting = take(found.every(isFound) ? found : yield* awaited(Promise.all(found)));
+    const areRead = found.every((each): each is KeyValue => !(each instanceof Promise));
+    const waiting = take(areRead ? found : yield* awaited(Promise.all(found)));
     if (waiting !== undefined) yield waiting;
   }
 }

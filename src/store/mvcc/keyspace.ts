@@ -8,18 +8,11 @@
 import { defaultThresholds, type Thresholds } from '../tuning/thresholds.ts';
 import { Collector } from './collector.ts';
 import { copyBytesIn } from './copy-bytes.ts';
-import { DeferredDeletions } from './deferred-deletions.ts';
+import { DeferredDeletions, type DiskState } from './deferred-deletions.ts';
 import { oldEntry, viewsAfter } from './deferred-views.ts';
 import { deleted, type HistoryState } from './history.ts';
 import { type Lease, Leases } from './leases.ts';
-import {
-  type Entries,
-  type Held,
-  isOneKey,
-  type KeyRange,
-  oneKey,
-  valueAt,
-} from './ordered-map.ts';
+import { type Held, isOneKey, type KeyRange, oneKey, valueAt } from './ordered-map.ts';
 import {
   type Checked,
   checkExists,
@@ -46,7 +39,7 @@ import {
 import { pairsIn, Scan } from './scan.ts';
 import { leaseDatabaseBytes, Sizes } from './sizes.ts';
 import { sortSteps } from './sorting.ts';
-import type { Steps } from './steps.ts';
+import { awaited, type Steps } from './steps.ts';
 import { UseCount } from './use-count.ts';
 import { isPair, pairOf, textOf } from './values.ts';
 import {
@@ -65,8 +58,8 @@ export type KeyspaceView = HistoryState & RangeState & Held;
 export class Keyspace {
   readonly versions: Versions;
   readonly thresholds: Thresholds;
-  readonly leases: Leases = new Leases();
-  /** Whether it may keep values apart, and defer deletions. 0.2.0 cannot read the snapshots then. */
+  readonly leases: Leases;
+  /** Whether values may be kept apart, and deletions deferred. 0.2.0 cannot read the snapshots then. */
   usesNewForms = false;
   /** The deletions that are left to the background. */
   readonly deferred: DeferredDeletions;
@@ -79,7 +72,7 @@ export class Keyspace {
   readonly #collector: Collector;
   /** How many keys the present entry of the log has deleted by ranges, without deferring them. The machine resets it. */
   deletedKeys = 0;
-  /** The size of their copies. */
+  /** The size of the copies of `deletedKeys`. */
   #deletedBytes = 0;
   /** The longest value that was stored with a leased key since the start. */
   leasedValueBytes = 0;
@@ -90,11 +83,11 @@ export class Keyspace {
   /** The state before the request that is being applied. */
   #before: { readonly view: KeyspaceView; readonly uses: UseCount } | null = null;
 
-  constructor(versions: Versions, thresholds: Thresholds = defaultThresholds) {
+  constructor(versions: Versions, thresholds: Thresholds = defaultThresholds, disk?: DiskState) {
     this.versions = versions;
     this.thresholds = thresholds;
     this.recent = new RecentChanges(thresholds.liveBytes);
-    this.leases.onMoved = (key, before, after) => versions.noteLease?.(key, before, after);
+    this.leases = new Leases(versions);
     this.#collector = new Collector(versions, (version) => {
       this.sizes.remove(version);
       this.collectedBytes += bytesOf(version);
@@ -114,6 +107,7 @@ export class Keyspace {
         forget: (version) => this.#collector.forget(version),
       },
       thresholds,
+      disk,
     );
   }
 
@@ -153,6 +147,10 @@ export class Keyspace {
   /** False until garbage collection has found out what the last compaction has freed. */
   get isSizeExact(): boolean {
     return this.#collector.collectedRevision === this.#compactRevision && this.sizes.isMeasured;
+  }
+
+  get isDeletionPostponed(): boolean {
+    return this.deferred.isPostponed;
   }
 
   /** Sets the revisions, when the keyspace is restored from a snapshot or a backup. */
@@ -395,7 +393,7 @@ export class Keyspace {
 
   /** Whether the deletion of a range would keep later commands waiting for too long, or copy too much. */
   *#hasMany(range: KeyRange, newest: VersionsView): Steps<boolean> {
-    const keys = this.deletedKeys + ((yield newest.live.count(range)) as number);
+    const keys = this.deletedKeys + (yield* awaited(newest.live.count(range)));
     if (keys > this.thresholds.shortKeys) return true;
     const { shortBytes } = this.deferred;
     const earlierBytes = this.deletedKeys === 0 ? 0 : this.#deletedBytes;
@@ -409,9 +407,9 @@ export class Keyspace {
   /** Defers a deletion if there is a place for it. Returns the number of keys. */
   *#defer(range: KeyRange, newest: VersionsView): Steps<number> {
     // The count may come from a cache. So only a key itself decides whether the command changes something.
-    const first = (yield newest.live.read(range, 1)) as Entries<Version>;
+    const first = yield* awaited(newest.live.read(range, 1));
     if (first.length === 0) return 0;
-    const count = (yield newest.live.count(range)) as number;
+    const count = yield* awaited(newest.live.count(range));
     if (!(yield* this.deferred.mayAdd(newest, range, count))) {
       this.thresholds.onMode?.('a deletion finds no place');
       return yield* this.#deleteNow(range, newest);

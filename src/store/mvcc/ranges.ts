@@ -17,7 +17,7 @@ import {
   sortTargets,
 } from './requests.ts';
 import { sortSteps } from './sorting.ts';
-import { atOnce, type Steps } from './steps.ts';
+import { atOnce, awaited, type StepEnd, type Steps } from './steps.ts';
 import { isPair, pairOf, takePairs, withValue } from './values.ts';
 import {
   bytesOf,
@@ -71,7 +71,7 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
   if (request.countOnly) {
     const count =
       at === revision
-        ? ((yield state.live.count(range)) as number)
+        ? yield* awaited(state.live.count(range))
         : yield* takeOld(state, range, at, { limit: 0, take: noSteps });
     return { kvs: [], more: false, count, revision };
   }
@@ -113,8 +113,8 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
 export interface Taker {
   /** Pairs beyond this number are only counted. */
   readonly limit: number;
-  /** If it returns a promise, the next pairs are read when that is fulfilled. */
-  take(kvs: readonly KeyValue[]): Promise<void> | void;
+  /** Returns null to end the step, or a promise for which the next step waits. */
+  take(kvs: readonly KeyValue[]): StepEnd;
 }
 
 /** The same for versions. */
@@ -168,7 +168,7 @@ export function* takeAnswer(
   const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
   let found = 0;
   const count = yield* takeAt(state, rangeOf(request), revisionAt(state, request.revision), {
-    // One more key tells that there are more. The count must not, because it may come from a cache.
+    // One extra key shows whether there are more. The count cannot decide that, because it may come from a cache.
     limit: countOnly ? 0 : limit + 1,
     take(versions) {
       const wanted = versions.slice(0, Math.max(0, limit - found));
@@ -211,19 +211,17 @@ function* takeNewest(
   let step = thresholds.firstPairs;
   while (count < limit) {
     const wanted = Math.min(step, limit - count);
-    const entries = (yield live.read(
-      rest,
-      wanted,
-      false,
-      count === 0 ? thresholds.stepBytes / 8 : thresholds.stepBytes,
-    )) as Entries<Version>;
+    const found = live.read(rest, wanted, false, thresholds.stepBytes / (count === 0 ? 8 : 1));
+    // The same as `awaited` alone, whose generator would add 5 % to the time of a short range.
+    if (!(found instanceof Promise)) yield;
+    const entries = found instanceof Promise ? yield* awaited(found) : found;
     count += entries.length;
     yield* take(entries.map(([, kv]) => kv));
     if (!mayHaveMore(entries, wanted)) return count;
     step = nextStep(entries, thresholds);
     rest = { from: `${entries.at(-1)?.[0]}\0`, to: range.to };
   }
-  return (yield live.count(range)) as number;
+  return yield* awaited(live.count(range));
 }
 
 /** How many entries to read after these. */
@@ -256,7 +254,7 @@ function* readWindow(
   count: number,
   bytes: number,
 ): Steps<Window> {
-  const entries = (yield map.read(range, count, false, bytes)) as Entries<Version>;
+  const entries = yield* awaited(map.read(range, count, false, bytes));
   return { entries, end: mayHaveMore(entries, count) ? (entries.at(-1)?.[1].key ?? '') : null };
 }
 
@@ -297,7 +295,7 @@ function* takeOld(
     if (end === from) {
       thresholds.onMode?.('a key has more versions than a step reads');
       const before = { from: delimited(end), to: delimited(end) + sortable(revision + 1) };
-      const [last] = (yield old.read(before, 1, true)) as Entries<Version>;
+      const [last] = yield* awaited(old.read(before, 1, true));
       const [newest] = newer;
       if (newest?.[0] === end && newest[1].modRevision <= revision) versions.set(end, newest[1]);
       else if (last !== undefined) versions.set(end, last[1]);

@@ -1,12 +1,23 @@
 /** Long work in steps, so that other work can be done in between. */
 
-/** The runner awaits each yielded value, and resumes the generator with the result. */
-export type Steps<Result> = Generator<unknown, Result, unknown>;
+/** What a step yields at its end. The next step waits for a promise. Use `awaited` to get its value. */
+// biome-ignore lint/suspicious/noConfusingVoidType: steps yield the results of callbacks that may return nothing
+export type StepEnd = Promise<unknown> | null | void;
+
+export type Steps<Result> = Generator<StepEnd, Result, unknown>;
+
+/** Like `await`. Ends the step even if the value is no promise. */
+export function* awaited<Value>(value: Value | Promise<Value>): Steps<Value> {
+  // TypeScript cannot give each `yield` its own type.
+  if (value instanceof Promise) return (yield value) as Value;
+  yield;
+  return value;
+}
 
 /** Runs all steps synchronously. No step may yield a promise. */
 export function atOnce<Result>(steps: Steps<Result>): Result {
   let step = steps.next();
-  while (!step.done) step = steps.next(step.value);
+  while (!step.done) step = steps.next();
   return step.value;
 }
 
@@ -19,7 +30,7 @@ export function ifAtOnce<Result>(steps: Steps<Result>): Result | null {
       step.value.catch(() => {});
       return null;
     }
-    step = steps.next(step.value);
+    step = steps.next();
   }
   return step.value;
 }
@@ -27,8 +38,16 @@ export function ifAtOnce<Result>(steps: Steps<Result>): Result | null {
 /** Is called between two steps. It returns a promise if they must wait, and may throw to end them. */
 export type Pause = () => Promise<void> | null;
 
+type Resumable<Result> = Pick<Steps<Result>, 'next' | 'throw'>;
+
+/** The same steps, but they return at the first `yield` after which `isOver` holds. Their `finally` blocks run. */
+export const until = (steps: Steps<void>, isOver: () => boolean): Resumable<void> => ({
+  next: (value) => (isOver() ? steps.return() : steps.next(value)),
+  throw: (error) => steps.throw(error),
+});
+
 /** Runs steps, and returns a promise only if one of them has to wait. A failure is thrown at its `yield`. */
-export function runSteps<Result>(steps: Steps<Result>, pause: Pause): Result | Promise<Result> {
+export function runSteps<Result>(steps: Resumable<Result>, pause: Pause): Result | Promise<Result> {
   const step = untilWait(steps, steps.next(), pause);
   return step.done ? step.value : afterWait(steps, step, pause);
 }
@@ -41,7 +60,7 @@ export const stepByStep = async <Result>(steps: Steps<Result>, pause: Pause): Pr
 type Progress<Result> = IteratorResult<Promise<unknown>, Result>;
 
 function untilWait<Result>(
-  steps: Steps<Result>,
+  steps: Resumable<Result>,
   first: IteratorResult<unknown, Result>,
   pause: Pause,
 ): Progress<Result> {
@@ -65,7 +84,7 @@ function untilWait<Result>(
 const paused = (value: unknown, pause: Pause): unknown => pause()?.then(() => value) ?? value;
 
 async function afterWait<Result>(
-  steps: Steps<Result>,
+  steps: Resumable<Result>,
   first: Progress<Result>,
   pause: Pause,
 ): Promise<Result> {

@@ -69,7 +69,7 @@ export class Client {
   readonly scene: Scene;
   readonly connection: Connection;
   readonly caller: Caller | null;
-  /** For the story. */
+  /** The client's name in the story of a run. */
   readonly name: string;
 
   constructor(scene: Scene, connection: Connection, caller: Caller | null, step: string) {
@@ -81,7 +81,7 @@ export class Client {
 
   /** The position of the first moment that the member may be at. */
   get localMoment(): number {
-    const { revision, compactRevision } = this.connection.offer.member.machine.keyspace;
+    const { revision, compactRevision } = this.connection.offer.machine.keyspace;
     return this.scene.ledger.moments.findIndex(
       ({ state }) => state.revision >= revision && state.compactRevision >= compactRevision,
     );
@@ -185,7 +185,7 @@ export class Client {
     const tag = ledger.expect(write, this.caller?.user ?? null);
     // A member takes puts while it measures its size.
     const { measurements } = life.counts;
-    const wasMeasured = offer.member.machine.keyspace.sizes.isMeasured;
+    const wasMeasured = offer.machine.keyspace.sizes.isMeasured;
     const isExcused = (): boolean =>
       (!wasMeasured || life.counts.measurements > measurements) && world.excuse('unmeasured');
     const judge = (ended: Ended<Response>): void => {
@@ -218,7 +218,7 @@ export class Client {
     return this.call(write, judge, Buffer.concat([write.request, tagField.encode({ tag })]));
   }
 
-  /** Whether it has ended with an error that its member could rightly give without asking the others. */
+  /** Whether the call has ended with an error that a member may give without asking the others. */
   isRefusedEarly(
     operation: Refusable & Pick<Write, 'isPermitted' | 'faults'>,
     { reply: { error }, local, hasWaited }: Pick<Ended<unknown>, 'reply' | 'local' | 'hasWaited'>,

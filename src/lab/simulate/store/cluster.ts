@@ -19,7 +19,7 @@ const clusterOf = (machines: readonly Machine[]): string =>
 const nameAt = (address: string): string => address.replace(/^tcp:\/\/|(\.new)*:\d+$/g, '');
 
 export class Cluster {
-  /** Those that are meant to run. */
+  /** The machines that should be running. */
   readonly machines: Machine[];
   /** The spare machine runs only when a client has added it. */
   readonly spare: Machine;
@@ -236,11 +236,11 @@ export class Cluster {
   /** The member goes on as after a snapshot of a release that stores no size. */
   forgetSize(dice: Dice): void {
     const { name, life } = dice.one(this.machines);
-    const machine = life?.offer?.member.machine;
+    const machine = life?.offer?.machine;
     if (!life || !machine?.keyspace.sizes.isMeasured) return;
     this.#world.tell(`${name} forgets its size`);
     machine.keyspace.sizes.restore(machine.keyspace.bytes, undefined);
-    machine.onGarbage();
+    life.offer?.services.garbage.start();
   }
 
   /** Ends all faults. */

@@ -12,7 +12,7 @@ import type { Host, PeerNetwork } from '../host.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import { commandKinds } from '../machine/commands.ts';
-import type { StoreMachine } from '../machine/store-machine.ts';
+import type { MachineReader } from '../machine/readers.ts';
 import type { Member } from '../member/member.ts';
 import { quorumWaitMs } from '../member/waits.ts';
 import { peerConnections } from '../net/descriptors.ts';
@@ -37,7 +37,9 @@ export interface PeersOptions {
   readonly maxFiles: number;
   /** The data directory. */
   readonly disk: Disk;
-  readonly machine: StoreMachine;
+  readonly machine: MachineReader;
+  /** Null until the services have started. */
+  readonly member: () => Member | null;
   readonly clock: Clock;
   readonly log: Log;
   readonly problems: Problems;
@@ -69,7 +71,6 @@ export class Peers {
   readonly #discovery: PeerDiscovery;
   readonly #links: LinkWatch;
   #tls: Certificates | null;
-  #member: Member | null = null;
   #standing: Standing['kind'] | null = null;
   #timers: Cancel[] = [];
   #isStopped = false;
@@ -78,8 +79,7 @@ export class Peers {
 
   constructor(options: PeersOptions) {
     this.#options = options;
-    const { bootstrap, flags, host, peerTls, version, disk, machine, clock, log, problems } =
-      options;
+    const { bootstrap, flags, host, peerTls, version, disk, clock, problems } = options;
     this.#tls = peerTls;
     const [url] = flags.advertisePeerUrls;
     this.#links = new LinkWatch({
@@ -122,24 +122,16 @@ export class Peers {
       observer: this.#observer(),
     });
     this.#addressBook = new AddressBook({
-      bootstrap,
-      flags,
-      clock,
-      log,
-      machine,
+      ...options,
       network: this.network,
       end: options.leave,
       files: host.files,
-      problems: options.problems,
       status: () => this.#status,
       hasCaughtUp: () => this.#member?.hasCaughtUp ?? false,
       identity: () => this.guard.cluster?.id ?? null,
     });
     this.#discovery = new PeerDiscovery({
-      bootstrap,
-      flags,
-      clock,
-      log,
+      ...options,
       guard: this.guard,
       addressBook: this.#addressBook,
       ask: async (others) => {
@@ -148,8 +140,11 @@ export class Peers {
       },
       hasLeader: () => (this.#status?.leader ?? null) !== null,
       isDispensable: () => this.#isDispensable(),
-      startOver: options.startOver,
     });
+  }
+
+  get #member(): Member | null {
+    return this.#options.member();
   }
 
   get #status(): RaftStatus | null {
@@ -187,12 +182,9 @@ export class Peers {
 
   /** Called once the member runs and its data directory exists. */
   begin(member: Member): void {
-    const { flags, peerTls, machine, clock, log, problems } = this.#options;
-    this.#member = member;
+    const { flags, peerTls, clock, problems } = this.#options;
     member.identify(this.guard.cluster, this.guard.standing);
-    member.damageOf = (node) => this.guard.damageOf(node);
     this.#addressBook.begin();
-    machine.onMembers = () => this.#addressBook.changed();
     const plain = flags.listenPeerUrls.filter((url) => !isSecure(url));
     if (peerTls?.cert !== undefined && plain.length > 0) {
       problems.set('peer-tls', {
@@ -211,14 +203,17 @@ export class Peers {
       clock.every(lookMs, look),
       this.levels.keep(member, clock),
       keepPublished({
+        ...this.#options,
         member,
-        flags,
-        clock,
-        log,
         guard: this.guard,
         addressBook: this.#addressBook,
       }),
     ];
+  }
+
+  /** Called when the roster may have changed. */
+  followRoster(): void {
+    this.#addressBook.changed();
   }
 
   stop(): void {
@@ -298,13 +293,13 @@ export class Peers {
   /** Whether this member has never taken part, or has always been alone and holds no client data. */
   #isDispensable(): boolean {
     const { bootstrap, machine } = this.#options;
-    const { keyspace, access, roster } = machine;
+    const { keys, leases, access, roster } = machine;
     const status = this.#status;
     if (status === null || this.#isStopped) return false;
     if (status.currentTerm === 0) return true;
     const isAlone = bootstrap.first.join() === bootstrap.node && roster.removed.size === 0;
     const hasOthers = [...roster.members].some(({ node }) => node !== bootstrap.node);
-    const isEmpty = keyspace.revision === 1 && keyspace.leases.size === 0 && access.revision === 1;
+    const isEmpty = keys.revision === 1 && leases.size === 0 && access.revision === 1;
     return isAlone && !hasOthers && isEmpty && status.appliedIndex === status.lastIndex;
   }
 

@@ -11,11 +11,11 @@ export class Quota {
   alarm: 'raised' | 'disarmed' | null = null;
   /** Null if the member does not compact for space. */
   readonly history: SpaceCompaction | null;
-  readonly #member: Pick<Member, 'machine'>;
+  readonly #member: Pick<Member, 'machine' | 'hasCaughtUp'>;
   readonly #disks: Pick<SpaceReports, 'isShort'>;
 
   constructor(
-    member: Pick<Member, 'machine'>,
+    member: Pick<Member, 'machine' | 'hasCaughtUp'>,
     bytes: number,
     disks: Pick<SpaceReports, 'isShort'>,
     history: SpaceCompaction | null = null,
@@ -26,18 +26,23 @@ export class Quota {
     this.history = history;
   }
 
-  get isExceeded(): boolean {
-    const { databaseBytes, deferred } = this.#member.machine.keyspace;
-    // A postponed deletion waits for a compaction, which needs a new revision.
-    return databaseBytes > this.bytes && !deferred.isPostponed;
+  /** A client has disarmed the alarm. Commands from before the start say nothing about the present. */
+  noteDisarmed(): void {
+    if (this.#member.hasCaughtUp) this.alarm = 'disarmed';
   }
 
-  /** Whether it is exceeded, and stays so until a person acts. */
+  get isExceeded(): boolean {
+    const { databaseBytes, isDeletionPostponed } = this.#member.machine.size;
+    // A postponed deletion waits for a compaction, which needs a new revision.
+    return databaseBytes > this.bytes && !isDeletionPostponed;
+  }
+
+  /** Whether the quota is exceeded, and stays so until a person acts. */
   get isUsedUp(): boolean {
     return this.isExceeded && !this.history?.mayHelp;
   }
 
-  /** The same for the disks of a quorum. */
+  /** Whether the disks of a quorum are full, and stay so until a person acts. */
   get areDisksFull(): boolean {
     return this.#disks.isShort && !this.history?.mayHelp;
   }
@@ -52,6 +57,6 @@ export class Quota {
    * the last compaction has freed. Calls wait for that, so that all members answer alike.
    */
   get isSettled(): boolean {
-    return this.#member.machine.keyspace.isSizeExact && this.isExceeded === this.isUsedUp;
+    return this.#member.machine.size.isSizeExact && this.isExceeded === this.isUsedUp;
   }
 }

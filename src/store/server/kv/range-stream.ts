@@ -1,6 +1,6 @@
 /** Long ranges as a stream of parts, as etcd 3.7 has them. Together, they are the answer of `Range`. */
 
-import type { Method, StreamCall } from '../../../rpc/grpc/server.ts';
+import type { StreamCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import {
   type KeyValue,
@@ -15,13 +15,13 @@ import { checkRange } from '../../mvcc/checks.ts';
 import { isInOrder, takeAnswer } from '../../mvcc/ranges.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import type { Member } from '../member/member.ts';
-import { attempt, grpcErrorOf } from '../net/unary.ts';
+import { grpcErrorOf, type Methods, streaming } from '../net/unary.ts';
 import type { ReadSlot, Reads } from './reads.ts';
 
 /** The number of pairs in the first part. Each part has twice as many as the one before. */
 const firstPairs = 10;
 
-export function rangeStream(member: Member, reads: Reads): [path: string, method: Method] {
+export function rangeStream(member: Member, reads: Reads): Methods {
   const handle = (bytes: Buffer, call: StreamCall): void => {
     const request = rangeRequest.decode(bytes);
     checkRange(request);
@@ -36,16 +36,7 @@ export function rangeStream(member: Member, reads: Reads): [path: string, method
     if (request.serializable) member.queryOwn(read, call.timeoutMs, (error) => call.fail(error));
     else member.query(read, call);
   };
-  return [
-    '/etcdserverpb.KV/RangeStream',
-    {
-      kind: 'stream',
-      handle: (call) => ({
-        onMessage: (bytes) => attempt(call, () => handle(bytes, call)),
-        onEnd() {},
-      }),
-    },
-  ];
+  return { '/etcdserverpb.KV/RangeStream': streaming(handle) };
 }
 
 /**
@@ -74,7 +65,7 @@ function* send(
     unsent.push(message);
     wholeBytes += message.length;
     if (wholeBytes <= member.thresholds.smallAnswerBytes && slot.hold(message.length)) return false;
-    slot.beginStreaming();
+    if (!slot.beginStreaming()) return false;
     flush();
     return true;
   };
@@ -82,6 +73,7 @@ function* send(
     for (const kv of kvs) {
       if (part.length >= pairs || bytes >= member.thresholds.streamPartBytes) {
         const isSent = respond({ kvs: part });
+        if (slot.lacking !== null) return;
         part = [];
         bytes = 0;
         pairs *= 2;
@@ -91,11 +83,12 @@ function* send(
       bytes += kv.key.length + kv.value.length;
     }
   };
-  const reading = takeAnswer(slot.view(member.machine.keyspace), request, take);
+  const reading = takeAnswer(slot.view(member.machine.keys), request, take);
   const { more, count, revision } = yield* reading;
   // The header without its tag and its length.
   const header = responseHeader.decode(member.header(revision).subarray(2));
   respond({ header, kvs: part, more, count });
+  if (slot.lacking !== null) return;
   flush();
   call.end();
 }

@@ -9,10 +9,11 @@ import type { Clock } from '../../../replica/index.ts';
 import type { Log } from '../log/logger.ts';
 import type { Member } from '../member/member.ts';
 import type { SpaceReports } from '../space/reports.ts';
-import { collectGarbage } from '../state/garbage-collection.ts';
+import type { GarbageCollection } from '../state/garbage-collection.ts';
 
 export interface SpaceCompactionOptions {
-  readonly member: Pick<Member, 'machine' | 'loop' | 'hasCaughtUp' | 'thresholds'>;
+  readonly member: Pick<Member, 'machine' | 'hasCaughtUp' | 'thresholds'>;
+  readonly garbage: Pick<GarbageCollection, 'collect'>;
   readonly quotaBytes: number;
   readonly disks: Pick<SpaceReports, 'ofQuorum'>;
   readonly clock: Pick<Clock, 'every'>;
@@ -54,14 +55,14 @@ export class SpaceCompaction {
 
   get #historyRevisions(): number {
     const { hasCaughtUp, machine } = this.#options.member;
-    const { revision, compactRevision } = machine.keyspace;
+    const { revision, compactRevision } = machine.keys;
     // Until it has caught up, the member passes through earlier states.
     return hasCaughtUp ? revision - Math.max(1, compactRevision) : 0;
   }
 
   get #isNearlyFull(): boolean {
     const { member, quotaBytes, disks } = this.#options;
-    const { databaseBytes } = member.machine.keyspace;
+    const { databaseBytes } = member.machine.size;
     if (databaseBytes > compactedShare * quotaBytes) return true;
     const spareBytes = disks.ofQuorum(({ putBytes, reserveBytes, isFreeing }) => {
       // A disk takes a while to get back what the last step has freed.
@@ -80,16 +81,17 @@ export class SpaceCompaction {
   }
 
   async #compact(share: number): Promise<void> {
-    const { member, compact, log } = this.#options;
-    const { isSizeExact, deferred, databaseBytes, revision: newest } = member.machine.keyspace;
-    // Otherwise an earlier compaction, perhaps of another member, may still free enough.
-    if (isSizeExact || deferred.isPostponed) {
+    const { member, garbage, compact, log } = this.#options;
+    const { isSizeExact, isDeletionPostponed, databaseBytes } = member.machine.size;
+    const newest = member.machine.keys.revision;
+    // While the size is not exact, an earlier compaction, perhaps of another member, may still free enough.
+    if (isSizeExact || isDeletionPostponed) {
       member.thresholds.onMode?.('little space causes a compaction');
       this.#steppedAtBytes = databaseBytes;
       const revision = newest - Math.floor((1 - share) * this.#historyRevisions);
       if (await compact(revision))
         log('info', 'compacted the oldest history for space', { revision });
     }
-    await collectGarbage(member.machine, member.loop);
+    await garbage.collect();
   }
 }

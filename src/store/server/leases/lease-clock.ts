@@ -10,7 +10,7 @@
  */
 
 import type { Clock } from '../../../replica/index.ts';
-import type { Lease, Leases } from '../../mvcc/leases.ts';
+import type { Lease, LeaseReader } from '../../mvcc/leases.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { LeaseExpiry } from '../machine/lease-expiry.ts';
 import { wait } from '../pauses.ts';
@@ -19,7 +19,7 @@ import { LeaseAges } from './lease-ages.ts';
 export interface LeaseClockOptions {
   readonly clock: Clock;
   readonly thresholds: Thresholds;
-  readonly leases: () => Leases;
+  readonly leases: () => LeaseReader;
   readonly hasLeader: () => boolean;
   /** What a new leader adds to each lease, in milliseconds. */
   readonly allowanceMs: () => number;
@@ -48,9 +48,9 @@ interface Timing {
   period: number;
   /** When this leader proposed the last renewal that is in the log, by the clock. */
   loggedMs: number | null;
-  /** Whether that is under way. */
+  /** Whether a renewal is being written to the log. */
   isLogging: boolean;
-  /** How many of its renewals wait for their answer. Meanwhile it does not end. */
+  /** How many renewals wait for their answer. Meanwhile the lease does not end. */
   holds: number;
 }
 
@@ -90,9 +90,7 @@ export class LeaseClock {
   /** The ages of the machine's current leases. */
   get ages(): LeaseAges {
     const leases = this.#options.leases();
-    if (this.#ages?.leases === leases) return this.#ages;
-    leases.onRemoved = (lease) => this.#forget(lease);
-    this.#ages = new LeaseAges(leases, this.#options.thresholds);
+    if (this.#ages?.leases !== leases) this.#ages = new LeaseAges(leases, this.#options.thresholds);
     return this.#ages;
   }
 
@@ -221,7 +219,7 @@ export class LeaseClock {
     else known.add(timing);
   }
 
-  #forget(lease: Lease): void {
+  ended(lease: Lease): void {
     this.ages.forget(lease);
     const timing = this.#timings.get(lease);
     if (timing === undefined) return;

@@ -21,8 +21,9 @@ import {
   longCommand,
   neededLevels,
 } from '../machine/commands.ts';
+import type { MachineReader } from '../machine/readers.ts';
 import { decodeResult } from '../machine/results.ts';
-import type { StoreMachine, StoreQuery } from '../machine/store-machine.ts';
+import type { StoreQuery } from '../machine/store-machine.ts';
 import { encodeUserCommand } from '../machine/user-command.ts';
 import { attempt, grpcErrorOf } from '../net/unary.ts';
 
@@ -48,12 +49,14 @@ export interface MemberOptions {
   readonly node: string;
   readonly cluster: string;
   readonly replica: Replica<Uint8Array, StoreQuery, Uint8Array>;
-  readonly machine: StoreMachine;
+  readonly machine: MachineReader;
   /** The addresses of the first members, until they publish their own. */
   readonly firstPeerURLs?: ReadonlyMap<string, readonly string[]>;
   /** Default: real time. */
   readonly clock?: Pick<Clock, 'now'>;
   readonly loop?: EventLoop;
+  readonly damageOf?: Member['damageOf'];
+  readonly onCommand?: OnCommand | undefined;
   /** Only tests set it. */
   readonly neededLevels?: ReadonlyMap<CommandKind, number>;
 }
@@ -94,7 +97,7 @@ export class Member {
   #cluster: ClusterRecord | null = null;
   readonly node: string;
   readonly replica: Replica<Uint8Array, StoreQuery, Uint8Array>;
-  readonly machine: StoreMachine;
+  readonly machine: MachineReader;
   readonly loop: EventLoop;
   readonly thresholds: Thresholds;
   readonly firstPeerURLs: ReadonlyMap<string, readonly string[]>;
@@ -105,10 +108,10 @@ export class Member {
   /** False while its cluster has not admitted it, or it has lost data. Its copy then means nothing. */
   takesPart = true;
   /** The damage that this member or another one has met, or null. */
-  damageOf: (node: string) => string | null = () => null;
+  readonly damageOf: (node: string) => string | null;
   /** While it is true, this member leaves the end of a restore to the others: see after-restore.ts. */
   defersRestore = false;
-  onCommand: OnCommand | null = null;
+  readonly #onCommand: OnCommand | undefined;
   /** The highest index of a command that this member has acknowledged. */
   #acknowledgedIndex = 0;
   /** The highest revision that this member has acknowledged. */
@@ -123,6 +126,8 @@ export class Member {
   constructor(options: MemberOptions) {
     const { node, cluster, replica, machine, clock = realClock, loop = realLoop } = options;
     this.#neededLevels = options.neededLevels ?? neededLevels;
+    this.damageOf = options.damageOf ?? (() => null);
+    this.#onCommand = options.onCommand;
     this.#name = cluster;
     this.node = node;
     this.identify(null, { kind: 'unidentified' });
@@ -130,7 +135,7 @@ export class Member {
     this.raftTerm = replica.status().currentTerm;
     this.machine = machine;
     this.loop = loop;
-    this.thresholds = machine.keyspace.thresholds;
+    this.thresholds = machine.thresholds;
     this.firstPeerURLs = options.firstPeerURLs ?? new Map();
     this.#writes = new WriteBatches({
       submit: (command, ...limits) => replica.submit({ kind: 'command', command }, ...limits),
@@ -190,7 +195,7 @@ export class Member {
 
   /** The newest revision that this member's clients know. Its copy may not have it yet. */
   get revision(): number {
-    return Math.max(this.machine.keyspace.revision, this.#acknowledgedRevision);
+    return Math.max(this.machine.keys.revision, this.#acknowledgedRevision);
   }
 
   /**
@@ -232,7 +237,7 @@ export class Member {
             encodeUserCommand({ identity: call.identity, command: sent }),
           )
         : sent;
-    const onEnd = this.onCommand?.(kind, command.subarray(command.length - request.length), call);
+    const onEnd = this.#onCommand?.(kind, command.subarray(command.length - request.length), call);
     this.#writes.add(command, this.#waitOf(call), (outcome) => {
       account.requests.giveBack(bytes);
       if (outcome.kind === 'done')
@@ -276,7 +281,7 @@ export class Member {
    * use. So it is what the quota counts, and all of it is in use. Never 0, because tools divide by it.
    */
   get databaseBytes(): number {
-    return Math.max(1, this.machine.keyspace.databaseBytes);
+    return Math.max(1, this.machine.size.databaseBytes);
   }
 
   /**
@@ -286,9 +291,9 @@ export class Member {
    * @throws GrpcError when the user is not known
    */
   rightsOf(call: Pick<Answering, 'identity' | 'metadata'>): Rights | null {
-    const { access, keyspace } = this.machine;
+    const { access, leases } = this.machine;
     if (!access.isEnabled) return null;
-    if (call.identity !== undefined) return new Rights(access, keyspace.leases, call.identity);
+    if (call.identity !== undefined) return new Rights(access, leases, call.identity);
     const hasToken = call.metadata?.('token') ?? call.metadata?.('authorization');
     throw apiError(hasToken === undefined ? 'userEmpty' : 'invalidToken');
   }

@@ -22,20 +22,27 @@ import { Reserve } from './reserve.ts';
 
 /** The running member. */
 export interface Owner {
-  ownBytes(): number;
-  debtBytes(): number;
+  ownBytes(volume: Volume): number;
+  debtBytes(volume: Volume): number;
   lookSoon(): void;
+  readonly isClosed: boolean;
 }
 
-/** One and the same, unless the log is on another file system. */
+type FindOwner = () => Owner | undefined;
+
+/** Both are the same volume, unless the log is on another file system. */
 export type Volumes = Readonly<Record<'data' | 'log', Volume>>;
 
 type Flags = Pick<MemberFlags, 'dataDir' | 'walDir' | 'thresholds' | 'isWithoutSync'>;
 
 /** Changes no file, because another process may own the directories. */
-export async function openVolumes(flags: Flags, host: Host): Promise<Volumes> {
+export async function openVolumes(
+  flags: Flags,
+  host: Host,
+  findOwner: FindOwner,
+): Promise<Volumes> {
   const open = async (path: string): Promise<Volume> => {
-    const volume = new Volume(path, flags, host);
+    const volume = new Volume(path, flags, host, findOwner);
     await volume.measure();
     volume.decision = decide(volume.measurements, flags.thresholds);
     return volume;
@@ -48,44 +55,55 @@ export async function openVolumes(flags: Flags, host: Host): Promise<Volumes> {
 export class Volume implements StateSpace {
   readonly path: string;
   readonly reserve: Reserve;
-  /** Null while the member starts or stops. Then no merge begins, and no write waits. */
-  owner: Owner | null = null;
   decision: Decision;
   device: number | undefined;
   /** Both are infinite if the file system reports no size. */
   totalBytes: number = Number.POSITIVE_INFINITY;
   freeBytes: number = Number.POSITIVE_INFINITY;
+  readonly #findOwner: FindOwner;
   readonly #host: Host;
   readonly #thresholds: Thresholds;
   #promisedBytes = 0;
   /** All growth of files that has begun, and the part of it that is under way. */
   #grownBytes = 0;
   #writingBytes = 0;
-  /** Of the pieces that the reserve has given up. */
+  /** Resolves when the pieces that the reserve has given up are deleted. */
   #removal = Promise.resolve();
   #writtenSinceLook = 0;
   #grownMs = Number.NEGATIVE_INFINITY;
   #refusedMs = Number.NEGATIVE_INFINITY;
   #stalledMs = Number.NEGATIVE_INFINITY;
 
-  constructor(path: string, { thresholds, isWithoutSync }: Flags, host: Host) {
+  constructor(
+    path: string,
+    { thresholds, isWithoutSync }: Flags,
+    host: Host,
+    findOwner: FindOwner,
+  ) {
     const disk = host.disk(join(path, reserveDirectory), undefined, true);
     this.path = path;
     this.reserve = new Reserve(isWithoutSync ? withoutSync(disk) : disk, host);
     this.decision = decide(nothingMeasured, thresholds);
+    this.#findOwner = findOwner;
     this.#host = host;
     this.#thresholds = thresholds;
   }
 
+  /** Null while the member starts or stops. Then no merge begins, and no write waits. */
+  get #owner(): Owner | null {
+    const owner = this.#findOwner();
+    return owner === undefined || owner.isClosed ? null : owner;
+  }
+
   get availableBytes(): number {
-    const owedBytes = this.#promisedBytes + (this.owner?.debtBytes() ?? 0);
+    const owedBytes = this.#promisedBytes + (this.#owner?.debtBytes(this) ?? 0);
     return this.freeBytes + this.reserve.bytes - owedBytes;
   }
 
   /** Negative if space is missing. */
   roomFor(work: keyof Floors): number {
     const bytes = this.availableBytes - this.decision.floors[work];
-    return this.isStalled || this.owner === null ? Math.min(bytes, -1) : bytes;
+    return this.isStalled || this.#owner === null ? Math.min(bytes, -1) : bytes;
   }
 
   get fileBytes(): number {
@@ -108,10 +126,10 @@ export class Volume implements StateSpace {
   }
 
   get #heldBytes(): number {
-    return (this.owner?.ownBytes() ?? 0) + this.reserve.bytes;
+    return (this.#owner?.ownBytes(this) ?? 0) + this.reserve.bytes;
   }
 
-  /** As far as the file system shows them. */
+  /** The measurements that the volume can take by itself. `DiskSpace` adds the others. */
   get measurements(): Measurements {
     const nowMs = this.#host.clock.now();
     return {
@@ -119,8 +137,8 @@ export class Volume implements StateSpace {
       freeBytes: this.freeBytes,
       reserveBytes: this.reserve.bytes,
       availableBytes: this.availableBytes,
-      ownBytes: this.owner?.ownBytes() ?? 0,
-      debtBytes: this.owner?.debtBytes() ?? 0,
+      ownBytes: this.#owner?.ownBytes(this) ?? 0,
+      debtBytes: this.#owner?.debtBytes(this) ?? 0,
       allowedBytes: this.#limitBytes - this.#heldBytes,
       idleMs: nowMs - this.#grownMs,
       sinceRefusalMs: nowMs - this.#refusedMs,
@@ -169,12 +187,12 @@ export class Volume implements StateSpace {
 
   claimUrgently(bytes: number): SpaceClaim | null {
     // A step that writes no table needs only a manifest, which is among the debts.
-    return bytes === 0 && this.owner ? endlessSpace.claim(0) : this.claim(bytes, 'thinning');
+    return bytes === 0 && this.#owner ? endlessSpace.claim(0) : this.claim(bytes, 'thinning');
   }
 
   noteWritten(bytes: number): void {
     this.#writtenSinceLook += bytes;
-    if (this.#writtenSinceLook > this.decision.marginBytes / 8) this.owner?.lookSoon();
+    if (this.#writtenSinceLook > this.decision.marginBytes / 8) this.#owner?.lookSoon();
   }
 
   /** Lets a file grow. The reserve makes way first, because some file systems refuse only the sync. */
@@ -206,7 +224,7 @@ export class Volume implements StateSpace {
     const limit = { bytes: this.#heldBytes, untilMs: clock.now() + hiddenLimitMs };
     // Some file systems keep a few blocks that they report as free.
     const keptBytes = this.decision.cushionBytes + 16 * leastFileBytes;
-    if (this.owner !== null && (await this.#ask()) > keptBytes) {
+    if (this.#owner !== null && (await this.#ask()) > keptBytes) {
       this.#thresholds.onMode?.('a file system has a hidden limit');
       diskLimits.set(this.path, limit);
     }
@@ -214,21 +232,21 @@ export class Volume implements StateSpace {
     const hasPiece = this.reserve.bytes > 0;
     if (hasPiece) this.#giveUp();
     await this.#removal;
-    this.owner?.lookSoon();
+    this.#owner?.lookSoon();
     return hasPiece;
   }
 
   /** Resolves to whether to repeat a refused call. */
   async makeRoom(): Promise<boolean> {
     if (await this.noteRefusal()) return true;
-    if (this.owner === null) return false;
+    if (this.#owner === null) return false;
     this.#thresholds.onMode?.('the member waits for space');
     this.#stalledMs = this.#host.clock.now();
     await wait(this.#host.clock, this.#thresholds.spaceLookMs);
     return true;
   }
 
-  /** Resolves to whether it has added a piece. */
+  /** Resolves to whether the reserve has grown by a piece. */
   async adjustReserve(): Promise<boolean> {
     const step = this.decision.reserve;
     if (step === 'shrink') this.#giveUp();

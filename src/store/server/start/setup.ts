@@ -10,25 +10,40 @@ import type { Host } from '../host.ts';
 import type { OpenFile } from '../log/line-file.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problems } from '../log/problems.ts';
+import type { StoreMachine } from '../machine/store-machine.ts';
 import type { StoreMetrics } from '../maintenance/metrics.ts';
 import type { Member } from '../member/member.ts';
 import type { Clients } from '../net/clients.ts';
 import type { Services } from '../services.ts';
 import type { KeyMaterial } from './key-material.ts';
 
-/** What a member offers to its clients. */
-export interface Offer {
+/** The upper floors of a member. */
+export interface Serving {
   readonly member: Member;
   readonly services: Services;
-  readonly clients: Clients;
+  /** See `stopGracefully`. */
+  readonly stop: (waitMs?: number) => Promise<void>;
   /** The longest message of a client, in bytes. */
   readonly maxMessageBytes: number;
+}
+
+/**
+ * The only way from the lower floors to the upper ones. The machine and the replica must run before the services can
+ * be built. Until then this returns null, and their events are dropped.
+ */
+export type Upstairs = () => Serving | null;
+
+/** What a member offers to its clients. */
+export interface Offer extends Serving {
+  /** Only for the simulator, which inspects and damages the keyspace. */
+  readonly machine: StoreMachine;
+  readonly clients: Clients;
   /** Resolves when calls may begin. */
   readonly ready: Promise<void>;
   readonly metrics: StoreMetrics;
   readonly peers: Pick<Peers, 'renewTls'>;
   readonly problems: Problems;
-  /** Its timers end with the member. */
+  /** The timers of this clock end with the member. */
   readonly clock: Clock;
   readonly hasFailed: () => boolean;
 }

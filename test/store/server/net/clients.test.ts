@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { guaranteedBytes, type Share } from '../../../../src/rpc/shares.ts';
 import type { Problem } from '../../../../src/store/server/log/problems.ts';
 import type { Client } from '../../../../src/store/server/net/client.ts';
-import { type ClientsSetup, clientsOf, FakeSocket } from './accounts.ts';
+import { type ClientsSetup, clientsOf, FakeSocket, quietConnection } from './accounts.ts';
 
 const mebibyte = 2 ** 20;
 
@@ -88,7 +88,7 @@ test('a client that is slow or far may pause for longer before it has stalled', 
   const { clock, connect } = setUp();
   const all = [connect(), connect(), connect()] as const;
   const [, far, slow] = all;
-  far.client.roundTripMs = () => 600;
+  far.client.http2 = quietConnection({ roundTripMs: 600 });
   for (const { socket } of all) [socket.bytesWritten, socket.writableLength] = [7e6, 7e6];
   const closedAfter = async (seconds: number): Promise<boolean[]> => {
     for (let look = 0; look < 2 * seconds; look++) {

@@ -8,7 +8,7 @@ import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { Clients } from '../../../../src/store/server/net/clients.ts';
 import { type ListenerOptions, listen } from '../../../../src/store/server/net/listener.ts';
 import { hangMs } from '../../../support/process.ts';
-import { clientsOf, FakeSocket } from './accounts.ts';
+import { clientsOf, FakeSocket, quietConnection } from './accounts.ts';
 
 const parse = (...args: string[]) => parseMemberFlags(args, {});
 
@@ -73,7 +73,8 @@ test('a silent client gets one ping, and is closed unless it answers or reads', 
   let pings = 0;
   for (const socket of sockets) {
     const client = clients.admit(socket);
-    if (client !== null && socket !== http1) client.ping = () => pings++;
+    if (client !== null && socket !== http1)
+      client.http2 = quietConnection({ ping: () => pings++ });
   }
   pass(9500);
   assert.equal(pings, 0);

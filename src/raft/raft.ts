@@ -188,7 +188,9 @@ export class Raft<Command> {
    * may wait that long, and then give the core all these ticks at once.
    */
   get idleTicks(): number {
-    const { role } = this.#state;
+    const { role, settings } = this.#state;
+    // A leader without peers has nobody to send to, and nobody to lose.
+    if (role.kind === 'leader' && role.progress.length === 0) return settings.heartbeatTicks;
     return role.kind === 'follower' ? idleTicksOf(this.#state, role) : 1;
   }
 

@@ -3,8 +3,8 @@
  *
  * Most ticks of a follower have no effect, and waking a process costs more processor time than the
  * tick itself. So the timer waits for the next tick that may have an effect, and the core gets the
- * ticks that have passed before any other input. A leader's timer fires for each tick, because the
- * leader measures how long its process stalls.
+ * ticks that have passed before any other input. A leader with peers wakes for each tick, because
+ * it measures how long its process stalls.
  *
  * A timer that fires late, because the process stalled, has missed some ticks. A follower does not
  * make up for them. It has not listened during that time either, so it should first handle the

@@ -133,3 +133,19 @@ test('a follower has nothing to do before its election timeout, once it knows a 
   core.step({ kind: 'tick' });
   assert.equal(core.status().role, 'preCandidate');
 });
+
+test('a leader without peers does not wake for each tick, because no tick has an effect', () => {
+  const id = asNodeId('a');
+  const core = Raft.create<string>({ id, membership: membershipOf([id]), seed: 1 });
+  const tick = () => {
+    core.step({ kind: 'tick' });
+    return core.drain();
+  };
+  for (let round = 0; round < 100; round++) {
+    for (const effect of tick())
+      if (effect.kind === 'persist') core.step({ kind: 'persisted', token: effect.token });
+  }
+  assert.equal(core.status().role, 'leader');
+  assert.ok(core.idleTicks > 1);
+  assert.deepEqual(Array.from({ length: 1000 }, tick).flat(), []);
+});

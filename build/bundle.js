@@ -62,7 +62,9 @@ const { outputFiles } = await build({
 
 /** esbuild renames a class that mentions itself to `_Name`. Its option `keepNames` would slow down each closure. */
 function withClassNames(text) {
-  const renamed = new Set(Array.from(text.matchAll(/^var (\w+) = class _\1\b/gm), ([, name]) => name));
+  const renamed = new Set(
+    Array.from(text.matchAll(/^var (\w+) = class _\1\b/gm), ([, name]) => name),
+  );
   return text.replace(/\b_([A-Z]\w*)/g, (word, name) => (renamed.has(name) ? name : word));
 }
 

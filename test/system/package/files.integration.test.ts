@@ -72,7 +72,7 @@ test('the pure entries import nothing of Node.js', () => {
 test('each bundled entry exports what its source does, with the same names of classes', async () => {
   const namesIn = async (path: string) =>
     Object.entries<{ readonly name?: string }>(await import(repositoryFile(path))).map(
-      ([key, value]) => /^[A-Z]/.test(key) ? `${key}: ${value.name}` : key,
+      ([key, value]) => (/^[A-Z]/.test(key) ? `${key}: ${value.name}` : key),
     );
   for (const entry of entries) {
     const compiled = entry.types.replace(/types\/(.*)\.d\.ts$/, 'src/$1.js');

@@ -190,7 +190,8 @@ export class Raft<Command> {
   get idleTicks(): number {
     const { role, settings } = this.#state;
     // A leader without peers has nobody to send to, and nobody to lose.
-    if (role.kind === 'leader' && role.progress.length === 0) return settings.heartbeatTicks;
+    if (role.kind === 'leader' && role.progress.length === 0)
+      return settings.electionTimeoutTicks.min;
     return role.kind === 'follower' ? idleTicksOf(this.#state, role) : 1;
   }
 

@@ -7,7 +7,7 @@ import { codeOf, compile } from './page-code.ts';
 
 /** What the reader of the page has already. */
 const context = `import { readFileSync } from 'node:fs';
-import type { Hold } from '../../../src/store/client/index.ts';
+import type { Hold } from 'raftwright/client';
 declare const lock: Hold;
 declare const password: string;
 declare const value: string;

@@ -52,7 +52,7 @@ export async function faultOf(
 }
 
 /**
- * Reads a table by its name, so that it also notices what an open file would hide.
+ * Opens a table by its name and checks it. An open handle would hide that the file was deleted or replaced.
  *
  * @throws EngineFault when it is missing or damaged
  */

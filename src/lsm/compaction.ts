@@ -28,12 +28,12 @@ export interface TableOptions {
   readonly cuts: readonly Uint8Array[];
   /** Whether an older table may have this key. If not, its tombstone has nothing to hide, and is dropped. */
   mayHide(key: Uint8Array): boolean;
-  /** Is asked once for each entry, in their order. Default: no entry is left out. */
+  /** Called once for each entry, in order. Default: no entry is left out. */
   isLeftOut?(): boolean;
   createNumber(): number;
-  /** The new tables have grown by `bytes`. */
+  /** Called when the new tables have grown by `bytes`. */
   onWritten?(bytes: number): void;
-  /** A table has all its entries, and now waits for the disk. `bytes` is its size. */
+  /** Called with the size of a table that has all its entries, before the wait for the disk. */
   onEnded?(bytes: number): void;
   /** Lets others have their turn. */
   pause(): Promise<void>;

@@ -58,7 +58,6 @@ export class Compactor {
   readonly #thinning = new Thinning();
   /** Whether a merge that is due has found no space. */
   #lacksSpace = false;
-  /** Whether a table is being thinned. */
   isThinning = false;
 
   constructor(options: CompactorOptions) {
@@ -69,7 +68,7 @@ export class Compactor {
     return this.#options.levels.current.tables[0]?.length ?? 0;
   }
 
-  /** Whether work is left that has found no space. */
+  /** Whether a merge or thinning is blocked by a lack of disk space. */
   get waitsForSpace(): boolean {
     return this.#lacksSpace || (!this.isThinning && !this.#thinning.isDone);
   }
@@ -88,7 +87,7 @@ export class Compactor {
   /** Whether writes should wait: they outrun the merging, or level 0 makes reads slow. */
   get isFarBehind(): boolean {
     const { shape, tables } = this.#options;
-    // Deletions would wait, too, and only they bring space back.
+    // Do not stall writes: deletions would stall too, and only they free space.
     if (this.#lacksSpace) return false;
     if (this.isLagging && this.#owedBytes > tables.tableBytes) return true;
     return this.#newestTables >= farBehind * shape.newestTables;
@@ -139,7 +138,7 @@ export class Compactor {
     try {
       for (let step = this.#step(); step !== null; step = this.#step()) await step;
     } catch (error) {
-      // The space may be gone although it was promised. Its keeper knows, and starts the work again.
+      // The disk can fill up despite a claim. The owner of `space` restarts the work when there is room.
       if (isDiskFull(error) && this.#options.space !== endlessSpace) this.#lacksSpace = true;
       else this.#options.onFailure(error);
       this.#options.onProgress();
@@ -263,7 +262,7 @@ export class Compactor {
       let entry = 0;
       const outputs = await writeTables(new RunCursor([table], everything, false, readWhole()), {
         ...tables,
-        // A table from a time with more space is cut, so that the next steps are smaller.
+        // Split a table that was written when the disk had more space, so that later steps are smaller.
         tableBytes: joinedFiles * space.fileBytes,
         cuts: [],
         mayHide: () => true,

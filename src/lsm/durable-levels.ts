@@ -56,14 +56,14 @@ interface Commit {
 export class DurableLevels {
   /** Called when the levels have changed. */
   onChange: () => void = () => {};
-  /** Called for each damage that a read of a table meets. */
+  /** Called whenever a read of a table finds damage or fails. */
   onFault: Table['onFault'] = () => {};
   readonly #disk: Disk;
   readonly #cache: BlockCache;
   #current: Levels;
   /** The manifest as it is on the disk. */
   #manifest: Manifest;
-  /** The damage of the manifest that the opening has replaced, until a scrub reports it. */
+  /** The damage of a manifest that was rewritten on opening. Kept until a scrub reports it. */
   #repaired: FileDamage | null = null;
   #nextNumber: number;
   /** The last commit. Each waits for the one before. */
@@ -99,7 +99,7 @@ export class DurableLevels {
     const tables = await openTables(disk, cache, manifest.levels);
     return await closingOnFailure(tables.flat(), async () => {
       await removeOthers(disk, names, manifest);
-      // Before any table, so that tables without a manifest have lost it.
+      // Write the manifest before any table, so that tables without a manifest always mean damage.
       if (stored === null) await installManifest(disk, await prepareManifest(disk, manifest));
       return new DurableLevels(disk, cache, manifest, tables);
     });
@@ -121,7 +121,7 @@ export class DurableLevels {
     const manifest = { ...(kept ?? emptyManifest), nextNumber };
     const tables = await openTables(disk, cache, manifest.levels);
     return await closingOnFailure(tables.flat(), async () => {
-      // The disk may be full.
+      // Remove unused files first, because the disk may be full.
       const left = present === null ? names : await removeOthers(disk, names, manifest, present);
       const isPresent =
         present !== null && Buffer.compare(encodeManifest(present), encodeManifest(manifest)) === 0;
@@ -211,7 +211,7 @@ export class DurableLevels {
     const repaired = await differenceOf(this.#disk, manifestName, expected);
     if (repaired === null) return { bytes: expected.length };
     const writing = this.#commitNow({ added: [], change: (levels) => levels, position: null });
-    // If the disk refuses writes, the tables are intact all the same. The next pass tries again.
+    // If the disk refuses writes, the tables are still intact. The next pass tries again.
     return await writing.then(
       () => ({ bytes: expected.length, repaired }),
       () => ({ bytes: 0 }),

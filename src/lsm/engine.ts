@@ -111,13 +111,13 @@ export class Engine {
     return bytesOf([...kept]);
   }
 
-  /** The length of the largest table. To thin it needs at most this much space. */
+  /** The length of the largest table. Thinning needs at most this much space. */
   get largestTableBytes(): number {
     const tables = this.#levels.current.tables.flat();
     return tables.reduce((most, { info }) => Math.max(most, info.bytes), 0);
   }
 
-  /** About the length of the manifest. Each flush, merge and snapshot writes it again. */
+  /** The approximate length of the manifest. Each flush, merge and snapshot writes it again. */
   get manifestBytes(): number {
     const tables = this.#levels.current.tables.flat();
     return sumOf(tables, ({ info }) => tableNumbers + info.smallest.length + info.largest.length);
@@ -238,7 +238,7 @@ export class Engine {
   }
 
   /**
-   * Like `purge`, in steps that need the least space: see thinning.ts. It also drops values that were replaced.
+   * Like `purge`, in steps that need the least space: see thinning.ts. Also drops values that were replaced.
    *
    * @throws EngineFault when the disk refuses it
    */

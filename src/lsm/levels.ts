@@ -24,7 +24,7 @@ export type Tables = readonly Table[];
 
 export class Levels {
   readonly tables: readonly Tables[];
-  /** The length of all its tables. */
+  /** The total size of all tables. */
   readonly bytes: number;
   /** For each level, the last keys of its tables, close together for a quick search. */
   readonly #indexes: readonly (BlockIndex | null)[];
@@ -98,7 +98,7 @@ export class Levels {
     return this.mayHaveFrom(key, firstLevel === 0 ? 0 : this.#placeOfLevel(firstLevel));
   }
 
-  /** Like `mayHave`, for the tables from place `first` on. */
+  /** Like `mayHave`, for the tables from position `first` on. */
   mayHaveFrom(key: Uint8Array, first: number): boolean {
     const hash = hashKey(key, 0, key.length);
     for (let place = first; place < this.#places; place++) {
@@ -107,7 +107,7 @@ export class Levels {
     return false;
   }
 
-  /** Whether a table before a place has a value or a tombstone for a key. */
+  /** Whether a table before position `end` has a value or a tombstone for a key. */
   hasBefore(key: Uint8Array, end: number, first = 0): boolean | Promise<boolean> {
     const hash = hashKey(key, 0, key.length);
     for (let place = first; place < end; place++) {

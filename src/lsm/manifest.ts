@@ -163,7 +163,7 @@ export async function readManifest(disk: Disk, names: readonly string[]): Promis
   }
 }
 
-/** The checksum of a later format must cover its number, to differ from a changed bit. */
+/** A later format has a checksum that covers its format number. This distinguishes it from a flipped bit. */
 function isOfLaterFormat(bytes: Uint8Array): boolean {
   if (bytes.length < headerBytes) return false;
   const stated = readUint32(bytes, 0);

@@ -17,7 +17,7 @@ export interface EngineOptions {
   readonly pause?: () => Promise<void>;
   /** Like `pause`, but called during a long read. Default: `pause`. */
   readonly pauseRead?: () => Promise<void>;
-  /** Is asked for space before each merge. Default: there is always enough. */
+  /** Grants disk space before each merge. Default: there is always enough. */
   readonly space?: EngineSpace;
   /** Called when a read, a merge or a snapshot of the open engine meets damage, before it fails. */
   readonly onDamage?: (damage: FileDamage) => void;
@@ -29,7 +29,7 @@ const mebibyte = 2 ** 20;
 /** The most bytes of a key and its value together. */
 const maxEntryBytes = 256 * mebibyte;
 
-/** The most full memtables that may wait for their flush. With more, writers should wait. */
+/** The maximum number of full memtables that may wait for their flush. With more, writers should wait. */
 export const maxFull = 1;
 
 /** @throws RangeError when an entry is too large */

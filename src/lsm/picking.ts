@@ -213,7 +213,7 @@ export function levelsAfter(
   return left.map((tables, at) => {
     if (at !== target) return tables;
     if (target > 0) return sorted([...tables, ...outputs]);
-    // The order in level 0 is that of age.
+    // Level 0 is ordered by age.
     const place = (levels[0] as Tables).findIndex((table) => gone.has(table));
     return tables.toSpliced(place, 0, ...outputs);
   });

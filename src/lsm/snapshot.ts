@@ -44,7 +44,8 @@ export class StoredSnapshot implements Snapshot {
       (error: unknown) => error as Error,
     );
     const isWhole = !(data instanceof Error) && data.length >= Math.min(length, bytes - offset);
-    // The check before the first part saves a useless transfer. The one before the last part covers the time between.
+    // The check before the first part saves a useless transfer. The one before the last part finds damage that occurred
+    // during the transfer.
     if (isWhole && offset > 0 && offset + length < bytes) return data;
     const fault = await faultOf(this.#disk, table.info);
     if (fault !== null) table.onFault(fault);

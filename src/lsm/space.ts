@@ -1,10 +1,10 @@
 /** How an engine asks for space on its disk. */
 
-/** Space that is promised to one piece of work. */
+/** Disk space that is reserved for one task. */
 export interface SpaceClaim {
-  /** The work has written this many more bytes. */
+  /** Records that the task has written `bytes` more. */
   use(bytes: number): void;
-  /** The work has ended. */
+  /** Releases the unused rest of the claim. */
   end(): void;
 }
 
@@ -12,7 +12,7 @@ export interface SpaceClaim {
 export interface EngineSpace {
   /** New memtables and tables have at most about this size, so that each step needs little space. */
   readonly fileBytes: number;
-  /** Promises space to a merge. Null if there is too little. */
+  /** Reserves space for a merge. Null if there is too little. */
   claim(bytes: number): SpaceClaim | null;
   /** Like `claim`, for a small step that frees space or keeps reads fast. The step may take the last space. */
   claimUrgently(bytes: number): SpaceClaim | null;

@@ -33,7 +33,7 @@ export class Table {
   users: number = 0;
   /** The path of the file. */
   readonly #where: string;
-  /** Called for each damage that a read meets. */
+  /** Called whenever a read finds damage or fails. */
   onFault: (fault: EngineFault | ReadFailure) => void = () => {};
   readonly #file: ReadableFile;
   readonly #cache: BlockCache;

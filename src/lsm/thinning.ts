@@ -1,12 +1,12 @@
 /**
- * Thinning gives space back on a disk that has no room for a merge. It writes one table again, in its place, without
- * the entries that newer tables hide, and without the tombstones that hide nothing. So a step needs at most the space
- * of that table, and none if all of it is garbage.
+ * Thinning frees space on a disk that has no room for a merge. It rewrites one table without the entries that newer
+ * tables hide, and without the tombstones that hide nothing. So a step needs at most the space of that table, and none
+ * if all of it is garbage.
  *
  *     newer   [ b†  c'      ]        [ b†  c'      ]        [     c'      ]
  *     older   [ a  b  c  d  ]   ->   [ a        d  ]   ->   [ a        d  ]
  *
- * The oldest tables come first, because a tombstone must stay until what it hides is gone.
+ * The oldest tables come first, because a tombstone must stay until the entries that it hides are gone.
  */
 
 import { compareKeys } from './bytes.ts';
@@ -16,22 +16,22 @@ import type { Levels, Tables } from './levels.ts';
 import { RunCursor } from './run.ts';
 import type { Table } from './table.ts';
 
-/** What a table still needs. */
+/** The garbage that was found in a table. */
 export interface Survey {
   /** For each entry, 1 if it can be dropped. */
   readonly dropped: Uint8Array;
-  /** About the length of the table without those. */
+  /** The approximate size of the table without the dropped entries. */
   readonly keptBytes: number;
 }
 
 /** A table is written again if at least this share of it is garbage. */
 const leastShare = 1 / 32;
 
-/** How much is looked at without a pause, and the work for an entry besides its bytes. In bytes. */
+/** The bytes to scan between two pauses, and the fixed cost of an entry, also in bytes. */
 const sliceBytes = 128 * 1024;
 const entryCost = 500;
 
-/** What an entry takes in a table besides its key and value, in bytes. */
+/** The overhead of an entry in a table, in bytes. */
 const entryBytes = 5;
 
 /** The tables that may have garbage. */
@@ -64,12 +64,15 @@ export class Thinning {
     this.#pending.set(table, neededBytes);
   }
 
-  /** A merge has replaced tables. The new ones may have the garbage of the old ones. */
+  /** Records that a merge has replaced tables. The new ones may have the garbage of the old ones. */
   noteMerged(inputs: Tables, outputs: Tables): void {
     if (inputs.filter((table) => this.#pending.delete(table)).length > 0) this.add(outputs);
   }
 
-  /** A table has no garbage any more. @param newer if it had some, the tables whose tombstones may have hidden that */
+  /**
+   * Records that a table has no garbage left.
+   * @param newer if garbage was dropped, the tables whose tombstones may have hidden it
+   */
   noteClean(table: Table, newer: Tables = []): void {
     this.#pending.delete(table);
     this.add(newer.filter((other) => other.info.deletions > 0));

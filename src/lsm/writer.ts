@@ -31,7 +31,7 @@ export class Writer {
   #isWithinEntry = false;
   #failure: EngineFault | null = null;
   #isClosed = false;
-  /** Whether a snapshot takes the place of everything. What is written meanwhile could come back over it. */
+  /** Whether a snapshot is replacing all contents. A concurrent write could restore old data over it. */
   #isReplacing = false;
   readonly #room = new Room(() => !this.#isFlushBehind && !this.compactor.isFarBehind);
 
@@ -135,7 +135,7 @@ export class Writer {
     return this.#failure === null ? this.#room.wait() : Promise.reject(this.#failure);
   }
 
-  /** Each part of a flush makes room for more writes. So they wait often and briefly, and not for a whole flush. */
+  /** Each part of a flush makes room for more writes, so writers wait briefly instead of for a whole flush. */
   get #isFlushBehind(): boolean {
     if (this.#flusher.memtables.length <= maxFull) return false;
     return this.#flusher.owedBytes + this.#memtable.size > (maxFull + 1) * this.#memtableBytes;
@@ -178,13 +178,14 @@ export class Writer {
     this.compactor.start();
   }
 
-  /** @param onDurable called when the tables have what is here now, and nothing later */
+  /** @param onDurable called when the tables contain all current changes, and no later ones */
   async flushAll(onDurable?: () => void): Promise<void> {
     this.#checkOpen();
     this.#checkWhole();
     const position = this.position;
     if (this.#failure !== null) {
-      // What is under way may fail for the same reason. Until this succeeds, nothing is written.
+      // Background work may still fail for the same reason, so wait for it. Writes are refused until the retry
+      // succeeds.
       await this.#ended();
       this.#checkOpen();
       await this.#flush();
@@ -195,7 +196,7 @@ export class Writer {
     if (onDurable !== undefined || !this.#memtable.isEmpty) this.#endMemtable(onDurable);
     await this.#flush();
     if (this.#levels.position.index >= position.index) return;
-    // Entries that have changed nothing.
+    // Record the position of log entries that have changed no key.
     await this.#levels
       .commit([], (levels) => levels, position)
       .catch((error) => {

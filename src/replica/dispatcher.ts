@@ -1,8 +1,7 @@
 /**
- * Sends the operations of this node's clients where they can be answered, and retries them until
- * they are. Commands go to the leader: the own core or another node. Queries go to the own core,
- * which only asks the leader for a read index. Requests wait while no leader is known, or while the
- * leader or a quorum is unreachable.
+ * Sends the operations of this node's clients where they can be answered, and retries them until they are. Commands go
+ * to the leader: this node's core or another node. Queries go to this node's core, which only asks the leader for a
+ * read index. Requests wait while no leader is known, or while the leader or a quorum is unreachable.
  *
  * A command has a number in this node's session, the same in every attempt. So it takes effect
  * once, however many attempts are carried out, and any answer is valid. It is retried when the
@@ -100,7 +99,7 @@ export class Dispatcher<Command, Query, Result> {
     this.#dispatch(this.#requests.open(request));
   }
 
-  /** A long message from this node, or to it, moves slowly. */
+  /** Records that a long message to or from `node` is moving slowly. */
   noteSlow(node: NodeId): void {
     if (node === this.#leader) this.#slowAtMs = this.#options.clock.now();
   }

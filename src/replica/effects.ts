@@ -19,7 +19,7 @@ import { type Answer, CoreRequests, outcomeOf } from './core-requests.ts';
 import { StoreWithFiles } from './log-store-with-files.ts';
 import { type ReplicaMessage, type ReplicaOptions, sessionBytes } from './replica-options.ts';
 
-/** What the effects need of their replica. */
+/** The part of the replica that the effects use. */
 interface Owner<Command, Result> {
   step(input: Input<SessionCommand<Command>>): void;
   halt(reason: string, cause?: unknown): void;
@@ -38,7 +38,7 @@ export class Effects<Command, Query, Result> {
   readonly #controls = new Controls();
   /** The first failure of a write. The core gets only its message. */
   #storeFailure: Error | undefined;
-  /** The size of the entries that the applier has, and has not applied yet. */
+  /** The size of the entries that were passed to the applier and are not applied yet. */
   applyingBytes = 0;
 
   constructor(options: ReplicaOptions<Command, Query, Result>, owner: Owner<Command, Result>) {

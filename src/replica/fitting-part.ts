@@ -1,4 +1,4 @@
-/** What a follower takes of an append when it has no room for all of it. */
+/** Shortens an append when the follower has no disk space for all its entries. */
 
 import type { AppendRequest, CommitHint, RaftView } from '../raft/index.ts';
 
@@ -14,7 +14,7 @@ export function fittingPart<Command>(
   return fittingPart({ ...append, entries: entries.slice(0, entries.length >> 1) }, fits, core);
 }
 
-/** Says that the leader is alive, and how far it has committed. A hint gets no answer, so the leader sends no more. */
+/** Reduces an append to a heartbeat with the commit index. A hint gets no answer, so the leader sends no more. */
 function withoutEntries<Command>(
   append: AppendRequest<Command>,
   { log, verifiedIndex }: RaftView,

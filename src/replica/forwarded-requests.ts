@@ -20,7 +20,7 @@ export interface ForwardedRequestsOptions<Command, Result> {
   readonly id: NodeId;
   readonly send: (response: ForwardResponse<SessionResult<Result>>) => void;
   readonly clock: Pick<Clock, 'now'>;
-  /** How long an answer may be under way to a node, in milliseconds. */
+  /** How long an answer may be in transit to a node, in milliseconds. */
   readonly patienceMs: (node: NodeId) => number;
   /** The size of a client's command, in bytes. */
   readonly sizeOf: (command: Command) => number;
@@ -50,14 +50,14 @@ const maxForwardMs = 60_000;
 
 const maxAttempts = 8;
 
-/** An answer may be long, or be held up by a lost packet. It arrives within this many times the link's patience. */
+/** An answer may be long, or be held up by a lost packet. It arrives within this multiple of `patienceMs`. */
 const answerPatiences = 2;
 
 export class ForwardedRequests<Command, Result> {
   readonly #options: ForwardedRequestsOptions<Command, Result>;
   readonly #open = new TransientMap<ForwardedRequest, true>();
   readonly #commands = new TransientMap<string, ForwardedRequest>();
-  /** The large commands that were done a moment ago, oldest first, and until when their answers may be under way. */
+  /** Recently completed large commands, oldest first, with the time until which each answer may be in transit. */
   readonly #answered = new Map<string, number>();
   /** A lower bound of all deadlines. */
   #earliestDeadlineMs = Number.POSITIVE_INFINITY;

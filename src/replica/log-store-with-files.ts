@@ -41,7 +41,7 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
   readonly #files: MachineFiles;
   readonly #arriving: ArrivingFiles;
   #current: Current | null = null;
-  /** The files of whole snapshots whose saving has failed. A start may find one all the same, as after a failed sync. */
+  /** The files of complete snapshots whose save has failed. A restart may still find one, as after a failed sync. */
   readonly #doubtful: StateFiles[] = [];
   /** Writes that wait until the part before them is with the machine. */
   #waiting: (() => void)[] | null = null;

@@ -45,8 +45,8 @@ export interface ReplicaOptions<Command, Query, Result> {
   /** The size of a client's command in bytes, for flow control. */
   readonly sizeOf: (command: Command) => number;
   /**
-   * A large result is not sent to the node that has forwarded the command. When that node has applied
-   * the command, its client gets the same result from there. Default: none.
+   * Whether a result is too large to be sent to the node that has forwarded the command. When that node has applied the
+   * command, its client gets the same result from there. Default: none.
    */
   readonly isLargeResult?: (result: Result) => boolean;
   /**
@@ -82,8 +82,8 @@ export interface ReplicaOptions<Command, Query, Result> {
    */
   readonly maxUnappliedBytes?: number;
   /**
-   * Whether the disk has room for what a message brings. If not, the entries that do not fit and parts of a snapshot
-   * are ignored, and the leader sends them again. A forwarded command is refused. Default: yes.
+   * Whether the disk has room for the contents of a message. If not, the entries that do not fit and parts of a
+   * snapshot are ignored, and the leader sends them again. A forwarded command is refused. Default: yes.
    */
   readonly hasRoomFor?: (message: ReplicaMessage<Command, Result>) => boolean;
 }

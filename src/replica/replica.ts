@@ -136,14 +136,14 @@ export class Replica<Command, Query, Result> {
     return this.openRequests >= (this.#options.maxOpenRequests ?? defaultMaxOpenRequests);
   }
 
-  /** The figures of the link with a node, if the transport has any. */
+  /** The measurements of the link with a node, if the transport has any. */
   measures(node: NodeId): LinkMeasures | null {
     return this.#options.transport.measures?.(node) ?? null;
   }
 
   /**
-   * How long an answer of a node may take, in milliseconds. It follows the election timeout and the link. Without a
-   * node, a follower means its leader, and any other node its slowest link.
+   * How long an answer of a node may take, in milliseconds, based on the election timeout and the link. `node` defaults
+   * to the leader on a follower, and otherwise to the node with the slowest link.
    */
   patienceMs(node: NodeId | null = this.leader): number {
     const { id, tickMs = defaultTickMs } = this.#options;
@@ -219,7 +219,7 @@ export class Replica<Command, Query, Result> {
   }
 
   /**
-   * Makes a snapshot due. It is taken when an entry behind the last snapshot has been applied.
+   * Requests a snapshot. It is taken when an entry after the last snapshot has been applied.
    *
    * @param isUrgent whether to take it also while the last one is being sent to a follower
    */
@@ -227,7 +227,7 @@ export class Replica<Command, Query, Result> {
     this.#step({ kind: 'snapshotWanted', isUrgent });
   }
 
-  /** A leader sends its latest snapshot to a follower, in place of the entries that it covers. */
+  /** Makes a leader send its latest snapshot to a follower, in place of the entries that it covers. */
   preferSnapshot(peer: NodeId): void {
     this.#step({ kind: 'snapshotPreferred', peer });
   }
@@ -291,7 +291,7 @@ export class Replica<Command, Query, Result> {
     if (!this.#isStopped) this.#dispatcher.retry(peer);
   }
 
-  /** For the transport: a long message from a peer, or to it, moves slowly. */
+  /** Called by the transport while a long message to or from a peer moves slowly. */
   notePeerAlive(peer: NodeId): void {
     this.notePeerMeasured(peer);
     this.#step({ kind: 'peerAlive', peer });
@@ -299,7 +299,7 @@ export class Replica<Command, Query, Result> {
     this.#dispatcher.noteSlow(peer);
   }
 
-  /** For the transport: `measures` may have new figures for a peer. */
+  /** Called by the transport when `measures` may have new values for a peer. */
   notePeerMeasured(peer: NodeId): void {
     const { tickMs = defaultTickMs } = this.#options;
     const ticks = Math.floor((this.measures(peer)?.patienceMs ?? 0) / tickMs);

@@ -31,7 +31,7 @@ export interface Request<Command, Query, Result> {
   readonly bytes: number;
   /** In the time of the replica's clock. */
   readonly deadlineMs: number;
-  /** While long messages move slowly, the request waits beyond its deadline, at most until then. */
+  /** The limit to which the deadline is extended while long messages move slowly. */
   readonly latestMs: number;
   readonly settle: (outcome: Outcome<Result>) => void;
   /** The command for the leader. A client's command gets its number at the first attempt. */
@@ -151,7 +151,7 @@ export class Requests<Command, Query, Result> {
 
 type AnyRequest = Request<unknown, unknown, never>;
 
-/** When a request is given up. @param slowUntilMs see `Replica` */
+/** The time at which a request times out. @param slowUntilMs see `Replica` */
 export function endOfWait(
   { deadlineMs, latestMs }: Pick<AnyRequest, 'deadlineMs' | 'latestMs'>,
   slowUntilMs: number,

@@ -20,14 +20,14 @@ export class SendQueues<Item extends Sized> {
   readonly #queues = queueLimits.map(() => new Queue<Item>());
 
   /**
-   * Whether the item may be sent now. It counts as on its way until `end`. Otherwise it joins its queue
-   * and may ask again.
+   * Whether the item may be sent now. If so, it counts as in flight until `end`. Otherwise it joins its queue and may
+   * ask again.
    */
   take(item: Item): boolean {
     return item.bytes <= lightBytes || this.#queueOf(item).take(item);
   }
 
-  /** Removes the item from its queue, whether it waits or is on its way. */
+  /** Removes the item from its queue, whether it waits or is in flight. */
   end(item: Item): void {
     this.#queueOf(item).end(item);
   }

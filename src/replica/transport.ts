@@ -63,20 +63,20 @@ export type PeerMessage<Command, Result> =
   | ForwardQuestion
   | ForwardResponse<Result>;
 
-/** What a network has measured on its link with a peer. */
+/** The measurements of the link with a peer. */
 export interface LinkMeasures {
   /** The usual time from a short message to its answer, in milliseconds. */
   readonly roundTripMs: number;
   /**
-   * How long such an answer may take, in milliseconds. It allows for the worst recent round trips, and for a
-   * link that long messages fill.
+   * The timeout for the answer to a short message, in milliseconds. It allows for the worst recent round trips, and for
+   * a link that long messages fill.
    */
   readonly patienceMs: number;
   /** The entries, snapshots and commands that were sent and are not known to have arrived, in bytes. */
   readonly waitingBytes: number;
-  /** How long the oldest of them have waited beyond a round trip, in milliseconds. */
+  /** How long the oldest of the `waitingBytes` have waited beyond a round trip, in milliseconds. */
   readonly backlogMs: number;
-  /** What the link has carried when it was full. Null if it never was. */
+  /** The throughput of the link when it was saturated. Null if it never was. */
   readonly bytesPerSecond: number | null;
 }
 
@@ -94,7 +94,7 @@ export interface Transport<Command, Result> {
    * could stay open. Default: true.
    */
   reaches?(node: NodeId): boolean;
-  /** The figures of the link with a node. Default: null, so that only the core's own timers count. */
+  /** The measurements of the link with a node. Default: null, so that only the core's own timers count. */
   measures?(node: NodeId): LinkMeasures | null;
   /** Stops the transport. It sends nothing after this. */
   stop?(): void;

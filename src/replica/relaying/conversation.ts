@@ -66,7 +66,7 @@ export class Conversation {
   /** Until then, long messages may still be on their way to the peer and delay others. */
   #heldUpUntilMs = 0;
 
-  /** @param linkPatienceMs the least time that an answer may take, by the network's own measures */
+  /** @param linkPatienceMs the minimum timeout for an answer, as measured by the network */
   constructor(linkPatienceMs: () => number) {
     this.#linkPatienceMs = linkPatienceMs;
   }
@@ -88,7 +88,7 @@ export class Conversation {
     this.#heldUpUntilMs = Math.min(untilMs, nowMs + maxPatienceMs);
   }
 
-  /** Records that a long message has moved. */
+  /** Records that a long message has made progress. */
   noteAlive(nowMs: number): void {
     this.#heldUpUntilMs = Math.max(this.#heldUpUntilMs, nowMs + this.#linkPatienceMs());
   }

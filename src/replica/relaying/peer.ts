@@ -9,7 +9,7 @@ export interface Peer {
   readonly conversation: Conversation;
   /** The nodes that a message to this peer passes, the peer itself last. */
   path: readonly NodeId[];
-  /** Cancels the change to a detour that waits; null if none does. */
+  /** Cancels the pending switch to a detour. Null if none is pending. */
   cancelNextPath: Cancel | null;
   /** The peer has not answered in time, and nothing has shown since that it can be reached. */
   isDoubted: boolean;

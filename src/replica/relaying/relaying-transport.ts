@@ -133,8 +133,8 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     const { clock, encode } = this.#options;
     const nowMs = clock.now();
     if (peer.conversation.noteSent(kind, nowMs)) this.#watch();
-    // A receiver that restarts between two copies takes both, and a forwarded command forbids that.
-    // The copy of a snapshot's short part could overtake a long one, which would then be sent again.
+    // A receiver that restarts between two copies accepts both, and a forwarded command must not arrive twice. The copy
+    // of a snapshot's short part could overtake a long one, which would then be sent again.
     const mayCopy = kind !== 'forwardRequest' && kind !== 'snapshotRequest';
     const isChecking = !isDirect(peer) && mayCopy && takeCheck(peer, nowMs);
     this.#sendTo(peer, encode(message), isChecking);
@@ -162,7 +162,9 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     this.#peers.get(to)?.conversation.noteBytes(bytes, this.#options.clock.now());
   }
 
-  /** A long message moves on the direct link with a peer. So the link works, and other messages may be late. */
+  /**
+   * Records progress of a long message on the direct link with a peer. The link works, but other messages may be late.
+   */
   noteAlive(node: NodeId): void {
     this.#peers.get(node)?.conversation.noteAlive(this.#options.clock.now());
   }
@@ -285,8 +287,8 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   }
 
   /**
-   * Takes a path, and returns whether the peer's path has changed now. A direct link is left only after its
-   * patience, because on a far or lossy link the survey may learn of a detour first.
+   * Offers a path, and returns whether the peer's path has changed now. A direct link is left only after `patienceMs`,
+   * because on a far or lossy link the survey may learn of a detour first.
    */
   #offer(peer: Peer, path: readonly NodeId[]): boolean {
     const { clock, patienceMs } = this.#options;
@@ -306,7 +308,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     return false;
   }
 
-  /** A far node may find no path before the next survey begins. Its last one must not lead through a silent node. */
+  /** A distant node may find no path before the next survey. Its previous path must not lead through a silent node. */
   #leaveDeadDetours(): void {
     const { survey } = this.#surveyor;
     for (const peer of this.#peers.values()) {

@@ -18,15 +18,15 @@ export interface SurveyorOptions {
   readonly send: (to: NodeId, word: SurveyWord) => void;
   /** The survey has learned something. */
   readonly onNews: () => void;
-  /** The next survey is about to replace this one. */
+  /** Called just before the next survey replaces the current one. */
   readonly onEnd: () => void;
   /** Whether any peer is doubted. */
   readonly hasDoubts: () => boolean;
 }
 
 /**
- * A node collects news for a share of the survey's age. The share doubles with each wave, because on
- * a full network the news arrives piece by piece, and a wave for each piece would keep it full.
+ * A node collects updates for a share of the survey's age. The share doubles with each wave, because on a congested
+ * network updates arrive one by one, and a wave for each would keep it congested.
  */
 const gathering = { firstShare: 1 / 8, mostShare: 2, leastMs: 4, mostMs: 1000 };
 
@@ -60,7 +60,7 @@ export class Surveyor {
   #startMs = Number.NEGATIVE_INFINITY;
   /** When this survey last learned something. The pause before the next one counts from here. */
   #newsAtMs = Number.NEGATIVE_INFINITY;
-  /** How often this node has sent its knowledge in this survey. */
+  /** The number of waves of updates that this node has sent in this survey. */
   #waves = 0;
   #intervalMs = intervalMs.first;
   /** The links that the previous survey has found. */
@@ -151,7 +151,7 @@ export class Surveyor {
     return 2 ** Math.max(0, this.#overtaken - 1);
   }
 
-  /** How long this node collects news before its next wave. */
+  /** How long this node collects updates before its next wave. */
   get #gatheringMs(): number {
     const { firstShare, mostShare, leastMs, mostMs } = gathering;
     const share = Math.min(

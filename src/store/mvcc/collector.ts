@@ -29,11 +29,14 @@ export class Collector {
   #collectedUntil = '';
   /** Where to continue among the changes of the compacted revision. */
   #droppedUntil = '';
-  /** The revision that the last step has worked towards. */
+  /** The target revision of the last step. */
   #until = 0;
   /** All garbage up to this compacted revision is deleted. */
   collectedRevision = 0;
-  /** The database size of that revision's hidden versions. They stay for watches, but no compaction could free them. */
+  /**
+   * The database size of the hidden versions of `collectedRevision`. They stay for watches, but no compaction could
+   * free them.
+   */
   lastHiddenBytes = 0;
 
   constructor(versions: Versions, onDropped: (version: Version) => void) {
@@ -55,7 +58,7 @@ export class Collector {
     // A transaction may delete a key twice. That leaves one tombstone, which a view still shows after it is dropped.
     const deletedAt = new Map<string, number>();
     for (const [at, { key, replaced, isDeletion, hidden }] of useless) {
-      // A hidden version is only in its change.
+      // A hidden version is stored only in its change record.
       if (hidden === undefined) yield* this.#drop(state, key, replaced);
       if (!isDeletion || deletedAt.get(key) === revisionOf(at)) continue;
       deletedAt.set(key, revisionOf(at));

@@ -1,21 +1,21 @@
-/** The space that a change needs for the version that it replaces. Only a compaction gives it back. */
+/** The space that a change needs for the version that it replaces. Only a compaction frees it. */
 
 import type { KeyRange } from './ordered-map.ts';
 import { Scan } from './scan.ts';
 import type { Steps } from './steps.ts';
 import { delimited, type Version, type VersionsView } from './versions.ts';
 
-/** A deleted key leaves three maps by a tombstone. It also gets two entries in `old`, and one in `changes`. */
+/** A deleted key gets a tombstone in three maps, two entries in `old`, and one in `changes`. */
 export const keyCopies = 6;
 
-/** What an entry takes besides its key. */
+/** The size of an entry without its key. */
 const entryBytes = 45;
 
-/** A value that is kept apart stays where it is. */
+/** The size of a version's copies. A value that is stored separately is not copied. */
 export const copyBytesOf = ({ key, value }: Pick<Version, 'key' | 'value'>): number =>
   keyCopies * (delimited(key).length + entryBytes) + (typeof value === 'string' ? value.length : 0);
 
-/** The sum for a range. It stops reading when that exceeds `mostBytes`. */
+/** The sum of `copyBytesOf` over a range. Stops reading when the sum exceeds `mostBytes`. */
 export function* copyBytesIn(
   { live, thresholds }: VersionsView,
   range: KeyRange,

@@ -2,11 +2,11 @@
  * Deleting a million keys from a disk takes many seconds, and all later commands would wait. So such a command only
  * notes its range and revision. The keys then leave `live` in the background, in their order.
  *
- * Before a compaction, they must be copied to `old`. Afterwards they can just be dropped. So a very large deletion waits
- * for one, and needs no space.
+ * Before a compaction, the keys must be copied to `old`. Afterwards they can just be dropped. So a very large deletion
+ * waits for a compaction, and needs no space.
  *
- * Until it has ended, views show the maps as they will be: see deferred-views.ts. A key that is put
- * again leaves out of turn.
+ * Until the deletion has ended, views show the maps as they will be: see deferred-views.ts. A key that is put again is
+ * removed from `live` just before that put.
  */
 
 import type { Thresholds } from '../tuning/thresholds.ts';
@@ -18,7 +18,7 @@ import { type Entries, intersection, isEmpty, isIn, type KeyRange, restOf } from
 import { awaited, type Steps } from './steps.ts';
 import { lengthOf, type Version, type Versions } from './versions.ts';
 
-/** About how much space the record of a deletion takes besides its key. */
+/** The approximate size of a deletion's change record, without its key. */
 const changeBytes = 24;
 
 const rewrittenBytesOf = (key: string): number => 100 + key.length;
@@ -28,7 +28,7 @@ export class DeferredDeletion {
   readonly #thresholds: Thresholds;
   /** Whether the background leaves it alone until its revision is compacted. */
   awaitsCompaction: boolean;
-  /** How much more space its tombstones have needed than the versions that they replace. */
+  /** How much more space this deletion's tombstones have needed than the versions that they replace. */
   lossBytes = 0;
   /** The deleted keys that are still in `live` are within this range. */
   #rest: KeyRange;
@@ -55,7 +55,10 @@ export class DeferredDeletion {
     return this.#rewrittenBytes;
   }
 
-  /** The most that a later deletion of the rewritten keys writes. It cannot be deferred, so it copies them. */
+  /**
+   * The maximum bytes that a later deletion of the rewritten keys writes. It copies them, because it cannot be
+   * deferred.
+   */
   get copyBytes(): number {
     return keyCopies * this.#rewrittenBytes + this.#rewrittenKeys * this.#thresholds.apartBytes;
   }

@@ -22,9 +22,9 @@ export interface Owner {
   forget(version: Version): void;
 }
 
-/** The space of the disk. While it is tight, deletions wait until they need none. */
+/** The free space of the disk. While it is tight, deletions wait until they need no space. */
 export interface DiskState {
-  /** In bytes. The disk is tight if the room for merges is negative. */
+  /** The space available for `work`, in bytes. The disk is tight if the room for merges is negative. */
   roomFor(work: 'merges' | 'deletions'): number;
   /** The size of one new file. A deletion may take that much more than it frees. */
   readonly fileBytes: number;
@@ -52,7 +52,7 @@ export class DeferredDeletions {
     return this.#all.length === 0;
   }
 
-  /** Whether the next deletion may find no place. */
+  /** Whether the number of deferred deletions has reached its limit. */
   get isFull(): boolean {
     return !this.isEmpty && this.#all.length >= this.#thresholds.deferredDeletions;
   }
@@ -61,7 +61,7 @@ export class DeferredDeletions {
     return this.disk.roomFor('merges') < 0;
   }
 
-  /** A deletion whose copies are larger is deferred. */
+  /** A deletion is deferred if its copies exceed this size. */
   get shortBytes(): number {
     return Math.min(this.#thresholds.shortBytes, this.disk.fileBytes);
   }
@@ -175,12 +175,13 @@ export class DeferredDeletions {
     return !this.isEmpty && !this.#owner.versions.hasEnded;
   }
 
-  /** Prepares for a put: if its key is deleted, it leaves `live`. */
+  /** Prepares for a put: removes the key from `live` if a deferred deletion covers it. */
   *makeWay(key: string): Steps<void> {
     const { rewrittenBytes, stepKeys } = this.#thresholds;
     const range = oneKey(key);
     if (!this.meets(range)) return;
-    // On a tight disk, the copies might not fit. Puts end soon there, so their names take little more memory.
+    // On a tight disk, the copies might not fit. Puts are soon refused there, so the rewritten keys take little more
+    // memory.
     if (this.#rewrittenBytes > rewrittenBytes && !this.isTight) {
       do yield* this.#passRewritten();
       while (this.isOverrun && !this.isTight);

@@ -166,7 +166,7 @@ export function* eventsOf(
     const wanted = interest.wants(key, isDeletion);
     if (wanted === 'nothing') continue;
     const replaced = first.get(key) ?? change.replaced;
-    // A put that creates its key has no pair before it, even if its transaction has just deleted one.
+    // A put that creates its key has no previous pair, even if its transaction has just deleted one.
     const isPrevKept =
       wanted === 'previous' &&
       change.replaced > 0 &&
@@ -189,7 +189,7 @@ export function* eventsOf(
   return events;
 }
 
-/** The pair that a revision has made. @param known a version of that key, which may save the lookup */
+/** The pair that a revision has written. @param known a version of that key, which may save the lookup */
 export function* versionAt(
   { live, old, values }: VersionsView,
   key: string,

@@ -131,20 +131,20 @@ export class Keyspace {
     return this.sizes.memoryBytes;
   }
 
-  /** What the quota counts: see sizes.ts. */
+  /** The size that counts towards the quota: see sizes.ts. */
   get databaseBytes(): number {
     const versionsBytes = this.sizes.databaseBytes - this.#collector.lastHiddenBytes;
     return Math.max(0, versionsBytes) + leaseDatabaseBytes * this.leases.size;
   }
 
-  /** The most that an entry of the log writes for the ranges that it deletes, unless the disk can spare more. */
+  /** The maximum bytes that a log entry writes for the ranges that it deletes, unless the disk can spare more. */
   get copyBytes(): number {
     const { isFull, isTight, shortBytes, copyBytes } = this.deferred;
     const mayDefer = this.usesNewForms && !(isFull && isTight);
     return mayDefer ? shortBytes + copyBytes : Number.MAX_SAFE_INTEGER;
   }
 
-  /** False until garbage collection has found out what the last compaction has freed. */
+  /** False until garbage collection has measured how much the last compaction has freed. */
   get isSizeExact(): boolean {
     return this.#collector.collectedRevision === this.#compactRevision && this.sizes.isMeasured;
   }
@@ -159,7 +159,7 @@ export class Keyspace {
     this.#compactRevision = compactRevision;
   }
 
-  /** The current state, which later requests do not change. It has nothing of a request that has not ended. */
+  /** The current state, which later requests do not change. It excludes the writes of an unfinished request. */
   view(): KeyspaceView {
     const before = this.#before;
     if (before === null) return this.#presentView();
@@ -209,7 +209,7 @@ export class Keyspace {
   }
 
   /**
-   * Like all requests, it is carried out in steps: see steps.ts. Until they have ended, the keyspace must get no other
+   * Like all requests, a put runs in steps: see steps.ts. Until they have ended, the keyspace must get no other
    * request.
    *
    * @throws RefusedRequest, and then nothing has changed
@@ -219,7 +219,7 @@ export class Keyspace {
     checkLease(this.leases, request);
     if (request.ignoreValue || request.ignoreLease)
       yield* this.#onPresent(({ live }) => checkExists(live, request));
-    // A put reads all that it needs before its first write, so nobody can see a part of it.
+    // A put reads all that it needs before its first write, so no read sees a partial put.
     const result = yield* this.#put(request);
     this.#endRevision();
     return result;

@@ -33,14 +33,14 @@ export class Leases {
   readonly #versions: Pick<Versions, 'noteLease'>;
   /** How many keys have a lease. */
   keyCount = 0;
-  /** About how much memory their names take. */
+  /** The approximate memory used by the names of leased keys. */
   keysBytes = 0;
 
   constructor(versions: Pick<Versions, 'noteLease'> = {}) {
     this.#versions = versions;
   }
 
-  /** About how much memory they take. */
+  /** The approximate memory used by the leases and their keys. */
   get bytes(): number {
     return leaseBytes * this.#leases.size + this.keysBytes;
   }

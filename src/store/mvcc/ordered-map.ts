@@ -79,12 +79,12 @@ export async function releasing<State extends Held, Result>(
 
 /** A sorted map as it is now. Ranges are read from views. */
 export interface OrderedMap<Value> extends Pick<View<Value>, 'get'> {
-  /** @param isNew whether the map lacks this key. Only a map that counts its keys must be told */
+  /** @param isNew whether the map lacks this key. Only a map that counts its keys needs this */
   set(key: string, value: Value, isNew?: boolean): void;
   delete(key: string): void;
 }
 
-/** Reads one key. It is a step only if it has to wait. */
+/** Reads one key. Yields only if the read must wait. */
 export function* valueAt<Value>(
   map: Pick<View<Value>, 'get'>,
   key: string,

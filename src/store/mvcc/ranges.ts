@@ -258,7 +258,10 @@ function* readWindow(
   return { entries, end: mayHaveMore(entries, count) ? (entries.at(-1)?.[1].key ?? '') : null };
 }
 
-/** Null if a window is used up. To read it again before that would skip the same deleted keys at each step. */
+/**
+ * The part of a window from `from` on, or null if it is used up. An earlier refill would skip the same deleted keys
+ * again at each step.
+ */
 function restOf({ entries, end }: Window, from: string): Window | null {
   if (end !== null && end <= from) return null;
   return { entries: entries.filter(([, { key }]) => key >= from), end };

@@ -1,4 +1,4 @@
-/** The newest changes, with the versions that their requests had at hand. Live watches need not look these up. */
+/** The newest changes, with the versions that their requests had in memory. Live watches need not look these up. */
 
 import type { Bytes } from './requests.ts';
 import { bytesOf, type ChangeRecord, type Version } from './versions.ts';
@@ -21,10 +21,10 @@ export class RecentChanges {
   readonly #maxBytes: number;
   #revisions: RevisionChanges[] = [];
   #bytes = 0;
-  /** The changes up to this revision are not all here. */
+  /** Changes up to this revision may be missing. */
   #lostUntil = 0;
 
-  /** @param maxBytes if more is waiting, it is all dropped */
+  /** @param maxBytes all changes are dropped when their size exceeds this */
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }
@@ -42,7 +42,7 @@ export class RecentChanges {
     last.bytes += bytes;
   }
 
-  /** The changes up to this revision must be read from the history. */
+  /** Marks the changes up to `revision` as lost, so that they are read from the history. */
   loseUntil(revision: number): void {
     this.#lostUntil = revision;
     this.#revisions = [];

@@ -50,7 +50,7 @@ export interface RangeResult {
   readonly revision: number;
 }
 
-/** A byte string, or bytes that have not been copied to one. These must not change. */
+/** A byte string, or bytes that have not been copied to one. The bytes must not change. */
 export type Bytes = string | Uint8Array;
 
 export interface PutRequest {

@@ -19,7 +19,7 @@ const pairOverheadBytes = 40;
 /** etcd needs at least 28 bytes for a lease. */
 export const leaseDatabaseBytes = 24;
 
-/** What a version adds to the database size. */
+/** The bytes that a version adds to the database size. */
 export const databaseBytesOf = ({ key, value, version }: Version): number =>
   version === 0 ? 0 : key.length + lengthOf(value) + pairOverheadBytes;
 
@@ -29,7 +29,10 @@ export class Sizes {
   databaseBytes = 0;
   /** The memory of all pairs that were added since this member started. */
   writtenBytes = 0;
-  /** False after a snapshot of 0.3.0 or older, which has no database size. That is too low until `measure` ends. */
+  /**
+   * False after a snapshot of 0.3.0 or older, which has no database size. `databaseBytes` is then too low until
+   * `measure` ends.
+   */
   isMeasured = true;
 
   /** Sets the sizes of versions that are stored apart from their snapshot. */
@@ -39,7 +42,7 @@ export class Sizes {
     this.isMeasured = databaseBytes !== undefined;
   }
 
-  /** Adds up all versions, while commands go on. @param views of the maps as they are now */
+  /** Adds up all versions, while commands continue. @param views of the maps as they are now */
   *measure(
     views: Pick<HistoryState, 'live' | 'old' | 'changes'>,
     thresholds: Thresholds,

@@ -9,10 +9,10 @@ const ascending = <Item>(one: Item, other: Item): number =>
   one < other ? -1 : one > other ? 1 : 0;
 
 /**
- * Equal items keep their order.
+ * A stable sort, in steps.
  *
  * @param stepItems how many items one step sorts or merges
- * @param compare can be left out for texts
+ * @param compare optional for strings
  */
 export function* sortSteps<Item>(
   items: readonly Item[],

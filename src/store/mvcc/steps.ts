@@ -1,12 +1,12 @@
 /** Long work in steps, so that other work can be done in between. */
 
-/** What a step yields at its end. The next step waits for a promise. Use `awaited` to get its value. */
+/** The value that a step yields. If it is a promise, the next step waits for it. Use `awaited` to get its value. */
 // biome-ignore lint/suspicious/noConfusingVoidType: steps yield the results of callbacks that may return nothing
 export type StepEnd = Promise<unknown> | null | void;
 
 export type Steps<Result> = Generator<StepEnd, Result, unknown>;
 
-/** Like `await`. Ends the step even if the value is no promise. */
+/** Like `await`. Ends the step even if the value is not a promise. */
 export function* awaited<Value>(value: Value | Promise<Value>): Steps<Value> {
   // TypeScript cannot give each `yield` its own type.
   if (value instanceof Promise) return (yield value) as Value;
@@ -35,7 +35,7 @@ export function ifAtOnce<Result>(steps: Steps<Result>): Result | null {
   return step.value;
 }
 
-/** Is called between two steps. It returns a promise if they must wait, and may throw to end them. */
+/** Called between two steps. Returns a promise to delay the next step, or throws to abort. */
 export type Pause = () => Promise<void> | null;
 
 type Resumable<Result> = Pick<Steps<Result>, 'next' | 'throw'>;
@@ -56,7 +56,7 @@ export function runSteps<Result>(steps: Resumable<Result>, pause: Pause): Result
 export const stepByStep = async <Result>(steps: Steps<Result>, pause: Pause): Promise<Result> =>
   runSteps(steps, pause);
 
-/** The result, or a promise of the value with which the steps go on. */
+/** The result, or a promise of the value with which the steps resume. */
 type Progress<Result> = IteratorResult<Promise<unknown>, Result>;
 
 function untilWait<Result>(

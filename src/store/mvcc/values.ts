@@ -25,7 +25,7 @@ export function withValue<Value extends Version['value']>(
 
 type Values = Pick<View<Bytes>, 'get'>;
 
-/** A version with its value. It is a promise only if it must wait for the disk. */
+/** A version with its value. Returns a promise only if the read must wait for the disk. */
 export function findPair(values: Values, version: Version): KeyValue | Promise<KeyValue> {
   if (isPair(version)) return version;
   const found = values.get(valueKey(version));

@@ -1,6 +1,6 @@
 /**
- * What a running member takes from its machine: time, chance, files and the network to the other members. It takes
- * nothing from elsewhere, so that a simulation can run it. Listeners, certificates, backups and the audit log stay outside.
+ * The environment of a running member: time, randomness, files and the peer network. The member uses nothing else, so
+ * that a simulation can run it. Listeners, certificates, backups and the audit log are not covered.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -36,7 +36,10 @@ export interface Host {
   disk(path: string, observer: DiskObserver | undefined, neverWaits: boolean): Disk;
   /** The size of a file system, in blocks. Paths on one file system have the same `device`. */
   statfs(path: string): Promise<{ bsize: number; blocks: number; bavail: number; device?: number }>;
-  /** By directories: how much the member held when a file system that reports space refused more. Incarnations share it. */
+  /**
+   * For each directory, the member's disk usage when a write failed although the file system reported free space.
+   * Shared between incarnations.
+   */
   readonly diskLimits: Map<string, { readonly bytes: number; readonly untilMs: number }>;
   network(options: TcpNetworkOptions): PeerNetwork;
   readonly ask: typeof askNode;

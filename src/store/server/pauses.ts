@@ -43,7 +43,7 @@ export function pauses(
   };
 }
 
-/** The jobs that clients can start in any number. They share one step in each turn of the event loop. */
+/** Schedules the jobs that clients can start in any number. They share one step in each turn of the event loop. */
 class SharedTurns {
   readonly #loop: EventLoop;
   readonly #waiting: (() => void)[] = [];

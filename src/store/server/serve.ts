@@ -21,7 +21,7 @@ import { prepareDirectory } from './start/prepare-directory.ts';
 import { type Running, startMember } from './start/running.ts';
 
 export interface RunningMember extends Pick<Running, 'problems' | 'leads' | 'stop'> {
-  /** Resolves when the member serves clients, and the next one may be stopped. */
+  /** Resolves when the member serves clients, and a rolling restart may stop the next member. */
   readonly ready: Promise<void>;
   /** Resolves when the member has ended, with the failure if there was one. */
   readonly ended: Promise<Failure | null>;
@@ -30,7 +30,7 @@ export interface RunningMember extends Pick<Running, 'problems' | 'leads' | 'sto
 }
 
 export interface ServeOptions extends Pick<IncarnationsOptions, 'isAwaited'> {
-  /** Comes between this member and the others, for partitions in tests. */
+  /** Wraps the peer network, so that tests can create partitions. */
   readonly wrapNetwork?: (network: Network) => Network;
   /** Called when the member is too damaged to start, and waits for the others. It will listen at these URLs. */
   readonly onPetition?: (clientUrls: readonly string[]) => void;

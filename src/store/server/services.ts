@@ -72,7 +72,7 @@ export interface ServicesOptions {
   readonly flags: MemberFlags;
   readonly host: Host;
   readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
-  /** The name that members exchange. */
+  /** The cluster name that members exchange. */
   readonly clusterName: string;
   /** The longest message of a client, in bytes. */
   readonly maxMessageBytes: number;
@@ -131,7 +131,7 @@ export function createServices(given: ServicesOptions): Services {
 
 type Parts = ReturnType<typeof createParts>;
 
-/** @param lasting a clock whose timers go on when the services have stopped */
+/** @param lasting a clock whose timers keep running after the services have stopped */
 function createParts(options: ServicesOptions, lasting: Clock) {
   const { member, state, flags, guard, clock, log } = options;
   const hub = createHub(options);
@@ -155,7 +155,7 @@ function createParts(options: ServicesOptions, lasting: Clock) {
 }
 
 function createHub({ member, state, clock, log, problems }: ServicesOptions): WatchHub {
-  // Events leave together with the answer to the write. A promise costs less than `queueMicrotask`.
+  // Watch events are sent together with the answer to the write. A promise costs less than `queueMicrotask`.
   const soon: Pick<Clock, 'after' | 'defer'> = {
     after: (ms, action) => clock.after(ms, action),
     defer: (action) => void Promise.resolve().then(action),

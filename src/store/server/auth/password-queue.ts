@@ -1,8 +1,8 @@
 /**
  * Chooses the password to hash next.
  *
- * A crowd of logins takes longer than its clients wait. So equal logins share one hash, nothing is hashed for callers
- * who have left, and callers who are about to leave do not come first.
+ * A burst of logins can outlast the clients' timeouts. So equal logins share one hash, nothing is hashed for callers
+ * who have left, and callers who are about to time out do not come first.
  */
 
 import { createHash } from 'node:crypto';
@@ -13,7 +13,7 @@ import { apiError } from '../../api/errors.ts';
 import type { Host } from '../host.ts';
 import type { OnStep } from '../passwords/bcrypt.ts';
 
-/** The most hashes that wait. */
+/** The maximum number of queued hashes. */
 const maxWaiting = 200;
 
 /** For how long the queue expects other callers to leave as early as the last one, in milliseconds. */
@@ -32,7 +32,7 @@ interface Waiter extends Caller {
 
 interface Job {
   readonly work: (onStep: OnStep) => Promise<unknown>;
-  /** The oldest is first. */
+  /** Oldest first. */
   waiters: Waiter[];
 }
 
@@ -44,7 +44,7 @@ export interface PasswordQueueOptions {
 
 export class PasswordQueue {
   readonly #options: PasswordQueueOptions;
-  /** The oldest is first. A job stays here while it runs, so that equal logins can join it. */
+  /** Oldest first. A job stays here while it runs, so that equal logins can join it. */
   readonly #jobs = new Map<string | symbol, Job>();
   #isWorking = false;
   /** The last caller who has left without an answer. */
@@ -79,7 +79,7 @@ export class PasswordQueue {
 
   /**
    * @param key jobs with the same key have the same result
-   * @param kept what stays in memory while the caller waits
+   * @param kept the data that stays in memory while the caller waits
    */
   async #add<Result>(
     caller: Caller,
@@ -124,8 +124,8 @@ export class PasswordQueue {
   }
 
   /**
-   * The oldest job, as long as callers wait for their answers. When they give up, the oldest caller would leave during
-   * its hash, and so would each one after it. Then a job must have a caller with half of its time left, or be the newest.
+   * Picks the oldest job, unless callers have recently timed out. In that case the oldest caller would time out during
+   * its hash, and so would each later one. A job must then have a caller with half of its time left, or be the newest.
    */
   #next(): [string | symbol, Job] | undefined {
     this.#dropAbandoned();

@@ -1,4 +1,7 @@
-/** The directory of a schedule. Each call has a deadline, because a backup that hangs would keep old tables in use. */
+/**
+ * The directory for scheduled backups. Each call has a deadline, because a backup that hangs would keep old tables in
+ * use.
+ */
 
 import { createHash } from 'node:crypto';
 import { constants } from 'node:fs';
@@ -48,7 +51,7 @@ export class BackupDirectory extends SideVolume {
     await this.#sync(parent);
   }
 
-  /** A text that changes whenever the file does. Null if it is gone. */
+  /** A string that changes whenever the file does. Null if the file is gone. */
   async stamp(name: string): Promise<string | null> {
     const found = await this.call(() => stat(join(this.path, name))).catch(nullIfGone);
     return found && `${found.size} ${found.mtimeMs} ${found.ctimeMs}`;
@@ -71,7 +74,7 @@ export class BackupDirectory extends SideVolume {
     );
   }
 
-  /** A new file is only for its owner, because it has all keys and the hashes of passwords. */
+  /** A new file is readable only by its owner, because it has all keys and the hashes of passwords. */
   async withFile<Result>(
     path: string,
     flags: string | number,
@@ -85,7 +88,8 @@ export class BackupDirectory extends SideVolume {
       });
       return await use(file);
     } finally {
-      // A file is also closed if it opens after its deadline. What matters in it is synced.
+      // Close the file even if it opens after the deadline. Errors are ignored, because important data is already
+      // synced.
       const closing = Promise.allSettled([opening?.then((file) => this.run(() => file.close()))]);
       await this.inTime(() => closing);
     }

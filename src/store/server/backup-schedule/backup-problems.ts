@@ -1,4 +1,4 @@
-/** What a schedule tells the operator. */
+/** The problems that the backup schedule reports to the operator. */
 
 import { durationText } from '../../../common/duration-text.ts';
 import { messageOf } from '../../../common/message-of.ts';

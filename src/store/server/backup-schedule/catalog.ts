@@ -1,4 +1,6 @@
-/** What a member knows of its cluster's backups in the directory: which are good, how old they are, and which may go. */
+/**
+ * A member's list of its cluster's backups in the directory: which are intact, how old they are, and which to delete.
+ */
 
 import { join } from 'node:path';
 import { systemCodeOf } from '../../../common/system-remedy.ts';
@@ -16,8 +18,8 @@ interface Entry extends NamedBackup {
   /** When the backup was taken, on the member's monotonic clock. Minus infinity if unknown. */
   readonly takenMs: number;
   /**
-   * Null until it is checked. Until then it counts as good, because its author has verified it.
-   * `isGood` is null if the disk has failed to read it.
+   * Null until the backup is checked. Until then it counts as good, because its author has verified it. `isGood` is
+   * null if the disk has failed to read it.
    */
   check: { readonly stamp: string; readonly atMs: number; readonly isGood: boolean | null } | null;
 }
@@ -26,7 +28,7 @@ export interface CatalogOptions {
   readonly directory: BackupDirectory;
   readonly clock: Pick<Clock, 'now'>;
   readonly timeOfDayMs: () => number;
-  /** Is called between steps, and may wait or throw. */
+  /** Called between steps, and may wait or throw. */
   readonly pause: () => Promise<void> | null;
 }
 
@@ -43,7 +45,7 @@ export class Catalog {
     this.#options = options;
   }
 
-  /** Good or not. */
+  /** The newest backup, even if it is damaged. */
   get newest(): NamedBackup | undefined {
     return this.#entries[0];
   }
@@ -61,10 +63,10 @@ export class Catalog {
   }
 
   /**
-   * Notes what the directory has.
+   * Records a listing of the directory.
    *
    * @param backups the newest first
-   * @param isQuiet whether it has no draft of another member
+   * @param isQuiet whether the directory has no draft of another member
    */
   update(backups: readonly NamedBackup[], isQuiet: boolean): void {
     const known = new Map(this.#entries.map((entry) => [entry.name, entry]));
@@ -103,7 +105,7 @@ export class Catalog {
     for (const entry of this.#entries) if (await this.#isGood(entry)) return;
   }
 
-  /** Deletes what is older than `keep` good backups. Resolves to the names. */
+  /** Deletes the backups older than the newest `keep` good ones. Resolves to the deleted names. */
   async prune(keep: number): Promise<string[]> {
     const { directory } = this.#options;
     if (this.#entries.length <= keep) return [];

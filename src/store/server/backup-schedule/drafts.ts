@@ -16,7 +16,10 @@ import type { Source } from './source.ts';
 /** An author touches its draft this often, in milliseconds. */
 const touchMs = 500;
 
-/** A draft is abandoned when it has not changed for this long, in milliseconds. It depends on its author. */
+/**
+ * A draft is abandoned when it has not changed for this long, in milliseconds. The time depends on whether its author
+ * is connected.
+ */
 const patienceMs = { connected: 120_000, away: 3000 } as const;
 
 export interface DraftsOptions {
@@ -35,7 +38,7 @@ export class Drafts {
     this.#options = options;
   }
 
-  /** Deletes the abandoned ones. Call it while this member writes none. Resolves to whether any is left. */
+  /** Deletes abandoned drafts. Call it while this member writes none. Resolves to whether any is left. */
   async sweep(drafts: readonly Draft[]): Promise<boolean> {
     const { directory, source, clock } = this.#options;
     const before = this.#watched;
@@ -70,7 +73,7 @@ export class Drafts {
     }
   }
 
-  /** Returns a function that ends it. */
+  /** Touches the file periodically. Returns a function that stops the timer. */
   #keepTouching(file: FileHandle): () => void {
     const { clock, directory } = this.#options;
     return clock.every(touchMs, () => {

@@ -41,10 +41,10 @@ export interface ScheduleOptions {
   readonly problems: Pick<Problems, 'set'>;
 }
 
-/** The longest time between two looks at the directory, and that while a backup is due. In milliseconds. */
+/** The longest interval between two listings of the directory, when idle and when a backup is due. In milliseconds. */
 const lookMs = { idle: 10_000, due: 250 } as const;
 
-/** After a failure, the schedule rests this many times as long as the attempt took. */
+/** After a failure, the schedule waits this many times as long as the attempt took. */
 const restFactor = 10;
 
 /** A backup is overdue after two intervals. A member that starts has this long to take one, in milliseconds. */
@@ -57,7 +57,7 @@ const stopMs = 1000;
 const pace: Pace = { workMs: 4, restMs: 4 };
 
 export class BackupSchedule {
-  /** The attempts that have failed. */
+  /** The number of failed attempts. */
   failures = 0;
   readonly #options: ScheduleOptions;
   readonly #directory: BackupDirectory;
@@ -98,7 +98,7 @@ export class BackupSchedule {
     return Number.isFinite(ageMs) ? ageMs : null;
   }
 
-  /** Ends a backup that is under way. It may be called more than once. */
+  /** Stops the schedule, and aborts a running backup. May be called more than once. */
   stop(): Promise<void> {
     this.#isStopped = true;
     this.#cancelWatch();
@@ -139,7 +139,7 @@ export class BackupSchedule {
       waitMs = Math.min(this.intervalMs, restMs);
     }
     if (this.#isStopped) return;
-    // Members that have stood back for each other must not meet again.
+    // Add jitter, so that members whose drafts have collided do not collide again.
     const spreadMs = randomInt(Math.ceil(Math.min(lookMs.due, this.intervalMs / 10)));
     this.#cancelLook = clock.after(waitMs + spreadMs, () => {
       this.#looking = this.#lookAndPlan();
@@ -154,12 +154,12 @@ export class BackupSchedule {
     const obstacle = source.obstacle();
     if (obstacle !== null) return this.#waitBecause(obstacle);
     if (await this.#drafts.sweep(drafts)) return this.#waitBecause('another member writes one');
-    // A backup that is due comes first, because to check old ones may take longer than this member runs.
+    // A backup that is due comes first, because checking old ones may take longer than this member runs.
     if (this.#dueInMs > 0) await this.#catalog.checkNewest();
     try {
       if (this.#dueInMs <= 0) await this.#take(cluster);
     } finally {
-      // Also after a failure, because a lower number to keep makes room.
+      // Prune after a failure too, because that frees space if `keep` was lowered.
       await this.#prune();
     }
   }

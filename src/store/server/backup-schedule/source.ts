@@ -1,4 +1,4 @@
-/** The member, as its schedule of backups sees it. */
+/** The interface through which the backup schedule uses its member. */
 
 import type { Guard } from '../../../identity/index.ts';
 import { authorTag, clusterTag } from '../backup/names.ts';

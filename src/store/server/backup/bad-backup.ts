@@ -1,6 +1,6 @@
 import { DataFault } from '../directory/data-fault.ts';
 
-/** A file is damaged, or is not a backup. Another file may do. */
+/** A file is damaged, or is not a backup. Another file may be usable. */
 export class BadBackup extends DataFault {
   /** The message without its advice. It names the file. */
   readonly finding: string;

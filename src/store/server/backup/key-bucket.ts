@@ -2,7 +2,7 @@
  * The entries of a backup's bucket `key`: the pairs that survived the last compaction, and then all later events, in
  * the order of their revisions.
  *
- * One scan puts all pairs into a sort. A small pair is copied, because to look up millions of them takes many times as
+ * One scan puts all pairs into a sort. A small pair is copied, because looking up millions of them takes many times as
  * long. For a large pair, the sort holds only the key and the size.
  */
 

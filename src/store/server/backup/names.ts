@@ -1,5 +1,5 @@
 /**
- * The names of the files that a schedule makes. They are its whole state.
+ * The names of the files that the backup schedule creates. The schedule stores no other state.
  *
  * ```text
  * backup-20260301T120000.000Z-8e9e05c52164694d-r5120-n731.db    time, cluster, revision, number
@@ -39,7 +39,7 @@ export function backupName({ timeMs, cluster, revision, number }: BackupName): s
 const backupPattern =
   /^backup-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)-([\da-f]+(?:-restored)?)-r(\d{1,16})-n(\d{1,15})\.db$/;
 
-/** Null for any other name. */
+/** Null if `name` is not the name of a backup. */
 export function parseBackupName(name: string): NamedBackup | null {
   const [, year, month, dayAndHour, minute, second, cluster, revision, number] =
     backupPattern.exec(name) ?? [];
@@ -59,7 +59,7 @@ export const newestFirst = (a: BackupName, b: BackupName): number =>
 export const nextNumber = (newest: BackupName | undefined, appliedIndex: number): number =>
   Math.max((newest?.number ?? 0) + 1, appliedIndex);
 
-/** Stands for a node, whose own name may not fit into that of a file. */
+/** A short hash of a node's name, which itself may not be valid in a file name. */
 export const authorTag = (node: string): string =>
   createHash('sha256').update(node).digest('hex').slice(0, 8);
 
@@ -73,7 +73,7 @@ export interface Draft {
   readonly author: string;
 }
 
-/** Null for any other name. */
+/** Null if `name` is not the name of a draft. */
 export function parseDraftName(name: string): Draft | null {
   const [, cluster, author = ''] = /^draft-(.+)-([\da-f]{8})-[\da-f]{8}\.part$/.exec(name) ?? [];
   return cluster === undefined ? null : { name, cluster, author };

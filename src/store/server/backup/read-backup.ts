@@ -60,7 +60,10 @@ export function readBackup<Result>(
   return withOpen(path, reading, async (file) => use(await checked(path, file, reading)));
 }
 
-/** Like `readBackup`, for the database of an etcd that may run. It has no SHA-256, and its pairs do not keep their places. */
+/**
+ * Like `readBackup`, for the database of an etcd that may be running. It has no SHA-256, and its pairs may move within
+ * the file.
+ */
 export function readChangingDatabase<Result>(
   path: string,
   use: (database: Backup) => Promise<Result>,
@@ -107,7 +110,7 @@ async function withOpen<Result>(
   try {
     return await use(new OpenFile(file));
   } catch (error) {
-    // The backup may be good, so this must not lead to an older one.
+    // After a read error the backup may still be good, so do not fall back to an older one.
     if ((error as NodeJS.ErrnoException).syscall === 'read')
       throw new ReadFailure(path, error as Error);
     if (!(error instanceof BoltFault || error instanceof ProtobufFault)) throw error;

@@ -9,7 +9,7 @@ import { DataFault } from '../directory/data-fault.ts';
 /** A file cannot be written, because its disk has too little room. */
 class NoRoom extends DataFault {
   override readonly name: string = 'NoRoom';
-  /** A member that restores at its start then waits, as for any full disk. */
+  /** With this code, a member that restores at its start waits, as for any full disk. */
   readonly code = 'ENOSPC';
 }
 
@@ -19,7 +19,7 @@ export type Spare = (directory: string) => Promise<number>;
 /** This much of a file system stays free: a share of its size, and at most a number of bytes. */
 const left = { share: 0.05, bytes: 256 * 2 ** 20 } as const;
 
-/** The free space is checked again after this many bytes, because others write too. */
+/** The free space is checked again after this many bytes, because other processes write too. */
 export const checkedBytes: number = 4 * 2 ** 20;
 
 function spareOf(directory: string, found: StatsFs): number {
@@ -40,7 +40,7 @@ export function checkFits(directory: string, bytes: number, spareBytes: number):
   );
 }
 
-/** Blocks, so only commands may use it. @throws NoRoom */
+/** Blocks the event loop, so a serving member must not call it. @throws NoRoom */
 export function checkRoom(directory: string, bytes: number): void {
   checkFits(directory, bytes, spareOf(directory, statfsSync(directory)));
 }

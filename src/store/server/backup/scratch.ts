@@ -24,7 +24,10 @@ export function openNameless(directory: string): number {
 
 const cutOff = 'a temporary file is shorter than what was written to it';
 
-/** For a process that has nothing else to do while it waits for the disk. Its writes throw `NoRoom`. */
+/**
+ * A scratch file with blocking I/O, for a process that has nothing else to do while it waits for the disk. Its writes
+ * throw `NoRoom`.
+ */
 export function blockingScratch(directory: string): Scratch {
   let file = -1;
   return {

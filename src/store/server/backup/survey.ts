@@ -1,4 +1,4 @@
-/** Reads all of a backup that a restore would read, and writes nothing. */
+/** Reads the same parts of a backup as a restore, but writes nothing. */
 
 import { realLoop } from '../../../replica/event-loop.ts';
 import { databaseBytesOf, leaseDatabaseBytes } from '../../mvcc/sizes.ts';
@@ -10,7 +10,7 @@ export interface Survey {
   readonly revision: number;
   readonly versions: number;
   readonly leases: number;
-  /** What the quota counts, if the history is kept. */
+  /** The size that counts towards the quota, if the history is kept. */
   readonly databaseBytes: number;
 }
 

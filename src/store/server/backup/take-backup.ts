@@ -19,7 +19,7 @@ export interface TakingOptions {
   readonly spare: Spare;
 }
 
-/** The moment that a backup shows. */
+/** The point in time that a backup captures. */
 export interface Taken {
   readonly revision: number;
   readonly appliedIndex: number;

@@ -43,9 +43,9 @@ const keys = {
   isEnabled: 'authEnabled',
   revision: 'authRevision',
   /**
-   * etcd ignores this key. It cannot check passwords that were set in this store, and would refuse every login, so its
-   * own key then says that authentication is disabled. etcd also keeps this key, whatever happens there. So from 0.4.0
-   * on, the revisions of the keys and of the users follow its first byte.
+   * etcd ignores this key. etcd cannot check passwords that were set in this store, and would refuse every login, so
+   * etcd's own key then says that authentication is disabled. etcd never changes or deletes this key. So from 0.4.0 on,
+   * the revisions of the keys and of the users follow the first byte of its value.
    */
   isEnabledHere: 'authEnabledInRaftwright',
 } as const;
@@ -82,9 +82,12 @@ export const unknownPassword: string = `$2a$10$${'.'.repeat(53)}`;
 /** The users and roles of a file, which etcd and the store read differently if the store has written it. */
 export interface StoredUsers {
   readonly inEtcd: AccessState;
-  /** The same if the file has never been a backup of the store. */
+  /** Equal to `inEtcd` if the file has never been a backup of the store. */
   readonly inStore: AccessState;
-  /** Whether etcd seems to have changed nothing since that backup. @param keysRevision of the last change of a key */
+  /**
+   * Whether etcd seems to have changed nothing since the store wrote the backup.
+   * @param keysRevision of the last change of a key
+   */
   isAsBackedUp(keysRevision: number): boolean;
 }
 

@@ -41,7 +41,7 @@ type SpaceCall = Pick<StreamCall, 'isOver' | 'waitingBytes' | 'send' | 'end' | '
 interface Waiting {
   readonly call: SpaceCall;
   readonly ranges: readonly KeyRange[];
-  /** Equal ranges have an equal value here. */
+  /** Equal ranges have the same id. */
   readonly id: string;
 }
 

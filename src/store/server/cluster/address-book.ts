@@ -123,7 +123,10 @@ export class AddressBook {
     this.#options.network.moveNode(node, dialled(url));
   }
 
-  /** Writes members.json. The data directory must exist. If the file does, too, a full disk must not end the start. */
+  /**
+   * Writes members.json. The data directory must exist. If the file exists already, a full disk does not fail the
+   * start.
+   */
   begin(): void {
     const { flags, files } = this.#options;
     if (files.read(join(flags.dataDir, membersFile)) === null) this.#write();
@@ -171,7 +174,7 @@ export class AddressBook {
     for (const { node, peerURLs } of roster.members) {
       if (this.#locate(node, peerURLs)) isNew = true;
     }
-    // A start repeats old changes from the log. The file has their result already.
+    // A restart replays old changes from the log. The file has their result already.
     if (isNew && hasCaughtUp()) this.#save();
     else if (isNew) this.#isSaved = false;
     if (roster.level > this.#level) {

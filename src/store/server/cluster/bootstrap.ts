@@ -53,9 +53,11 @@ export interface Bootstrap {
   readonly isSecure?: { readonly [node: string]: boolean };
   /** The first members and their URLs, if they are from the data of etcd. They replace `--initial-cluster`. */
   readonly etcdPeerURLs?: readonly (readonly [node: string, urls: readonly string[]])[];
-  /** The log of etcd that this member has taken over. */
+  /** The end of the etcd log that this member has taken over. */
   readonly etcdLog?: EtcdLogEnd | undefined;
-  /** This member has dropped what it had taken over, and gets its state from the others: see outvoted-takeover.ts. */
+  /**
+   * Set if this member has dropped its data from etcd, and gets its state from the others: see outvoted-takeover.ts.
+   */
   readonly isOutvoted?: true;
   readonly isRemoved?: boolean;
   /** The cluster's level: see levels.ts. */
@@ -69,7 +71,7 @@ export interface Published {
   readonly peerURLs: readonly string[];
   /** How often the member has rejoined with a new data directory. */
   readonly generation: number;
-  /** An earlier directory has published them, and this one has published nothing yet. */
+  /** Set if the details were published from an earlier data directory, and none yet from this one. */
   readonly isInherited?: true;
 }
 
@@ -175,7 +177,7 @@ async function storedBootstrap(
   const { cluster: record } = await readState(disk);
   const damage = damageAmong(dataDir, { stored, identity, record });
   if (damage !== null) {
-    // Flags that leave a member out could make this one take itself for the whole cluster.
+    // If the flags omit a member, this member could wrongly act as the whole cluster.
     const areFlagsEnough =
       identity.node === flags.founder &&
       record?.bindings.every(({ node }) => initialCluster.has(node));
@@ -192,7 +194,7 @@ interface SmallFacts {
   readonly record: ClusterRecord | null;
 }
 
-/** What members.json, store.json and cluster.json reveal about each other, although each is readable or absent. */
+/** Finds damage that shows only when members.json, store.json and cluster.json are compared. */
 export function damageAmong(
   dataDir: string,
   { stored, identity, record }: SmallFacts,
@@ -261,7 +263,7 @@ function checkIsOwn({ node, addresses, published }: Bootstrap, flags: MemberFlag
 }
 
 /**
- * Null if the directory has none.
+ * Null if the directory has no members.json.
  *
  * @throws StoreRefusal when the file is damaged
  */

@@ -7,7 +7,7 @@ import { wait } from '../pauses.ts';
 /** Clients wait at least this long for a member that finds no leader, in milliseconds. */
 const leaderlessMs = 3000;
 
-/** How often to check for that, in milliseconds. */
+/** The interval between checks for a leader, and between retries of the catch-up read. In milliseconds. */
 const lookMs = 100;
 
 /** Resolves when the member has applied all that was acknowledged before, however long that takes, or has stopped. */

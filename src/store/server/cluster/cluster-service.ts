@@ -188,7 +188,7 @@ export function clusterService(
           );
         });
       if (!isLearner || maxLearners === Number.POSITIVE_INFINITY) return add();
-      // The count needs all earlier changes.
+      // Read linearizably, because the count must include all earlier changes.
       member.query(() => {
         reserveLearner(node, call);
         add();
@@ -207,7 +207,7 @@ export function clusterService(
         if (isChecked) checkRemoval(voters(), node);
         change(call, { kind: 'remove', node }, reply);
       };
-      // The check needs all earlier changes.
+      // Read linearizably, because the check must see all earlier changes.
       member.query(remove, call);
     }),
     '/etcdserverpb.Cluster/MemberUpdate': unary((bytes, call) => {

@@ -8,7 +8,10 @@ import { membersFile, removeAll, storeFilesIn } from '../directory/files.ts';
 import { removeLogDirectory } from '../directory/log-directory.ts';
 import { type Bootstrap, saveBootstrap } from './bootstrap.ts';
 
-/** Other files, such as certificates, stay. @param next replaces the bootstrap, when all else is gone */
+/**
+ * Deletes the store's files. Other files, such as certificates, stay.
+ * @param next replaces the bootstrap, when all else is gone
+ */
 export function discardStore(directory: string, next?: Bootstrap): void {
   removeAll(directory, next === undefined ? [stateFile, membersFile] : [stateFile]);
   // After this rename, a start treats the directory as a log store whose creation was interrupted.

@@ -28,7 +28,7 @@ export interface EtcdLogEnd {
   readonly cluster: string;
   /** The index of the last entry with data. */
   readonly lastChange: number;
-  /** The index of the last such entry that etcd knew to be committed. */
+  /** The index of the last entry with data that etcd knew to be committed. */
   readonly committedChange: number;
 }
 

@@ -1,4 +1,4 @@
-/** What to do about a connection between members that fails. */
+/** Advice to the operator for a failing connection between members. */
 
 import {
   bareSetting,

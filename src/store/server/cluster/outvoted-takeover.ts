@@ -19,7 +19,7 @@ export function bootstrapIfOutvoted(own: Bootstrap, answers: readonly Answer[]):
       it.isNewest &&
       it.cluster !== own.cluster &&
       it.etcdLog?.cluster === etcdLog.cluster &&
-      // If their log ends before this member's committed changes, the others have taken over old copies.
+      // If the others' log ends before this member's committed changes, they have taken over old copies.
       it.etcdLog.lastChange >= etcdLog.committedChange &&
       it.members.some((member) => member.node === node && !member.hasStarted),
   );

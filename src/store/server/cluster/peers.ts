@@ -74,7 +74,7 @@ export class Peers {
   #standing: Standing['kind'] | null = null;
   #timers: Cancel[] = [];
   #isStopped = false;
-  /** Whether this member's copy knows of this incarnation. Before that, an alarm is about the previous one. */
+  /** Whether this member's applied state includes this incarnation. Until then, an alarm refers to the previous one. */
   #isCurrent = false;
 
   constructor(options: PeersOptions) {
@@ -162,7 +162,10 @@ export class Peers {
     return isReplaced || peerURLs.join() !== flags.advertisePeerUrls.join();
   }
 
-  /** Not null if a comparison has found other keys here, and the renewal after a healing would end that alarm. */
+  /**
+   * Not null if a comparison has found that this member's keys differ, and the renewal after a healing would end that
+   * alarm.
+   */
   otherKeys(): FileDamage | null {
     const member = this.#member;
     if (!member?.hasCaughtUp || !member.supports(commandKinds.renewal)) return null;

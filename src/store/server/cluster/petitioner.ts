@@ -1,4 +1,4 @@
-/** What a member that is too damaged to run knows about itself, and how it reaches the others. */
+/** The identity and the peer connections of a member that is too damaged to run. */
 
 import { join } from 'node:path';
 import { version } from '../../../common/version.ts';
@@ -23,7 +23,7 @@ export interface PetitionerOptions {
   readonly wrapNetwork?: (network: Network) => Network;
 }
 
-/** Anyone who reaches the port can use another name. */
+/** Limits the number of peers, because a caller can claim any name. */
 const maxPeers = 64;
 
 /** @param urls gets the URL of each member, also of those that call later */

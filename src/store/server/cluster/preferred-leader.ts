@@ -1,8 +1,8 @@
 /**
  * Moves leadership to the member that `--preferred-leader` names.
  *
- * That member asks the leader for it. The core's priorities are fixed, and only look at the log: they would also
- * return leadership to a member that is drained, still applies its log, or has just handed it over.
+ * The preferred member asks the leader for a transfer. The core's priorities are fixed, and only look at the log: they
+ * would also return leadership to a member that is drained, still applies its log, or has just handed it over.
  */
 
 import { bareSetting, etcdctl, phrase, setting } from '../../../common/phrase.ts';
@@ -31,7 +31,7 @@ const lookMs = 500;
 /** How long the member must keep up before it asks, in milliseconds. Each request doubles it, so nothing flaps. */
 const steadyMs = { least: 2000, most: 300_000 } as const;
 
-/** After it has led for this time, the member returns to the shortest wait. In milliseconds. */
+/** After leading for this long, the member returns to the shortest wait. In milliseconds. */
 const provenMs = 600_000;
 
 /** An unknown name is logged only after this time, because a new member publishes its name late. In milliseconds. */

@@ -13,7 +13,7 @@ import type { Obstacle } from './remedies.ts';
 /** How long to look for the cluster before giving up, in milliseconds. */
 const searchMs = 60_000;
 
-/** The same limit, if a member cannot be reached by its host name. */
+/** The time limit of the search if a member cannot be reached by its host name. */
 const namesMs = 30 * 60_000;
 
 export class Search {

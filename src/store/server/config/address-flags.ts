@@ -21,7 +21,7 @@ export interface AddressFlags {
   readonly listenPeerUrls: readonly string[];
   /** Where the other members reach this one. */
   readonly advertisePeerUrls: readonly string[];
-  /** Whether that address is a default, because no flag gives it. */
+  /** Whether the peer URL is a default, because no flag gives it. */
   readonly isPeerUrlGuessed: boolean;
   /** The peer addresses of all members, by name. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
@@ -59,7 +59,7 @@ export function addressesOf(given: Given, dataDir: string): AddressFlags {
   const peers = urlsOf(given, 'initial-advertise-peer-urls');
   const advertisePeerUrls =
     peers.length > 0 ? peers : (stated.get(name) ?? listenPeerUrls.map(reachable));
-  // Only clients use these, so any text is accepted.
+  // Only clients use these URLs, so any text is accepted.
   const clients = given.list('advertise-client-urls').map(tidy);
   return {
     name,

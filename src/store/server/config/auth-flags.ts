@@ -7,9 +7,9 @@ import { duration, FlagFault } from './flag-values.ts';
 import type { Given } from './given.ts';
 
 export interface SigningKeys {
-  /** Its name in RFC 7518, such as RS256. */
+  /** The algorithm's name in RFC 7518, such as RS256. */
   readonly method: string;
-  /** Null: it is derived from the private key. */
+  /** Null: the public key is derived from the private key. */
   readonly publicKeyFile: string | null;
   /** The secret of HS256, HS384 and HS512. Null: this member only verifies. */
   readonly privateKeyFile: string | null;

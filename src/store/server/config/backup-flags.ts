@@ -1,4 +1,4 @@
-/** The flags for backups by schedule. */
+/** The flags for scheduled backups. */
 
 import { join, resolve, sep } from 'node:path';
 import { phrase, setting } from '../../../common/phrase.ts';
@@ -10,7 +10,7 @@ export interface BackupFlags {
   /** An absolute path. */
   readonly directory: string;
   readonly intervalMs: number;
-  /** How many good backups stay. */
+  /** How many good backups to keep. */
   readonly keep: number;
 }
 

@@ -121,7 +121,7 @@ function isEmpty(node: YamlNode): boolean {
 function readSetting(path: string, node: YamlNode, source: string, reader: FlagReader): void {
   const name = nested.get(path) ?? stableName(path).replace('catch-up', 'catchup');
   const [right] = [...nested].find(([key, flag]) => key !== path && flag === path) ?? [];
-  // Applying it anyway could lock out clients that etcd accepted.
+  // Applying the misplaced setting could lock out clients that etcd accepted.
   if (right?.includes('-transport-security.') && path !== 'peer-skip-client-san-verification') {
     reader.remarks.push(withoutEffect(source, `etcd reads it only as ${right}`, 'warn'));
   } else if (isFlag(name) && name !== 'config-file') {

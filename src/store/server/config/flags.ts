@@ -30,13 +30,13 @@ export interface MemberFlags
   readonly maxLearners: number;
   /** The file that gets a line for each change, or null. */
   readonly auditLog: string | null;
-  /** Null: the member takes no backups by itself. */
+  /** Null: the member takes no scheduled backups. */
   readonly backups: BackupFlags | null;
   /** The name of the member that leads whenever it can, or null. */
   readonly preferredLeader: string | null;
   readonly isWithoutSync: boolean;
   readonly http: HttpFlags;
-  /** The permissions of Unix sockets for clients. Left out: those that the umask allows. */
+  /** The permissions of Unix sockets for clients. Default: those that the umask allows. */
   readonly socketMode?: number;
   /** True if only the embedding program knows the client address. Its client does not check the host. */
   readonly isForOwnClient?: boolean;

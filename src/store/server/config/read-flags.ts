@@ -11,7 +11,7 @@ export type Environment = { readonly [name: string]: string | undefined };
 type Stated = readonly [name: string, value: string, source: string];
 
 /**
- * A flag wins over its variable. As in etcd, a file replaces both, but the store's own flags still apply.
+ * A flag overrides its environment variable. As in etcd, a file replaces both, but the store's own flags still apply.
  *
  * @throws FlagFault naming the flag, variable or line that is wrong
  */

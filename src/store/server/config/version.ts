@@ -1,4 +1,4 @@
-/** The versions and levels of members: what they understand, and how messages name them. */
+/** The versions and levels of members: which commands they support, and how messages name them. */
 
 import { PhrasedError } from '../../../common/phrased-error.ts';
 import { version } from '../../../common/version.ts';

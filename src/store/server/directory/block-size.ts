@@ -13,7 +13,7 @@ const fuse = 0x65735546;
 
 const known = new Map<string, number>();
 
-/** The size of a block, given what `statfs` has said of a path. For large blocks, the first call waits for a program. */
+/** The block size, from the result of `statfs` for a path. For large blocks, the first call runs `stat` and blocks. */
 export function blockBytesOf(
   path: string,
   { type, bsize, frsize }: Pick<StatsFs, 'type' | 'bsize'> & { readonly frsize?: number },
@@ -26,7 +26,7 @@ export function blockBytesOf(
   return bytes;
 }
 
-/** Null without an answer, as in an image that has no `stat`. */
+/** Gets the block size from the program `stat`. Null if that fails, as in an image without it. */
 function askStat(path: string): number | null {
   try {
     const options = { stdio: 'pipe', timeout: 2000, killSignal: 'SIGKILL' } as const;

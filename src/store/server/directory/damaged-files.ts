@@ -35,7 +35,7 @@ export function damagedFilesOf(
   const setAside: MemberDamagedFiles['setAside'] = async (consent, kept) => {
     const others: readonly string[] = [identityFile, stateFile, ...kept];
     const found = storeFilesAmong(await folders.namesIn(dataDir));
-    // The segments go last. After a crash, they may be all that still names the node.
+    // Move the segments last. After a crash, they may be the only files that still name the node.
     const names = [identityFile, ...found.filter((name) => !others.includes(name)).reverse()];
     const paths = names.map((name) => join(dataDir, name));
     if (walDir === null)
@@ -43,7 +43,7 @@ export function damagedFilesOf(
     const segments = segmentsIn(walDir).map((name) => join(walDir, name));
     const pointers = [join(walDir, dataPointer), join(dataDir, logPointer)];
     const folder = await files.setAside([...paths, ...segments, ...pointers], consent);
-    // So `wal verify` and `restore` find the log that was set aside, and not the new one.
+    // The pointers make `wal verify` and `restore` find the log that was set aside, and not the new one.
     const logFolder = join(walDir, damagedFolder, basename(folder));
     if (segments.length > 0) writePointers(folder, logFolder);
     return folder;

@@ -27,7 +27,9 @@ export const membersFile = 'members.json';
 /** See kv/sample-file.ts. */
 export const samplesFile = 'compaction.json';
 
-/** Says that the last start had `--force-new-cluster`. Otherwise each restart would drop the members that were added. */
+/**
+ * Records that the last start had `--force-new-cluster`. Otherwise each restart would drop the members that were added.
+ */
 export const forcedMark = 'force-new-cluster-was-set';
 
 /** The names in a directory, in order. One that does not exist has none. */
@@ -42,7 +44,7 @@ export function namesIn(directory: string): string[] {
 
 export const hasStore = (directory: string): boolean => existsSync(join(directory, identityFile));
 
-/** Whether a member has its home here, also while it heals, or when store.json is lost. */
+/** Whether a directory belongs to a member, even one that is healing or has lost store.json. */
 export const hasMember = (directory: string): boolean =>
   hasStore(directory) || existsSync(join(directory, stateFile));
 
@@ -91,8 +93,8 @@ function hasContents(path: string, contents: string | Uint8Array): boolean {
 }
 
 /**
- * Gives a file these contents, durably. After a crash, it has either its old or its new contents. A file that has
- * them already is not written, because programs such as nodemon react to each write.
+ * Replaces a file's contents durably. After a crash, it has either its old or its new contents. A file that has them
+ * already is not written, because programs such as nodemon react to each write.
  */
 export function replaceFile(path: string, contents: string | Uint8Array): void {
   if (hasContents(path, contents)) {

@@ -1,4 +1,4 @@
-/** The mark of a directory whose restore has not ended. */
+/** The marker file of a directory whose restore is unfinished. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

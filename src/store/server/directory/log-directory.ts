@@ -54,7 +54,7 @@ function pathOrDamage(file: string, files: Pick<TextFiles, 'read'>): string | Fi
   }
 }
 
-/** What is wrong with the files by which the two directories name each other. A changed path looks like a move. */
+/** Finds damage in the pointer files between the data and log directories. A changed path looks like a move. */
 export function pointerDamage(
   dataDir: string,
   walDir: string | null = pointerIn(dataDir, logPointer),
@@ -216,7 +216,7 @@ export async function placeLog(dataDir: string, walDir: string | null): Promise<
   });
 }
 
-/** Makes the two directories name each other. */
+/** Writes the pointer files that link the data directory and the log directory. */
 export function writePointers(dataDir: string, walDir: string): void {
   replaceFile(join(walDir, dataPointer), `${resolve(dataDir)}\n`);
   // A log within the data directory is moved and copied with it.

@@ -2,7 +2,7 @@
  * JSON with a checksum, which earlier versions read and write as plain JSON.
  *
  * The text begins with `{"checksum":"…",` and a line feed, and the checksum covers all that follows. An earlier version
- * or a tool such as jq keeps the field, but writes it in another layout. It then does not count.
+ * or a tool such as jq keeps the field, but writes it in another layout. The checksum is then ignored.
  */
 
 import { crc32c } from '../../../persistence/crc32c.ts';

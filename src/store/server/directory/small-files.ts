@@ -11,7 +11,7 @@ import type { TextFiles } from './text-files.ts';
 
 export class SmallFiles implements TextFiles {
   readonly #files: TextFiles;
-  /** What each file must hold. Null while that is not known. */
+  /** The expected contents of each file. Null while they are unknown. */
   readonly #texts = new Map<string, string | null>();
 
   /** @param paths the files to check. From now on, only this object may write them */
@@ -21,7 +21,7 @@ export class SmallFiles implements TextFiles {
       try {
         this.#texts.set(path, files.read(path));
       } catch {
-        // The part that needs the file reports this.
+        // The code that needs the file reports the error.
         this.#texts.set(path, null);
       }
     }

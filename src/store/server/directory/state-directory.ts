@@ -1,5 +1,5 @@
 /** The folder of the storage engine in a member's data directory. */
 export const stateDirectory = 'state';
 
-/** The folder of the reserve, there and in the directory of the log: see space/reserve.ts. */
+/** The folder of the reserve, in the data directory and in the log directory: see space/reserve.ts. */
 export const reserveDirectory = 'reserve';

@@ -16,7 +16,7 @@ export interface TextFiles {
    * @throws see `errorOfRead`
    */
   read(path: string): string | null;
-  /** Replaces a file in one step, and durably. */
+  /** Replaces a file atomically and durably. */
   replace(path: string, text: string): void;
   /** Like `replace`, but without a sync. A crash may leave the file damaged. */
   replaceSoon(path: string, text: string): Promise<void>;

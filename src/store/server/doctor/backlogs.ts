@@ -1,25 +1,25 @@
-/** Finds out when a link between members is full, and reports one that is too slow for its load. */
+/** Detects when a link between members is full, and reports one that is too slow for its load. */
 
 import type { LinkMeasures } from '../../../replica/index.ts';
 import type { Link } from '../../api/doctor.ts';
 import type { OpenProblem, Problems } from '../log/problems.ts';
 
-/** The time between two looks at the links, in milliseconds. */
+/** The time between two checks of the links, in milliseconds. */
 export const lookMs = 250;
 
 /**
- * A link is full if this many bytes wait, the oldest for this time and for this many round trips. A few bytes also
- * wait for a lost packet. And on a far link, TCP needs six round trips to gain the speed for the largest request.
+ * A link is full if `bytes` are queued, the oldest for both `ms` and `roundTrips`. A lost packet alone delays only a
+ * few bytes. On a high-latency link, TCP slow start needs six round trips for the largest request.
  */
 const full = { bytes: 32 * 1024, ms: 500, roundTrips: 6 };
 
 /** A link is too slow if it was full for 5 of the last 30 s. */
 const tooSlow = { ms: 5000, ofMs: 30_000 };
 
-/** A link that has not been full for this time is calm again, in milliseconds. */
+/** A link has recovered when it has not been full for this time, in milliseconds. */
 const calmMs = 15_000;
 
-/** `3.8 Mbit/s`. */
+/** Formats a rate, such as `3.8 Mbit/s`. */
 function rateText(bytesPerSecond: number): string {
   const megabits = bytesPerSecond / 125_000;
   return `${megabits < 100 ? Number(megabits.toPrecision(2)) : Math.round(megabits)} Mbit/s`;
@@ -39,13 +39,13 @@ export function backlogReasons(
   };
 }
 
-/** The recent past of one link. */
+/** The recent history of one link. */
 class Backlog {
-  /** Whether the link was full at each check, oldest first. Cleared when the link is calm. */
+  /** Whether the link was full at each check, oldest first. Cleared when the link has recovered. */
   #looks: boolean[] = [];
-  /** The last looks in a row at which many bytes were waiting. */
+  /** The number of consecutive checks, up to now, at which many bytes were queued. */
   #busyLooks = 0;
-  /** The round trip without the queue that a full link has. */
+  /** The round-trip time without queueing delay. */
   #emptyRoundTripMs = Number.POSITIVE_INFINITY;
 
   get fullMs(): number {
@@ -70,7 +70,7 @@ class Backlog {
 
 export class Backlogs {
   readonly #problems: Pick<Problems, 'set'>;
-  /** By the names of the other members. */
+  /** Keyed by member name. */
   readonly #backlogs = new Map<string, Backlog>();
 
   constructor(problems: Pick<Problems, 'set'>) {

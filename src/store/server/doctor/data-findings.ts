@@ -7,7 +7,7 @@ import { isAbout } from './member-findings.ts';
 import type { Picture, Seen } from './picture.ts';
 import { counted, groupsOf, reasonsOf, subject, type Take } from './wording.ts';
 
-/** At this share of the quota, the operator of etcd should make room. Members of this store say so themselves. */
+/** At this share of the quota, the operator of etcd should make room. Members of this store report that themselves. */
 const fullShare = 0.8;
 
 /** A history that is never compacted gets a note at this length, in revisions. */
@@ -19,7 +19,7 @@ const longHistory = { revisions: 100_000, share: 0.25 };
 /** After this time without a compaction, the doctor assumes that clients have stopped compacting. In seconds. */
 const abandonedSeconds = 24 * 3600;
 
-/** A quota of at least this size means that there is none. */
+/** A quota of at least this size counts as unlimited. */
 const unlimitedBytes = 1e15;
 
 const isLimit = (quotaBytes: number): boolean => quotaBytes > 0 && quotaBytes < unlimitedBytes;
@@ -83,7 +83,7 @@ export function quotaFindings(picture: Picture, take: Take): Finding[] {
   return findings;
 }
 
-/** The members that have a full disk say why. The others only name them. */
+/** Members with a full disk report the cause. The others report only the names of those members. */
 export function fullDiskFindings(_: Picture, take: Take): Finding[] {
   const all = take(({ kind }) => kind === 'nospace');
   if (all.length === 0) return [];

@@ -1,4 +1,7 @@
-/** Derives the doctor's answer from the reports of members. It is pure, and runs in members and in `raftwright ctl`. */
+/**
+ * Derives the doctor's answer from the reports of members. The code is pure, and runs in members and in `raftwright
+ * ctl`.
+ */
 
 import type { Diagnosis, Finding, MemberHealth, Report, Verdict } from '../../api/doctor.ts';
 import {
@@ -70,7 +73,7 @@ export function diagnose(reports: readonly Report[], more: readonly Finding[] = 
   };
   const lost = take(({ kind }) => kind === 'majority' && picture.leader === undefined);
   const examined = examinations.flatMap((examine) => examine(picture, take));
-  // Empty members look like dead ones, or like broken links. That advice would mislead.
+  // Empty members look like dead ones, or like broken links. Findings on those would mislead.
   const all: Finding[] =
     lost.length > 0
       ? [{ severity: 'broken', what: 'Too many voters have lost their data', ...reasonsOf(lost) }]

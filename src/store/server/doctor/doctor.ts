@@ -40,8 +40,8 @@ export interface DoctorOptions {
 const waitMs = { least: 1000, most: 3000 };
 
 /**
- * While a report is missing, all members are asked this many times. So a lost message does no harm, and no report is
- * from before an election that has happened meanwhile.
+ * While a report is missing, all members are asked this many times. The retries make up for lost messages, and replace
+ * reports that predate an election.
  */
 const maxAttempts = 4;
 

@@ -1,4 +1,4 @@
-/** Findings and figures on the speed of the links between members. */
+/** Findings and measurements on the speed of the links between members. */
 
 import type { Finding, Link } from '../../api/doctor.ts';
 import { backlogReasons } from './backlogs.ts';

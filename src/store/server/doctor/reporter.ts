@@ -41,7 +41,10 @@ export interface ReporterOptions {
   readonly backups: Pick<BackupSchedule, 'ageMs' | 'intervalMs'> | null;
 }
 
-/** A member's progress is compared with that of some seconds ago: more, if an answer may take long. */
+/**
+ * How old the sample is with which a member's progress is compared. The age grows with the time that an answer may
+ * take.
+ */
 const earlierSeconds = { least: 3, most: 30 };
 
 /** The most problems of one kind in a report. Outsiders can cause many. */
@@ -137,14 +140,14 @@ export class Reporter {
 
   #lookAtLinks(): void {
     const status = this.#options.member.replica.status();
-    // Bytes also wait for a member that is paused or cut off. That is not the fault of a slow link.
+    // Bytes also wait for a member that is paused or cut off. Such a backlog does not mean a slow link.
     const heard = this.#measured().filter(
       ({ node }) => node === status.leader || this.#answers(node, status),
     );
     this.#backlogs.look(new Map(heard.map(({ name, measures }) => [name, measures])));
   }
 
-  /** The members that this one is connected to, with the measures of their links. */
+  /** The members that this one is connected to, with the measurements of their links. */
   #measured(): { node: string; name: string; measures: LinkMeasures }[] {
     const { member, guard } = this.#options;
     const listed = listedMembers(member);
@@ -156,7 +159,7 @@ export class Reporter {
     });
   }
 
-  /** Whether this member leads, and has heard that one lately. */
+  /** Whether this member leads, and has recently heard from `node`. */
   #answers(node: string, { peers }: RaftStatus): boolean {
     const { replica } = this.#options.member;
     return peers.some(

@@ -1,6 +1,7 @@
 /**
- * The table of conditions. Each row is a function from the present evidence to a condition, or to null. So no verdict
- * outlives its evidence. Only these rows take a member out of service, or raise an alarm: see health.ts for the views.
+ * The table of conditions. Each row is a function from the present evidence to a condition, or to null. So a condition
+ * ends as soon as its evidence is gone. Only these rows take a member out of service, or raise an alarm: see health.ts
+ * for the views.
  *
  * Other parts add warnings without such an effect to the same `Problems`, for example on certificates and backups.
  */
@@ -46,7 +47,7 @@ export const checks = [
 export type Check = (typeof checks)[number];
 
 export interface Condition extends Problem {
-  /** The member is not ready. */
+  /** The readiness check that fails while the condition holds. */
   readonly fails?: Check | false;
   readonly alarm?: { readonly name: 'NOSPACE' | 'CORRUPT'; readonly nodes: readonly string[] };
   /** The condition is normal for this time, and becomes a warning only then. Its effects begin at once. */
@@ -71,7 +72,7 @@ type Row = (evidence: Evidence, isOpen: boolean) => Condition | null;
 
 const always = Number.POSITIVE_INFINITY;
 
-/** The parts of the quota at which its warning begins and ends. They differ, so that it does not come and go. */
+/** The shares of the quota at which its warning begins and ends. They differ, so that the warning does not flap. */
 export const quotaShares = { begin: 0.8, end: 0.75 } as const;
 
 export const makeRoom: Text = phrase`compact the history ("${compactCommand}", or ${setting('auto-compaction-retention')}), delete keys, or raise ${setting('quota-backend-bytes')}`;
@@ -83,7 +84,7 @@ export const conditions: { readonly [key: string]: Row } = {
     return { ...leaderless(status, peers), fails: 'linearizable_read', quietMs };
   },
 
-  /** The voters that still have their data are no quorum, so they cannot let the others rejoin. */
+  /** The voters that still have their data are not a quorum, so they cannot let the others rejoin. */
   majority({ member, status, peers }) {
     // An empty member knows only the first voters.
     if (status.leader !== null || !member.takesPart) return null;
@@ -109,7 +110,7 @@ export const conditions: { readonly [key: string]: Row } = {
     };
   },
 
-  /** The others cannot count on this member yet, so none of them may be stopped. */
+  /** This member cannot help to form a quorum yet, so no other member may be stopped. */
   joining({ member: { machine, node }, status, peers }) {
     const hasRole =
       machine.roster.get(node)?.isLearner || isVoter(status.committedMembership, node);
@@ -206,7 +207,7 @@ export const conditions: { readonly [key: string]: Row } = {
     return {
       what: 'the quota is nearly used up',
       ...quotaReasons(member, quota),
-      // A member that compacts for space gets the time for that.
+      // Delay the warning while a compaction for space may still help.
       quietMs: whileReplaying(member) + (quota.history ? 10_000 : 0),
     };
   },
@@ -253,7 +254,7 @@ export const conditions: { readonly [key: string]: Row } = {
   },
 };
 
-/** A member that applies its log passes through earlier states. */
+/** Suppresses a warning during log replay, when the member passes through earlier states. */
 const whileReplaying = ({ hasCaughtUp }: Member): number => (hasCaughtUp ? 0 : always);
 
 const noSpace = ({ node }: Member, { alarm }: Evidence['quota']) =>

@@ -1,4 +1,4 @@
-/** The words for the conditions of files, also while no incarnation runs. Each remedy names the harmless steps first. */
+/** Messages about file problems, also used while no incarnation runs. Each remedy names the harmless steps first. */
 
 import { join } from 'node:path';
 import { phrase, raftwright, rejoinSetting, type Text } from '../../../common/phrase.ts';
@@ -11,7 +11,7 @@ import type { Damaged, Prospect } from '../../../startup/prospect.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem } from '../log/problems.ts';
 
-/** A petition that has no consent after this time is a problem, in milliseconds. */
+/** A request to rejoin that is not granted after this time is a problem, in milliseconds. */
 const consentMs = 10_000;
 
 export function remedyOf(prospect: Prospect, flags: MemberFlags): Text {

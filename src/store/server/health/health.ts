@@ -66,7 +66,7 @@ export class Health {
   }
 
   /**
-   * Why the next member must not be stopped now. Ask after a linearizable read, because the log has earlier
+   * Why the next member must not be stopped now. Read this after a linearizable read, because the log has earlier
    * memberships, too. The quorum never needs a member that is meant to be a learner.
    */
   get obstacles(): Condition[] {

@@ -1,4 +1,4 @@
-/** The words for the conditions of a member without a leader. */
+/** Messages for the conditions of a member without a leader. */
 
 import { bareSetting, phrase, setting } from '../../../common/phrase.ts';
 import { majority, type RaftStatus } from '../../../raft/index.ts';

@@ -8,12 +8,12 @@ import type { Report } from '../../api/doctor.ts';
 /** How many syncs are kept. */
 const kept = 128;
 
-/** An older sync says nothing about the disk. In milliseconds. */
+/** Syncs older than this are ignored. In milliseconds. */
 const recentMs = 5 * 60_000;
 
 export const lookMs = 250;
 
-/** The disk is slow after this many syncs in a row of this length. Single ones also come from a busy process. */
+/** The disk is slow after this many syncs in a row of this length. A busy process also causes single slow syncs. */
 const slow = { syncs: 10, ms: 50 };
 
 /** An entry that waits this long for the disk has stalled. In milliseconds. */
@@ -25,7 +25,7 @@ const worseFactor = 4;
 /** The disk counts as slow for this long after the last sign, so that a series of stalls is one condition. */
 const calmMs = 10_000;
 
-/** An entry that is not durable here. The times count looks, so a pause of the process adds nothing. */
+/** An entry that is not durable here. Times are counted in calls of `look`, so a pause of the process adds nothing. */
 interface Waiting {
   readonly index: number;
   ownMs: number;
@@ -67,7 +67,7 @@ export class LogDisk {
     };
   }
 
-  /** Call it every `lookMs`. */
+  /** Samples the progress of the log. Must be called every `lookMs`. */
   look(
     { lastIndex, durableIndex, commitIndex, leaderCommit }: RaftStatus,
     electionMs: number,
@@ -95,7 +95,7 @@ export class LogDisk {
     return this.#sign && this.#clock.now() - this.#sign.atMs < calmMs ? this.#sign.cause : null;
   }
 
-  /** The metrics count since the start, and so hide a disk that has become slow. */
+  /** Summarizes recent syncs. The metrics are cumulative, and so hide a disk that has become slow. */
   summary(): Pick<Report, 'syncCount' | 'usualSyncMicros' | 'slowSyncMicros'> {
     const sinceMs = this.#clock.now() - recentMs;
     const recent = this.#tookMs.filter((_, at) => (this.#endedMs[at] ?? 0) > sinceMs).sort();

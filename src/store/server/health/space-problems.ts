@@ -18,7 +18,7 @@ const moreSpaceFor = ({ path, hasHiddenLimit }: Volume): string =>
     ? `raise the disk quota for ${path}, or free inodes if "df -i" shows none`
     : `enlarge the file system of ${path}, or move files of other programs away from it`;
 
-/** With this much more, the member would be without a shortage. */
+/** Says how much more free space would end the shortage. */
 const needOf = (volume: Volume, bytes = 0): string =>
   `needs at least ${sizeText(bytes + Math.max(volume.decision.marginBytes, -volume.roomFor('merges')))} more in ${volume.path}`;
 

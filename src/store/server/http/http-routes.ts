@@ -19,7 +19,7 @@ import { answerJson, type GatewayOptions, isGatewayPath, routeAt } from './gatew
 import type { RecentFigures } from './recent-figures.ts';
 
 export interface HttpOptions extends GatewayOptions {
-  /** Left out at an address for metrics. As in etcd, these flags do not apply there. */
+  /** Undefined for a metrics listener. As in etcd, these flags do not apply there. */
   readonly flags?: HttpFlags | undefined;
   readonly problems: Pick<Problems, 'note'>;
   readonly member: Member;
@@ -159,7 +159,7 @@ async function faultOf(member: Member, health: Health, query: URLSearchParams): 
     .filter(({ name }) => !query.getAll('exclude').includes(name))
     .find(({ name }) => name === 'NOSPACE' || fails('data_corruption'));
   if (alarm !== undefined) return `ALARM ${alarm.name}`;
-  // Liveness probes ask in this way.
+  // Liveness probes use `serializable=true`.
   if (query.get('serializable') === 'true')
     return health.examine().has('restore') ? 'RESTORE NOT FINISHED' : '';
   if (!(await isLinearizable(member))) return 'RAFT NO LEADER';

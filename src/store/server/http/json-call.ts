@@ -211,7 +211,7 @@ export class JsonCall implements StreamCall {
       this.#writer.addMessage(() => [line], line.length);
       this.#writer.end();
     } else if (!this.#hasStatus) this.#answer(errorAnswer(error));
-    // The status that was sent already reports success.
+    // Abort, because a success status has already been sent.
     else exchange.abort();
   }
 

@@ -1,6 +1,6 @@
 /**
- * The way of a client's write to the log. It passes at once, unless the quota is exceeded or the disks are under
- * pressure. Then it gets a price, and waits in the queue as long as room may come.
+ * Admission control for client writes. A write passes at once, unless the quota is exceeded or the disks are under
+ * pressure. Then its disk cost (its price) is estimated, and it is queued as long as space may become free.
  */
 
 import { sizeText } from '../../../common/size-text.ts';
@@ -27,9 +27,9 @@ export interface AdmissionOptions {
 
 export class Admission {
   readonly #options: AdmissionOptions;
-  /** Prices have slots of their own, so that no write waits for a client's long read. */
+  /** Reads that compute a price have their own slots, so that no write waits for a client's long read. */
   readonly #reads: Reads;
-  /** The oldest first. Each checks whether its wait is over. */
+  /** One callback for each waiting call, oldest first. Each checks whether its wait is over. */
   readonly #queue = new Set<() => void>();
 
   constructor(options: AdmissionOptions) {
@@ -59,7 +59,7 @@ export class Admission {
     hold(call, 0, waiting, next);
   }
 
-  /** Call it when the size or a report has changed. */
+  /** Rechecks the waiting calls. Must be called when the size or a report has changed. */
   readonly advance = (): void => {
     for (const check of this.#queue) check();
   };
@@ -76,7 +76,7 @@ export class Admission {
       if (verdict === verdicts.wait) member.thresholds.onMode?.('a write waits for space');
       return verdict !== verdicts.wait;
     });
-    // Room may still come, and clients repeat a request with this answer.
+    // Space may still become free, and clients retry after this error.
     if (verdict === verdicts.wait && !(hasPut && quota.isFull)) throw apiError('tooManyRequests');
     if (hasPut) quota.alarm = verdict === verdicts.pass ? null : 'raised';
     if (verdict === verdicts.pass) return;
@@ -89,7 +89,7 @@ export class Admission {
       });
     }
     const { code, message } = apiError('noSpace');
-    // Clients know the exact text for puts. etcd refuses no deletion, so that text can say more.
+    // Clients match the exact message for puts. etcd refuses no deletion, so the message for deletions can say more.
     throw new GrpcError(code, hasPut ? message : `${message}: ${deletionAdvice}`);
   }
 
@@ -108,7 +108,7 @@ export class Admission {
     return price;
   }
 
-  /** Returns whether the size is settled, and works towards that if not. */
+  /** Returns whether the size is settled, and otherwise starts a compaction if the quota is exceeded. */
   #settle(): boolean {
     const { member, quota } = this.#options;
     if (quota.isSettled) return true;

@@ -7,7 +7,7 @@ import type { SpaceCompaction } from './space-compaction.ts';
 export class Quota {
   /** How large the database may become. */
   readonly bytes: number;
-  /** What has last happened to the alarm NOSPACE: a refused put has raised it, or a client has disarmed it. */
+  /** The last change of the alarm NOSPACE: a refused put has raised it, or a client has disarmed it. */
   alarm: 'raised' | 'disarmed' | null = null;
   /** Null if the member does not compact for space. */
   readonly history: SpaceCompaction | null;
@@ -26,7 +26,7 @@ export class Quota {
     this.history = history;
   }
 
-  /** A client has disarmed the alarm. Commands from before the start say nothing about the present. */
+  /** Records that a client has disarmed the alarm. Ignored during log replay. */
   noteDisarmed(): void {
     if (this.#member.hasCaughtUp) this.alarm = 'disarmed';
   }
@@ -37,12 +37,12 @@ export class Quota {
     return databaseBytes > this.bytes && !isDeletionPostponed;
   }
 
-  /** Whether the quota is exceeded, and stays so until a person acts. */
+  /** Whether the quota is exceeded, and stays so until an operator acts. */
   get isUsedUp(): boolean {
     return this.isExceeded && !this.history?.mayHelp;
   }
 
-  /** Whether the disks of a quorum are full, and stay so until a person acts. */
+  /** Whether the disks of a quorum are full, and stay so until an operator acts. */
   get areDisksFull(): boolean {
     return this.#disks.isShort && !this.history?.mayHelp;
   }
@@ -53,8 +53,8 @@ export class Quota {
   }
 
   /**
-   * Whether a wait would change nothing about the size. It is too high until garbage collection has found out how much
-   * the last compaction has freed. Calls wait for that, so that all members answer alike.
+   * Whether waiting would not change the database size. The size is too high until garbage collection has measured how
+   * much the last compaction has freed. Calls wait for that, so that all members answer alike.
    */
   get isSettled(): boolean {
     return this.#member.machine.size.isSizeExact && this.isExceeded === this.isUsedUp;

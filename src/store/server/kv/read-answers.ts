@@ -24,7 +24,7 @@ import type { ReadSlot, Reads } from './reads.ts';
 /** The longest message that etcd sends, in bytes. */
 const maxAnswerBytes = 2 ** 31 - 1;
 
-/** Returns a promise only if it has to wait. */
+/** Answers a range request. Returns a promise only if the read must wait. */
 export function answerRange(
   member: Member,
   reads: Reads,
@@ -119,7 +119,7 @@ export function answerTransaction(
   });
 }
 
-/** The most comparisons and ranges that a transaction reads, with those of nested ones. */
+/** The maximum number of comparisons and ranges that a transaction reads, with those of nested ones. */
 function partsOf({ compare, success, failure }: TxnRequest): number {
   const partsIn = (branch: TxnRequest['success']): number =>
     branch.reduce((sum, { requestTxn }) => sum + (requestTxn ? partsOf(requestTxn) : 1), 0);

@@ -11,7 +11,7 @@ import { attempt } from '../net/unary.ts';
 interface Read {
   readonly read: () => void;
   readonly call: Answering;
-  /** The bytes that are charged to its account. */
+  /** The bytes that are charged to the caller's account. */
   readonly bytes: number;
 }
 

@@ -12,7 +12,7 @@ export class ReadSlots {
   readonly #clock: Pick<Clock, 'after'>;
   #running = 0;
   readonly #runningOf = new Map<Account, number>();
-  /** The functions that begin the waiting reads. The connection that comes next is first. */
+  /** The functions that begin the waiting reads. The first connection is served next. */
   readonly #waiting = new Map<Account, Set<() => void>>();
 
   constructor(maxRunning: number, clock: Pick<Clock, 'after'>) {

@@ -38,7 +38,7 @@ interface Setting {
   readonly pause: Pause;
 }
 
-/** The steps of a read. They may begin again, unless they have had a streaming slot. */
+/** The steps of a read. The read may be restarted, unless it has had a streaming slot. */
 type Read = (slot: ReadSlot) => Steps<void>;
 
 export class Reads {
@@ -87,14 +87,16 @@ export class Reads {
 
 const noPause = (): null => null;
 
-/** What a read may use in its slot. */
+/** The resources that a read may use in its slot. */
 export class ReadSlot {
-  /** The kind of slot that the read needs and could not get. The read ends with its step, and begins again there. */
+  /**
+   * The kind of slot that the read needs and could not get. The read ends with its step, and restarts in such a slot.
+   */
   lacking: 'long' | 'streaming' | null = null;
   readonly #setting: Setting;
   readonly #call: UnaryCall;
   #slots: ReadSlots;
-  /** How many more steps it may take before it needs a long slot. */
+  /** How many more steps the read may take before it needs a long slot. */
   #quickSteps: number;
   #heldBytes = 0;
   #view: KeyspaceView | null = null;
@@ -120,7 +122,7 @@ export class ReadSlot {
     return this.#setting.pause();
   }
 
-  /** Takes memory for the answer until the read ends, or gives some back. Returns false if there is no room. */
+  /** Reserves memory for the answer until the read ends, or releases some. Returns false if there is no room. */
   hold(bytes: number): boolean {
     const { account } = this.#call;
     const wholeBytes = this.#heldBytes + bytes;
@@ -130,7 +132,7 @@ export class ReadSlot {
     return true;
   }
 
-  /** Gives all that memory back. */
+  /** Releases all memory reserved by `hold`. */
   release(): void {
     this.hold(-this.#heldBytes);
   }
@@ -152,8 +154,8 @@ export class ReadSlot {
   }
 
   /**
-   * Resolves when the client has read most of what was sent. Only for a streaming slot. A client that has stalled loses
-   * that to one that waits.
+   * Resolves when the client has read most of what was sent. Only for a streaming slot. A stalled client loses its slot
+   * to a waiting one.
    */
   async untilRead(): Promise<void> {
     const { slots, thresholds, clock } = this.#setting;

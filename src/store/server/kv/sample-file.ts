@@ -33,7 +33,7 @@ export class SampleFile {
     this.#cluster = cluster;
   }
 
-  /** None if the file is missing or damaged. A damaged one is written again. */
+  /** Returns no samples if the file is missing or damaged. A damaged one is written again. */
   load(): readonly Sample[] {
     try {
       const text = this.#files.read(this.#path);
@@ -44,7 +44,7 @@ export class SampleFile {
       const damage = damageOf(error);
       if (damage === null) return [];
       this.#onDamage(damage);
-      // If the disk refuses that, the next sample tries again.
+      // If the write fails, the next sample tries again.
       this.save([]).catch(() => {});
       return [];
     }

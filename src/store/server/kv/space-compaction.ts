@@ -2,7 +2,8 @@
  * `--auto-compaction-mode space`: the history stays until the quota or a disk is nearly full. Then its oldest part is
  * compacted, step by step, until there is room again or no history is left.
  *
- * Any member does so, because the leader may have another mode. Members that act at once name about the same revision.
+ * Any member may compact, because the leader may have another mode. Members that act at the same time choose about the
+ * same revision.
  */
 
 import type { Clock } from '../../../replica/index.ts';
@@ -24,7 +25,7 @@ export interface SpaceCompactionOptions {
 
 const lookMs = 1000;
 
-/** The share of the quota at which steps begin. The rest takes the writes that come meanwhile. */
+/** The share of the quota at which steps begin. The rest is headroom for writes that arrive meanwhile. */
 export const compactedShare = 0.95;
 
 /** The share of the history's revisions that a step drops: in advance, and when a write waits for it. */
@@ -48,7 +49,7 @@ export class SpaceCompaction {
     return this.#step !== null || this.#historyRevisions > 0;
   }
 
-  /** For a write that finds no room. Resolves after a step. Null if no compaction can help. */
+  /** Compacts for a write that does not fit. Resolves after a step. Null if no compaction can help. */
   makeRoom(): Promise<void> | null {
     return this.#begin(stepShares.urgent);
   }
@@ -65,7 +66,7 @@ export class SpaceCompaction {
     const { databaseBytes } = member.machine.size;
     if (databaseBytes > compactedShare * quotaBytes) return true;
     const spareBytes = disks.ofQuorum(({ putBytes, reserveBytes, isFreeing }) => {
-      // A disk takes a while to get back what the last step has freed.
+      // The space that the last step has freed takes a while to show on the disk.
       const isLastStepEnough = isFreeing && databaseBytes < this.#steppedAtBytes;
       return isLastStepEnough ? 0 : putBytes - reserveBytes / 2;
     });

@@ -1,8 +1,8 @@
 /**
- * Counts, on every member, for how long each long lease has not been renewed. Without it, a lease would never end if
- * elections came more often than its time to live.
+ * Counts, on every member, for how long each long lease has not been renewed. Without this count, a lease would never
+ * end if elections came more often than its time to live.
  *
- * The leader promises a long lease its whole time only if the log has a renewal from the last `longLeaseMs`. It writes one
+ * The leader promises a long lease its full TTL only if the log has a renewal from the last `longLeaseMs`. It writes one
  * after half of that time. So the next leader may continue its own count, if it adds `longLeaseMs`. A member that is not
  * sure counts too little:
  *
@@ -36,7 +36,7 @@ export class LeaseAges {
     this.#thresholds = thresholds;
   }
 
-  /** Other leases get their whole time from a new leader anyway. */
+  /** Short leases get their full TTL from a new leader anyway. */
   readonly isLong = (lease: Lease): boolean => 1000 * lease.ttl > this.#thresholds.longLeaseMs;
 
   /** Counts time in which there was a leader. */

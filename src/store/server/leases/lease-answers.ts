@@ -1,8 +1,8 @@
 /**
  * The leader's answers to questions about leases.
  *
- * A quorum must show that it has elected no later leader since the client asked. Such a leader gives the lease its time
- * again, so the lease lasts as promised, counted from the request, however long the answer takes.
+ * A quorum must confirm that it has elected no later leader since the client asked. A leader that is elected afterwards
+ * extends the lease, so the lease lasts as promised, counted from the request, however long the answer takes.
  */
 
 import { hasQuorum } from '../../../raft/index.ts';
@@ -63,15 +63,15 @@ export class LeaseAnswers {
           fail: () => resolve(null),
         });
       });
-      // Many clients count from the answer. So confirm again after a stall, in which the lease may have ended.
+      // Many clients count the TTL from the answer. So confirm again after a stall, in which the lease may have ended.
       if (answer === null || clock.now() - startMs <= limitMs) return answer;
     }
     return null;
   }
 
   /**
-   * Resolves to whether the command was applied in time. It may wait behind large entries, and the client then gets a
-   * shorter time: see `LeaseClock.renew`.
+   * Resolves to whether the command was applied in time. The command may wait behind large entries, and the client then
+   * gets a shorter TTL: see `LeaseClock.renew`.
    */
   #awaitLog(logging: Promise<boolean>): Promise<boolean> {
     const { member, clock } = this.#options;

@@ -1,8 +1,8 @@
 /**
- * Counts the time of leases, on the leader. No lease ends before its whole time has passed since it
- * was granted or renewed, whatever happens to leaders and clocks:
+ * Times the leases, on the leader. No lease ends before its full TTL has passed since it was granted or renewed,
+ * whatever happens to leaders and clocks:
  *
- * - A new leader gives each short lease its whole time again, and some more, because its predecessor may
+ * - A new leader gives each short lease its full TTL again, and some more, because its predecessor may
  *   have renewed one a moment ago. For long leases, see lease-ages.ts.
  * - A lease ends a round trip late, because a renewal that was sent in time may still be on its way.
  * - Time in which this process stalls does not count, because renewals may wait in its sockets.
@@ -21,7 +21,7 @@ export interface LeaseClockOptions {
   readonly thresholds: Thresholds;
   readonly leases: () => LeaseReader;
   readonly hasLeader: () => boolean;
-  /** What a new leader adds to each lease, in milliseconds. */
+  /** The time that a new leader adds to each lease, in milliseconds. */
   readonly allowanceMs: () => number;
   readonly roundTripMs: () => number;
   /** Resolves to whether the command was applied. */
@@ -125,7 +125,7 @@ export class LeaseClock {
     if (this.#isCounting) this.#begin(lease, 1000 * lease.ttl);
   }
 
-  /** Keeps leases from ending, until the returned function is called. They then have their whole time. */
+  /** Keeps leases from ending, until the returned function is called. Their TTL then restarts. */
   hold(ids: readonly bigint[]): () => void {
     const timings = ids.flatMap((id) => this.#timingOf(id) ?? []);
     for (const timing of timings) timing.holds++;
@@ -138,8 +138,8 @@ export class LeaseClock {
   }
 
   /**
-   * Writes the renewals of long leases to the log, where that is due and not under way. Resolves to whether it has
-   * succeeded. Null if there are none.
+   * Writes the renewals of long leases to the log, where that is due and not under way. Resolves to whether the write
+   * has succeeded. Null if no renewal is due.
    */
   logRenewals(ids: readonly bigint[]): Promise<boolean> | null {
     const nowMs = this.#options.clock.now();
@@ -171,8 +171,8 @@ export class LeaseClock {
   }
 
   /**
-   * Gives a lease its whole time again. Returns the time that the client may rely on, in seconds; 0 if there is no such
-   * lease. If the log lacks a recent renewal of a long lease, that is only the least that a new leader would give it.
+   * Restarts a lease's TTL. Returns the time that the client may rely on, in seconds; 0 if there is no such lease. If
+   * the log lacks a recent renewal of a long lease, the result is only the minimum that a new leader would give it.
    */
   renew(id: bigint): number {
     const timing = this.#timingOf(id);
@@ -247,7 +247,7 @@ export class LeaseClock {
     return expired.length > 0 ? this.#expire(expired) : null;
   }
 
-  /** Expires leases, some at a time. On a far network, the commands overlap. */
+  /** Expires leases, in batches. On a high-latency network, the commands overlap. */
   async #expire(timings: readonly Timing[]): Promise<void> {
     const { term } = this;
     const { clock, thresholds } = this.#options;
@@ -265,7 +265,7 @@ export class LeaseClock {
   async #expireSome(term: number, timings: readonly Timing[]): Promise<void> {
     const limitMs = this.#passedMs - this.#options.roundTripMs();
     const isThere = ({ lease }: Timing): boolean => this.#timings.has(lease);
-    // Meanwhile, they may have been renewed, or revoked and granted again with the same id.
+    // Meanwhile, the leases may have been renewed, or revoked and granted again with the same id.
     const due = timings.filter((it) => isThere(it) && it.holds === 0 && it.endMs <= limitMs);
     const ids = due.map(({ lease }) => lease.id);
     for (const timing of due) timing.endMs = ending;

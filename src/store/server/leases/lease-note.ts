@@ -1,4 +1,4 @@
-/** What members tell each other about the times of leases. */
+/** The messages between members about the TTLs of leases. */
 
 import { bool, int, long, repeated } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
@@ -13,7 +13,7 @@ export interface LeaseNote {
   readonly times: readonly number[];
   /** The sender's term. Earlier versions send none, or only in answers: see `LeaseAges.learn`. */
   readonly term: number;
-  /** The granted time of each lease, in seconds. Answers to renewals have none, nor have those of earlier versions. */
+  /** The granted TTL of each lease, in seconds. Answers to renewals have none, nor have those of earlier versions. */
   readonly ttls: readonly number[];
   /** In an answer, the revision of the state that the leader has read. Versions before 0.5.0 send none. */
   readonly revision: number;

@@ -26,10 +26,13 @@ const ttls = { least: 2, most: 9_000_000_000 };
 /** The maximum number of unanswered renewals on a stream. */
 const maxOpenRenewals = 100_000;
 
-/** A lease lasts at least this many round trips. A renewal may take two, and clients wait a third of the time between. */
+/**
+ * A lease lasts at least this many round trips. A renewal may take two, and clients wait a third of the TTL between
+ * renewals.
+ */
 const leastRoundTrips = 4.5;
 
-/** In seconds. As in etcd, a lease outlasts one and a half of the election timeouts that the flags give. */
+/** The minimum TTL, in seconds. As in etcd, a lease outlasts 1.5 times the configured election timeout. */
 function leastTtl(member: Member, times: MemberFlags['electionTimes']): number {
   const { heartbeatMs = 1, electionMs = 0 } = times ?? {};
   const byFlags = heartbeatMs * Math.floor(1.5 * Math.floor(electionMs / heartbeatMs));

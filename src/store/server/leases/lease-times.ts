@@ -19,7 +19,7 @@ export interface LeaseTime {
   /** See `LeaseClock.renew` and `LeaseClock.remaining`. */
   readonly seconds: number;
   readonly term: number;
-  /** The granted time, if the leader has sent it. */
+  /** The granted TTL, if the leader has sent it. */
   readonly ttl: number | undefined;
   /** The revision of the state that the leader has read. */
   readonly revision: number;
@@ -37,7 +37,7 @@ export function newLeaseId(randomBytes: (length: number) => Buffer): bigint {
   return BigInt.asUintN(63, randomBytes(8).readBigUInt64BE()) || 1n;
 }
 
-/** How often an open question looks for a new leader, in milliseconds. */
+/** How often to check for a new leader while a question is open, in milliseconds. */
 const lookMs = 100;
 
 /** The least time before the same leader is asked again, in milliseconds. */
@@ -51,7 +51,7 @@ export class LeaseTimes {
   #waiting: Question[] = [];
   #isFlushDue = false;
   #nextNumber: number;
-  /** What takes the answer to each open question, by its number. */
+  /** The callback for the answer to each open question, by its number. */
   readonly #asked = new Map<number, (answer: LeaseNote) => void>();
   readonly #answers: LeaseAnswers;
   /** How many questions for `LeaseAges` have no answer yet. */

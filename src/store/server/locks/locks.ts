@@ -54,7 +54,7 @@ export interface Candidacy {
   readonly revision: number;
 }
 
-/** A candidacy that has come first. */
+/** A candidacy that has won the lock or the election. */
 export interface Victory extends Candidacy {
   /** The revision of the call's last write. */
   readonly enteredAt: number;

@@ -52,7 +52,7 @@ export function surviveSystemErrors(
 
 /** Reports the error of a task. Errors of one kind are a series. */
 export function noteFailedTask(problems: Pick<Problems, 'note'>, error: unknown): void {
-  // The log store or the engine has reported it, and the remedy is another one.
+  // The log store or the engine has already reported this error, with a different remedy.
   if (damageOf(error) !== null || readFailureOf(error) !== null) return;
   const code = systemCodeOf(error);
   const stack = code === null && error instanceof Error ? error.stack : undefined;

@@ -23,7 +23,10 @@ export interface OpenFile {
   readonly stats: Pick<Stats, 'dev' | 'ino' | 'isFile'>;
   /** Whether it ends within a line, as after a crash. */
   readonly isCutOff: boolean;
-  /** Whether this thread writes it while the pool has no free one. The data's disk hangs then, and a line must say so. */
+  /**
+   * Whether to write from this thread while the thread pool is exhausted. The data disk hangs then, and the log must
+   * report that.
+   */
   readonly isLastResort?: boolean;
 }
 
@@ -51,7 +54,7 @@ const stallMs = 3000;
 
 const newline = 0x0a;
 
-/** Stands for a file that is not open yet. No name belongs to it, so the first write opens the real one. */
+/** A placeholder for a file that is not open yet. It matches no path, so the first write opens the real one. */
 export const unopened: Omit<OpenFile, 'volume' | 'mode'> = {
   handle: {
     fd: -1,
@@ -63,7 +66,10 @@ export const unopened: Omit<OpenFile, 'volume' | 'mode'> = {
   isCutOff: false,
 };
 
-/** Does not wait for a volume that hangs or is full. @throws Error when it cannot be opened for writing */
+/**
+ * Opens a file, without waiting for a volume that hangs or is full.
+ * @throws Error when the file cannot be opened for writing
+ */
 export async function openFile(
   path: string,
   mode: number,
@@ -188,7 +194,7 @@ export class LineFile {
     if (this.#isSyncDue || this.#failure !== null) void this.#write();
   }
 
-  /** Whether a trivial task has found no thread for two looks. */
+  /** Whether a trivial task has waited for a pool thread during two checks. */
   #isPoolFull(): boolean {
     if (this.#looksWithoutThread === 0) randomBytes(1, () => (this.#looksWithoutThread = 0));
     return this.#looksWithoutThread++ >= 2;

@@ -49,7 +49,7 @@ export async function openLogOutputs(
         const file = redirected(name === 'stdout' ? 1 : 2);
         outputs.push(file ? toFile(file, null, clock, lossLine) : toStream(name, lossLine));
       } else {
-        // As in etcd, only a rotated file gets its directory, and is private.
+        // As in etcd, only with rotation is the directory created and the file private.
         const file = await openFile(name, logRotation ? 0o600 : 0o666, logRotation !== null);
         outputs.push(toFile(file, logRotation, clock, lossLine));
       }

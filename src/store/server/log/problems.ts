@@ -1,6 +1,6 @@
 /**
- * The states of a member that need an operator. Each is logged with its cause and its remedy when it begins, again now
- * and then, and when it ends.
+ * The states of a member that need an operator. Each is logged with its cause and its remedy when it begins,
+ * periodically while it lasts, and when it ends.
  */
 
 import type { Text } from '../../../common/phrase.ts';
@@ -21,7 +21,7 @@ export interface Problem {
   readonly details?: { readonly [name: string]: unknown };
 }
 
-/** In the operator's words. */
+/** A problem whose texts are worded for the operator. */
 export interface OpenProblem extends Problem {
   readonly cause: string;
   readonly remedy: string;

@@ -43,7 +43,7 @@ export class Rotator {
     this.#tidyLater();
   }
 
-  /** Replaces the file with an empty one, if it may not have this many bytes. Its caller has the volume's turn. */
+  /** Rotates the file if `bytes` exceeds its size limit. The caller must be running in the volume's queue. */
   readonly beforeGrowth = async (bytes: number): Promise<void> => {
     if (bytes <= this.#rotation.maxBytes) return;
     const { dir, name, ext } = parse(this.#path);
@@ -105,7 +105,7 @@ async function compress(volume: SideVolume, path: string): Promise<void> {
   await volume.run(() => chmod(`${path}.gz`, mode).then(() => rm(path)));
 }
 
-/** Each read has a turn of its own, so that new lines do not wait for the whole file. */
+/** Each read is queued separately, so that new lines do not wait for the whole file. */
 async function* partsOf(volume: SideVolume, path: string): AsyncIterable<Buffer> {
   const file = await volume.run(() => open(path));
   const read = () => volume.run(() => file.read(Buffer.allocUnsafe(partBytes), 0, partBytes));

@@ -1,4 +1,4 @@
-/** What the machine announces while it applies commands. It does not know who listens, and gets no answer. */
+/** The events that the machine emits while it applies commands. Listeners return nothing. */
 
 import type { Lease } from '../../mvcc/leases.ts';
 import type { LeaseExpiry } from './lease-expiry.ts';
@@ -24,7 +24,7 @@ export type MachineEvent =
 export interface LeaseEnding {
   readonly kind: 'leaseEnding';
   readonly lease: Lease;
-  /** The revision after its end. */
+  /** The revision after the lease has ended. */
   readonly revision: number;
   /** The term of the leader that lets it expire. Null if it is revoked. */
   readonly term: number | null;

@@ -1,4 +1,6 @@
-/** What services may read of the machine. A received snapshot replaces the parts, so get them again after a wait. */
+/**
+ * Read-only views of the machine for services. A received snapshot replaces the parts, so get them again after a wait.
+ */
 
 import type { AccessControl } from '../../mvcc/access.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';

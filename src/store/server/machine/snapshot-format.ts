@@ -12,7 +12,7 @@ import { everything } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
 
-/** 0.3.0 and older write the first form at level 0. It has all versions and changes in itself. */
+/** 0.3.0 and older write the first form at level 0. That form contains all versions and changes. */
 const forms = ['mvcc1', 'mvcc2'] as const;
 
 /** The tags of entries. Only the first form has the first three. `kept` holds the size of the versions in the tables. */

@@ -40,7 +40,7 @@ import { receivedPut, receivedTxn } from './writes.ts';
 /** A read of this member's copy of the state. It is called when the read is linearizable. */
 export type StoreQuery = (machine: MachineReader) => void;
 
-/** What the state machine needs of the place where its keys are. */
+/** The storage of the keys, as the state machine uses it. */
 export interface KeyStorage {
   readonly files?: MachineFiles;
   /** Called before commands are applied. Returns a promise if they must wait. */
@@ -77,7 +77,7 @@ export class StoreMachine
     if (disk?.files !== undefined) this.files = disk.files;
   }
 
-  /** For the state and for restores. Services get a `MachineReader`. */
+  /** Only for the member's storage and for restores. Services get a `MachineReader`. */
   get keyspace(): Keyspace {
     return this.#keyspace;
   }
@@ -132,7 +132,7 @@ export class StoreMachine
     return atOnce(this.#applyBatch(command));
   }
 
-  /** Returns a promise only if it has to wait for the disk, or has taken long enough to let other work run. */
+  /** Applies a command. Returns a promise only if it must wait for the disk, or yield to other work. */
   applyInSteps(command: Uint8Array): Uint8Array | Promise<Uint8Array> {
     const result = runSteps(this.#applyBatch(command), this.#pause);
     if (result instanceof Promise)

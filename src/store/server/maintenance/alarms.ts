@@ -1,6 +1,6 @@
 /**
- * etcd's view of the conditions. An alarm ends with its cause, or when a client disarms it. If the cause
- * is still there, the alarm returns as in etcd: NOSPACE with the next refused write, CORRUPT with the next comparison.
+ * Presents the conditions as etcd's alarms. An alarm ends with its cause, or when a client disarms it. If the cause is
+ * still there, the alarm returns as in etcd: NOSPACE with the next refused write, CORRUPT with the next comparison.
  */
 
 import type { Clock } from '../../../replica/index.ts';

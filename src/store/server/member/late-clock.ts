@@ -1,4 +1,6 @@
-/** Finds out whether a clock is behind. The first revision of a restored cluster comes from it, and would be too low. */
+/**
+ * Detects a clock that is behind. The first revision of a restored cluster comes from the clock, and would be too low.
+ */
 
 import { statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -29,7 +31,7 @@ function ofProgram(): PastTime {
 /**
  * Why the clock must be behind, or null if nothing shows that.
  *
- * @param revision the highest one that is known to have existed
+ * @param revision the highest revision that is known to have existed
  */
 export function whyClockIsBehind(
   nowMs: number,

@@ -28,8 +28,8 @@ import { encodeUserCommand } from '../machine/user-command.ts';
 import { attempt, grpcErrorOf } from '../net/unary.ts';
 
 /**
- * The least time for which a request waits, in milliseconds, unless its client's deadline is sooner: see
- * `Member.timeoutMs`. A batch has the latest deadline of its writes.
+ * The minimum timeout of a request, in milliseconds, unless its client's deadline is sooner: see `Member.timeoutMs`. A
+ * batch has the latest deadline of its writes.
  */
 export const requestTimeoutMs = 7000;
 
@@ -83,8 +83,7 @@ export type CommandEnd =
   | { readonly outcome: 'refused' | 'unknown'; readonly error: string };
 
 /**
- * Sees a command before it is sent, and returns a function that is called with its outcome. The request's bytes stay
- * valid.
+ * Called before a command is sent. Returns a function that is called with its outcome. The request's bytes stay valid.
  */
 export type OnCommand = (
   kind: CommandKind,
@@ -107,9 +106,9 @@ export class Member {
   hasCaughtUp = false;
   /** False while its cluster has not admitted it, or it has lost data. Its copy then means nothing. */
   takesPart = true;
-  /** The damage that this member or another one has met, or null. */
+  /** The damage that this member or another one has found, or null. */
   readonly damageOf: (node: string) => string | null;
-  /** While it is true, this member leaves the end of a restore to the others: see after-restore.ts. */
+  /** While true, this member leaves the end of a restore to the others: see after-restore.ts. */
   defersRestore = false;
   readonly #onCommand: OnCommand | undefined;
   /** The highest index of a command that this member has acknowledged. */
@@ -158,13 +157,13 @@ export class Member {
     };
   }
 
-  /** Notes the leader and the term. Call it at each change. */
+  /** Records the leader and the term. Must be called at each change. */
   follow(leader: string | null, term: number): void {
     this.raftTerm = term;
     if (leader === null) for (const read of this.#ownReads) read();
   }
 
-  /** Notes the identity of the cluster and its members. Call it at each change. */
+  /** Records the identity of the cluster and its members. Must be called at each change. */
   identify(cluster: ClusterRecord | null, { kind }: Standing): void {
     this.#cluster = cluster;
     this.takesPart = kind === 'admitted' || kind === 'unidentified';
@@ -268,7 +267,9 @@ export class Member {
     this.#addEmptyEntry();
   }
 
-  /** The entry changes no key. Like each command, it confirms the results that this member has got. */
+  /**
+   * Proposes an entry that changes no key. Like each command, it confirms the results that this member has received.
+   */
   #addEmptyEntry(): void {
     // Members of all levels understand an expiry without leases.
     const kind = this.supports(commandKinds.batch) ? commandKinds.batch : commandKinds.leaseExpire;

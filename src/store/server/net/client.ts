@@ -11,7 +11,7 @@ export type ClientSocket = Pick<
   'remoteAddress' | 'bytesRead' | 'bytesWritten' | 'writableLength'
 > & { destroy(): unknown; once(event: 'close', action: () => void): unknown };
 
-/** What a listener serves. Each kind has a reserve of its own, so clients never reach that for metrics. */
+/** What a listener serves. Each kind has a reserve of its own, so clients cannot use up the one for metrics. */
 export type ListenerKind = 'clients' | 'metrics';
 
 interface Handled {
@@ -20,8 +20,9 @@ interface Handled {
 }
 
 /**
- * How many bytes the kernel has taken. `writableLength` only falls when a whole write has ended, which takes seconds on a
- * thin link. The handle of the TCP socket knows more. Node.js uses it for its own timeouts, but has no public name for it.
+ * How many bytes the kernel has taken. `writableLength` only falls when a whole write has ended, which takes seconds on
+ * a thin link. The handle of the TCP socket has a finer count. Node.js uses it for its own timeouts, but has no public
+ * name for it.
  */
 function takenBytesOf(socket: ClientSocket & Handled): number {
   const handle = (socket._parent ?? socket)._handle;
@@ -48,13 +49,13 @@ export interface ClientEvents {
 export const progressBytes: number = 16 * 1024;
 
 /**
- * A client has stalled after `first` without progress, plus some round trips. Once it has shown that it is only slow,
- * it has `slow`, because a thin link or lost packets cause pauses of seconds. In milliseconds.
+ * A client counts as stalled after `first` without progress, plus some round trips. For a client that is known to be
+ * slow the limit is `slow`, because low bandwidth or lost packets cause pauses of seconds. In milliseconds.
  */
 const stallMs = { first: 2000, slow: 20_000 };
 const stallRoundTrips = 4;
 
-/** Progress in this many looks may only be the kernel's buffers filling up. */
+/** Progress in this many checks may only be the kernel's buffers filling up. */
 const fillingLooks = 2;
 
 /** The requests of others wait behind those of a connection, so their number is limited too. */
@@ -111,7 +112,7 @@ export class Client implements Account {
   #readBytes = 0;
   #takenBytes = 0;
   #unreadBytes = 0;
-  /** In how many looks in a row something has waited for it. */
+  /** The number of consecutive checks at which the member was waiting for this client. */
   #waitingLooks = 0;
   #isSlow = false;
   #signOfLife = 0;
@@ -180,7 +181,7 @@ export class Client implements Account {
     return this.#silentLooks;
   }
 
-  /** Tells the client that the member begins no more of its calls, so it may repeat those that are on their way. */
+  /** Tells the client that the member accepts no more calls, so that it can retry those in flight. */
   goAway(): void {
     this.http2?.output.goAway(this.http2.ids.lastRemote, errors.noError, '');
     this.http2?.output.flush();

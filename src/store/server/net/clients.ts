@@ -36,7 +36,7 @@ export interface ClientsOptions {
   readonly thresholds: Thresholds;
   /** How many file descriptors clients may have now. */
   readonly descriptors: () => number;
-  /** The most connections in each part of a reserve. */
+  /** The maximum number of connections in each part of a reserve. */
   readonly reservePartSize: number;
   /** Left out or null: clients get no pings. */
   readonly keepalive?: Keepalive | null;
@@ -47,7 +47,7 @@ export interface ClientsOptions {
 export class Clients {
   readonly #options: ClientsOptions;
   readonly #pools: Pools;
-  /** Includes those in the reserves. */
+  /** All open connections, including those in the reserves. */
   readonly #open = new Set<Client>();
   readonly #reserves: Readonly<Record<ListenerKind, Reserve>>;
   #countedMs = Number.NEGATIVE_INFINITY;
@@ -74,7 +74,7 @@ export class Clients {
     return this.#makeRoom(socket) ? this.#add(socket) : null;
   }
 
-  /** For a connection that `admit` has not taken. */
+  /** Puts a connection that `admit` has refused into a reserve. */
   admitToReserve(socket: ClientSocket, kind: ListenerKind): Client {
     const client = this.#add(socket);
     client.reserve = kind;
@@ -90,7 +90,7 @@ export class Clients {
 
   /**
    * Whether a connection may make a call. For any call but a probe, it must leave the reserve. If there is no room for
-   * that, the caller must send it away.
+   * that, the caller must refuse the call.
    */
   admitCall(client: Client, isProbe: boolean): boolean {
     if (client.reserve === null) return true;

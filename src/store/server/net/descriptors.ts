@@ -20,11 +20,13 @@ export function maxOpenFiles(): number {
   return typeof limit === 'number' ? limit : Number.POSITIVE_INFINITY;
 }
 
-/** The most connections at the peer port: two of each other member, strangers, and unfinished handshakes. */
+/**
+ * The connection limit of the peer port: two for each other member, plus unknown callers, and unfinished handshakes.
+ */
 export const peerConnections = (limit: number): number =>
   Math.min(2048, Math.max(80, Math.floor(limit / 16)));
 
-/** The most connections in each part of a reserve for probes. There are two reserves of two parts. */
+/** The connection limit of each part of a reserve for probes. There are two reserves of two parts. */
 export const reservePartSize = (limit: number): number =>
   Math.min(32, Math.max(8, Math.floor(limit / 32)));
 

@@ -48,7 +48,7 @@ const orAuthority = '(?:is not acceptable: its authority "(?:[^"\\\\]|\\\\.)*" )
 const certificate = (fault: string): RegExp =>
   RegExp(`^(?:its certificate|the certificate of the caller) (?:${fault})`);
 
-/** The first that fits counts. Those that begin with a name come last. */
+/** The first match wins. Patterns that begin with a name come last. */
 const refusals: readonly (readonly [FaultCode, RegExp])[] = [
   ['noCertificate', /^the caller has no certificate/],
   ['revoked', certificate('is revoked')],

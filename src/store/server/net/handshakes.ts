@@ -65,12 +65,12 @@ const other: (typeof kinds)[number] = [
 ];
 
 export function watchHandshakes(server: Server, problems: Problems): void {
-  // A socket only remembers its address if it was asked while it was open.
+  // A socket caches its remote address only if the address is read while the socket is open.
   server.on('connection', (socket: Socket) => void socket.remoteAddress);
   server.on('tlsClientError', (error, socket) => {
     const cause = handshakeFault(error);
     if (cause !== null) noteRefusal(problems, socket, { reason: cause.message, cause });
-    // Node.js leaves it open after the time limit of the handshake.
+    // Node.js leaves the socket open after a handshake timeout.
     socket.destroy();
   });
 }
@@ -86,5 +86,5 @@ export function noteRefusal(problems: Problems, socket: TLSSocket, fault: Fault)
   });
 }
 
-/** Node.js closes the socket before it reports a failure. Only the TCP socket below it still knows the host. */
+/** Node.js closes the socket before it reports a failure. Only the TCP socket below it still has the host. */
 const hostOf = (socket: TLSSocket): string => remoteHostOf(carrierOf(socket)) ?? 'an unknown host';

@@ -236,12 +236,12 @@ function serveHttp2(
     return receiver;
   };
   const serveInReserve = (stream: Stream, headers: Headers): StreamReceiver | null => {
-    // Not every client waits for its greeting.
+    // Some clients send a call before they get the server's preface.
     socket.uncork();
     const path = headerOf(headers, ':path') ?? '';
     const begin = (isProbe: boolean): StreamReceiver | null => {
       if (options.clients.admitCall(client, isProbe)) return serve(stream, headers);
-      // In this order, a gRPC client repeats even a write, at another member.
+      // Close before the reset, so that a gRPC client retries even a write, at another member.
       connection.close();
       stream.reset(errors.refusedStream);
       return null;

@@ -5,7 +5,10 @@ import type { StreamReceiver } from '../../../rpc/http2/stream.ts';
 import { doctorMethod } from '../../api/doctor.ts';
 import { rangeRequest } from '../../api/kv.ts';
 
-/** What gRPC's health check, the doctor and `etcdctl endpoint` call. None stays open, and none has a long answer. */
+/**
+ * The methods that gRPC's health check, the doctor and `etcdctl endpoint` call. None stays open, and none has a long
+ * answer.
+ */
 export const probeMethods: ReadonlySet<string> = new Set([
   '/grpc.health.v1.Health/Check',
   doctorMethod,

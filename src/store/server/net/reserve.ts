@@ -1,14 +1,14 @@
 /**
  * A few connections beyond the limit, for probes, metrics and the doctor.
  *
- * Only its first call shows whether a connection is a probe. So the reserve takes every connection, and closes an older
- * one for it. It has two parts, so that connections that say nothing never replace one that is being served.
+ * Only its first call shows whether a connection is a probe. So the reserve accepts every connection, and closes an
+ * older one to make room. It has two parts, so that silent connections never replace one that is being served.
  */
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Client } from './client.ts';
 
-/** While gRPC clients are being sent away, only a few are greeted in each turn. */
+/** While gRPC clients are being refused, only a few get the server's preface in each turn. */
 const turnMs = 100;
 const clientsPerTurn = 4;
 
@@ -16,7 +16,7 @@ const clientsPerTurn = 4;
 const longestWaitMs = 2000;
 
 export interface ReserveOptions {
-  /** The most connections in each of the two parts. */
+  /** The maximum number of connections in each of the two parts. */
   readonly partSize: number;
   readonly clock: Pick<Clock, 'now' | 'after'>;
   /** Closes a connection, and deletes it from the reserve. */
@@ -28,7 +28,7 @@ export class Reserve {
   /** In both parts, the oldest is first. */
   readonly #arrived = new Set<Client>();
   readonly #served = new Set<Client>();
-  /** How to greet the clients that wait for their turn. */
+  /** The `greet` callback of each client that waits for its turn. */
   readonly #greetings = new Map<Client, () => void>();
   #isTakingTurns = false;
 
@@ -61,16 +61,16 @@ export class Reserve {
   /**
    * Calls `greet` when it is the turn of a gRPC client.
    *
-   * Such a client makes no call before the server has greeted it. If it is sent away after that, it connects again at
-   * once, without a backoff. Turns slow that loop down, and the client uses other members meanwhile. The newest clients
-   * come first, so a probe passes those that have come back.
+   * A gRPC client makes no call before it has the server's preface. If it is refused after that, it reconnects at once,
+   * without a backoff. Turns slow that loop down, and the client uses other members meanwhile. The newest clients come
+   * first, so a probe passes those that have reconnected.
    */
   greetInTurn(client: Client, greet: () => void): void {
     this.#greetings.set(client, greet);
     if (!this.#isTakingTurns) this.#greet(client);
   }
 
-  /** To be called when a client is sent away. */
+  /** Starts to rate-limit greetings. To be called when a client is refused. */
   takeTurns(): void {
     if (this.#isTakingTurns) return;
     this.#isTakingTurns = true;
@@ -106,7 +106,7 @@ export class Reserve {
   }
 }
 
-/** Puts the clients of the host that has the most first, and otherwise keeps their order. */
+/** Sorts clients by the number of connections from their host, highest first. The sort is stable. */
 function byCrowdOfHost(clients: readonly Client[]): Client[] {
   const counts = new Map<string | undefined, number>();
   const countOf = ({ socket }: Client): number => counts.get(socket.remoteAddress) ?? 0;

@@ -27,8 +27,9 @@ export class SecureServer extends Server {
 
   #verifyCallers(problems: Problems | undefined, onAccepted: (socket: TLSSocket) => void): void {
     const verdictOf = judgeCallers(this, () => this.#tls);
-    // `rejectUnauthorized` does two things. The alert for a client without a certificate is wanted, and OpenSSL's
-    // verdict on a certificate is not. Only this private field separates them. Without it, both verdicts would count.
+    // `rejectUnauthorized` both sends an alert to a client without a certificate, and enforces OpenSSL's verification.
+    // Only the alert is wanted, and only this private field separates the two. Without the field, a certificate would
+    // have to pass both OpenSSL's check and the member's.
     this.on('keylog', (_line, socket) => Object.assign(socket, { _rejectUnauthorized: false }));
     this.on('secureConnection', async (socket) => {
       socket.on('error', () => {});

@@ -13,7 +13,7 @@ const pattern = /^\$2[aby]\$(\d\d)\$([./A-Za-z0-9]{22})([./A-Za-z0-9]{31})$/;
 /** A check with more rounds would take minutes. */
 export const mostCost = 16;
 
-/** Is called between the steps of a long hash. It may throw to end the work. */
+/** Called between the steps of a long hash. It may throw to end the work. */
 export type OnStep = () => void;
 
 export function isBcrypt(hash: string): boolean {

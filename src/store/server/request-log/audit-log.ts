@@ -64,7 +64,7 @@ type Revocation = Map<number, KeyList>;
 /** How many bytes of keys a line lists. A refused request needs no user, so its line is short. */
 const keyBytes = { done: 1024 * 1024, unknown: 1024 * 1024, refused: 1024 } as const;
 
-/** The most lines of refused requests between two summaries. Further ones are only counted. */
+/** The maximum number of lines for refused requests between two summaries. Further ones are only counted. */
 const maxRefusals = 100;
 
 /** How often lines that were left out are summed up, in milliseconds. */

@@ -47,7 +47,7 @@ const largeBytes = 512 * 1024;
 /** This many open requests explain a delay. */
 const manyRequests = 500;
 
-/** A delay of up to this many round trips is explained by them. A request at a follower needs two. */
+/** A delay of up to this many round trips is attributed to the network. A request at a follower needs two. */
 const explainingRoundTrips = 3;
 
 const causes = {

@@ -15,10 +15,10 @@ export interface Candidate {
   readonly revision: number;
 }
 
-/** Is told of each file that a restore does not use, although it may be newer. The reason names the file. */
+/** Called for each file that a restore does not use, although it may be newer. The reason names the file. */
 export type OnSkipped = (reason: string) => void;
 
-/** A file that no schedule has made. Only its members tell its cluster. */
+/** A backup that was not made by a schedule. Only its member list identifies its cluster. */
 interface Other extends Candidate {
   readonly members: readonly string[];
 }
@@ -70,7 +70,7 @@ export async function backupsIn(
   return chosenOf([...clusters.values()], directory, onSkipped)?.backups ?? null;
 }
 
-/** For `catch`. Other errors, such as missing permissions, must not lead to an older backup. */
+/** For `catch`. Other errors, such as missing permissions, must not cause a fallback to an older backup. */
 export const skipIfBad =
   (onSkipped: OnSkipped) =>
   (error: unknown): null => {
@@ -91,7 +91,10 @@ function addTo(clusters: Map<string, Cluster>, tag: string, backup: Candidate): 
   return cluster;
 }
 
-/** Puts a file among the backups of the cluster that shares a member with it. A copy has a new time, so that counts last. */
+/**
+ * Puts a file among the backups of the cluster that shares a member with it. The file's time only breaks ties, because
+ * copying changes it.
+ */
 function place(clusters: Map<string, Cluster>, other: Other): void {
   const { revision, timeMs, members } = other;
   const known = [...clusters.values()].find((it) => members.some((id) => it.members.has(id)));

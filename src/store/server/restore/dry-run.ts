@@ -46,7 +46,7 @@ interface Source extends Survey, Pick<RestoredState, 'access' | 'wasEnabledInSto
 }
 
 /**
- * A dry run goes on after a failure, so that one run names all of them.
+ * A dry run continues after a failure, so that one run reports all failures.
  *
  * @throws the file system's error, or that of `onProgress`
  */
@@ -156,7 +156,9 @@ function* memberFindings(plan: Plan, etcd: EtcdFacts | undefined): Iterable<Find
   yield finding('members', 'warning', text);
 }
 
-/** The tables are compressed, so only the most that a restore needs is known: its result, and its temporary files. */
+/**
+ * The tables are compressed, so only an upper bound on a restore's space is known: its result, and its temporary files.
+ */
 async function roomFinding(dataDir: string, bytes: number): Promise<Finding> {
   const spareBytes = Math.max(0, await spareOnDisk(nearestExisting(dataDir)));
   if (spareBytes > 3 * bytes) return finding('directory', 'ok', `${dataDir} has room`);

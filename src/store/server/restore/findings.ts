@@ -1,4 +1,4 @@
-/** What the data of a restore means for the new cluster. A restore and its dry run say the same. */
+/** Findings about the restored data. A restore and its dry run report the same ones. */
 
 import { sizeText } from '../../../common/size-text.ts';
 import { root } from '../../mvcc/access.ts';
@@ -13,7 +13,7 @@ export interface Finding {
   readonly topic: 'data' | 'members' | 'directory' | 'quota' | 'users' | 'certificates' | 'flags';
   /** `failure`: the restore, the start or clients would fail. */
   readonly verdict: 'ok' | 'warning' | 'failure';
-  /** Sentences without the last period. Unless all is well, they end with the remedy. */
+  /** Sentences without the last period. Unless the verdict is `ok`, they end with the remedy. */
   readonly text: string;
 }
 
@@ -27,7 +27,7 @@ export const finding = (
   text,
 });
 
-/** What etcd has, and a takeover leaves behind. */
+/** Findings on the parts of etcd's state that a takeover drops. */
 export function* lossFindings(
   { learners, hasV2Keys }: EtcdFacts,
   { isContinued }: Plan,
@@ -42,7 +42,7 @@ export function* lossFindings(
   }
 }
 
-/** @param bytes they may include a history that the plan drops */
+/** @param bytes may include a history that the plan drops */
 export function quotaFinding(
   bytes: number,
   plan: Pick<Plan, 'bumpRevision'>,

@@ -1,4 +1,4 @@
-/** What would keep a restored member from working with its flags on this machine. */
+/** Finds flags with which a restored member would not work on this machine. */
 
 import { once } from 'node:events';
 import { accessSync, constants, existsSync } from 'node:fs';

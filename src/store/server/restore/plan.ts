@@ -1,4 +1,4 @@
-/** What a restore decides before it writes: how it reads its source, and who the members are. */
+/** The plan that a restore makes before it writes: how it reads its source, and who the members are. */
 
 import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -19,8 +19,8 @@ export interface RestoreOptions {
   readonly source: string;
   readonly skipHashCheck: boolean;
   /**
-   * How much the revision is raised. All states before it then count as compacted. 0: neither. Null: the
-   * first start takes the revision from the time of day. Undefined: 0 if all voters of an etcd go on, else null.
+   * How much the revision is raised. All states before it then count as compacted. 0: neither. Null: the first start
+   * takes the revision from the time of day. Undefined: 0 if all voters of an etcd continue, else null.
    */
   readonly bumpRevision: number | null | undefined;
   readonly onProgress: OnProgress;
@@ -45,7 +45,7 @@ export const listOf = ({ initialCluster }: Plan): string =>
     .sort()
     .join();
 
-/** The backup of a directory that was used, and all of its cluster. */
+/** The backup that was chosen from a directory, and all backups of the same cluster. */
 export interface Choice {
   readonly used: Candidate;
   readonly among: readonly Candidate[];
@@ -57,7 +57,7 @@ export function kindOf(source: string, dataDir: string): 'file' | 'etcd' | 'memb
   // After a takeover, the files of the store are the newer ones.
   if (isOfEtcd(source) && (isSameDirectory(source, dataDir) || !hasStore(source))) return 'etcd';
   checkNotInterrupted(source);
-  // People also give backups names that end like those of a member's snapshots.
+  // A backup may have the same file extension as a member's snapshots.
   return storeFilesIn(source).every(isSnapshotFile) ? 'backups' : 'member';
 }
 

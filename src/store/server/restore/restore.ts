@@ -42,7 +42,7 @@ export interface RestoreReport extends Plan {
   readonly etcd?: EtcdFacts & Pick<EtcdState, 'refused'>;
   /** Defined if the source was a directory of backups. */
   readonly choice?: Choice;
-  /** About the data. */
+  /** Findings about the restored data. */
   readonly findings: readonly Finding[];
 }
 
@@ -75,7 +75,7 @@ export async function restore(asked: RestoreOptions, flags: MemberFlags): Promis
   return kind === 'backups' ? withNewestBackup(options, restoreFile) : restoreFile(source);
 }
 
-/** How often a restore looks at the free space, in milliseconds. */
+/** How often a restore checks the free space, in milliseconds. */
 const roomMs = 5;
 
 /** Ends the work before it fills the disk, on which the old member may still run. */
@@ -119,7 +119,7 @@ function takeOver(options: RestoreOptions, flags: MemberFlags): Promise<RestoreR
   });
 }
 
-/** Makes a state the first one of a new cluster, and closes its files. */
+/** Stores a state as the initial state of a new cluster, and closes its files. */
 export async function found(
   path: string,
   state: RestoredState & Partial<Pick<EtcdState, 'etcdLog'>>,

@@ -1,4 +1,7 @@
-/** The driver: it measures, lets pressure.ts decide, carries the actions out, and reports. See docs/store/disk-space.md. */
+/**
+ * Manages disk space: measures it, carries out the actions that pressure.ts chooses, and reports to the other members.
+ * See docs/store/disk-space.md.
+ */
 
 import type { FileStore } from '../../../persistence/index.ts';
 import { asNodeId } from '../../../raft/index.ts';
@@ -15,7 +18,7 @@ export interface DiskSpaceOptions extends IntakeOptions {
   readonly logStore: Pick<FileStore<never>, 'logUsage' | 'compact'>;
   /** The size of the last snapshot, without its tables. */
   readonly snapshotBytes: () => number;
-  /** Deletes what a healing has set aside, if the member may do without it. */
+  /** Deletes the files that a healing has set aside, if the member does not need them. */
   readonly deleteSetAside: () => Promise<void>;
   readonly garbage: Pick<GarbageCollection, 'collect' | 'isRunning'>;
   readonly reports: SpaceReports;
@@ -29,15 +32,15 @@ export class DiskSpace implements Owner {
   readonly intake: Intake;
   readonly #options: DiskSpaceOptions;
   #looking: Promise<void> | null = null;
-  /** Cancels the wait between two looks. Null during a look. */
+  /** Cancels the wait between two checks. Null during a check. */
   #cancelRest: Cancel | null = () => {};
   readonly #running = new Set<Action | 'merge'>();
   #workedMs = Number.NEGATIVE_INFINITY;
   /** The snapshot that a new one should replace, and when that was first and last asked for. */
   #asked = { index: -1, firstMs: 0, lastMs: 0 };
-  /** The compaction whose garbage has left the tables. */
+  /** The revision of the last compaction whose garbage was removed from the tables. */
   #thinnedRevision = -1;
-  /** The files that the next flush and the next snapshot write again. */
+  /** The size of the files that the next flush and the next snapshot write again. */
   #renewedBytes = 0;
   #releaseCollector: (() => void) | null = null;
   #told = { text: 'null', atMs: 0 };
@@ -50,7 +53,7 @@ export class DiskSpace implements Owner {
     this.intake = new Intake(options);
   }
 
-  /** Begins to look at the volumes. They must see this as their owner by now. */
+  /** Starts to check the volumes. This object must already be their owner. */
   begin(): void {
     this.#step();
     this.lookSoon();
@@ -67,7 +70,7 @@ export class DiskSpace implements Owner {
     return volume === this.#options.volumes.data ? this.#unwrittenBytes + this.#renewedBytes : 0;
   }
 
-  /** Whether space may come back in a moment. Files that were just released take a while to go. */
+  /** Whether space may become free soon. Deleting released files takes a while. */
   get isFreeing(): boolean {
     const { clock, member } = this.#options;
     const isRecent = clock.now() - this.#workedMs < 3 * member.thresholds.spaceLookMs;
@@ -80,7 +83,7 @@ export class DiskSpace implements Owner {
     return garbage.isRunning && volumes.data.roomFor('thinning') < 0;
   }
 
-  /** Resolves when the garbage of the last compaction is collected, and no more space will come back. */
+  /** Resolves when the garbage of the last compaction is collected, and no more space will become free. */
   async free(): Promise<void> {
     const { machine, thresholds } = this.#options.member;
     if (!machine.size.isSizeExact) await this.#options.garbage.collect();
@@ -101,13 +104,13 @@ export class DiskSpace implements Owner {
     member.replica.preferSnapshot(asNodeId(from));
   }
 
-  /** Ends the waits of writes, too. */
+  /** Stops the checks, and ends the waits of stalled writes. */
   async close(): Promise<void> {
     this.isClosed = true;
     await this.#looking?.catch(() => {});
   }
 
-  /** Looks follow each other, because they would pile up on a disk that stalls. */
+  /** Requests a check. Checks never overlap, because they would pile up on a stalled disk. */
   readonly lookSoon = (): void => {
     if (this.#cancelRest === null) return;
     this.#cancelRest();
@@ -220,7 +223,7 @@ export class DiskSpace implements Owner {
     if (nowMs - this.#asked.lastMs < repeatMs) return;
     this.#asked.lastMs = nowMs;
     onMode?.('little space causes a snapshot');
-    // A needless entry would be a debt, and so a reason for the next snapshot.
+    // Add an entry only if needed: it must be written too, and so would trigger another snapshot.
     if (lastIndex === index && this.intake.lack === null) member.renewSnapshot(true);
     else member.replica.snapshotSoon(true);
   }
@@ -244,11 +247,11 @@ export class DiskSpace implements Owner {
     this.#thinnedRevision = compactRevision;
   }
 
-  /** The collector asks before each step, because it writes much between two looks. */
+  /** Called by the collector before each step, because it can write a lot between two checks. */
   holdCollector(): Promise<void> | null {
     const { member, volumes, clock } = this.#options;
     if (volumes.data.roomFor('merges') >= 0) return null;
-    // Puts that follow a compaction must learn at once that it is worth a wait.
+    // Report at once, so that puts after a compaction wait for the space instead of failing.
     if (!this.isFreeing) clock.after(0, () => this.#step());
     if (!decide(this.#measure(volumes.data), member.thresholds).actions.holdCollector) return null;
     member.thresholds.onMode?.('the collector waits for space');
@@ -269,7 +272,7 @@ export class DiskSpace implements Owner {
       if (node !== member.node) tell(node, Buffer.from(text));
   }
 
-  /** Null without pressure. */
+  /** This member's report. Null if its disks are not under pressure. */
   #ownReport(): SpaceReport | null {
     const { member, volumes } = this.#options;
     const { bytes, databaseBytes, copyBytes, isDeletionPostponed } = member.machine.size;

@@ -9,7 +9,7 @@ import type { MemberState } from '../state/member-state.ts';
 import { requestCopies } from './price.ts';
 import type { Volumes } from './volume.ts';
 
-/** What does not fit, and how many bytes are missing for it. */
+/** The kind of data that does not fit, and how many bytes are missing for it. */
 export interface Lack {
   readonly kind: 'entries' | 'tables';
   readonly bytes: number;
@@ -24,7 +24,10 @@ export interface IntakeOptions {
 /** A flush and a merge may each prepare a manifest, and a snapshot has a copy. */
 export const manifestCopies = 3;
 
-/** Short commands that change no key cost nothing: a compaction, or the entry that a snapshot needs, makes room. */
+/**
+ * The disk space that a command needs. Short commands that change no key count as free, because a compaction, or the
+ * entry that a snapshot needs, makes room.
+ */
 function costOf(sent: SessionCommand<Uint8Array>): number {
   if (sent.kind !== 'command') return 0;
   const { length, 0: kind = 0 } = sent.command;
@@ -33,9 +36,9 @@ function costOf(sent: SessionCommand<Uint8Array>): number {
 
 export class Intake {
   readonly #options: IntakeOptions;
-  /** The snapshot that has last been arriving, and its size without the tables. */
+  /** The snapshot that most recently began to arrive, and its size without the tables. */
   #snapshot = { index: 0, bytes: 0 };
-  /** What was last ignored, and where the log ended then. */
+  /** The space needed by the last ignored message, and the last log index at that time. */
   #ignored: (Lack & { readonly lastIndex: number }) | null = null;
 
   constructor(options: IntakeOptions) {

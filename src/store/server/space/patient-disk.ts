@@ -1,4 +1,4 @@
-/** A disk that repeats a call for which there was no space: with a piece of the reserve, or after a wait. */
+/** A disk that retries a call that failed for lack of space, after releasing a piece of the reserve or waiting. */
 
 import { finished } from '../../../common/finished.ts';
 import { isDiskFull } from '../../../persistence/disk.ts';
@@ -43,7 +43,7 @@ async function repeatAfter<Result>(
   }
 }
 
-/** A failed sync may have dropped data, so it is never repeated. The life cycle opens the files again. */
+/** A failed sync may have dropped data, so it is never retried. The life cycle opens the files again. */
 async function failSync(error: unknown, volume: Volume): Promise<never> {
   if (isDiskFull(error)) await volume.noteRefusal();
   throw error;

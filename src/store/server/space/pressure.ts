@@ -1,6 +1,6 @@
 /**
- * Decides what a member does about one file system. Like the core of Raft, it is pure: disk-space.ts measures, and
- * carries the actions out. docs/internals/store-on-disk.md gives the reasons. All sizes are in bytes.
+ * Decides what a member does about one file system. Like the core of Raft, this code is pure: disk-space.ts measures,
+ * and carries the actions out. docs/internals/store-on-disk.md gives the reasons. All sizes are in bytes.
  */
 
 import type { Thresholds } from '../../tuning/thresholds.ts';
@@ -8,32 +8,35 @@ import type { Thresholds } from '../../tuning/thresholds.ts';
 export interface Measurements {
   readonly freeBytes: number;
   readonly reserveBytes: number;
-  /** What the member has accepted, and must still write. */
+  /** The bytes that the member has accepted and must still write. */
   readonly debtBytes: number;
-  /** The free bytes and the reserve, less the debts and what is promised to merges. */
+  /** The free bytes and the reserve, minus `debtBytes` and the space reserved for merges. */
   readonly availableBytes: number;
-  /** All files but the reserve. */
+  /** The size of the member's files, without the reserve. */
   readonly ownBytes: number;
   readonly dataBytes: number;
   readonly largestTableBytes: number;
-  /** What the end of all leases would write. Nobody can refuse that. */
+  /** The bytes that the expiry of all leases would write. An expiry cannot be refused. */
   readonly leasedBytes: number;
   /** The mean size of a table's line in the manifest, which has its first and last key. */
   readonly boundsBytes: number;
   /** Old segments and replaced tables that only a new snapshot releases. */
   readonly releasableBytes: number;
-  /** Changes that are in no table yet. They take less space there. */
+  /** Changes that are not flushed yet. They take less space in a table. */
   readonly unwrittenBytes: number;
-  /** What has been written since the last thinning. */
+  /** The bytes written since the last thinning. */
   readonly dirtyBytes: number;
   readonly hasReplacedTables: boolean;
   readonly isThinning: boolean;
-  /** The garbage of the last compaction. */
+  /** The state of the last compaction's garbage. */
   readonly garbage: 'collecting' | 'collected' | 'thinned';
-  /** Who stays behind: this member, or a follower that would have room for its tables without their garbage. */
+  /**
+   * The member that lags for lack of space: this member, or a follower that would have room for this member's tables
+   * without their garbage.
+   */
   readonly behind: 'self' | 'follower' | null;
   readonly wasShort: boolean;
-  /** What a limit still allows that the file system does not report. Infinite if none is known. */
+  /** The space left under a limit that the file system does not report. Infinite if no limit is known. */
   readonly allowedBytes: number;
   /** The time since a file has last grown, and since the file system has last refused a call. */
   readonly idleMs: number;
@@ -52,14 +55,14 @@ export type Floors = Readonly<
 
 export interface Decision {
   readonly pressure: Pressure;
-  /** All floors follow from it. */
+  /** The safety margin, from which all floors are derived. */
   readonly marginBytes: number;
   readonly floors: Floors;
   /** The size of new segments, memtables and tables, unless their thresholds are lower. */
   readonly fileBytes: number;
   /** The reserve leaves this much free: for small files, for whole blocks, and for entries that exceed a segment. */
   readonly cushionBytes: number;
-  /** What the reserve does next. A number is the size of a new piece. */
+  /** The next change to the reserve. A number is the size of a new piece. */
   readonly reserve: number | 'shrink' | 'keep';
   readonly actions: Readonly<Record<Action, boolean>>;
 }
@@ -99,7 +102,7 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
   const deletions = stepBytes + marginBytes / 3;
   // With very long keys, the next few tables enlarge each copy of the manifest by much.
   const keptBytes = found.leasedBytes + 32 * found.boundsBytes;
-  // The gap between the two values keeps the alarm from coming and going.
+  // The gap between the two values keeps the alarm from flapping.
   const puts = deletions + keptBytes + marginBytes * (found.wasShort ? 0.55 : 0.5);
   const floors = {
     merges: puts + marginBytes,
@@ -142,8 +145,8 @@ export function decide(found: Measurements, thresholds: Thresholds): Decision {
 }
 
 /**
- * A leader hands over if a quorum has this much room for puts. That is clearly more than its own, so members with
- * similar disks do not take turns. Undefined while a long request still fits at the leader.
+ * A leader hands over if a quorum has this much room for puts. The value is well above the leader's room, so that
+ * leadership does not flap between similar disks. Undefined while a long request still fits at the leader.
  */
 export function successorBytes(
   leader: Readonly<{ putBytes: number; reserveBytes: number; isFreeing: boolean }>,

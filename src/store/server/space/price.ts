@@ -1,4 +1,7 @@
-/** The space that is set aside for a write. The price need not be exact: a member that runs out of space waits. */
+/**
+ * The price of a write: the disk space that is reserved for it. The price need not be exact: a member that runs out of
+ * space waits.
+ */
 
 import { copyBytesIn, copyBytesOf } from '../../mvcc/copy-bytes.ts';
 import { isOneKey, oneKey, valueAt } from '../../mvcc/ordered-map.ts';
@@ -13,7 +16,7 @@ export interface Write {
   /** Whether the write may add a key or a lease. */
   readonly hasPut: boolean;
   readonly operation?: Partial<Operation>;
-  /** The keys of the lease that it revokes. */
+  /** The keys of the lease that the write revokes. */
   readonly revokedKeys?: Iterable<string> | undefined;
 }
 

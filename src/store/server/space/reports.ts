@@ -20,11 +20,11 @@ export interface SpaceReport {
   readonly copyBytes: number;
   /** See `Decision.marginBytes`. */
   readonly reserveBytes: number;
-  /** Only 0.4.0 uses it. */
+  /** Only 0.4.0 reads this field. */
   readonly databaseBytes: number;
-  /** Whether space may come back in a moment. */
+  /** Whether space may become free soon. */
   readonly isFreeing: boolean;
-  /** From a member that stays behind: its room for the leader's tables. */
+  /** Sent by a member that lags for lack of space: its room for the leader's tables. */
   readonly tableBytes?: number | undefined;
 }
 
@@ -33,10 +33,10 @@ type Known = SpaceReport & { readonly countedBytes: number; readonly atMs: numbe
 
 type Call = { readonly isOver: boolean };
 
-/** In the order of their worth. */
+/** Ordered from worst to best. */
 export const verdicts = { refuse: 0, wait: 1, pass: 2 } as const;
 
-/** A report is repeated after the first time, and forgotten after the second. All versions share both. */
+/** A report is resent after `repeatMs`, and expires after `validMs`. All versions use the same values. */
 export const repeatMs = 1000;
 const validMs = 5 * repeatMs;
 
@@ -89,7 +89,7 @@ export class SpaceReports {
     const ofVoters = membership.voters.flatMap((voter) => this.known.get(voter) ?? []);
     return quorumValue(membership, (voter) => {
       const sinceMs = voter === member.node ? Number.POSITIVE_INFINITY : guard.connectedMs(voter);
-      // A voter that is away stores nothing, so the others must all have room.
+      // A disconnected voter stores nothing, so the others must all have room.
       if (sinceMs === null) return Math.min(...ofVoters.map(valueIn));
       const report = this.known.get(voter);
       if (report !== undefined) return valueIn(report);
@@ -111,7 +111,7 @@ export class SpaceReports {
     return this.#status.membership.voters.filter(hasMore);
   }
 
-  /** If the verdict is `pass`, the price is set aside until the reports count the write. */
+  /** If the verdict is `pass`, the price is reserved until the reports count the write. */
   ask(price: Price, hasPut: boolean, call: Call): number {
     let bytes = 0;
     const verdictAt = (report: Known, roomBytes: number): number => {
@@ -140,7 +140,7 @@ export class SpaceReports {
   }
 }
 
-/** Null withdraws the last report. Undefined for any other message, as 0.4.0 sends some. */
+/** Null withdraws the last report. Undefined for the other messages that 0.4.0 sends. */
 export function parseReport(bytes: Uint8Array): SpaceReport | null | undefined {
   try {
     const report: SpaceReport | null = JSON.parse(Buffer.from(bytes).toString() || 'null');

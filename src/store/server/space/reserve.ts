@@ -1,4 +1,4 @@
-/** The reserve: files without meaning, which keep blocks of a file system from other programs. */
+/** The reserve: filler files that keep other programs from using some blocks of a file system. */
 
 import type { Disk } from '../../../persistence/index.ts';
 import type { Host } from '../host.ts';
@@ -27,7 +27,7 @@ export class Reserve {
     else this.#pieces.delete(name);
   }
 
-  /** Finds the pieces, which a person may have deleted. */
+  /** Finds the pieces, which an operator may have deleted. */
   async load(): Promise<void> {
     const { size } = this.#pieces;
     const names = await this.#disk.list().catch(({ code }) => (code === 'ENOENT' ? [] : null));

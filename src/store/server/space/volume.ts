@@ -1,4 +1,4 @@
-/** One file system of a member: how much it can still take, and its reserve. All sizes are in bytes. */
+/** One file system of a member: its free space, and its reserve. All sizes are in bytes. */
 
 import { join } from 'node:path';
 import { endlessSpace, type SpaceClaim } from '../../../lsm/space.ts';
@@ -57,14 +57,14 @@ export class Volume implements StateSpace {
   readonly reserve: Reserve;
   decision: Decision;
   device: number | undefined;
-  /** Both are infinite if the file system reports no size. */
+  /** `totalBytes` and `freeBytes` are infinite if the file system reports no size. */
   totalBytes: number = Number.POSITIVE_INFINITY;
   freeBytes: number = Number.POSITIVE_INFINITY;
   readonly #findOwner: FindOwner;
   readonly #host: Host;
   readonly #thresholds: Thresholds;
   #promisedBytes = 0;
-  /** All growth of files that has begun, and the part of it that is under way. */
+  /** The total file growth of all started writes, and the part that is still in progress. */
   #grownBytes = 0;
   #writingBytes = 0;
   /** Resolves when the pieces that the reserve has given up are deleted. */
@@ -100,7 +100,7 @@ export class Volume implements StateSpace {
     return this.freeBytes + this.reserve.bytes - owedBytes;
   }
 
-  /** Negative if space is missing. */
+  /** The space available for a kind of work. Negative if there is too little. */
   roomFor(work: keyof Floors): number {
     const bytes = this.availableBytes - this.decision.floors[work];
     return this.isStalled || this.#owner === null ? Math.min(bytes, -1) : bytes;
@@ -153,10 +153,10 @@ export class Volume implements StateSpace {
     await this.reserve.load();
     const reportedBytes = (await this.#ask()) - (this.#grownBytes - seenBytes);
     const allowedBytes = this.#limitBytes - this.#heldBytes;
-    // The limit was raised, or has never been one.
+    // The limit was raised, or never existed.
     if (allowedBytes < -this.decision.marginBytes) this.#host.diskLimits.delete(this.path);
     const freeBytes = Math.max(0, Math.min(reportedBytes, allowedBytes));
-    // The answer may be from before a piece of the reserve was deleted.
+    // The measurement may be from before a piece of the reserve was deleted.
     this.freeBytes = removal === this.#removal ? freeBytes : Math.max(freeBytes, this.freeBytes);
   }
 
@@ -186,7 +186,7 @@ export class Volume implements StateSpace {
   }
 
   claimUrgently(bytes: number): SpaceClaim | null {
-    // A step that writes no table needs only a manifest, which is among the debts.
+    // A step that writes no table needs only a manifest, which `debtBytes` already includes.
     return bytes === 0 && this.#owner ? endlessSpace.claim(0) : this.claim(bytes, 'thinning');
   }
 
@@ -195,7 +195,10 @@ export class Volume implements StateSpace {
     if (this.#writtenSinceLook > this.decision.marginBytes / 8) this.#owner?.lookSoon();
   }
 
-  /** Lets a file grow. The reserve makes way first, because some file systems refuse only the sync. */
+  /**
+   * Runs a write that extends a file. The reserve shrinks first if needed, because some file systems refuse only the
+   * sync.
+   */
   async grow(bytes: number, write: () => Promise<void>): Promise<void> {
     this.#grownBytes += bytes;
     this.#writingBytes += bytes;
@@ -216,7 +219,7 @@ export class Volume implements StateSpace {
     this.freeBytes += bytes - this.reserve.bytes;
   }
 
-  /** The file system has had no space for a call. Resolves to whether a piece of the reserve was left to make way. */
+  /** Records that a call failed for lack of space. Resolves to whether a piece of the reserve could be released. */
   async noteRefusal(): Promise<boolean> {
     const { clock, diskLimits } = this.#host;
     const { leastFileBytes, hiddenLimitMs } = this.#thresholds;
@@ -236,7 +239,7 @@ export class Volume implements StateSpace {
     return hasPiece;
   }
 
-  /** Resolves to whether to repeat a refused call. */
+  /** Resolves to whether to retry a refused call. */
   async makeRoom(): Promise<boolean> {
     if (await this.noteRefusal()) return true;
     if (this.#owner === null) return false;

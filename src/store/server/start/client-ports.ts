@@ -16,7 +16,7 @@ export class ClientPorts {
     this.#bindings = bindingsOf(urls);
   }
 
-  /** Where to listen. Only the addresses have the chosen ports. */
+  /** Where to listen. The chosen ports appear in the socket addresses, but not in the URLs. */
   get bindings(): Binding[] {
     return this.#bindings.map(({ url, address, ...rest }) => ({
       ...rest,
@@ -34,7 +34,7 @@ export class ClientPorts {
     if (hasAnyPort(url) && port > 0) this.#chosen.set(url, port);
   }
 
-  /** Lets the system choose now, for a member that will listen later. */
+  /** Lets the system choose the ports now, for a member that will listen later. */
   async choose(): Promise<void> {
     for (const { url, address } of this.#bindings) {
       if (!hasAnyPort(url) || this.#chosen.has(url)) continue;

@@ -29,11 +29,11 @@ export interface IncarnationsOptions
 }
 
 export interface Incarnations {
-  /** The one that runs, or the last one. */
+  /** The running incarnation, or the last one. */
   readonly running: Running;
   /**
-   * Resolves when the member has ended for good, with the reason if it was a failure that is logged.
-   * Rejects when it cannot start again.
+   * Resolves when the member has ended permanently, with the reason if it was a failure that is logged. Rejects when it
+   * cannot start again.
    */
   readonly ended: Promise<string | null>;
   stop(waitMs?: number): Promise<void>;
@@ -52,7 +52,7 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
   let { isAwaited } = options;
   let onFirstStart = (): void => {};
 
-  // Starts on a full disk can fail for days. They do not repeat each other's messages.
+  // Starts on a full disk can fail for days. Log each of their messages only once.
   const said = new Set<string>();
   const start = async (addresses: readonly string[]): Promise<Running> => {
     const muted = new Set(problems.open.some(({ key }) => key === 'no-space') ? said : []);
@@ -91,7 +91,7 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
     petitioner: () => petitionerOf(options, urls),
     setAside: (consent) => setAside(options, consent),
     onDamaged(state) {
-      // `onPetition` answers the program.
+      // `onPetition` ends the embedding program's wait for the start.
       isAwaited = false;
       problems.set('damage', damaged(state, flags));
       const waiting = withoutConsent(state);

@@ -34,7 +34,7 @@ export async function readKeyMaterial({
   };
 }
 
-/** What a member with these flags would report about its certificates at its start. It writes nothing. */
+/** The certificate problems that a member with these flags would report at its start. Writes no files. */
 export function judgeCertificates(flags: MemberFlags): JudgedProblem[] {
   const uses: CertificateUse[] = [];
   const unusable: Problem[] = [];
@@ -43,7 +43,7 @@ export function judgeCertificates(flags: MemberFlags): JudgedProblem[] {
     ['client', flags.clientTls, flags.advertiseClientUrls],
   ] as const) {
     if (given === null) continue;
-    // The member makes such a certificate at its start.
+    // The member generates a self-signed certificate at its start.
     const files = given.own === null ? given : { ...given, pair: null };
     try {
       const certificates = readCertificates(files);

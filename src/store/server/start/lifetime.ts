@@ -1,4 +1,4 @@
-/** What all phases of a start share: the timers, the problems, and the way in which the member ends. */
+/** The state shared by all phases of a start: the timers, the problems, and the way in which the member ends. */
 
 import { Ending } from '../../../common/ending.ts';
 import type { Clock } from '../../../replica/index.ts';
@@ -38,9 +38,9 @@ export class Lifetime {
     readonly callers: readonly string[];
     readonly next: Bootstrap | undefined;
   } | null = null;
-  /** What follows this incarnation in the life cycle. */
+  /** The step that follows this incarnation in the life cycle. */
   next: Step = { kind: 'stop' };
-  /** The first failure that `noteFailure` has got. */
+  /** The first failure passed to `noteFailure`. */
   failure: Failure | null = null;
   readonly #setup: Pick<Setup, 'flags' | 'log'>;
   readonly #ending = new Ending();
@@ -73,7 +73,7 @@ export class Lifetime {
     this.#closers.set(part, close);
   }
 
-  /** Stops the replica, if it has started. That ends the member. */
+  /** Stops the replica, if it has started, and so ends the member. */
   stopReplica(): void {
     void this.#close('replica');
   }

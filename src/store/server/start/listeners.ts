@@ -16,7 +16,7 @@ import type { ClientPorts } from './client-ports.ts';
 import type { KeyMaterial } from './key-material.ts';
 import type { Front, Offer } from './setup.ts';
 
-/** When the member ends, open calls have this long, or two election timeouts. In milliseconds. */
+/** When the member ends, open calls may run for this long, or two election timeouts. In milliseconds. */
 const leastGraceMs = 3000;
 
 export interface ListenersOptions extends KeyMaterial {

@@ -300,7 +300,7 @@ export function buildServices(
       log('info', 'this member is drained: it hands over leadership, and disconnects its clients');
       isDrained = true;
       await handOver(member, services);
-      // No wait, because the front waits for its open calls, and the call that asked for this is one of them.
+      // Do not await, because the front waits for its open calls, and the call that requested the drain is one of them.
       void front.close();
     },
   });
@@ -313,7 +313,7 @@ export function buildServices(
   return { member, services, maxMessageBytes, stop: (waitMs) => stopGracefully(parts, waitMs) };
 }
 
-/** Begins the background work for which the lower floors must reach the services. */
+/** Starts the background work that must wait until the lower layers can reach the services. */
 export function startServices(
   { flags }: Setup,
   { problems }: Lifetime,

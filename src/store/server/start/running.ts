@@ -24,7 +24,7 @@ import type { Serving, Setup, Upstairs } from './setup.ts';
 export interface Running
   extends Readonly<Pick<Lifetime, 'ended' | 'failure' | 'wrongCluster' | 'next'>> {
   readonly problems: Problems;
-  /** Whether it leads, and a majority confirms that within this time. */
+  /** Whether this member leads, and a majority confirms that within `timeoutMs`. */
   leads(timeoutMs: number): Promise<boolean>;
   /** Hands over leadership, answers open calls, and ends. `waitMs` shortens the wait for each of the two. */
   stop(waitMs?: number): Promise<void>;
@@ -38,7 +38,7 @@ export async function startMember(setup: Setup): Promise<Running> {
   } catch (error) {
     life.stopReplica();
     await life.end();
-    // If the end had begun earlier, a phase may have opened more since.
+    // If the shutdown began during a phase, that phase may have opened more parts since.
     await life.endServing();
     throw error;
   }

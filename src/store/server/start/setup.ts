@@ -1,4 +1,4 @@
-/** What the start of a member needs from its caller, which is `serve` or the simulator. */
+/** The inputs of a member's start, provided by `serve` or the simulator. */
 
 import type { Registry } from '../../../observe/metrics/index.ts';
 import type { Clock, Observer } from '../../../replica/index.ts';
@@ -17,7 +17,7 @@ import type { Clients } from '../net/clients.ts';
 import type { Services } from '../services.ts';
 import type { KeyMaterial } from './key-material.ts';
 
-/** The upper floors of a member. */
+/** The layers of a member above the machine and the replica. */
 export interface Serving {
   readonly member: Member;
   readonly services: Services;
@@ -28,12 +28,12 @@ export interface Serving {
 }
 
 /**
- * The only way from the lower floors to the upper ones. The machine and the replica must run before the services can
- * be built. Until then this returns null, and their events are dropped.
+ * Gives the lower layers their only access to the services. The machine and the replica must run before the services
+ * can be built. Until then this returns null, and their events are dropped.
  */
 export type Upstairs = () => Serving | null;
 
-/** What a member offers to its clients. */
+/** The parts of a member that a `Front` uses to serve clients. */
 export interface Offer extends Serving {
   /** Only for the simulator, which inspects and damages the keyspace. */
   readonly machine: StoreMachine;
@@ -66,10 +66,10 @@ export interface Setup extends Pick<KeyMaterial, 'peerTls' | 'signedTokens'> {
   /** How many files this process may open. */
   readonly maxFiles: number;
   readonly auditFile: OpenFile | null;
-  /** Called when the member serves clients, and the next one may be stopped. */
+  /** Called when the member serves clients, and a rolling restart may stop the next member. */
   readonly onReady: () => void;
-  /** Comes between this member and the others, for partitions in tests. */
+  /** Wraps the peer network, so that tests can create partitions. */
   readonly wrapNetwork?: (network: Network) => Network;
-  /** Also sees what the replica does. */
+  /** An additional observer of the replica. */
   readonly observer?: Observer;
 }

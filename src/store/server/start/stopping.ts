@@ -39,7 +39,10 @@ export async function handOver({ node, replica }: Member, services: Services): P
   }
 }
 
-/** The next start then has no entries to apply. If the disk is too slow or too full, the log still has them. */
+/**
+ * Takes a snapshot, so that the next start has no entries to apply. If the disk is too slow or too full, the log still
+ * has them.
+ */
 async function takeSnapshot({ replica }: Member, clock: Clock, longestMs: number): Promise<void> {
   const { appliedIndex } = replica.status();
   const untilMs = clock.now() + longestMs;

@@ -34,7 +34,9 @@ export class EngineVersions implements Versions, SharedEngine {
   readonly #thresholds: Thresholds;
   readonly #loop: EventLoop;
   readonly #files: Pick<MachineEngine, 'engine'>;
-  /** The views that readers share until the next write or the next turn of the event loop, and the end of that use. */
+  /**
+   * The views that readers share until the next write or the next turn of the event loop, and their release function.
+   */
   #shared: SharedViews | null = null;
   #releaseShared: () => void = () => {};
   #isReleaseDue = false;

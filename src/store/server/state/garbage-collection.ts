@@ -10,19 +10,19 @@ const retryMs = 10_000;
 
 interface GarbageCollectionOptions {
   readonly machine: Pick<StoreMachine, 'keyspace'>;
-  /** The error of a pass is thrown in an action of this clock, which also tries again. */
+  /** Runs the retries. The error of a failed pass is thrown from a timer of this clock. */
   readonly clock: Pick<Clock, 'every'>;
   readonly loop: EventLoop;
   /** Called before each step. Returns a promise while the disk is full or lags behind. */
   readonly pause?: Pause;
-  /** Gives the space on disk back. */
+  /** Frees the disk space of collected versions. */
   readonly reclaim?: () => Promise<void>;
 }
 
 export class GarbageCollection {
   readonly #options: GarbageCollectionOptions;
   #pass: Promise<void> | null = null;
-  /** Whether there may be garbage that the current pass does not know. */
+  /** Whether there may be garbage that the current pass will miss. */
   #isDue = false;
   #failure: { readonly error: unknown } | null = null;
 

@@ -88,7 +88,7 @@ export class KeyCounts {
     try {
       for (let rest: KeyRange | null = { from, to: end }; rest !== null; ) {
         const entries: Entries<unknown> = await keys.read(rest, countedKeys, false, stepBytes);
-        // An empty part behind the last key could begin where the next part does, and replace its count.
+        // An empty part after the last key could begin where the next part does, and replace its count.
         if (part[1] >= countedKeys && entries.length > 0) {
           part = [rest.from, 0];
           found.push(part);

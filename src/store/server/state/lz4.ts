@@ -26,7 +26,7 @@ const slackBytes = 512;
 /** The result is valid until the next call. */
 export const compress: (text: string | Uint8Array) => Uint8Array = createCompression();
 
-/** @throws Error when it is not a block of a text of at most `maxTextBytes` */
+/** @throws Error unless `block` is valid, and holds a text of at most `maxTextBytes` */
 export const decompress: (block: Uint8Array) => string = createDecompression();
 
 function createCompression(): (text: string | Uint8Array) => Uint8Array {

@@ -52,7 +52,7 @@ export interface StateOptions extends Partial<Thresholds> {
   readonly onReadFailure?: (error: Error) => void;
   readonly announce?: Announce;
   readonly loop?: EventLoop;
-  /** Default: there is always enough. */
+  /** Default: unlimited space. */
   readonly space?: StateSpace;
 }
 
@@ -74,7 +74,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   #isLate = false;
   #lastCommandMs = 0;
   #purgingSinceMs = Number.POSITIVE_INFINITY;
-  /** Counts the time from the beginning of the present commands. */
+  /** The pause between steps, timed from the start of the current commands. */
   #pauseCommands: () => Promise<void> | null;
 
   constructor(
@@ -119,7 +119,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     return isQuiet || isDue ? withoutRests : inBackground;
   }
 
-  /** Undefined while that would take a scan. */
+  /** The number of keys. Undefined while counting would need a scan. */
   get keyCount(): number | undefined {
     const { keyspace } = this.machine;
     if (!keyspace.deferred.isEmpty || !this.#has(keyspace)) return undefined;
@@ -144,17 +144,20 @@ export class MemberState implements KeyStorage, MachineFiles {
     return this.#engine?.tableCount ?? 0;
   }
 
-  /** What the engine has on its disk, and does there. Null before it is open. */
+  /** The engine's table sizes and background work. Null until the engine is open. */
   get tables(): StateTables | null {
     return this.#engine;
   }
 
-  /** The size of the changes that are in no table yet. */
+  /** The size of the changes that are not flushed yet. */
   get unwrittenBytes(): number {
     return this.#engine?.unwrittenBytes ?? 0;
   }
 
-  /** The most that the deletion of all keys with leases writes. It copies each, with its value if that is small. */
+  /**
+   * The maximum bytes that the deletion of all keys with leases writes. It copies each key, with its value if that is
+   * small.
+   */
   get leasedBytes(): number {
     const { leases, leasedValueBytes, databaseBytes } = this.machine.keyspace;
     const valueBytes = Math.max(this.#thresholds.apartBytes, leasedValueBytes);
@@ -167,7 +170,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     return missing.reduce((sum, { bytes, from }) => sum + bytes - from, 0);
   }
 
-  /** Another snapshot begins to arrive. */
+  /** Called when another snapshot begins to arrive. */
   forgetReceiving(): void {
     this.#receiving = null;
   }
@@ -234,10 +237,10 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   /**
-   * Removes collected versions from the tables. That writes the others again, so it waits until the garbage is as
+   * Removes collected versions from the tables. Because all other versions are rewritten, the garbage must first be as
    * large as they are, and as a memtable. On a disk without plenty of room, a quarter of their size is enough.
    *
-   * @returns whether it has done so. The space is then back with the next snapshot
+   * @returns whether the versions were removed. The next snapshot then frees their space
    */
   async reclaim(): Promise<boolean> {
     const { keyspace } = this.machine;

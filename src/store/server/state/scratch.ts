@@ -1,9 +1,9 @@
 /** Memory for bytes that are copied at once, as the engine does with keys and values. */
 
-/** The views up to this length are kept, because to create one takes longer than to fill it. */
+/** The views up to this length are kept, because creating one takes longer than filling it. */
 const shortBytes = 1024;
 
-/** Longer memory is not kept. */
+/** Longer buffers are not reused. */
 const longBytes = 2 * 1024 * 1024;
 
 export class Scratch {

@@ -1,4 +1,4 @@
-/** What the state and its volume know of each other: see ../space. */
+/** The interfaces between the state and its volume: see ../space. */
 
 import type { Engine, EngineSpace } from '../../../lsm/index.ts';
 import { endlessSpace } from '../../../lsm/space.ts';

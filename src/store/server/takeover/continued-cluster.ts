@@ -1,4 +1,4 @@
-/** The members of the cluster that continues that of etcd. */
+/** The members of the cluster that replaces an etcd cluster. */
 
 import { joined, phrase, setting, type Text } from '../../../common/phrase.ts';
 import type { MemberFlags } from '../config/flags.ts';

@@ -35,7 +35,7 @@ export interface EtcdDirectory {
   readonly records: EtcdRecords;
   /** Whether etcd runs, or has written since the directory was opened. */
   isRunning(): boolean;
-  /** @throws DataFault when it does */
+  /** @throws DataFault when `isRunning` is true */
   checkIsStopped(): void;
 }
 
@@ -72,7 +72,7 @@ export async function readEtcdDirectory<Result>(
     throw new DataFault(`etcd still runs in ${path}. Stop it, and keep it from being restarted`);
   };
   if (!mayRun) checkIsStopped();
-  // The log comes first. So the database of a running etcd is not older than a snapshot in it.
+  // Read the log first, so that the database of a running etcd is not older than a snapshot in the log.
   const log = await EtcdLog.read(segments, onProgress, () => mayRun && isRunning());
   const read = (file: string): Promise<Result> => {
     const opened = async (database: Backup): Promise<Result> => {

@@ -45,7 +45,7 @@ export function v2WriteOf(parts: Parts): { readonly path: string; readonly value
   return isWrite ? { path: `${path}`, value: `${value}` } : null;
 }
 
-/** The 6 of 3.6.0: all members have at least this version. 0 for an empty text. */
+/** The minor number of a cluster version, such as 6 for 3.6.0. 0 for an empty string. */
 const minorOf = (version: string): number => Number(version.split('.')[1] ?? 0);
 
 export const minorVersionIn = (database: Backup): number =>

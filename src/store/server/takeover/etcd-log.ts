@@ -51,7 +51,7 @@ const sectorBytes = 512;
 const maxRecordBytes = 64 * 2 ** 20;
 const partBytes = 2 ** 20;
 
-/** A later record of the log has a higher number. */
+/** The position of a record in the log, as one increasing number. */
 const placeOf = (segment: number, offset: number): number => segment * 2 ** 36 + offset;
 
 interface Checked {
@@ -73,9 +73,9 @@ export class EtcdLog {
   snapshots: readonly Position[] = [];
   /** The last entry, or the snapshot if that is newer. */
   last: Position = this.snapshot;
-  /** etcd may have committed more. */
+  /** The commit index in the log. etcd may have committed more. */
   commit = 0;
-  /** Whether something that is not a record follows the last one. */
+  /** Whether unreadable bytes follow the last record. */
   isTorn = false;
   readonly #segments: readonly string[];
   readonly #onProgress: OnProgress;

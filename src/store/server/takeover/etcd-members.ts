@@ -20,14 +20,14 @@ import { type EtcdLog, MissingEntry, otherSource } from './etcd-log.ts';
 import { type Configuration, type EtcdSnapshot, newestSnapshot } from './etcd-snapshot.ts';
 import { MemberList, parseMember } from './member-list.ts';
 
-/** The files of etcd, and what its database says about itself. */
+/** The files of etcd, and the metadata of its database. */
 export interface EtcdRecords {
   readonly snapDirectory: string;
   readonly log: EtcdLog;
   readonly database: Backup;
   /** The last entry of the log that the database has. */
   readonly applied: number;
-  /** The 6 of 3.6.0. */
+  /** The minor number of etcd's version, such as 6 for 3.6.0. */
   readonly minorVersion: number;
 }
 
@@ -77,7 +77,7 @@ function withDatabase(list: MemberList, database: Backup): MemberList {
 }
 
 function withSnapshot(list: MemberList, snapshot: EtcdSnapshot): MemberList {
-  // A voter counts even if the tree has lost it.
+  // A voter counts even if it is missing from the v2 tree.
   for (const id of snapshot.voters) {
     list.members.set(id.toString(16), { name: '', peerURLs: [], role: 'voter' });
   }
@@ -97,7 +97,7 @@ function roleIn({ voters, learners }: Configuration, id: string): 'voter' | 'lea
   return learners.some(isIt) ? 'learner' : 'none';
 }
 
-/** etcd 3.4 stores none. `JSON.parse` would round the IDs. */
+/** etcd 3.4 stores no configuration. `JSON.parse` would round the IDs. */
 function configurationIn(database: Backup): Configuration {
   const json = database.meta.get(metaKeys.configuration)?.toString() ?? '';
   const idsOf = (list: RegExp): bigint[] => list.exec(json)?.[1]?.match(/\d+/g)?.map(BigInt) ?? [];

@@ -1,5 +1,5 @@
 /**
- * Judges the requests in etcd's log as etcd does at its start. The log also has those that etcd refuses only when it
+ * Validates the requests in etcd's log as etcd does at its start. The log also has those that etcd refuses only when it
  * applies them: for lack of rights, or during an alarm. (etcd, server/etcdserver/apply)
  */
 
@@ -42,7 +42,7 @@ const accessMethods: { readonly [field: number]: string } = {
   1204: 'RoleRevokePermission',
 };
 
-/** Reads, logins, the ages of leases, the addresses of members, and downgrades. */
+/** The requests that a takeover skips: reads, logins, the ages of leases, the addresses of members, and downgrades. */
 const withoutEffect = [3, 11, 1012, 1013, 1102, 1106, 1107, 1202, 1301, 1302, 9900];
 
 interface Sender {
@@ -84,7 +84,10 @@ export class EtcdRequests {
   /** A request that was dropped for an old revision, and the revision that all such drops need. */
   #dropped = { index: 0, revision: 0 };
 
-  /** Call it when the events of the database have been read. @param leases of the keyspace that gets the commands */
+  /**
+   * Must be called after the events of the database have been read.
+   * @param leases of the keyspace that gets the commands
+   */
   constructor({ database, log, minorVersion }: EtcdRecords, leases: Leases) {
     this.#leases = leases;
     this.#access = new AccessControl(
@@ -121,7 +124,7 @@ export class EtcdRequests {
       );
   }
 
-  /** Counts a refused write. It ignores null. */
+  /** Counts a refused write. Ignores null. */
   noteRefusal(reason: Reason | null): void {
     if (reason === null) return;
     const text =
@@ -132,9 +135,9 @@ export class EtcdRequests {
   }
 
   /**
-   * Applies a change of users or alarms itself.
+   * Converts an entry to a command. A change of users or alarms is applied here instead.
    *
-   * @returns the command for the keyspace, if the entry is one for it and is not refused
+   * @returns the command for the keyspace, if the entry affects the keyspace and is not refused
    * @throws UncertainEntry
    */
   async commandOf(entry: EtcdEntry): Promise<Uint8Array | null> {

@@ -45,11 +45,11 @@ interface TreeNode {
   readonly Children?: { readonly [name: string]: TreeNode } | null;
 }
 
-/** A number as it stands in the names of etcd's files. */
+/** Formats a number as in etcd's file names. */
 export const inName = (number: number): string => number.toString(16).padStart(16, '0');
 
 /**
- * Like etcd, it skips files that are missing or damaged.
+ * Reads the newest snapshot. Like etcd, skips files that are missing or damaged.
  *
  * @param known the snapshots that the log has, the oldest first
  */

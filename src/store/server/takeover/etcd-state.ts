@@ -64,7 +64,7 @@ export async function loadState(
 }
 
 /**
- * Checks what `loadState` would, without a keyspace. So each write of the log counts with its whole size.
+ * Runs the checks of `loadState`, without a keyspace. So each write of the log counts with its whole size.
  *
  * @param isRunning a running etcd applies an uncertain entry before it is taken over
  * @throws DataFault

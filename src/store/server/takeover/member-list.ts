@@ -10,7 +10,7 @@ export interface EtcdMember {
   /** Empty until the member has started. */
   readonly name: string;
   readonly peerURLs: readonly string[];
-  /** `none`: etcd lists it, but Raft does not count it. */
+  /** `none`: etcd lists the member, but Raft does not count it. */
   readonly role: 'voter' | 'learner' | 'none';
 }
 
@@ -50,7 +50,7 @@ export function parseMember(json: string): Stated {
 }
 
 export class MemberList {
-  /** By their IDs in hexadecimal digits. */
+  /** Keyed by member ID in hexadecimal. */
   readonly members: Map<string, EtcdMember> = new Map();
   readonly removed: Set<string> = new Set();
   /** The members whose addresses an applied entry has changed. */
@@ -59,7 +59,7 @@ export class MemberList {
   readonly misnamed: Set<string> = new Set();
   /** Whether a client has written keys through the v2 API. */
   hasV2Keys = false;
-  /** etcd may have refused these for its --max-learners, so their addresses count as free. */
+  /** Learners that etcd may have refused because of --max-learners. Their addresses count as free. */
   readonly #extraLearners = new Set<string>();
   readonly #isLearnerAfter: (id: string, index: number) => boolean;
 

@@ -1,5 +1,5 @@
 /**
- * Finds out whether etcd runs in a directory. etcd locks its database, the newest segment of its log, and the file that
+ * Detects whether etcd runs in a directory. etcd locks its database, the newest segment of its log, and the file that
  * will become the next segment. Node.js cannot take such locks, but Linux lists them. Elsewhere, and if etcd runs on
  * another host, only a change of the files reveals it.
  */
@@ -12,14 +12,14 @@ type FileId = Pick<BigIntStats, 'dev' | 'ino'>;
 export interface LockedFiles {
   readonly database: FileId | undefined;
   readonly segment: FileId | undefined;
-  /** One of them is in use. Another may be left from a crash. */
+  /** The files prepared as the next segment. One is in use, and another may be left from a crash. */
   readonly spares: readonly FileId[];
 }
 
 const look = (path: string) => statSync(path, { bigint: true, throwIfNoEntry: false });
 const textOf = (path: string): string => (existsSync(path) ? readFileSync(path, 'latin1') : '');
 
-/** The result says whether etcd runs, or has written since this call. */
+/** Returns a function that checks whether etcd runs, or has written since this call. */
 export function watchEtcd(database: string, segment: string): () => boolean {
   const times = (): string => [database, segment].map((path) => look(path)?.mtimeNs).join();
   const before = times();
@@ -60,6 +60,6 @@ export function isLocked(files: LockedFiles, locks: string, mounts: string): boo
   );
 }
 
-/** As the C library combines the two numbers. */
+/** Combines the major and minor device numbers, like `makedev` in the C library. */
 const deviceOf = (major: bigint, minor: bigint): bigint =>
   ((major & 0xfffn) << 8n) | ((major >> 12n) << 44n) | (minor & 0xffn) | ((minor >> 8n) << 20n);

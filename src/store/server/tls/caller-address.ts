@@ -4,7 +4,7 @@ import { addressesOf, nameOf } from '../../../common/host-names.ts';
 import { withoutZone } from '../../../common/socket-address.ts';
 import { isFor, type Names } from '../../x509/index.ts';
 
-/** The system's names and addresses. Both functions reject if there are none. */
+/** The system's name resolver. Both functions reject if there are none. */
 export interface Resolver {
   addressesOf(name: string): Promise<readonly string[]>;
   nameOf(address: string): Promise<string>;
@@ -12,7 +12,7 @@ export interface Resolver {
 
 /**
  * Whether a caller with this certificate may come from this IP address: the certificate names no host, or has the
- * address, or a name that leads to the address, or the name to which the address leads.
+ * address, or a name that resolves to the address, or the name from a reverse lookup of the address.
  */
 export async function mayCallFrom(
   certificate: Names,

@@ -154,7 +154,7 @@ function chainProblems(use: CertificateUse, { path, fault }: Verdict): Finding[]
     const file = fileOf(use, path.at(-1) ?? path[0]);
     return [refusal(file, `${cert} ${fault.text}`, replace(use, file, 'one without this fault'))];
   }
-  // Nothing tells which authorities the clients trust.
+  // The authorities that clients trust are unknown.
   if (fault?.kind !== 'untrusted' || side === 'client' || files.ca === null) return [];
   const remedy = `append its intermediate authorities to ${cert}, or add its authority to ${files.ca} at all members`;
   return [doubt(cert, `${cert} ${fault.text} in ${files.ca}`, remedy)];
@@ -169,7 +169,7 @@ function nameProblems({ side, files, cert, chain }: CertificateUse): Finding[] {
 
 function revocationProblems(use: CertificateUse): Finding[] {
   const { side, files, cert, chain, revocations } = use;
-  // A list that cannot be used is a problem of its own.
+  // A revocation list that cannot be used is reported separately.
   if (side === 'client' || !revocations || revocations.serials instanceof Error) return [];
   const fault = revocationFault(chain, revocations.serials);
   const remedy = replace(use, cert, `one that ${files.crl} does not list`);
@@ -184,7 +184,7 @@ function signingProblems(use: CertificateUse): Finding[] {
   if (!cannotSign || !needed.includes('serverAuth')) return [];
   const { minVersion, maxVersion } = files.protocol;
   const isOnlyVersion = maxVersion === 'TLSv1.2';
-  // Members choose the newest version.
+  // Members choose the newest TLS version.
   if (minVersion === 'TLSv1.3' || (use.side === 'peer' && !isOnlyVersion)) return [];
   const problem = {
     what: 'a certificate does not work with TLS 1.2',

@@ -1,4 +1,4 @@
-/** Which certificates a member shows, to whom, and for what. */
+/** Which certificates a member presents, to whom, and for what. */
 
 import type { Certificate, Chain, Purpose } from '../../x509/index.ts';
 import type { CertificateFiles, Certificates } from './certificates.ts';
@@ -12,13 +12,13 @@ export interface CertificateUse extends Pick<Certificates, 'authorities' | 'revo
   /** The certificate, and then those of intermediate authorities. */
   readonly chain: Chain;
   readonly needed: readonly Purpose[];
-  /** The advertised addresses at which it is shown. */
+  /** The advertised addresses at which the certificate is presented. */
   readonly urls: readonly string[];
   /** Whether the files were replaced while the member ran. */
   readonly isRenewed: boolean;
 }
 
-/** A file may also have earlier authorities, which nobody uses any more. So the search must find them last. */
+/** Sorts the latest first, because a file may also contain old authorities that are no longer used. */
 const latestFirst = (certificates: readonly Certificate[]): Certificate[] =>
   [...certificates].sort((a, b) => b.toMs - a.toMs);
 

@@ -88,7 +88,7 @@ class Side {
     ];
   }
 
-  /** Uses the files if they have changed. */
+  /** Reloads the files if they have changed. */
   async look(): Promise<void> {
     try {
       const hanging = await this.#certificates.revocations?.refresh();

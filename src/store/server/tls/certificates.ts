@@ -31,7 +31,7 @@ export interface KeyPair {
 }
 
 interface Identity extends KeyPair {
-  /** All that the file has. */
+  /** All certificates in the file. */
   readonly chain: Chain;
 }
 
@@ -80,9 +80,9 @@ export interface Certificates extends Partial<Identity>, Protocol {
   readonly secureOptions: number;
 }
 
-/** What a running member has read already, because its thread must not wait for a file. */
+/** File contents that were read in advance, because a running member must not block on a file. */
 export interface Renewal {
-  /** By file. One that is cut off is refused, because it may still be written. */
+  /** Keyed by file. A truncated text is refused, because the file may still be being written. */
   readonly texts: ReadonlyMap<string, string>;
   readonly revocations: RevocationList | undefined;
 }
@@ -110,7 +110,7 @@ export function readCertificates(files: CertificateFiles, renewal?: Renewal): Ce
     ...files.protocol,
     ciphers,
     ...asCalled,
-    // Without authorities, OpenSSL shows only what the file has, as etcd does.
+    // Without authorities, OpenSSL sends only the certificates in the file, as etcd does.
     ...(asCaller && { asCaller: { ...asCaller, ca: [] } }),
     ca: caOption(authorities),
     requestCert: isDemanded,

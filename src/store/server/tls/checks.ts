@@ -1,4 +1,4 @@
-/** What the other side's certificate must fulfil. */
+/** The checks of the other side's certificate. */
 
 import { remoteHostOf } from '../../../common/socket-address.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
@@ -46,7 +46,7 @@ export function verifierOf(
         chain = shown;
         return judgeCaller(shown, trust()).fault ?? nameFault(shown[0], rules);
       };
-      // The socket must be asked before anything is awaited.
+      // Read the socket's properties before the first `await`.
       let fault = shownChains.faultOf(socket, judge);
       const address = rules.checksCallerAddress ? remoteHostOf(socket) : undefined;
       const judgedBy = list?.serials;
@@ -60,7 +60,7 @@ export function verifierOf(
       return `the certificate of the caller is not for the address ${address}, but for ${hostsOf(own)}`;
     },
     ofCalled(socket, host) {
-      // This verdict cannot wait, so a new list applies to the next attempt.
+      // This check is synchronous, so a new revocation list applies only to the next attempt.
       void list?.refresh();
       const called = rules.checksCalledHost ? host : null;
       const fault = shownChains.faultOf(

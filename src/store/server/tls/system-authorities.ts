@@ -20,7 +20,7 @@ const bundles = [
 
 let known: readonly Certificate[] | undefined;
 
-/** As in Go, they are read once, and those that cannot be read are left out. */
+/** The system's certificate authorities. As in Go, they are read once, and those that cannot be read are left out. */
 export function systemAuthorities(): readonly Certificate[] {
   known ??= distinct(readFiles().flatMap(certificateBlocksIn).filter(isPlain)).flatMap((block) =>
     orNone(() => [certificateOf(block)]),

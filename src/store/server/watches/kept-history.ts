@@ -9,7 +9,7 @@ import { UseCount } from '../../mvcc/use-count.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { KeyReader } from '../machine/readers.ts';
 
-/** What watches need of the keyspace. */
+/** The part of the keyspace that watches use. */
 export interface WatchedKeys extends KeyReader, Pick<Keyspace, 'thresholds'> {
   readonly sizes: { readonly writtenBytes: number };
   readonly recent: Pick<Keyspace['recent'], 'take'>;
@@ -40,7 +40,7 @@ export class KeptHistory {
     return this.#kept[0]?.view.compactRevision ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Call it before a compaction. */
+  /** Keeps a view of the current history. Must be called before a compaction. */
   keep(keyspace: WatchedKeys): void {
     const { writtenBytes } = keyspace.sizes;
     const { revisionBytes, keptHistoryMs } = this.#thresholds;
@@ -62,7 +62,7 @@ export class KeptHistory {
     return { ...kept.view, release: kept.uses.add() };
   }
 
-  /** No watch needs a revision before this one any more. */
+  /** Releases the views that end before `revision`, which is the oldest that any watch needs. */
   dropBefore(revision: number): void {
     this.#dropWhile(({ view }) => view.revision < revision);
   }

@@ -47,7 +47,7 @@ export interface Watch extends KeyRange {
   deliver(revision: number, events: readonly KeyEvent[]): void;
   /** Called when the watch's next revision was compacted. The watch has ended. */
   compacted(compactRevision: number): void;
-  /** Called when its events are in a damaged file. The watch has ended. */
+  /** Called when the watch's events are in a damaged file. The watch has ended. */
   failed?(error: unknown): void;
 }
 
@@ -130,7 +130,7 @@ export class WatchHub {
     });
   }
 
-  /** Called before a compaction, so that it ends no watch that is merely some steps behind. */
+  /** Called before a compaction, so that a watch that is only a few steps behind is not cancelled. */
   beforeCompaction(): void {
     this.advance();
     if (this.#behind.size > 0) this.#kept.keep(this.#keyspace);
@@ -385,7 +385,7 @@ export class WatchHub {
 /** A part of the history, for a group of watches. */
 interface News {
   readonly news: ReadonlyMap<Watch, KeyEvent[]>;
-  /** The events of the other watches have used up the memory of this step. */
+  /** The watches that must wait, because the events of others have used up the memory of this step. */
   readonly postponed: ReadonlySet<Watch>;
   readonly next: number | null;
 }

@@ -169,7 +169,7 @@ class WatchStream implements MessageReceiver {
     this.send({ watchId: watch.id, canceled: true, compactRevision }, 0);
   }
 
-  /** Ends all watches of the stream. Clients continue them elsewhere. */
+  /** Ends all watches of the stream. Clients resume them at another member. */
   fail(error: unknown): void {
     this.#call.abort(grpcErrorOf(error));
   }

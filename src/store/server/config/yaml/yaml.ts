@@ -1,6 +1,6 @@
 /**
  * Reads the YAML of configuration files, and so JSON too. It refuses tags, keys that are not strings, and a second
- * document. It does not decide whether a text is a number: the setting knows that.
+ * document. Scalars stay strings, and each setting parses its own.
  */
 
 import { Cursor, YamlFault } from './cursor.ts';

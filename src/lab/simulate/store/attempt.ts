@@ -1,14 +1,14 @@
-/** Calls as root, on a connection of their own. */
+/** Makes calls as root, on a separate connection. */
 
 import { Client, type Scene } from './client.ts';
 import { Connection } from './connection.ts';
 import type { Machine } from './machine.ts';
 import { asRoot } from './workload.ts';
 
-/** Some calls at a member. Resolves to whether they have succeeded. */
+/** Makes some calls at a member. Resolves to whether they have succeeded. */
 export type Attempt = (root: Client) => Promise<boolean>;
 
-/** Null if the member takes no calls. */
+/** A client that calls as root. Null if the member accepts no calls. */
 export function rootAt(scene: Scene, { life }: Machine, what: string): Client | null {
   if (!life?.offer || !life.isReady) return null;
   const connection = new Connection(life, life.offer, 1e9);
@@ -16,7 +16,7 @@ export function rootAt(scene: Scene, { life }: Machine, what: string): Client | 
   return connection.isOpen ? new Client(scene, connection, caller, what) : null;
 }
 
-/** False if the member takes no calls. */
+/** Runs an attempt once. False if it fails, or the member accepts no calls. */
 export async function attemptAt(
   scene: Scene,
   machine: Machine,

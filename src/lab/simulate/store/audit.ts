@@ -1,4 +1,4 @@
-/** The end of a run. The faults are over, and each member must show that it has all that the model has. */
+/** The final checks of a run. After the faults have ended, each member's state must match the model. */
 
 import {
   headerResponse,
@@ -103,7 +103,10 @@ export class Audit {
     if (plan.comparesHashes) await this.#damage();
   }
 
-  /** Prices must hold at a low level too, and the advice for a full disk must work there. */
+  /**
+   * Starts the last founder. Before that, the prices of writes and the advice for a full disk must work at the low
+   * cluster level too.
+   */
   async #startLastFounder(): Promise<void> {
     const { machines } = this.#cluster;
     const [first, last] = [machines[0], machines.find(({ isHeld }) => isHeld)];
@@ -132,7 +135,7 @@ export class Audit {
       );
   }
 
-  /** Deletes the keys of owners, for as long as a call waits. No call may be left that is first in its queue. */
+  /** Deletes the keys of lock owners while any call waits. A call that is first in its queue must return. */
   async #releaseLocks(): Promise<void> {
     const { world } = this.#scene;
     const { locks } = this.#workload;
@@ -180,7 +183,7 @@ export class Audit {
     cancel();
   }
 
-  /** All members must become whole and end their alarms, with no step by a person. */
+  /** All members must heal and clear their alarms without an operator. */
   async #awaitHealing(): Promise<void> {
     const { world } = this.#scene;
     const { machines } = this.#cluster;
@@ -224,7 +227,7 @@ export class Audit {
     await this.#checkMembers();
   }
 
-  /** Nothing need work after a majority was damaged. But whatever the members do must be right, also after a restart. */
+  /** After damage to a majority, only safety is required, also after a restart. Progress is not. */
   async #watchMajority(): Promise<void> {
     const { world } = this.#scene;
     const { machines } = this.#cluster;
@@ -293,7 +296,10 @@ export class Audit {
     );
   }
 
-  /** Makes the cached counts of one member wrong. Its lists must still end rightly, and it must still delete. */
+  /**
+   * Makes the cached counts of one member wrong. Its ranges must still report `more` correctly, and deletions must
+   * still work.
+   */
   async #spoilCounts(): Promise<void> {
     const machine = this.#dice.one(this.#cluster.machines);
     const versions = machine.life?.offer?.machine.keyspace.versions;
@@ -316,7 +322,7 @@ export class Audit {
         await root.write({ ...write, response: ignoring(write, { responses: [] }) }),
         await root.read(range(rangeRequest.create({ ...all, keysOnly: true }))),
       ];
-      // The refusal of the deletion has been judged.
+      // A refused deletion was already checked when its answer came.
       return replies.every(({ error }) => error === undefined || isNoSpace(error));
     });
     counts.view = view;
@@ -327,7 +333,7 @@ export class Audit {
     const { world } = this.#scene;
     if (this.#dice.chance(0.5)) return;
     const machine = this.#dice.one(this.#cluster.machines);
-    // The reserve grows at the next look.
+    // The reserve grows at the next check of the disk.
     await world.until(() => false, 2000);
     const release = this.#cluster.fillDisk(machine, false);
     machine.kill(false);
@@ -357,7 +363,7 @@ export class Audit {
         const { error } = await root.write(put(putRequest.create({ key: machine.name })));
         if (!/space/.test(error?.message ?? '')) return error === undefined;
         if (plan.capacities === null) world.break('an operator can leave NOSPACE', machine.name);
-        // A disk gets its space back in steps. The space of tiny values needs one more compaction.
+        // Disk space is freed in steps. The space of tiny values needs one more compaction.
         await root.write(compaction(ledger.model.state.revision, false));
         return false;
       });
@@ -390,7 +396,7 @@ export class Audit {
     }
   }
 
-  /** The trial has its own limits. */
+  /** Runs the network trial, which has its own time limits. */
   async #tryNetwork(): Promise<void> {
     const { world } = this.#scene;
     let isOver = false;
@@ -403,7 +409,10 @@ export class Audit {
     await world.until(() => isOver, Number.POSITIVE_INFINITY);
   }
 
-  /** Changes a key at one member only. The comparison of hashes must blame it, if the other voters are a majority. */
+  /**
+   * Changes a key at one member only. The comparison of hashes must identify that member, if the other voters are a
+   * majority.
+   */
   async #damage(): Promise<void> {
     const { world, ledger } = this.#scene;
     const { machines, spare } = this.#cluster;

@@ -1,9 +1,10 @@
 /**
- * Makes calls, and judges each answer at once.
+ * Makes calls, and checks each answer at once.
  *
  * A write must have the outcome that the model has at its place in the log. A read must have the answer of some moment
- * in its *window*. That begins with the newest committed write if the read is linearizable, and otherwise with the state
- * of its member. It ends when the answer comes. The header of each answer must have the revision of that moment.
+ * in its *window*. The window begins with the newest committed write if the read is linearizable, and otherwise with
+ * the state of its member. It ends when the answer comes. The header of each answer must have the revision of that
+ * moment.
  */
 
 import { codes } from '../../../rpc/grpc/status.ts';
@@ -22,10 +23,10 @@ export type Reply<Response> =
   | { readonly answer: Response; readonly error?: undefined }
   | { readonly answer?: undefined; readonly error: CallError };
 
-/** What is known at the end of a call. */
+/** The data for checking a call that has ended. */
 export interface Ended<Response> {
   readonly reply: Reply<Response>;
-  /** The states that a linearizable answer may be of. */
+  /** The states that a linearizable answer may reflect. */
   readonly since: readonly State[];
   /** The writes that were applied during the call. */
   readonly logged: readonly Moment[];
@@ -35,7 +36,7 @@ export interface Ended<Response> {
   readonly hasWaited: boolean;
 }
 
-/** The states that a linearizable answer may be of, by its header. None after an error. */
+/** The states that a linearizable answer may reflect, according to its header. None after an error. */
 export const statesRead = ({ reply, since }: Ended<Answer>): State[] =>
   since.filter(({ revision }) => revision === reply.answer?.header?.revision);
 
@@ -48,7 +49,7 @@ export interface Scene {
   readonly openCalls: Set<{ readonly text: string }>;
 }
 
-/** Longer than a member takes to give a request up. */
+/** The client's timeout, which is longer than a member's request timeout. */
 const timeoutOf = ({ network, largeValueBytes }: Plan): number =>
   10_000 + 3 * answerMs(network) + 2 * transferMs(network, largeValueBytes);
 
@@ -61,7 +62,7 @@ export const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
 const needsRoom = ({ takesSpace, changes, revokes }: Refusable): boolean =>
   Boolean(takesSpace || changes) || revokes !== undefined;
 
-/** The refusal of a deletion goes on with advice. */
+/** Matches a prefix, because the error for a deletion has advice appended. */
 export const isNoSpace = ({ message }: CallError): boolean =>
   message.startsWith(apiError('noSpace').message);
 
@@ -69,7 +70,7 @@ export class Client {
   readonly scene: Scene;
   readonly connection: Connection;
   readonly caller: Caller | null;
-  /** The client's name in the story of a run. */
+  /** The client's name in the trace of a run. */
   readonly name: string;
 
   constructor(scene: Scene, connection: Connection, caller: Caller | null, step: string) {
@@ -92,8 +93,8 @@ export class Client {
   }
 
   /**
-   * Makes a call whose answer is the sum of its messages. `judge` is called at the moment of its end, unless it may have
-   * failed for a reason that no model knows.
+   * Makes a call, and merges its messages into one answer. `judge` is called when the call ends, unless it may have
+   * failed for a reason outside the model.
    */
   call<Response extends Answer>(
     operation: Operation<Response>,

@@ -1,4 +1,4 @@
-/** The machines of a run, and what goes wrong with them. */
+/** The machines of a run, and the faults injected into them. */
 
 import { ownLevel } from '../../../store/server/config/version.ts';
 import { Hosts } from '../../ground/network/hosts.ts';
@@ -28,7 +28,7 @@ export class Cluster {
   readonly #world: World;
   readonly #plan: Plan;
   readonly #hosts: Hosts;
-  /** What ends each fault that lasts. */
+  /** The functions that end the active faults. */
   readonly #endings = new Set<() => void>();
   readonly #sentBytes = new Map<string, number>();
   #hasWiped = false;
@@ -39,7 +39,7 @@ export class Cluster {
     this.#plan = plan;
     this.troubles = new Troubles(world.clock, aftermathMs(plan.network));
     this.elections = new Elections(world, this.troubles);
-    // With the tiny thresholds of other seeds, members drop large things on purpose.
+    // With the tiny thresholds of other seeds, members drop large messages on purpose.
     const copies = hasNetwork(plan) ? new Copies(world) : null;
     this.#hosts = new Hosts(world.clock, dice.random, plan.latencyMs, {
       linkOf: (from, to) =>
@@ -120,7 +120,7 @@ export class Cluster {
     this.#world.clock.after(ms, end);
   }
 
-  /** Mostly short, so that a run has time for much else. */
+  /** Runs `action` after a random delay. Most delays are short, so that a run has time for other faults. */
   #afterAWhile(dice: Dice, action: () => void): void {
     this.#later(dice.between(10, 3000), action);
   }
@@ -233,7 +233,7 @@ export class Cluster {
     this.spare.start();
   }
 
-  /** The member goes on as after a snapshot of a release that stores no size. */
+  /** Makes a member forget its database size, as after a snapshot from a release that stores none. */
   forgetSize(dice: Dice): void {
     const { name, life } = dice.one(this.machines);
     const machine = life?.offer?.machine;

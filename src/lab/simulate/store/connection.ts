@@ -1,4 +1,4 @@
-/** A client's connection to a member. It stands for the socket and HTTP/2, and calls the member's methods. */
+/** A client's connection to a member. It replaces the socket and HTTP/2, and calls the member's methods. */
 
 import type { LongReply, MessageReceiver, StreamCall } from '../../../rpc/grpc/server.ts';
 import { codes } from '../../../rpc/grpc/status.ts';
@@ -13,17 +13,17 @@ export interface CallError {
   readonly message: string;
 }
 
-/** How a client says who it is. */
+/** A client's credentials. */
 export interface Caller {
   readonly user: string;
-  /** Without a token, the client shows a certificate. */
+  /** Without a token, the client presents a certificate. */
   readonly token?: string | undefined;
 }
 
 export interface CallOptions {
   readonly caller: Caller | null;
   readonly timeoutMs: number;
-  /** Is called at the moment in which the member sends it. */
+  /** Called as soon as the member sends a message. */
   readonly onMessage: (message: Buffer) => void;
   readonly onEnd: (error: CallError | null) => void;
 }
@@ -94,7 +94,6 @@ export class Connection implements ClientSocket {
     this.#onClose();
   };
 
-  /** Begins a call. */
   call(path: string, options: CallOptions): Sender {
     const method = this.offer.services.methods.get(path);
     if (method === undefined) throw new Error(`there is no method ${path}`);
@@ -116,7 +115,7 @@ export class Connection implements ClientSocket {
       } catch (error) {
         call.abort(grpcErrorOf(error));
       }
-      // A socket uses this memory again.
+      // Overwrite the buffer, because a real socket reuses it.
       lent.fill(0xff);
     };
     return {

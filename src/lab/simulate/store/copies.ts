@@ -1,4 +1,4 @@
-/** The rule "nothing large is sent twice". It reads what members write to their connections. */
+/** Checks the rule "nothing large is sent twice" on the messages that members write to their connections. */
 
 import type { Fields } from '../../../raft/parsing/fields.ts';
 import { longBytes } from '../../../replica/relaying/conversation.ts';
@@ -6,7 +6,7 @@ import { decodePacket } from '../../../transport/packets.ts';
 import type { Sent } from '../../ground/network/hosts.ts';
 import type { World } from './world.ts';
 
-/** A copy of a smaller part costs less than a tenth of a second on the thinnest link. */
+/** A copy of a smaller part costs less than a tenth of a second on the slowest link. */
 const largeBytes = 10_000;
 
 /** Until a leader learns of an ignored entry, it sends later ones, which are refused for the gap. In milliseconds. */

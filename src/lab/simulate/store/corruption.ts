@@ -1,4 +1,4 @@
-/** The fault `corrupt`: decides whose files are damaged, and judges each healing. */
+/** The fault `corrupt`: decides whose files are damaged, and checks each healing. */
 
 import type { Scene } from './client.ts';
 import type { Cluster } from './cluster.ts';
@@ -6,14 +6,14 @@ import { Dice } from './dice.ts';
 import { harm } from './harm.ts';
 import type { Machine } from './machine.ts';
 
-/** How often to look for members that are whole again, in milliseconds. */
+/** How often to check for members that have healed, in milliseconds. */
 const lookMs = 20;
 
 export class Corruption {
   readonly #scene: Scene;
   readonly #cluster: Cluster;
   readonly #dice: Dice;
-  /** What ends the trouble of each member that is not whole. */
+  /** For each damaged member, the function that ends its entry in `Troubles`. */
   readonly #endings = new Map<Machine, () => void>();
   #last: Machine | null = null;
 
@@ -52,8 +52,8 @@ export class Corruption {
       const { health, life, volume } = machine;
       const isStopped = life === null || dice.chance(0.3);
       if (isStopped) this.#cluster.interrupt(machine, dice);
-      // A member that has lost several JSON files, or one before it has joined, needs a person. An only member without
-      // cluster.json looks like one of 0.2.0, and gets a new identity.
+      // A member that has lost several JSON files, or one before it has joined, needs an operator. A sole member
+      // without cluster.json looks like one of 0.2.0, and gets a new identity.
       const sparesJson = !health.isWhole || this.#cluster.machines.length === 1;
       if (sparesJson) world.excuse('sparedJson');
       const done = harm(volume, dice, sparesJson);
@@ -113,7 +113,10 @@ export class Corruption {
     });
   }
 
-  /** The other members check their files after the report, so each must have found any certain harm that is older. */
+  /**
+   * The other members check their files after the report, so each must have found any older damage to bytes that it
+   * needs.
+   */
   #judgeHealing(machine: Machine): void {
     const { world } = this.#scene;
     const { machines, spare } = this.#cluster;

@@ -1,4 +1,4 @@
-/** Draws from a seed. */
+/** Seeded random choices. */
 
 import { createRandom, nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 
@@ -13,7 +13,7 @@ export class Dice {
     return nextFraction(this.random) < probability;
   }
 
-  /** A whole number from 0 on, and below `end`. */
+  /** An integer from 0 to `end - 1`. */
   below(end: number): number {
     return nextInteger(this.random, 0, end);
   }
@@ -31,7 +31,7 @@ export class Dice {
     return Array.from({ length: count }, draw);
   }
 
-  /** The seed of other dice, whose draws leave these alone. */
+  /** A seed for an independent generator. */
   seed(): number {
     return this.below(2 ** 31);
   }

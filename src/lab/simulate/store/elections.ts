@@ -1,6 +1,6 @@
 /**
- * The rule "no needless election". A new term needs a reason: the last leader has a trouble, or half of the voters
- * have one. A slow link is no trouble.
+ * Checks the rule "no needless election". A new term is allowed only if a fault affects the last leader, or half of the
+ * voters. A slow link does not count as a fault.
  */
 
 import type { RoleChange } from '../../../raft/index.ts';
@@ -27,7 +27,7 @@ export class Elections {
     this.#troubles = troubles;
   }
 
-  /** @param machines all that are meant to run */
+  /** @param machines the machines that should be running */
   follow(machine: Machine, { role, term, leader }: RoleChange, machines: readonly Machine[]): void {
     if (term > this.term) {
       if (this.leader !== null) this.#judge(this.leader, machine, term, machines);

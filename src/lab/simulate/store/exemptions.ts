@@ -1,5 +1,5 @@
 /**
- * All cases in which a judge lets something pass that it would otherwise object to. Each use is counted by
+ * All cases in which a check tolerates something that would otherwise fail the run. Each use is counted by
  * `World.excuse`. An exemption for a member or a link excuses no other one.
  */
 

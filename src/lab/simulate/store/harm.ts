@@ -1,4 +1,4 @@
-/** Damages one file of a member: changes a bit, cuts it, or removes it. */
+/** Damages one file of a member: flips a bit, truncates the file, or removes it. */
 
 import { basename, extname, join } from 'node:path';
 import { decodeManifest, manifestName } from '../../../lsm/manifest.ts';
@@ -9,15 +9,15 @@ import type { Dice } from './dice.ts';
 import type { Volume } from './volume.ts';
 
 export interface Harm {
-  /** The description in the story of a run. */
+  /** The description in the trace of a run. */
   readonly text: string;
-  /** Whether the member certainly needs a byte that is still wrong. Other harms may have hit unused bytes. */
+  /** Whether the member certainly needs a byte that is still wrong. Other damage may have hit unused bytes. */
   readonly isCertain: () => boolean;
 }
 
 const contentsOf = (file: SimulatedFile): Uint8Array => file.read(0, file.durableLength);
 
-/** All segments are one kind, and so on. */
+/** A file's name without its number, so that, for example, all segments are of one kind. */
 const kindOf = (path: string): string => basename(path).replace(/^\d+/, '');
 
 /**
@@ -30,7 +30,7 @@ export function harm(volume: Volume, dice: Dice, sparesJson: boolean): Harm | nu
     .flatMap((folder) => volume.namesIn(folder).map((name) => join(folder, name)))
     .filter((path) => volume.file(path)?.durableLength && !(sparesJson && path.includes('.json')));
   const kinds = new Set(paths.map(kindOf));
-  // The member writes the small ones again from memory, so only the others need a healing.
+  // The member rewrites small files from memory, so only the others need a healing.
   const kind = dice.one([...kinds, ...[...kinds].filter((each) => each.startsWith('.'))]);
   const path = dice.one(paths.filter((each) => kindOf(each) === kind));
   const file = path === undefined ? undefined : volume.file(path);

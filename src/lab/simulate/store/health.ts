@@ -1,4 +1,4 @@
-/** What the simulator knows about the files of one member, and the rules that follow from it. */
+/** Tracks the damage to one member's files, and checks the member's reaction. */
 
 import type { Harm } from './harm.ts';
 import { dayMs, type World } from './world.ts';
@@ -11,15 +11,15 @@ export class Health {
   isWhole = false;
   /** Whether the member has been whole at some time since it got its directory. */
   hasJoined = false;
-  /** When the member has first called itself damaged since it was whole. */
+  /** When the member first reported damage since it was last intact. */
   reportedMs: number | null = null;
   readonly #name: string;
   readonly #world: World;
-  /** The harms whose files are not set aside, and that no scrub has passed. */
+  /** The damage in files that are not set aside, and that no scrub has passed. */
   #harms: (Harm & { readonly atMs: number })[] = [];
-  /** How many scrubs have found all files intact since the last harm. */
+  /** How many scrubs have found all files intact since the last damage. */
   #scrubs = 0;
-  /** The times of day of its healings. */
+  /** The times of day of the member's healings. */
   #healings: number[] = [];
   #hasOtherKeys = false;
 
@@ -41,7 +41,7 @@ export class Health {
     return recent.length >= healingsPerDay;
   }
 
-  /** A harm that any check of the files must have found since that time. */
+  /** Damage that any check of the files since `sinceMs` must have found. */
   certainHarm(sinceMs: number): Harm | undefined {
     return this.#harms.find(({ atMs, isCertain }) => atMs <= sinceMs && isCertain());
   }
@@ -53,7 +53,7 @@ export class Health {
     this.isWhole = false;
   }
 
-  /** No scrub finds that. */
+  /** Records that a key was changed at this member only. A scrub cannot detect that. */
   noteOtherKeys(): void {
     this.#world.tell(`a key of ${this.#name} is damaged`);
     this.#hasOtherKeys = true;
@@ -74,7 +74,7 @@ export class Health {
     this.reportedMs = null;
   }
 
-  /** The first scrub may have begun before the harm. */
+  /** Records a clean scrub. The first does not count, because it may have begun before the damage. */
   noteScrub(): void {
     if (++this.#scrubs < 2) return;
     const missed = this.certainHarm(this.#world.clock.now());
@@ -89,7 +89,10 @@ export class Health {
     this.reportedMs ??= this.#world.clock.now();
   }
 
-  /** Follows the setting aside of files. If the process ends first, the directory is left incomplete. */
+  /**
+   * Runs and tracks the step that sets damaged files aside. If the process ends first, the directory is left
+   * incomplete.
+   */
   async follow<Result>(settingAside: () => Promise<Result>): Promise<Result> {
     const world = this.#world;
     if (this.hasHealedTooOften) world.break('a member heals three times a day', this.#name);

@@ -1,4 +1,4 @@
-/** The host of one life of a member, on virtual time. */
+/** The host of one incarnation of a member, on virtual time. */
 
 import { dirname } from 'node:path';
 import { addressText } from '../../../common/socket-address.ts';
@@ -43,14 +43,14 @@ export function simulatedHost({
 }: HostOptions): Host {
   const later = <Value>(value: Value): Promise<Value> =>
     new Promise((resolve) => void clock.after(dice.below(50), () => resolve(value)));
-  // Work takes no virtual time, so long work would never pause. Each look at this clock finds that some has passed.
+  // Work takes no virtual time, so long work would never pause. So each read of this clock advances it.
   const lookMs = dice.one([0.05, 0.5, 5, 5]);
-  // A busy member has long turns, so its background work meets more commands.
+  // A busy member has long turns, so its background work interleaves with more commands.
   const busyTurnMs = lookMs === 5 ? dice.one([0.1, 2, 5]) : 0.1;
   const turnMs = (): number => (isBusy() ? busyTurnMs : 0.1);
   let workedMs = 0;
   const mount = { volume, clock, dice, turnMs, threads };
-  // A crash can come between any two of these.
+  // A crash can come between any two file operations.
   const turn = (): Promise<void> => new Promise((resolve) => void clock.after(turnMs(), resolve));
   const folders: Folders = {
     namesIn: async (folder) => volume.read(volume.namesIn(folder), folder),

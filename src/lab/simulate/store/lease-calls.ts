@@ -6,7 +6,7 @@ import type { State } from './model.ts';
 import { byLease, grant, type Operation } from './operations.ts';
 import { show } from './world.ts';
 
-/** A client was told that a lease lasts. */
+/** A promise to a client that a lease lasts until `untilMs`. */
 interface Assurance {
   readonly id: bigint;
   /** The position of the moment at which the answer came. */
@@ -44,7 +44,7 @@ export class LeaseCalls {
     // The moment of the last grant of this id.
     const has = this.#scene.ledger.moments.map(({ state }) => state.leases.has(answer.ID));
     const moment = has.lastIndexOf(false, has.lastIndexOf(true)) + 1;
-    // A later grant of the same id may have a shorter time.
+    // A later grant of the same id may have a shorter TTL.
     if (this.#scene.ledger.moments[moment]?.state.leases.get(answer.ID) !== answer.TTL) return;
     this.#assure({ id: answer.ID, moment, untilMs: startMs + 1000 * answer.TTL });
   }
@@ -64,14 +64,14 @@ export class LeaseCalls {
       if (client.isRefusedEarly(operation, ended)) return;
       const ttl = reply.answer?.TTL;
       const wasGone = since.some(({ leases }) => !leases.has(id));
-      // A lease that is being ended is renewed no more.
+      // A lease that is being ended cannot be renewed.
       const isAssured = this.#assurances.some(
         (each) =>
           each.id === id &&
           this.#lasts(id, each.moment, ledger.now) &&
           each.untilMs > world.clock.now(),
       );
-      // Until its renewal is in the log, a long lease is promised less.
+      // Until its renewal is in the log, a long lease gets a shorter TTL.
       const leastLongTtl = Math.floor(client.connection.life.thresholds.longLeaseMs / 1000);
       const isGranted = ({ leases }: State): boolean =>
         ttl === leastLongTtl ? (leases.get(id) ?? 0) >= ttl : leases.get(id) === ttl;

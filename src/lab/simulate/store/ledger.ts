@@ -22,7 +22,7 @@ import type { World } from './world.ts';
 
 export type Outcome = { readonly refusal: ApiErrorName } | { readonly answer: Answer };
 
-/** A state, and the write of a client that has led to it, if one has. */
+/** A state, and the client write that produced it, if any. */
 export interface Moment {
   readonly state: State;
   readonly name?: string;
@@ -50,7 +50,7 @@ export class Ledger {
   readonly model: Model = new Model();
   /** The oldest first. */
   readonly moments: Moment[] = [{ state: this.model.state }];
-  /** The members that the comparison of hashes has blamed. */
+  /** The members that the comparison of hashes has found to differ. */
   readonly blamed: Set<string> = new Set();
   /** The size of all committed entries. */
   loggedBytes = 0;
@@ -80,13 +80,13 @@ export class Ledger {
     (this.#sent[tag - 1] as Sent).isRefused = true;
   }
 
-  /** Takes the identity of the cluster that has admitted a member. */
+  /** Records the identity of the cluster that has admitted a member. */
   noteCluster(cluster: string): void {
     this.#cluster ??= cluster;
     if (cluster !== this.#cluster) this.#world.break('no second cluster is founded', cluster);
   }
 
-  /** Takes the entries that some member is the first to apply. */
+  /** Applies each entry to the model when the first member applies it. */
   follow(effects: readonly Effect<unknown>[]): void {
     for (const entry of effects.flatMap((effect) =>
       effect.kind === 'apply' ? effect.entries : [],

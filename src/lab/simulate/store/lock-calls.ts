@@ -13,14 +13,14 @@ import type { State } from './model.ts';
 import { type Answer, deletion, type Operation, transaction } from './operations.ts';
 import { show } from './world.ts';
 
-/** A call, with the requests for keys that decide about its rights. */
+/** A call, with the key requests that determine which permissions it needs. */
 interface Call<Response extends Answer>
   extends Pick<Operation<Response>, 'method' | 'request' | 'response' | 'timeoutMs'> {
   readonly fields: object;
   readonly needs: readonly Partial<kv.RequestOp>[];
 }
 
-/** What a client asks for. Without a lease, the member grants one. */
+/** A request for a lock or for leadership. Without a lease, the member grants one. */
 export type Wish = api.CampaignRequest;
 
 const rule = 'locks and elections are those of the model';
@@ -39,7 +39,7 @@ const writing = (key: string, lease = 0n): Partial<kv.RequestOp> => ({
   requestPut: kv.putRequest.create({ key, lease }),
 });
 
-/** The write that an answer is about, by its header. */
+/** The write at the revision in an answer's header. */
 const ownWrite = ({ reply, logged }: Ended<Answer>, name: string): Moment | undefined =>
   logged.find((it) => it.name === name && it.state.revision === reply.answer?.header?.revision);
 
@@ -79,7 +79,7 @@ export class LockCalls {
     return this.#waiting.size > 0;
   }
 
-  /** Deletes the key of each owner, unless a call still waits to be told of it. */
+  /** Deletes the key of each owner, unless a call still waits to learn that it is the owner. */
   async release(root: Client): Promise<boolean> {
     for (const name of lockNames) {
       const { key } = this.#ownerOf(name, this.#scene.ledger.model.state) ?? {};
@@ -89,7 +89,7 @@ export class LockCalls {
     return true;
   }
 
-  /** Takes a lock, and mostly gives it back. @param next a client at any member */
+  /** Takes a lock, and usually releases it. @param next a client at any member */
   async lock(client: Client, wish: Wish, dice: Dice, next: () => Client | null): Promise<void> {
     const call = {
       method: 'v3lockpb.Lock/Lock',
@@ -118,7 +118,7 @@ export class LockCalls {
     );
   }
 
-  /** Campaigns, proclaims, and mostly resigns. */
+  /** Campaigns, proclaims, and usually resigns. */
   async lead(client: Client, wish: Wish, dice: Dice, next: () => Client | null): Promise<void> {
     const call = {
       method: 'v3electionpb.Election/Campaign',
@@ -215,7 +215,7 @@ export class LockCalls {
       .send(api.leaderRequest.encode({ name }), true);
   }
 
-  /** @param wonKey the key that an answer rightly names, or null */
+  /** @param wonKey the key that the answer names if it is correct, or null */
   async #win<Response extends Answer>(
     client: Client,
     wish: Wish,

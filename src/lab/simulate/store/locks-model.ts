@@ -1,4 +1,6 @@
-/** What locks and elections are, in terms of keys. The owner of a name is the key below it that was created first. */
+/**
+ * The model of locks and elections, in terms of keys. The owner of a name is the key below it that was created first.
+ */
 
 import * as kv from '../../../store/api/kv.ts';
 import { leaseRequest } from '../../../store/api/lease.ts';
@@ -37,7 +39,7 @@ export function lockWriteIn(command: Uint8Array): Write | null {
       return named(transaction(request), verb, request.compare[0]?.key ?? '');
     }
     case commandKinds.leaseRevoke:
-      // The member has granted it for a client that has named none.
+      // The member has granted this lease for a client that supplied none.
       return revocation(leaseRequest.decode(command, 1).ID);
     default:
       return null;

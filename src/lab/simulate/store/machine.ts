@@ -1,4 +1,4 @@
-/** The machine of a member: its directory, and the process that runs on it. That process is the code of `serve`. */
+/** The machine of a member: its directory, and the process that runs on it. The process runs the code of `serve`. */
 
 import { join } from 'node:path';
 import { messageOf } from '../../../common/message-of.ts';
@@ -34,7 +34,7 @@ export interface MachineOptions {
   readonly diskMs: number;
   readonly flags: readonly string[];
   readonly thresholds: DrawnThresholds;
-  /** Sees what the replica is about to do. */
+  /** Called with the effects that the replica is about to carry out. */
   readonly onEffects: (effects: readonly Effect<unknown>[]) => void;
   /** Gets the identity of the cluster that has admitted the member. */
   readonly onAdmitted?: (cluster: string) => void;
@@ -55,7 +55,7 @@ export interface Life {
   isStopping: boolean;
   /** Whether the member has logged that it cannot start for lack of space. */
   awaitsSpace: boolean;
-  /** What closes the connections of its clients. */
+  /** The functions that close its clients' connections. */
   readonly closers: Set<() => void>;
   /** Whether an error of its disks, or its end, explains a failure. */
   readonly isTroubled: () => boolean;
@@ -92,7 +92,7 @@ export class Machine {
   ignoredMs: number = Number.NEGATIVE_INFINITY;
   /** How often the member has stopped leading in order to wait for its disk. */
   haltsAsLeader = 0;
-  /** A member has a trouble until it has joined its cluster. */
+  /** A member counts as faulty in `Troubles` until it has joined its cluster. */
   #endTrouble: () => void;
 
   constructor(options: MachineOptions) {
@@ -309,7 +309,7 @@ export class Machine {
       );
   }
 
-  /** What a person does for a new member that is damaged before the cluster knows its directory. */
+  /** The operator's remedy for a new member that is damaged before the cluster knows its directory. */
   #startAfresh(life: Life): void {
     if (this.life !== life) return;
     this.#options.world.tell(`a person moves the directory of ${this.name} away`);

@@ -1,4 +1,7 @@
-/** A simulated disk with what a member uses besides: hard links, the times of syncs, and reads that take time or fail. */
+/**
+ * A simulated disk with the extra features that a member uses: hard links, the times of syncs, and reads that take time
+ * or fail.
+ */
 
 import type { Disk, DiskFile, ReadableFile } from '../../../persistence/disk.ts';
 import type { DiskObserver } from '../../../persistence/index.ts';
@@ -49,7 +52,7 @@ export function mountFolder(
 export function mountTables(mount: Mount, path: string): Disk {
   const { volume, clock, dice, turnMs } = mount;
   const disk = volume.folder(path);
-  /** The chance that the system's cache has what is read. */
+  /** The chance that a read hits the page cache. */
   const cachedChance = dice.one([0, 0.7, 1]);
   const openToRead = async (name: string): Promise<ReadableFile> => {
     // As on Linux, an open file stays readable without its name.

@@ -1,6 +1,6 @@
 /**
- * What the store promises, as a plain program: keys, leases, compaction and the size. It shares no code with the
- * keyspace. Ranges and transactions are those of the model of `test -w store`.
+ * The reference model of the store: keys, leases, compaction and the size. It shares no code with the keyspace. Ranges
+ * and transactions are those of the model of `test -w store`.
  */
 
 import type { ApiErrorName } from '../../../store/api/errors.ts';
@@ -23,7 +23,7 @@ export class Refused extends Error {
 export interface State {
   readonly revision: number;
   readonly compactRevision: number;
-  /** The time to live of each, in seconds. */
+  /** The time to live of each lease, in seconds. */
   readonly leases: ReadonlyMap<bigint, number>;
   /** The newest term whose leader has timed the leases. */
   readonly leaseTerm: number;
@@ -140,7 +140,7 @@ export const operationsIn = ({ success, failure }: TxnRequest): RequestOp[] =>
     each.requestTxn ? operationsIn(each.requestTxn) : each,
   );
 
-/** The errors that a request deserves in any state. */
+/** The errors that a request should get in any state. */
 export function faultsOf(request: TxnRequest): ApiErrorName[] {
   const faults = operationsIn(request).flatMap((operation): ApiErrorName[] => {
     const { requestRange, requestPut: put, requestDeleteRange } = operation;

@@ -45,7 +45,7 @@ export const timerFlags = ({ electionMs }: Network): string[] =>
     ? []
     : [`--heartbeat-interval=${electionMs / 10}`, `--election-timeout=${electionMs}`];
 
-/** A line for each kind of link, and one for the timers. */
+/** Describes a network, with a line for each kind of link, and one for the timers. */
 export function describe(network: Network): string[] {
   const names = new Map<string, string[]>();
   for (const [name, { roundTripMs, bitsPerSecond, loss }] of network.links) {
@@ -61,19 +61,20 @@ export const worst = ({ links }: Network, measure: (link: Link) => number): numb
   Math.max(...[perfectLink, ...links.values()].map(measure));
 
 /**
- * The limit for a small call. A write at a follower takes two round trips, and may wait for the write before it. One more
- * is spare. Each way may find a packet ahead of it, three packets may be lost, and disks and timers get 300 ms.
+ * The time limit for a small call. A write at a follower takes two round trips, and may wait for the write before it.
+ * One more is spare. Each message may queue behind one packet, three packets may be lost, and disks and timers get 300
+ * ms.
  */
 export const answerMs = (network: Network): number =>
   300 +
   worst(network, (link) => 5 * link.roundTripMs + 10 * sendingMs(link, packetBytes)) +
   worst(network, (link) => (link.loss > 0 ? 3 * retransmissionMs(link) : 0));
 
-/** The limit for sending this many bytes over one link, without the round trips. */
+/** The time limit for sending this many bytes over one link, without the round trips. */
 export const transferMs = (network: Network, bytes: number): number =>
   worst(network, (link) => sendingMs(link, 1.2 * bytes));
 
-/** A lost packet, or the first large value on a thin link, can make a survey choose a detour. */
+/** A lost packet, or the first large value on a low-bandwidth link, can make a survey choose a detour. */
 const mayBeAvoided = ({ loss, bitsPerSecond }: Link): boolean => loss > 0 || bitsPerSecond <= 4e6;
 
 /** A new detour around a link carries no long message for this long. */
@@ -81,8 +82,8 @@ export const detourMs = ({ links }: Network, name: string): number =>
   mayBeAvoided(links.get(name) ?? perfectLink) ? patiencesToConnect * slowPatienceMs : 0;
 
 /**
- * The limit for the first write after a leader is lost. etcd waits for up to twice its election timeout. Without the flag,
- * members wait longer after large values have moved slowly.
+ * The time limit for the first write after a leader is lost. etcd waits for up to twice its election timeout. Without
+ * the flag, members wait longer after large values have moved slowly.
  */
 export const failoverMs = (network: Network): number =>
   2 * Math.max(network.electionMs, network.links.size > 0 ? slowPatienceMs : 0) +

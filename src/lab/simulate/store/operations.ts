@@ -1,4 +1,4 @@
-/** The calls that clients make, each with what the model says of it. */
+/** The calls that clients make, each with its expected result in the model. */
 
 import { int } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
@@ -15,10 +15,10 @@ export interface Answer {
 }
 
 export interface Operation<Response extends Answer = Answer> {
-  /** The package `etcdserverpb` is left out. */
+  /** The method's name, without the package `etcdserverpb`. */
   readonly method: string;
   readonly request: Uint8Array;
-  /** The description in the story of a run. */
+  /** The description in the trace of a run. */
   readonly text: string;
   readonly response: {
     encode(response: Partial<Response>): Uint8Array;
@@ -26,7 +26,7 @@ export interface Operation<Response extends Answer = Answer> {
   };
   /** Makes parts of one response from the messages of a stream. */
   readonly join?: (messages: readonly Buffer[]) => readonly Uint8Array[];
-  /** Default: longer than a member takes to give a request up. */
+  /** Default: longer than a member's request timeout. */
   readonly timeoutMs?: number;
   /** The errors that the request should get in any state. */
   readonly faults?: readonly ApiErrorName[];
@@ -40,7 +40,7 @@ export interface Read<Response extends Answer = Answer> extends Operation<Respon
 }
 
 export interface Write<Response extends Answer = Answer> extends Operation<Response> {
-  /** Whether the quota may refuse it. */
+  /** Whether the quota may refuse the write. */
   readonly takesSpace?: boolean;
   /** The write's changes of keys, or the lease that it ends. A full disk may refuse either, even if the quota may not. */
   readonly changes?: kv.TxnRequest;
@@ -51,7 +51,7 @@ export interface Write<Response extends Answer = Answer> extends Operation<Respo
   apply(model: Model): Partial<Response>;
 }
 
-/** A field that no request has. It reaches the log, because requests stand there as their own bytes. */
+/** A field number that no real request uses. The tag reaches the log, because requests are stored there verbatim. */
 export const tagField: MessageType<{ readonly tag: number }> = new MessageType({ tag: int(999) });
 
 const byRoot: Operation['isPermitted'] = (_, state, user) => isRoot(state.users, user);
@@ -72,7 +72,7 @@ const comparisonsIn = ({ compare, success, failure }: kv.TxnRequest): kv.Compare
   ),
 ];
 
-/** What all requests for keys share, because each is like a transaction. */
+/** The checks that all key requests share, because each is equivalent to a transaction. */
 function asTransaction(request: kv.TxnRequest): Pick<Operation, 'faults' | 'isPermitted'> {
   const isPermitted: Operation['isPermitted'] = (model, state, user) => {
     const needs = comparisonsIn(request).map((keys): Need => ({ ...keys, isWrite: false }));
@@ -175,7 +175,7 @@ export const grant = (id: bigint, ttl: number): Write<Answer & { ID: bigint; TTL
   ...callOf('Lease/LeaseGrant', leaseGrantRequest, { ID: id, TTL: ttl }),
   response: leaseGrantResponse,
   takesSpace: true,
-  // The least time depends on the network.
+  // The name omits a short TTL, because the minimum TTL depends on the network.
   name: ttl > 60 ? `a lease of ${ttl} s` : 'a short lease',
   isPermitted: () => true,
   apply(model) {

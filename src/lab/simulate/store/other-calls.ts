@@ -1,4 +1,4 @@
-/** Calls whose answers are no function of one state of the model. */
+/** Calls whose answers do not follow from a single state of the model. */
 
 import { authenticateRequest, authenticateResponse } from '../../../store/api/auth.ts';
 import * as kv from '../../../store/api/kv.ts';
@@ -7,7 +7,7 @@ import type { Client, Reply } from './client.ts';
 import { type State, sizeOf } from './model.ts';
 import { type Answer, type Operation, password, type Read, range } from './operations.ts';
 
-/** A call that the model does not judge. */
+/** A call that the model does not check. */
 export const plainCall = <Response extends Answer>(
   method: string,
   request: Uint8Array,

@@ -1,10 +1,12 @@
-/** The faults that end by themselves. recovery.ts tries a cluster with them. */
+/** Transient faults. recovery.ts tests a cluster with them. */
 
 import type { Dice } from './dice.ts';
 import type { Machine } from './machine.ts';
 import type { SideFault } from './side-faults.ts';
 
-/** Begins a fault, and returns a function that ends it. All machines that share a fault get equal dice. */
+/**
+ * Begins a fault, and returns a function that ends it. All machines that share a fault get the same random sequence.
+ */
 type Begin = (machine: Machine, dice: Dice) => () => void;
 
 export type FaultKind =

@@ -1,6 +1,6 @@
 /**
- * All that a seed decides before a run begins. Each step has a seed of its own, so a plan with fewer steps is still a
- * plan, and its steps do much the same.
+ * The plan of a run, drawn from its seed in advance. Each step has a seed of its own, so a plan with fewer steps is
+ * still valid, and its steps behave much the same.
  */
 
 import { ownLevel } from '../../../store/server/config/version.ts';
@@ -98,7 +98,7 @@ export interface Plan {
   readonly keyCount: number;
   /** The chance that a key or a value is very long. */
   readonly longChance: number;
-  /** The mean time that each packet takes beside that of its link. */
+  /** The mean latency that is added to each packet, on top of its link's. */
   readonly latencyMs: number;
   readonly network: Network;
   /** The size of the values in the trial of the network, or 0 without one. */
@@ -106,7 +106,7 @@ export interface Plan {
   readonly diskMs: number;
   /** The size of each member's disk in bytes, or null if no run can fill them. */
   readonly capacities: readonly number[] | null;
-  /** The time between the starts of the founders is at most this. */
+  /** The longest time between the starts of the founders. */
   readonly spreadMs: number;
   readonly steps: readonly Step[];
   /** Whether the audit lets a follower with a stalled watch miss a compaction. */
@@ -145,13 +145,13 @@ const smallDisksEvery = 4;
 /** One seed in this many compacts when its quota or a disk is nearly full. */
 const spaceModeEvery = 17;
 
-/** A disk of this many times `leastFileBytes` has all promises: 256 MiB with the default. */
+/** All guarantees hold for a disk of this many times `leastFileBytes`: 256 MiB with the default. */
 export const promisedFiles = 4096;
 
 /** The least size of a small disk in a run. A larger one would take long to fill. */
 const promisedBytes = promisedFiles * 1000;
 
-/** The defaults have these proportions to 256 MiB. */
+/** Draws thresholds for a small disk, in the proportions that the defaults have to 256 MiB. */
 function drawScale(dice: Dice): DrawnThresholds {
   const leastFileBytes = dice.between(500, promisedBytes / promisedFiles);
   return { leastFileBytes, reserveBytes: 1024 * leastFileBytes };
@@ -178,7 +178,7 @@ export function drawPlan(seed: number): Plan {
   const maxRequestBytes = isPromised ? Math.floor(promisedBytes / 170) : drawnRequestBytes;
   const comparesHashes = dice.chance(0.4);
   const hasUsers = dice.chance(0.2);
-  // An absent founder and a damaged member would be no minority.
+  // An absent founder and a damaged member together might not be a minority.
   const isLate = founders >= 3 && victims === 'none' && dice.chance(hasSmallDisks ? 0.5 : 0.2);
   const largeValueBytes = isSlow ? dice.one([100_000, 300_000, 900_000]) : 0;
   // With such a short log, a follower that misses large values needs a snapshot.

@@ -1,4 +1,6 @@
-/** Tries a sound cluster with one passing fault at a time. No protection may make it worse, and no person helps. */
+/**
+ * Tests a healthy cluster with one transient fault at a time. No safeguard may worsen the fault, and no operator helps.
+ */
 
 import { putRequest, rangeRequest } from '../../../store/api/kv.ts';
 import { memberListResponse, memberUpdateRequest } from '../../../store/api/maintenance.ts';
@@ -40,7 +42,7 @@ export class Recovery {
   async try(fault: PassingFault): Promise<void> {
     const { world } = this.#scene;
     await this.#awaitReadiness();
-    // The end of an earlier trouble must excuse no election.
+    // Wait, so that an earlier fault cannot excuse an election.
     if (await world.until(() => false, this.#aftermathMs)) return;
     world.tell(`a passing fault begins: ${show(fault)}`);
     if (fault.kind === 'a rolling replacement') await this.#replaceAll(fault);
@@ -54,7 +56,7 @@ export class Recovery {
     const [victims, seed] = [this.#victims(target), this.#dice.seed()];
     const { term, won } = elections;
     for (const machine of machines) machine.haltsAsLeader = 0;
-    // A fault beside the data excuses nothing.
+    // A side fault does not touch the data, so it excuses no failure unless members restart.
     const excused = isSideFault(kind) && !restarts ? [] : victims;
     const endings = victims.flatMap((machine) => {
       world.tell(`${machine.name} has ${kind}`);
@@ -95,7 +97,7 @@ export class Recovery {
     return 2 * votes(others) > votes(machines) ? others : [];
   }
 
-  /** Clients work at all members for a time. Those of the survivors may only have to wait for a failover. */
+  /** Clients work at all members for a time. Clients of the survivors must wait no longer than a failover. */
   async #work(
     rule: string,
     victims: readonly Machine[],
@@ -187,7 +189,7 @@ export class Recovery {
     }
   }
 
-  /** Waits until nothing lacks. A member may have to be admitted again, and to get all data. */
+  /** Waits until `lack` returns false. A member may have to be admitted again, and to get all data. */
   async #demand(rule: string, lack: () => string | false): Promise<void> {
     const { world, plan, ledger } = this.#scene;
     const limitMs = 6 * this.#aftermathMs + 2 * transferMs(plan.network, ledger.loggedBytes);

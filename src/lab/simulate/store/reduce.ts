@@ -16,7 +16,7 @@ const maxRuns = 600;
 /**
  * Any change also changes the timing of a run. So the result is small, and need not be the smallest.
  *
- * @param failed a run of the whole plan that has broken a rule. The reduced one breaks the same
+ * @param failed a run of the whole plan that has broken a rule. The reduced one breaks the same rule
  */
 export async function reduce(failed: StoreResult): Promise<Reduced> {
   const { seed, violation } = failed;

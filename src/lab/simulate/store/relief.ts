@@ -1,4 +1,4 @@
-/** What an operator does about a full disk. It follows the advice of the members, and does nothing else. */
+/** Simulates an operator who handles a full disk by following only the members' advice. */
 
 import { putRequest } from '../../../store/api/kv.ts';
 import { attemptAt } from './attempt.ts';

@@ -11,7 +11,9 @@ type Keys = Pick<kv.RangeRequest, 'key' | 'rangeEnd'>;
 
 const prefixes = ['a/', 'b/', 'c/'];
 
-/** Keys that begin with each other, and have the bytes with which the keyspace escapes and ends keys. */
+/**
+ * Endings that make keys prefixes of each other, and contain the bytes with which the keyspace escapes and ends keys.
+ */
 const oddEndings = ['\0', '\0\0', '\0\xff', '\xff', '\x01', '/'];
 
 export class Requests {
@@ -32,7 +34,7 @@ export class Requests {
     return `${prefix}${String(number).padStart(4, '0')}`;
   }
 
-  /** Often one of a few, which so get many versions. */
+  /** A key number. A few are drawn often, so that their keys get many versions. */
   #number(): number {
     const { keyCount } = this.#plan;
     return this.#dice.chance(0.3)
@@ -53,7 +55,7 @@ export class Requests {
     const length = dice.chance(this.#plan.longChance)
       ? dice.between(1000, 50_000)
       : dice.between(1, 150);
-    // Some can be compressed.
+    // Some values are compressible.
     return ''.padEnd(length, dice.bytes(dice.one([2, 200])).toString('latin1'));
   }
 
@@ -76,7 +78,7 @@ export class Requests {
     ]);
   }
 
-  /** Mostly one that can be read. */
+  /** A revision, usually one that can be read. */
   revision(): number {
     const dice = this.#dice;
     const { revision, compactRevision } = this.#model.state;
@@ -92,7 +94,7 @@ export class Requests {
     ]);
   }
 
-  /** Mostly one that exists. */
+  /** A lease id, usually one that exists. */
   lease(): bigint {
     const ids = [...this.#model.state.leases.keys()];
     return ids.length > 0 && this.#dice.chance(0.95) ? this.#dice.one(ids) : this.leaseId();
@@ -223,7 +225,7 @@ export class Requests {
     });
   }
 
-  /** Watches of one stream. Some differ in one option only, so that they may be taken for each other. */
+  /** Watches of one stream. Some differ in one option only, to catch a member that confuses them. */
   watches(): WatchCreateRequest[] {
     const dice = this.#dice;
     const options = (): Partial<WatchCreateRequest> => ({

@@ -4,15 +4,15 @@
  *     plan.ts, thresholds.ts, network.ts      what the seed decides
  *     cluster.ts, machine.ts, host.ts         the members, which run the code of `serve`, and their faults
  *     volume.ts, member-disk.ts               their files
- *     corruption.ts, harm.ts, health.ts       damage these files, and judge what the members do about it
+ *     corruption.ts, harm.ts, health.ts       damage these files, and check what the members do about it
  *     workload.ts, requests.ts, audit.ts      what clients do during the faults, and after them
  *     model.ts, *-model.ts, ledger.ts         the right answers, in the order of the log
  *     client.ts, watch-stream.ts, *-calls.ts  compare each answer with these
  *     trial.ts, steady-clients.ts             demand progress on the drawn links
- *     passing-faults.ts, recovery.ts          faults that end by themselves, and must leave nothing
- *     elections.ts, copies.ts                 find needless elections, and large things that are sent twice
- *     space-rules.ts, weighing.ts, relief.ts  judge what members do about full disks, and follow their advice
- *     exemptions.ts                           what the judges let pass
+ *     passing-faults.ts, recovery.ts          transient faults, from which members must recover fully
+ *     elections.ts, copies.ts                 find needless elections, and large messages that are sent twice
+ *     space-rules.ts, weighing.ts, relief.ts  check what members do about full disks, and follow their advice
+ *     exemptions.ts                           the exceptions to these checks
  */
 
 import { ownLevel } from '../../../store/server/config/version.ts';
@@ -35,7 +35,7 @@ export interface StoreResult {
   readonly seed: number;
   /** The first rule that was broken, or null. */
   readonly violation: Violation | null;
-  /** What has happened, a line each. */
+  /** The trace of the run, one line for each event. */
   readonly story: readonly string[];
   /** How often each mode was reached. */
   readonly reached: ReadonlyMap<Reached, number>;
@@ -47,7 +47,7 @@ export interface StoreResult {
 /** The longest wait for the end of a flood. */
 const floodMs = 15_000;
 
-/** Only one may run at a time in a thread. */
+/** Runs one seed. Only one simulation may run at a time in a thread. */
 export async function simulateStore(seed: number, selection: Selection = {}): Promise<StoreResult> {
   return { seed, ...(await simulatePlan(select(drawPlan(seed), selection))) };
 }
@@ -55,7 +55,7 @@ export async function simulateStore(seed: number, selection: Selection = {}): Pr
 export async function simulatePlan(plan: Plan): Promise<Omit<StoreResult, 'seed'>> {
   const world = new World();
   const ledger = new Ledger(world);
-  // A member's process would end. Node.js reports it only when the run returns to the event loop.
+  // An unhandled rejection would end a real member. Node.js reports it only when the run returns to the event loop.
   const onRejection = (error: unknown): void => world.noteThrown(error);
   process.on('unhandledRejection', onRejection);
   try {

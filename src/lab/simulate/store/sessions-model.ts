@@ -1,4 +1,4 @@
-/** Says which commands of the log take effect: those of an open session, and each only once. */
+/** Decides which commands of the log take effect: those of an open session, and each only once. */
 
 import type { SessionCommand } from '../../../machine/session-command.ts';
 

@@ -1,6 +1,7 @@
 /**
- * A hanging side volume and silent names. A simulated member has no backups or log files, so stand-ins make their calls:
- * through the real budget, into a model of Node.js's thread pool that the member's log also needs.
+ * Simulates a hanging side volume and unanswered DNS lookups. A simulated member has no backups or log files, so
+ * stand-ins make their calls: through the real budget, into a model of Node.js's thread pool that the member's log also
+ * needs.
  */
 
 import { Lookups } from '../../../common/host-names.ts';
@@ -25,7 +26,7 @@ const silenceMs = 10_000;
 /** How often the stand-ins work, and the limit for work that the fault must not delay. In milliseconds. */
 const roundMs = 1000;
 
-/** Threads with one queue. */
+/** A thread pool with one queue. */
 class Pool {
   #free: number;
   readonly #waiting: (() => void)[] = [];
@@ -34,7 +35,7 @@ class Pool {
     this.#free = threads;
   }
 
-  /** For a call that takes no time. */
+  /** Runs a call that takes no time, as soon as a thread is free. */
   whenFree(call: () => void): void {
     if (this.#free > 0) call();
     else this.#waiting.push(call);
@@ -62,7 +63,7 @@ export class Threads {
   readonly #clock: Clock;
   readonly #fault: () => SideFault | null;
 
-  /** @param onDelay called with the work that has waited for a fault of something else */
+  /** @param onDelay called with the work that an unrelated fault has delayed */
   constructor(clock: Clock, fault: () => SideFault | null, onDelay: (what: string) => void) {
     this.budget = new SideWork(clock);
     this.#lookups = new Lookups(this.budget, clock);

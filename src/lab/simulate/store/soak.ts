@@ -3,7 +3,7 @@
 import { runSeeds, type SeedsOptions } from '../raft/seeds.ts';
 import { type StoreResult, simulateStore } from './run.ts';
 
-/** The result omits the story, which only a single run prints. */
+/** The result omits the trace, which only a single run prints. */
 export const runStoreSeed = async (seed: number): Promise<StoreResult> => ({
   ...(await simulateStore(seed)),
   story: [],

@@ -1,4 +1,4 @@
-/** The rules for disk space. They look at the files of the volumes, and not at what a member makes of them. */
+/** The rules for disk space. They check the files on the volumes, not a member's own measurements. */
 
 import { decodeManifest, manifestName } from '../../../lsm/manifest.ts';
 import { within } from '../../check/store/model.ts';
@@ -11,7 +11,7 @@ import type { World } from './world.ts';
 
 const lookMs = 50;
 
-/** A refusal may rest on a report of this age. */
+/** A refusal may be based on a report of this age. */
 const memoryMs = 6000;
 
 /** A change writes each key up to six times, and may copy its value. */
@@ -20,7 +20,7 @@ const copyBytesOf = (pairs: readonly Pair[]): number =>
 
 export type Refusable = Pick<Write, 'request' | 'takesSpace' | 'changes' | 'revokes'>;
 
-/** The most that a write may need in a state. A put also leaves room for the end of all leases. */
+/** The most space that a write may need in a state. A put also leaves room for the end of all leases. */
 function neededBytes(write: Refusable, { timeline }: Model, { revision }: State): number {
   const pairs = timeline.stateAt(revision);
   const leased = pairs.filter(({ lease }) => (write.takesSpace ? lease : lease === write.revokes));
@@ -109,7 +109,10 @@ export class SpaceRules {
     );
   }
 
-  /** Judges the answer NOSPACE of a member, unless the quota explains it. @param states those that it may have had */
+  /**
+   * Checks the answer NOSPACE of a member, unless the quota explains it.
+   * @param states the states that the member may have had
+   */
   judgeRefusal(name: string, write: Refusable, states: readonly State[]): void {
     const { machines, troubles } = this.#cluster;
     const bytes = Math.max(...states.map((state) => neededBytes(write, this.#model, state)));
@@ -124,13 +127,13 @@ export class SpaceRules {
     );
   }
 
-  /** A write has waited for room in vain. Without a fault, that needs the same reason as a refusal. */
+  /** Checks a write that timed out waiting for space. Without a fault, it needs the same justification as a refusal. */
   judgeLongWait(name: string, write: Refusable, states: readonly State[]): void {
     const { machines, troubles } = this.#cluster;
     if (!machines.some((it) => troubles.has(it.name))) this.judgeRefusal(name, write, states);
   }
 
-  /** The reserve of a member is gone, and it cannot write. */
+  /** Checks a member that has used up its reserve and cannot write. */
   #judgeWait(machine: Machine): void {
     const world = this.#world;
     const { name, volume } = machine;

@@ -72,15 +72,15 @@ export class SteadyClients {
   }
 
   /**
-   * Resolves when a lease is granted, and renews it until `stop`. Renewals never wait for large values. Each is answered
-   * while the one before still holds, so `LeaseCalls` objects if the lease ends.
+   * Resolves when a lease is granted, and renews it until `stop`. Renewals never wait for large values. Each is
+   * answered while the one before still holds, so `LeaseCalls` fails the run if the lease ends.
    */
   async keepLease(leases: LeaseCalls, id: bigint, isLong: boolean): Promise<void> {
     const ttl = Math.max(2, Math.ceil((2 * this.#answerMs) / 1000));
     await this.demand('a grant', 0, leases.grant(this.root, id, isLong ? 600 : ttl));
     // The renewal of a long lease waits for the log, but for a second or two round trips at most.
     const loggingMs = isLong ? 1000 + this.#answerMs : 0;
-    // etcd's clients renew after a third of the time.
+    // etcd's clients renew after a third of the TTL.
     this.#repeat((1000 * ttl) / 3, () =>
       this.demand('a renewal', loggingMs, leases.renew(this.root, id)),
     );

@@ -66,7 +66,7 @@ const ranges: { readonly [name in ThresholdName]: Range | null } = {
   groupWatches: [1, 4],
   groupEvents: [1, 50],
   keptHistoryMs: [100, 30_000],
-  // A renewal must be answered within half of it.
+  // A renewal must be answered within half of this time.
   longLeaseMs: [2000, 3500],
   expiredLeases: [1, 3],
   askedLeases: [1, 3],
@@ -76,7 +76,7 @@ export const drawnNames: readonly ThresholdName[] = (Object.keys(ranges) as Thre
   (name) => ranges[name] !== null,
 );
 
-/** All members of a cluster must have the same. */
+/** The thresholds that must be equal on all members of a cluster. */
 const shared: readonly ThresholdName[] = ['sentResultBytes', 'resultBytes', 'longLeaseMs'];
 
 /** With the defaults of these thresholds, a run would spend its time filling megabytes with zeros. */

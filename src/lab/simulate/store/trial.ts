@@ -1,6 +1,7 @@
 /**
- * Tries a cluster on the links that its seed has drawn. Nothing fails here but what the trial itself stops, so each
- * thing must finish within a limit that follows from the links. Meanwhile, clients keep working at the other members.
+ * Tests a cluster on the links that its seed has drawn. The only faults are those that the trial injects, so each
+ * operation must finish within a limit that follows from the links. Meanwhile, clients keep working at the other
+ * members.
  */
 
 import { putRequest } from '../../../store/api/kv.ts';
@@ -26,7 +27,9 @@ import { SteadyClients } from './steady-clients.ts';
 /** How many large values a follower misses. */
 const missedValues = 3;
 
-/** Beside 1.2 times what it lacks, a member that catches up may get this much: heartbeats, and the headers of entries. */
+/**
+ * A member that catches up may receive 1.2 times the bytes it lacks, plus this allowance for heartbeats and headers.
+ */
 const allowanceBytes = (ms: number): number => 20_000 + 2 * ms;
 
 const isServing = ({ life }: Machine): boolean => Boolean(life?.isReady && life.offer);

@@ -1,4 +1,4 @@
-/** Knows which members have a fault, or may still suffer from one. */
+/** Tracks which members have a fault, or may still be affected by one. */
 
 import type { Clock } from '../../../replica/index.ts';
 
@@ -7,13 +7,13 @@ export class Troubles {
   readonly #aftermathMs: number;
   readonly #troubles = new Set<{ readonly name: string; untilMs: number }>();
 
-  /** @param aftermathMs how long a trouble still counts after its end */
+  /** @param aftermathMs how long a fault still counts after its end */
   constructor(clock: Clock, aftermathMs: number) {
     this.#clock = clock;
     this.#aftermathMs = aftermathMs;
   }
 
-  /** Notes a trouble of a member, and returns a function that ends it. */
+  /** Records a fault of a member, and returns a function that ends it. */
   begin(name: string): () => void {
     const trouble = { name, untilMs: Number.POSITIVE_INFINITY };
     this.#troubles.add(trouble);

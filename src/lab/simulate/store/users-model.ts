@@ -1,11 +1,11 @@
-/** Users, roles and their rights, as a plain program. */
+/** The reference model of users, roles and permissions. */
 
 import type { PermissionMessage } from '../../../store/api/auth.ts';
 import type { ApiErrorName } from '../../../store/api/errors.ts';
 
 export interface Users {
   readonly isEnabled: boolean;
-  /** Counts the changes, as `AuthStatus` tells it. */
+  /** The number of changes, as `AuthStatus` reports it. */
   readonly revision: number;
   /** The roles of each user, and the revision that has set the password. */
   readonly users: ReadonlyMap<
@@ -97,7 +97,7 @@ export interface Need {
   readonly isWrite: boolean;
 }
 
-/** Later than every key. */
+/** Sorts after every key. */
 const beyond = '\u0100';
 
 const endOf = (key: string, rangeEnd: string): string =>

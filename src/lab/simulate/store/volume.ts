@@ -21,22 +21,22 @@ const isWithin = (path: string, folder: string): boolean => `${path}/`.startsWit
 
 export class Volume {
   readonly dataDir: string;
-  /** Syncs and the reads of tables wait while it is paused. */
+  /** Syncs and the reads of tables wait while this clock is paused. */
   readonly clock: NodeClock;
   /** The chance that a read fails. */
   readFailure = 0;
-  /** In the present life of the process. */
+  /** Whether a read has failed since the process started. */
   hasFailedRead = false;
-  /** Whether a write or a sync has failed in that life. Lack of space does not count. */
+  /** Whether a write or a sync has failed since the process started. Lack of space does not count. */
   hasFailedWrite = false;
   capacityBytes: number = hugeBytes;
-  /** Whether the volume is below the size for which docs/store/disk-space.md makes all promises. */
+  /** Whether the volume is below the size for which docs/store/disk-space.md gives all guarantees. */
   isTiny = false;
   /** When the volume last answered ENOSPC although it reported free space. */
   surprisedMs: number = Number.NEGATIVE_INFINITY;
-  /** Until when another program has filled it. */
+  /** Until when another program has filled the volume. */
   takenMs: number = Number.NEGATIVE_INFINITY;
-  /** Whether that program uses up a quota, which the file system does not report. */
+  /** Whether the other program uses up a quota, which the file system does not report. */
   #isHidden = false;
   readonly #now: () => number;
   #options: SimulatedDiskOptions;
@@ -109,21 +109,25 @@ export class Volume {
     return bytes;
   }
 
-  /** Another program takes the last byte. A greedy one also takes each byte that the member frees. */
+  /** Lets another program take the last byte. A greedy one also takes each byte that the member frees. */
   fill(isGreedy: boolean, isHidden = false): void {
     this.#isHidden = isHidden;
     this.takenMs = Number.POSITIVE_INFINITY;
     this.#left = isGreedy ? 'nothing' : this.usedBytes;
   }
 
-  /** The other program deletes its files. */
+  /** Frees the space that `fill` has taken. */
   release(): void {
     this.#left = null;
     this.#isHidden = false;
     this.takenMs = Math.min(this.takenMs, this.#now());
   }
 
-  /** The result of each read passes here. @param path of a folder that is listed @throws Error when the read fails */
+  /**
+   * Returns the result of a read, or injects a failure.
+   * @param path of a folder that is listed
+   * @throws Error when the read fails
+   */
   read<Result>(result: Result, path?: string): Result {
     if (this.readFailure === 0 || nextFraction(this.#options.random) >= this.readFailure)
       return result;
@@ -137,7 +141,7 @@ export class Volume {
     });
   }
 
-  // The next three return a function that ends the fault.
+  // The next three methods return a function that ends the fault.
 
   failReads(chance: number): () => void {
     this.readFailure = chance;
@@ -153,7 +157,7 @@ export class Volume {
   }
 
   freeze(): () => void {
-    // A sync that takes no time would not ask the clock.
+    // A sync that takes no time would not wait for the paused clock.
     const speedUp = this.slowDown(1);
     this.clock.pause();
     return () => {
@@ -184,7 +188,7 @@ export class Volume {
     return [...this.#folders.keys()].filter((path) => isWithin(path, folder));
   }
 
-  // The next three are durable at once. A crash that undoes one of them is like a crash before it.
+  // The next three operations are durable at once. A crash that undoes one of them is like a crash before it.
 
   /** @throws Error when the disk is full or fails */
   replace(path: string, data: Uint8Array): void {
@@ -217,7 +221,7 @@ export class Volume {
     disk.syncNames(disk.nameChanges);
   }
 
-  /** The process has ended. */
+  /** Called when the process has ended. */
   kill(isPowerCut: boolean): void {
     this.hasFailedRead = false;
     this.hasFailedWrite = false;

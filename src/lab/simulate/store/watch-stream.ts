@@ -1,4 +1,4 @@
-/** A client's stream of watches. The judge of `test -w store` compares their events with those of the model. */
+/** A client's stream of watches. The checker of `test -w store` compares their events with those of the model. */
 
 import { codes } from '../../../rpc/grpc/status.ts';
 import {
@@ -28,7 +28,7 @@ interface Watch {
   until: number;
   /** Whether the watch's last message was a fragment. */
   isInMessage: boolean;
-  /** How things stood at its member when it was created. */
+  /** The member's state and counters when the watch was created. */
   readonly atFirst: Life['counts'] & {
     readonly ms: number;
     readonly compactRevision: number;
@@ -64,7 +64,7 @@ export class WatchStream {
   /** Whether each watch is known to have all events up to a revision. */
   #hasAllUntil(revision: number): boolean {
     const watches = [...this.#watches.values()];
-    // A member says nothing of progress while one watch of the stream begins in the future.
+    // A member sends no progress notification while one watch of the stream begins in the future.
     if (!this.isOpen || watches.some(({ from }) => from > revision + 1)) return true;
     return this.#asked.length === 0 && watches.every(({ until }) => until >= revision);
   }

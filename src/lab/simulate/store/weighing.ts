@@ -1,4 +1,7 @@
-/** The rule "a write takes no more than was set aside for it". It counts what goes into the log and the engine. */
+/**
+ * Checks the rule "a write takes no more than was set aside for it", by counting the bytes that go into the log and the
+ * engine.
+ */
 
 import { releasing } from '../../../store/mvcc/ordered-map.ts';
 import { stepByStep } from '../../../store/mvcc/steps.ts';
@@ -7,7 +10,10 @@ import type { EngineVersions } from '../../../store/server/state/engine-versions
 import type { Client } from './client.ts';
 import { authStatus, type Write } from './operations.ts';
 
-/** Background work pauses for this long before the write, and for as long again. It has to ask for its own space. */
+/**
+ * Background work pauses for this long before the write, and for as long again. It claims its own space, so it must not
+ * count.
+ */
 const pauseMs = 100;
 
 export async function weigh(root: Client, write: Write): Promise<void> {

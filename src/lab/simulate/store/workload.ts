@@ -43,7 +43,7 @@ export const allKeys = { key: '\0', rangeEnd: '\0' } as const;
 
 export const asRoot: Caller = { user: 'root' };
 
-/** What a step has at hand. */
+/** The random sources and clients that a step can use. */
 interface Means {
   readonly dice: Dice;
   readonly requests: Requests;
@@ -288,7 +288,7 @@ export class Workload {
   }
 }
 
-/** Puts one key after the other, so that commands meet the background work that is under way. */
+/** Puts one key after the other, so that commands interleave with the background work that is under way. */
 async function keepWriting({ dice, requests, root }: Means): Promise<void> {
   for (let left = dice.between(5, 30); left > 0 && root.connection.isOpen; left--) {
     const { error } = await root.write(operations.put(requests.put()));

@@ -1,11 +1,11 @@
-/** What all parts of a run share: its time, its story, and its verdict. */
+/** The state that all parts of a run share: the clock, the trace, and the first violation. */
 
 import { escapeControls } from '../../../common/escape-controls.ts';
 import { type Mode, modes } from '../../../store/tuning/modes.ts';
 import { VirtualClock } from '../../ground/time/virtual-clock.ts';
 import type { Exemption } from './exemptions.ts';
 
-/** What the simulator sees happen from outside. */
+/** The events that the simulator observes from outside a member. */
 const sights = [
   'a member installs a snapshot',
   'a member is added',
@@ -67,7 +67,7 @@ const longestLine = 1500;
 
 export class World {
   readonly clock: VirtualClock = new VirtualClock();
-  /** What has happened, a line each. */
+  /** The trace of the run, one line for each event. */
   readonly story: string[] = [];
   /** How often each mode was reached. */
   readonly reached: Map<Reached, number> = new Map();
@@ -79,7 +79,7 @@ export class World {
   isCalm = false;
 
   #firstDayMs = Date.UTC(2026, 0);
-  /** What waits for the next time that a mode is reached. */
+  /** The action to run when each mode is next reached. */
   readonly #lurking = new Map<Reached, () => void>();
 
   /** In milliseconds since 1970. */
@@ -87,13 +87,13 @@ export class World {
     return this.#firstDayMs + this.clock.now();
   }
 
-  /** Only the time of day changes. */
+  /** Advances the time of day by a day. The monotonic clock does not change. */
   skipDay(): void {
     this.tell('a day passes');
     this.#firstDayMs += dayMs;
   }
 
-  /** Calls `action` right after a mode is next reached. It replaces an earlier one for that mode. */
+  /** Calls `action` right after a mode is next reached. Replaces an earlier action for that mode. */
   lurk(mode: Reached, action: () => void): void {
     this.#lurking.set(mode, action);
   }
@@ -106,7 +106,8 @@ export class World {
 
   tell(line: string): void {
     if (this.violation !== null) return;
-    // A stack trace depends on where the program is and how it was built, and a story only on its seed.
+    // Remove stack traces: they depend on the install path and the build, and a run's trace must depend only on its
+    // seed.
     const text = line.replaceAll(/\n {4}at .*/g, '');
     this.story.push(`${this.clock.now().toFixed(1).padStart(8)} ms  ${shown(text)}`);
   }
@@ -154,7 +155,7 @@ export class World {
     while (!isMet()) await this.sleep(10);
   }
 
-  /** Breaks the rule of progress unless a task ends within `ms`. */
+  /** Reports a progress violation unless a task ends within `ms`. */
   within<Result>(what: string, ms: number, task: Promise<Result>): Promise<Result> {
     const detail = `${what} takes more than ${Math.round(ms)} ms`;
     const cancel = this.clock.after(ms, () => this.break('the cluster makes progress', detail));

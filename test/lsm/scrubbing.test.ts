@@ -18,7 +18,7 @@ async function usedEngine(disk = new MemoryDisk()) {
   return { disk, engine, table, reported };
 }
 
-test('a pass finds each damage of a table, although the engine has the old file open', async () => {
+test('a scrub finds any damage to a table, although the engine has the old file open', async () => {
   const { disk, engine, table } = await usedEngine();
   const bytes = disk.files.get(table) as Buffer;
   for (const [way, damaged] of damagesOf(bytes, 23)) {
@@ -32,7 +32,7 @@ test('a pass finds each damage of a table, although the engine has the old file 
   assert.equal(disk.openFiles, 0);
 });
 
-test('a pass writes a damaged manifest again', async () => {
+test('a scrub rewrites a damaged manifest', async () => {
   const { disk, engine } = await usedEngine();
   for (const [way, damaged] of damagesOf(disk.files.get('manifest') as Buffer, 7)) {
     if (damaged === null) disk.files.delete('manifest');
@@ -44,7 +44,7 @@ test('a pass writes a damaged manifest again', async () => {
   assert.deepEqual(await reopened.get(keyOf(7)), Buffer.alloc(100, 7));
 });
 
-test('a pass ends although the disk refuses a new manifest, and the next one writes it', async (t) => {
+test('a scrub completes although the disk refuses a new manifest, and the next one writes it', async (t) => {
   const { disk, engine } = await usedEngine();
   disk.files.delete('manifest');
   const renaming = t.mock.method(disk, 'rename', () => Promise.reject(systemError('ENOSPC')));
@@ -53,7 +53,7 @@ test('a pass ends although the disk refuses a new manifest, and the next one wri
   assert.equal(await scrubbed(engine.scrub(5000)), 'repaired manifest');
 });
 
-test('a pass reads a replaced table that a snapshot still needs', async () => {
+test('a scrub reads a replaced table that a snapshot still needs', async () => {
   const { disk, engine, table } = await usedEngine();
   const snapshot = await engine.snapshot();
   for (let at = 0; at < 100; at++) engine.write([[keyOf(at), undefined]]);
@@ -64,7 +64,7 @@ test('a pass reads a replaced table that a snapshot still needs', async () => {
   assert.equal(await scrubbed(engine.scrub(5000)), 'intact');
 });
 
-test('flushes and merges during a pass cause no alarm', async () => {
+test('flushes and merges during a scrub cause no alarm', async () => {
   const engine = await Engine.open(new MemoryDisk(), { memtableBytes: 5000, tableBytes: 10_000 });
   async function* slowly() {
     for await (const step of engine.scrub(1)) yield await setImmediate(step);
@@ -140,7 +140,7 @@ test('a failed read of the sender or the receiver of a snapshot says what to wai
   await assert.rejects(engine.receive(snapshot.manifest), isOf('/data/n1'));
 });
 
-test('the sender of a table reports a cut that happens during the transfer', async () => {
+test('the sender of a table reports a truncation that happens during the transfer', async () => {
   const { disk, engine, table, reported } = await usedEngine();
   const snapshot = await engine.snapshot();
   await snapshot.read(table, 0, 100);

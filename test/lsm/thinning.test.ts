@@ -30,7 +30,7 @@ async function tightEngine() {
   return { disk, engine, limits, fill };
 }
 
-test('without space for merges, writes go on, and tables stay small', async () => {
+test('without space for merges, writes continue, and tables stay small', async () => {
   const { engine, fill, limits } = await tightEngine();
   await fill(3000);
   assert.ok(engine.waitsForSpace && engine.tableCount > 32, `${engine.tableCount} tables`);
@@ -43,7 +43,7 @@ test('without space for merges, writes go on, and tables stay small', async () =
   assert.equal(await engine.view().count({ from: keyOf(0), to: null }), 3000);
 });
 
-test('a purge without space for merges gives the space back by thinning', async () => {
+test('a purge without space for merges frees space by thinning', async () => {
   const { engine, fill } = await tightEngine();
   await fill(600);
   const fullBytes = engine.diskBytes;
@@ -100,7 +100,7 @@ test('a snapshot keeps the tables that thinning has replaced, until it is releas
   assert.deepEqual([engine.replacedInSnapshotsBytes, engine.replacedBytes], [0, 0]);
 });
 
-test('a merge whose promised space is gone waits, and writes go on', async () => {
+test('a merge that loses its reserved space waits, and writes continue', async () => {
   const { disk, engine, fill, limits } = await tightEngine();
   await fill(300);
   limits.mergeBytes = Number.POSITIVE_INFINITY;
@@ -114,7 +114,7 @@ test('a merge whose promised space is gone waits, and writes go on', async () =>
   assert.equal(engine.waitsForSpace, false);
 });
 
-test('reads follow the writes, however the space comes and goes, also after a restart', async () => {
+test('reads match the writes while free space varies, also after a restart', async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const random = createRandom(seed);
     const below = (end: number): number => nextInteger(random, 0, end);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { AppendRequest, RaftView } from '../../src/raft/index.ts';
 import { fittingPart } from '../../src/replica/fitting-part.ts';
 
-/** What a follower with 10 entries takes of 8 more, if it has room for some. */
+/** The part of 8 new entries that a follower with 10 entries accepts, if `room` entries fit. */
 function taken(room: number, { prevIndex = 10, verifiedIndex = 10 } = {}): number | string {
   const append = { kind: 'appendRequest', prevIndex, entries: Array(8).fill({}) };
   const core = { verifiedIndex, log: { baseIndex: 4, entries: Array(6).fill({}) } };
@@ -22,7 +22,7 @@ test('a follower takes the first entries that fit, or only the commit index', ()
   );
 });
 
-test('without any room, it still learns which of its entries it may apply', () => {
+test('without any room, a follower still learns which of its entries it may apply', () => {
   assert.equal(taken(0, { verifiedIndex: 4 }), 0);
   assert.equal(taken(0, { verifiedIndex: 4, prevIndex: 11 }), 'commitHint');
 });

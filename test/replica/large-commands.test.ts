@@ -219,7 +219,7 @@ test('who is asked for a command says when it does not have it, and nothing whil
   assert.deepEqual(answers(), ['unknown', 'unknown']);
 });
 
-test('a question that crosses the answer to a large command gets no "unknown" at first', async () => {
+test('a status query that crosses the answer to a large command gets no "unknown" at first', async () => {
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
   void follower.replica.submit(add(1), 900, 5000);

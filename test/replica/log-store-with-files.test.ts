@@ -49,7 +49,7 @@ test('a file that is gone because of a newer snapshot is no failure of the disk'
   assert.match(String(await write()), /EIO/);
 });
 
-test('the files of a snapshot that may be stored stay until the next one is', async () => {
+test('the files of a snapshot whose save has failed are kept until the next save succeeds', async () => {
   const released: number[] = [];
   let index = 0;
   const inner: Partial<LogStore<string>> = {

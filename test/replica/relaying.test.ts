@@ -156,7 +156,7 @@ test('a peer that is busy is doubted once or twice, and then given its time', as
   assert.ok(town.answersOf(1) > 480, 'all the while it answers');
 });
 
-test('a doubted node that answers gets requests again, without another survey', async () => {
+test('a suspected node that answers gets requests again, without another survey', async () => {
   const town = new Town(3);
   await town.ask(0, 500);
   const [from, to] = town.nodes as [NodeId, NodeId];

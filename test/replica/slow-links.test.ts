@@ -13,7 +13,7 @@ async function follower(): Promise<LonelyFollower> {
   return node;
 }
 
-test('a command is not repeated while long messages move, and again once they have stopped', async () => {
+test('a command is not retried while long messages move, but is retried once they stop', async () => {
   const node = await follower();
   await node.submit(add(1), 60_000);
   await node.trickle(10_000);
@@ -76,7 +76,7 @@ test('a request behind a large entry waits for its own commit, too', async () =>
   assert.equal(resultOf(small()), 3);
 });
 
-test('without measures, the patience for any node is the election timeout', async () => {
+test('without link measurements, the timeout for any node is the election timeout', async () => {
   const { leader, follower } = leaderAndFollower(await withLeader(3));
   for (const { replica } of [leader, follower]) {
     assert.equal(replica.patienceMs(), 10 * replica.status().electionTicks);
@@ -105,7 +105,7 @@ test('a far link is not left because a survey learns of a detour first', async (
   assert.equal(await changes(1200), 0);
 });
 
-test('a broken link with a long patience is still gone round', async () => {
+test('a broken link with a long timeout still gets a detour', async () => {
   const town = new Town(3);
   town.patienceMs = 1200;
   await town.ask(0, 200);
@@ -117,7 +117,7 @@ test('a broken link with a long patience is still gone round', async () => {
   assert.equal(town.answersOf(1), 20);
 });
 
-test('a peer whose long message still moves is not doubted', async () => {
+test('a peer whose long message still moves is not suspected', async () => {
   const town = new Town(3);
   town.patienceMs = 100;
   town.answerMs = 5000;

@@ -25,7 +25,7 @@ export class Town {
   delayMs = 1;
   /** How long a node takes to answer a request. */
   answerMs = 0;
-  /** The patience of each link, as a network would measure it. */
+  /** The answer timeout of each link, as a network would measure it. */
   patienceMs = 0;
   /** Links that take this much longer, as `from>to`. */
   readonly extraMs: Map<string, number> = new Map();

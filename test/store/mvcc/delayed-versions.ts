@@ -16,7 +16,7 @@ const delayedMap = <Value>(map: OrderedMap<Value>): OrderedMap<Value> => ({
 const delayedView = <Value>(view: View<Value>): View<Value> => ({
   get: (key) => later(view.get(key)),
   read(range, limit, isReverse, maxBytes) {
-    // As if each entry had half of these bytes.
+    // As if each entry had half of `maxBytes`.
     const isCut = maxBytes !== undefined && limit > 2;
     const entries = view.read(range, isCut ? 2 : limit, isReverse) as Entries<Value>;
     return later(Object.assign([...entries], { isCut: isCut && entries.length === 2 }));

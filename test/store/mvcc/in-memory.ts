@@ -7,7 +7,7 @@ import type { Bytes } from '../../../src/store/mvcc/requests.ts';
 import type { ChangeRecord, Version, Versions } from '../../../src/store/mvcc/versions.ts';
 import type { Thresholds } from '../../../src/store/tuning/thresholds.ts';
 
-/** Like the engine, it keeps only the fields of the record. The keyspace passes more, for live watches. */
+/** Like the engine, this map keeps only the fields of the record. The keyspace passes more, for live watches. */
 class Changes extends MemoryMap<ChangeRecord> {
   override set(at: string, { key, replaced, isDeletion, hidden }: ChangeRecord): void {
     super.set(at, { key, replaced, isDeletion, ...(hidden && { hidden }) });

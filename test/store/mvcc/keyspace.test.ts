@@ -226,7 +226,7 @@ test('a comparison of many large values reads them in steps', () => {
   assert.ok(step.value.succeeded && count > 10, `${count} steps`);
 });
 
-test('between the steps of a request, reads see nothing of it', () => {
+test('reads between the steps of a request see none of its writes', () => {
   const keyspace = keyspaceInMemory({ ...defaultThresholds, stepKeys: 2, stepPairs: 2 });
   keyspace.leases.grant(7n, 60);
   const all = { key: 'k', rangeEnd: 'l', prevKv: true };

@@ -29,7 +29,7 @@ function assertSame(view: View<number>, plain: ReadonlyMap<string, number>, rang
   assert.equal(view.count(range), all.length);
 }
 
-test('a tree has what a plain map has, and a view what was there', () => {
+test('a tree matches a plain map, and a view keeps its earlier contents', () => {
   for (const most of [20, 5000]) {
     const random = createRandom(most);
     const map = new MemoryMap<number>();

@@ -6,7 +6,7 @@ import { bytesOf } from '../../../src/store/mvcc/versions.ts';
 
 const change = { key: 'a', replaced: 0, isDeletion: false, after: deleted('a', 1) };
 
-/** With room for three changes. */
+/** Creates a buffer with room for three changes. */
 function setUp() {
   const recent = new RecentChanges(3 * bytesOf(change.after));
   const add = (...revisions: readonly number[]): void => {

@@ -78,7 +78,7 @@ export const txnOf = (more: Partial<TxnRequest>): TxnRequest => ({
 export const rangeIn = (keyspace: Keyspace, request: RangeRequest): RangeResult =>
   atOnce(readRange(keyspace.view(), request));
 
-/** The number of entries in one of its maps, as they are stored. */
+/** The number of entries in one of a keyspace's maps, as they are stored. */
 export const countIn = (
   { versions }: Keyspace,
   map: keyof Views,

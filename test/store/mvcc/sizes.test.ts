@@ -16,7 +16,7 @@ function compact(keyspace: Keyspace): void {
   assert.ok(keyspace.isSizeExact);
 }
 
-test('a pair counts less than in etcd, where 16,000 of these take 2 MB', () => {
+test('a pair counts less than in etcd, where 16,000 such pairs take 2 MB', () => {
   const keyspace = keyspaceInMemory();
   atOnce(keyspace.put(putOf('k'.repeat(45), 'v'.repeat(16))));
   assert.equal(keyspace.databaseBytes, 101);

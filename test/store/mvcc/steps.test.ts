@@ -22,7 +22,7 @@ test('steps that need not wait return their result without a promise', () => {
   );
 });
 
-test('steps get what they have waited for, and a rejection is thrown at its yield', async () => {
+test('steps receive the awaited value, and a rejection is thrown at its yield', async () => {
   const steps = collect([Promise.reject('a fault'), Promise.resolve(1), null]);
   assert.deepEqual(await runSteps(steps, () => null), ['caught a fault', 1, null]);
 });

@@ -20,7 +20,7 @@ interface Costs {
   readonly messages: number;
   readonly writes: number;
   readonly syncs: number;
-  /** What is allocated on V8's heap, for the major versions of Node.js that CI runs. */
+  /** The kilobytes allocated on V8's heap, for the major versions of Node.js that CI runs. */
   readonly kilobytes: Readonly<Record<number, number>>;
 }
 

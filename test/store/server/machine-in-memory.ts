@@ -4,7 +4,7 @@ import { StoreMachine } from '../../../src/store/server/machine/store-machine.ts
 import { copyVersions } from '../mvcc/copy-versions.ts';
 import { versionsInMemory } from '../mvcc/in-memory.ts';
 
-/** A machine without a disk that can go on from a snapshot. */
+/** A machine without a disk that can resume from a snapshot. */
 export class MachineInMemory extends StoreMachine {
   readonly #tables: { versions: Keyspace['versions'] };
 

@@ -54,7 +54,7 @@ test('etcdctl works with it', etcdctl, async () => {
   assert.match(await ctl('endpoint', 'status'), /3\.6\.\d+/);
 });
 
-test('after a kill of any member, what was acknowledged is there, watches miss nothing, leases last', async () => {
+test('after a kill of any member, acknowledged writes and leases remain, and watches miss nothing', async () => {
   const members = await Members.start(3);
   const writers = new Writers(members.ports);
   const follower = new Follower(members.ports);

@@ -78,7 +78,7 @@ export class Members {
     return members;
   }
 
-  /** Members that `restart` starts. */
+  /** Creates members without starting them. `restart` starts each one. */
   static async unstarted(count: number, flags: readonly string[] = []): Promise<Members> {
     return new Members(await freePorts(2 * count), flags);
   }

@@ -18,7 +18,9 @@ async function call(port: number | undefined, path: string, request: object): Pr
   }
 }
 
-/** Leaves what the two versions count differently: small keys, a deferred deletion, and a value that no read sees. */
+/**
+ * Writes data that the two versions count differently: small keys, a deferred deletion, and a value that no read sees.
+ */
 async function write(port: number | undefined, round: number): Promise<void> {
   for (let from = 0; from < 1500; from += 100) {
     const keys = Array.from({ length: 100 }, (_, at) => text(`${round}/${1000 + from + at}`));
@@ -33,7 +35,7 @@ async function write(port: number | undefined, round: number): Promise<void> {
     await call(port, 'kv/compaction', { revision: (header as Body)['revision'] });
 }
 
-/** What each member has, once it has applied all writes. */
+/** A field of each member's answer, once it has applied all writes. */
 function ofEach(members: Members, path: string, field: string): Promise<unknown[]> {
   const ask = async (port: number): Promise<unknown> => {
     await call(port, 'kv/range', { key: text('z') });
@@ -61,7 +63,7 @@ test('no member diverges, and in the end all count the same size', async () => {
   await write(members.ports[0], round++);
   await restart(0, program);
   await restart(1, program);
-  // It reads a snapshot of this version.
+  // The earlier release reads a snapshot of this version.
   await restart(2, earlier);
   await restart(2, program);
 
@@ -71,7 +73,7 @@ test('no member diverges, and in the end all count the same size', async () => {
   assert.deepEqual(await ofEach(members, 'maintenance/status', 'dbSize'), [size, size, size]);
 });
 
-test('beside members of 0.4.0, the time of a lease has a revision, and an address may have no zone', async () => {
+test('beside members of 0.4.0, a TTL answer has a revision, and an address must have no zone', async () => {
   const earlier = await earlierVersion(releases['0.4.0']);
   const members = await Members.start(3, [], [earlier, earlier, earlier]);
   await members.kill(0);

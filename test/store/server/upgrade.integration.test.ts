@@ -50,7 +50,7 @@ test('members are upgraded one after the other, and lose no write', async () => 
   const writers = new Writers(members.ports);
   await change(members, writers, 0, program);
   await change(members, writers, 1, program);
-  // One step back.
+  // Roll one member back, and upgrade it again.
   await change(members, writers, 1, earlier);
   await change(members, writers, 1, program);
   assert.ok(await haveLevel(members, earlierLevel));

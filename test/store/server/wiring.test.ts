@@ -1,4 +1,4 @@
-/** The floors of the server hold at run time, too: a part gets its callbacks when it is constructed. */
+/** The layering of the server holds at run time, too: a part gets its callbacks when it is constructed. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -64,7 +64,7 @@ test('only the state, restores and the simulator get the keyspace of a machine',
       'server/backup/load-backup.ts',
       'server/backup/read-directory.ts',
       'server/backup/restoring.ts',
-      // Hands it to the watches, which see only `WatchedKeys`.
+      // Passes the keyspace to the watches, which see only `WatchedKeys`.
       'server/services.ts',
       'server/start/setup.ts',
     ],

@@ -19,7 +19,7 @@ export class Writers {
   readonly #mark: string;
   #isWriting = true;
 
-  /** Begins with two clients for each member. @param mark tells their values from those of earlier writers */
+  /** Begins with two clients for each member. @param mark distinguishes their values from those of earlier writers */
   constructor(ports: readonly number[], mark = '') {
     this.#ports = ports;
     this.#mark = mark;

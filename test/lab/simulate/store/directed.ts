@@ -12,7 +12,7 @@ export interface Direction extends Partial<Omit<Plan, 'seed' | 'steps' | 'thresh
   readonly steps?: readonly StepKind[];
   /** The time between two steps. */
   readonly gapMs?: number;
-  /** Of all members. */
+  /** The thresholds of all members. */
   readonly thresholds?: DrawnThresholds;
 }
 
@@ -81,5 +81,5 @@ export const filling: Direction = {
   steps: ['flood'],
 };
 
-/** One of them has half the space of the others. */
+/** Like `filling`, but one member has half the space of the others. */
 export const oneSmaller: Direction = { ...filling, capacities: [2_050_000, 4_100_000, 4_100_000] };

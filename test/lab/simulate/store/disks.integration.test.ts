@@ -11,7 +11,7 @@ const ofConsent = /^only an intact majority consents to a healing/;
 
 test('a consent without a check of the files is found', async (t) => {
   t.mock.method(Scrub.prototype, 'checkNow', async () => {});
-  // No slow scrub comes first.
+  // A long pause keeps the periodic scrub from finding the damage first.
   assert.match(await brokenBy({ ...twoOfThree, thresholds: { scrubPauseMs: 1e9 } }), ofConsent);
 });
 

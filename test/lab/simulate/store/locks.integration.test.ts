@@ -83,7 +83,7 @@ test('a waiter that is not woken is found', async (t) => {
   assert.match(await brokenWith('lock'), /^the cluster comes to rest: no answer to .*Lock\/Lock/);
 });
 
-test("a lease's time with an earlier revision is found", async (t) => {
+test("a lease's TTL with an earlier revision is found", async (t) => {
   const { ask } = LeaseTimes.prototype;
   const behind: typeof ask = function (this: LeaseTimes, isRenewal, id, answer, fail) {
     ask.call(this, isRenewal, id, (time) => answer({ ...time, revision: time.revision - 1 }), fail);

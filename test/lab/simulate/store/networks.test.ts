@@ -1,4 +1,4 @@
-/** The rules for far, thin and lossy links. Each must notice a defect that breaks it. */
+/** The rules for high-latency, low-bandwidth and lossy links. Each must notice a defect that breaks it. */
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -48,7 +48,7 @@ test('renewals that wait behind large values are found', async (t) => {
 
 test('a lease that expires although it is renewed is found', async (t) => {
   t.mock.method(LeaseClock.prototype, 'hold', () => () => {});
-  // The leader promises the time that was granted, and counts on.
+  // The leader reports the granted TTL, but does not restart its timer.
   t.mock.method(LeaseClock.prototype, 'renew', function (this: LeaseClock, id: bigint) {
     return this.remaining(id) > 2 ? 600 : 2;
   });

@@ -1,4 +1,4 @@
-/** Faults that pass. The store must get through each, and each rule must notice a defect that breaks it. */
+/** Transient faults. The store must recover from each, and each rule must notice a defect that breaks it. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -28,7 +28,7 @@ function brokenWith(fault: PassingFault, timings = isDeep ? 10 : 1): Promise<str
 
 for (const kind of Object.keys(faults) as FaultKind[])
   for (const target of ['leader', 'follower', 'learner', 'all'] as const)
-    test(`the cluster gets through ${kind}, also at a start: ${target}`, async () => {
+    test(`the cluster recovers from ${kind}, also at a start: ${target}`, async () => {
       for (const restarts of [false, true])
         assert.equal(await brokenWith({ kind, target, restarts }), 'nothing');
     });

@@ -21,7 +21,7 @@ test('the store answers as the model does, through the faults of a seed', async 
   assert.equal((await simulateStore(1)).violation, null);
 });
 
-/** Runs variants of a plan until one has needed a person. Its audit has then found all members whole. */
+/** Runs variants of a plan until one has needed an operator. Its audit has then found all members intact. */
 async function needs(exemption: Exemption, direction: Direction): Promise<void> {
   for (let variant = 1; variant <= 100; variant++) {
     const { violation, excused } = await simulatePlan(directedPlan(direction, variant));
@@ -45,7 +45,7 @@ integrationTest('a member with other keys heals when the last member has started
 
 integrationTest('a new member that is damaged at once joins with an empty directory', (t) => {
   const { startSpare } = Cluster.prototype;
-  // It is cut off as soon as it has files, so the cluster does not learn of its directory.
+  // The new member is cut off as soon as it has files, so the cluster does not learn of its directory.
   t.mock.method(Cluster.prototype, 'startSpare', function (this: Cluster) {
     startSpare.call(this);
     const { volume } = this.spare;

@@ -55,7 +55,7 @@ test('a price without the copies of a low level is found', async (t) => {
   assert.match(await brokenBy(direction, 5), /^a write takes no more than was set aside/);
 });
 
-test('members get through failing and full disks', async () => {
+test('members recover from failing and full disks', async () => {
   const direction = {
     gapMs: 150,
     flags: ['--snapshot-count=10'],

@@ -1,4 +1,4 @@
-/** Crowds of logins, on virtual time. A hash takes 100 ms. */
+/** Bursts of logins, on virtual time. A hash takes 100 ms. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -89,7 +89,7 @@ test('unknown users share no hash, because a quick answer would reveal them', as
   assert.equal(hashed.length, 2);
 });
 
-test('patient callers are served in order, and those who have left take no place', async () => {
+test('waiting callers are served in order, and callers who have left do not fill the queue', async () => {
   const { clock, hashed, callOf, logIn } = setUp();
   for (const user of users(200)) void logIn(user);
   assert.equal(await logIn('one more'), 'etcdserver: too many requests');
@@ -103,10 +103,10 @@ test('patient callers are served in order, and those who have left take no place
   assert.equal(await answer, true);
 });
 
-test('when 150 callers give up after 5 s and come again, almost every hash is a success', async () => {
+test('when 150 callers time out after 5 s and retry, almost every hash is a success', async () => {
   const { clock, callOf, logIn } = setUp();
   const successes: string[] = [];
-  // They tell no deadline, like the clients of the gateway.
+  // These callers send no deadline, like the clients of the gateway.
   const keepLoggingIn = async (user: string): Promise<void> => {
     while (clock.now() < 45_000) {
       const call = callOf();

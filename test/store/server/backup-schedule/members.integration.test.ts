@@ -1,4 +1,4 @@
-/** Backups by schedule, with real members. */
+/** Scheduled backups, with real members. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -90,7 +90,7 @@ test('a member that is cut off takes no backup, although it had caught up', asyn
   await members.restart(0, /saved a backup/);
   await members.kill(1);
   const newest = (): number => backupsIn(directory)[0]?.timeMs ?? 0;
-  // One may be under way.
+  // A backup may still be in progress.
   const seen = new Set([newest()]);
   while (!/a backup is overdue.*this member reaches no majority/.test(await doctor(members))) {
     assert.ok(seen.add(newest()).size <= 2, 'it takes backups without a majority');
@@ -112,7 +112,7 @@ test('a member that rejoins saves nothing until it has the keys', async () => {
   );
 });
 
-test('members that have restored different backups say so, and work when they have the same', async () => {
+test('members that have restored different backups report it, and work after restoring the same', async () => {
   const store = await Restorable.start(2);
   const { members } = store;
   const older = await store.backup();

@@ -25,7 +25,7 @@ test('the names of backups keep their form', () => {
     assert.equal(parseBackupName(other), null);
 });
 
-test('a backup is taken at once and at each interval, only for its owner, and the newest stay', async (t) => {
+test('a backup is taken at once and at each interval, as a private file, and the newest are kept', async (t) => {
   const all = new Schedules(t);
   const { schedule, problems } = all.start();
   await all.pass(45 * minute);
@@ -37,7 +37,7 @@ test('a backup is taken at once and at each interval, only for its owner, and th
   assert.deepEqual([...problems], []);
 });
 
-test('restarts neither repeat a backup nor put it off, and the age is known at once', async (t) => {
+test('restarts neither repeat a backup nor delay it, and the age is known at once', async (t) => {
   const all = new Schedules(t);
   for (let start = 0; start < 8; start++) {
     const { schedule } = all.start();
@@ -83,7 +83,7 @@ test('a clock that jumps changes nothing', async (t) => {
   assert.deepEqual(all.numbers, [4, 3, 2]);
 });
 
-test('a name from the future neither stops the schedule nor stays for ever', async (t) => {
+test('a backup dated in the future neither stops the schedule nor is kept for ever', async (t) => {
   const all = new Schedules(t);
   const early = all.start({ aheadMs: year });
   await all.pass(minute);
@@ -93,7 +93,7 @@ test('a name from the future neither stops the schedule nor stays for ever', asy
   assert.deepEqual(all.numbers, [4, 3, 2]);
 });
 
-test('only the files of this cluster are deleted, so a new empty one pushes nothing out', async (t) => {
+test('only backups of this cluster are deleted, so a new empty cluster evicts no others', async (t) => {
   const all = new Schedules(t);
   const old = all.start();
   await all.pass(25 * minute);
@@ -196,7 +196,7 @@ for (const [cause, change] of [
   });
 }
 
-test('a backup is dropped if its member meets damage meanwhile, or stops', async (t) => {
+test('a backup is dropped if its member finds damage meanwhile, or stops', async (t) => {
   const all = new Schedules(t);
   const { traits, schedule } = all.start({ takesMs: 500 });
   await all.pass(100);
@@ -233,7 +233,7 @@ test('a slow member keeps its draft, also if the others cannot reach it', async 
   assert.deepEqual([all.authors, all.numbers], [['a'], [1]]);
 });
 
-test('on a full disk, a lower number to keep lets backups go on, as the remedy says', async (t) => {
+test('on a full disk, keeping fewer backups lets the schedule continue, as the remedy says', async (t) => {
   const all = new Schedules(t);
   const spare = async (): Promise<number> => 10_000 * (3 - all.numbers.length);
   const full = all.start({ spare });

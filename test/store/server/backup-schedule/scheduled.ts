@@ -1,4 +1,4 @@
-/** Schedules on virtual time, with real files, for members that are stand-ins. */
+/** Schedules on virtual time, with real files, for fake members. */
 
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
@@ -37,7 +37,7 @@ export interface Traits {
   obstacle: string | null;
   hasMajority: boolean;
   isConnected: boolean;
-  /** Whether its disk changes what it writes. */
+  /** Whether the member's disk corrupts writes. */
   writesWrong: boolean;
   spare: () => Promise<number>;
 }

@@ -1,4 +1,4 @@
-/** Members that meet damage while they run. All three are in this process, so that a test can set their scrubs. */
+/** Members that find damage while they run. All three are in this process, so that a test can set their scrubs. */
 
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -126,7 +126,7 @@ test('a damaged leader hands over, is not ready, and heals after the restart tha
   assert.deepEqual([await keysAt(a.port), await alarmsAt(b)], [['kept'], []]);
 });
 
-test('a petition reveals damage that nobody knew of, so no files move until the operator acts', async (t) => {
+test('a request to rejoin reveals unknown damage, so no files move until the operator acts', async (t) => {
   const [a, b, c] = await threeSites(t);
   const unscrubbed = { ...rejoin, scrubPauseMs: 1e9 };
   await Promise.all([a.start(rejoin), b.start(unscrubbed), c.start(rejoin)]);
@@ -175,7 +175,7 @@ test('a member whose keys differ heals itself once, also beside the files of etc
   assert.ok(fs.existsSync(join(c.directory, 'member', 'snap')));
 });
 
-test('damage that all members have takes none out of service, and ends with its evidence', async (t) => {
+test('damage on all members takes none out of service, and its report ends when it is gone', async (t) => {
   const sites = await threeSites(t);
   const [a, b, c] = sites;
   await Promise.all(sites.map((site) => site.start()));

@@ -1,4 +1,6 @@
-/** Founding, changes of members and moves of the leader on far, thin and lossy links, on virtual time. */
+/**
+ * Founding, changes of members and moves of the leader on high-latency, low-bandwidth and lossy links, on virtual time.
+ */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -19,7 +21,7 @@ const isVoter = (at: Machine, node: string): boolean =>
 
 for (const size of [3, 5]) {
   for (const flags of [[], timerFlags]) {
-    test(`${size} members on bad links take in and remove one, with the flags [${flags}]`, async () => {
+    test(`${size} members on bad links add and remove one, with the flags [${flags}]`, async () => {
       const cluster = await FarCluster.found({ size, flags, linkOf: badLink });
       await cluster.pass(6000);
       const [, follower] = cluster.byRole;
@@ -61,7 +63,7 @@ for (const size of [3, 5]) {
   }
 }
 
-test('a member that catches up for long proposes its name once, and then takes calls', async () => {
+test('a member with a long catch-up proposes its name once, and then takes calls', async () => {
   const cluster = await FarCluster.found({
     size: 3,
     flags: ['--preferred-leader=n1'],

@@ -77,7 +77,7 @@ test('two damaged members of three move nothing, until one of them is intact aga
   assert.equal((await keysAt(members.ports[2])).length, 20);
 });
 
-test('an only member keeps its files, and is told to restore a backup', async () => {
+test('a sole member keeps its files, and is told to restore a backup', async () => {
   const members = await used(1, ['--rejoin']);
   await members.kill(0);
   flipBit(join(members.dataOf(0), segment));
@@ -123,7 +123,7 @@ test('a log in its own directory is set aside there, and the old files still bel
   assert.match(stdout, /0000000001\.wal.*byte \d+/);
 });
 
-test('one of two voters does not promise to heal, and each advice works', async () => {
+test('one of two voters does not promise to heal, and each remedy works', async () => {
   const members = await used(2, ['--rejoin']);
   const state = join(members.dataOf(1), 'cluster.json');
   await members.kill(1);

@@ -71,7 +71,7 @@ test('a refused member is told its true version, and the oldest one that the clu
   const levels = new Levels('2.0.0', () => 5);
   const message =
     "this member's version (0.2.0) is too old for the cluster: start it with 0.3.0 or newer";
-  // 0.2.0 and 0.3.0 both call themselves 0.1.0.
+  // 0.2.0 and 0.3.0 both report version 0.1.0.
   assert.throws(() => levels.check('{"level":2,"version":"0.1.0"}'), { message });
   assert.throws(() => levels.check(null), { message });
   levels.check('{"level":5,"version":"0.1.0"}');

@@ -1,4 +1,4 @@
-/** A voter of etcd whose log has another end joins the majority, unless that could lose a write. */
+/** A voter of etcd whose log ends at a different entry joins the majority, unless that could lose a write. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -49,11 +49,11 @@ const storedAfter = `{
   "isOutvoted": true
 }`;
 
-test('it joins a majority that has all its committed entries', () => {
+test('an outvoted member joins a majority that has all its committed entries', () => {
   assert.deepEqual(bootstrapIfOutvoted(own, [majority]), read(storedAfter));
 });
 
-test('it keeps its state in every other case', () => {
+test('a member keeps its state in every other case', () => {
   for (const other of [
     { isNewest: false },
     { cluster: own.cluster },

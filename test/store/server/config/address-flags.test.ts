@@ -140,7 +140,7 @@ test('the URL of a member can be stored as a host and a switch, and dialled', ()
   }
 });
 
-test('a zone keeps its spelling from the flag to the socket, and is no part of a certificate', () => {
+test('a zone keeps its spelling from the flag to the socket, and is not part of a certificate', () => {
   for (const zone of ['eth0', 'Br-0.100', '25x', '3']) {
     const url = `https://[FE80:0::1%25${zone}]:2380`;
     const flags = parse(`--listen-peer-urls=${url}`, '--peer-auto-tls');

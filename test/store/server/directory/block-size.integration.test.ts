@@ -10,7 +10,7 @@ const virtiofs = { type: 0x65735546, bsize: 2 ** 20 };
 const nfs = { type: 0x6969, bsize: 2 ** 20 };
 const zfs = { type: 0x2fc12fc1, bsize: 2 ** 17 };
 
-/** Returns an empty directory, which is the only one with programs. */
+/** Returns an empty directory, and makes it the only one in PATH. */
 function withoutPrograms(t: TestContext): string {
   const { PATH } = process.env;
   const path = mkdtempSync(join(tmpdir(), 'raftwright-blocks-'));
@@ -22,16 +22,16 @@ function withoutPrograms(t: TestContext): string {
   return path;
 }
 
-test('the unit that Node.js reports counts', () => {
+test('the block size that Node.js reports is used', () => {
   assert.equal(blockBytesOf('/', { ...virtiofs, frsize: 16_384 }), 16_384);
 });
 
-test('the size of a transfer is not taken for that of a block', onLinux, () => {
+test('the transfer size is not mistaken for the block size', onLinux, () => {
   const { type, bsize } = statfsSync('/proc');
   assert.equal(blockBytesOf('/proc', { type, bsize: 2 ** 20 }), bsize);
 });
 
-test('stat is asked once', onLinux, (t) => {
+test('stat is run only once', onLinux, (t) => {
   const path = withoutPrograms(t);
   writeFileSync(join(path, 'stat'), '#!/bin/sh\necho >>"$0.calls"; echo 16384', { mode: 0o755 });
   assert.equal(blockBytesOf(path, virtiofs), 16_384);

@@ -135,7 +135,10 @@ function damage(file: string, way: Way): void {
   else writeFileSync(path, bytes);
 }
 
-/** `damaged`: it is refused or not ready. `repaired`: it is named, and nothing is lost. `harmless`: it is not named. */
+/**
+ * `damaged`: the member refuses to start or is not ready. `repaired`: the file is reported, and nothing is lost.
+ * `harmless`: the file is not reported.
+ */
 type Outcome = 'damaged' | 'repaired' | 'harmless';
 
 function outcomeIn(lines: readonly string[], file: string): Outcome {
@@ -177,7 +180,7 @@ interface Row {
   readonly name: string;
   readonly file?: () => string | Promise<string>;
   readonly ways?: readonly Way[];
-  /** Null: it is not tried. */
+  /** Null skips that check. */
   readonly outcomes: readonly [
     scrub: Outcome | null,
     start: Outcome | null,
@@ -197,13 +200,13 @@ const rows: readonly Row[] = [
   },
   { name: 'cluster.json', ways: ['missing'], outcomes: always('repaired') },
   { name: 'members.json', ways: ['changed', 'cut', 'empty'], outcomes: onlyWhileRunning },
-  // Only the start knows that the flags say the same.
+  // Only a start has the flags, which name the same members.
   { name: 'members.json', ways: ['missing'], outcomes: ['repaired', 'repaired', 'damaged'] },
   { name: 'compaction.json', ways: ['changed', 'cut', 'empty'], outcomes: always('repaired') },
   { name: 'compaction.json', ways: ['missing'], outcomes: ['repaired', 'harmless', 'harmless'] },
   { name: 'state/manifest', ways: [...usual, 'of another format'], outcomes: always('repaired') },
   { name: 'log-directory', ways: ['cut', 'empty'], outcomes: ['repaired', 'repaired', 'damaged'] },
-  // A start takes these for a move, and `wal verify` does not find the log.
+  // A start treats this damage as a move, and `wal verify` does not find the log.
   { name: 'log-directory', ways: ['changed', 'missing'], outcomes: ['repaired', 'harmless', null] },
   { name: 'log/data-directory', ways: ['cut', 'empty'], outcomes: always('repaired') },
   {
@@ -232,7 +235,7 @@ const rows: readonly Row[] = [
     outcomes: always('damaged'),
   },
   { name: 'the current segment', file: segment(-2), outcomes: always('damaged') },
-  // It looks like a torn write, and is cleared.
+  // This damage looks like a torn write, and is cleared.
   {
     name: 'the current segment',
     file: segment(-2),
@@ -287,7 +290,7 @@ for (const { name, file: fileOf = () => name, ways: tried = usual, outcomes } of
   });
 }
 
-test('the table has each file of the directory', () => {
+test('the table of cases covers each file of the directory', () => {
   const files = readdirSync(original, { recursive: true, encoding: 'utf8' })
     .filter((name) => statSync(join(original, name)).isFile())
     .filter((name) => !/\.(wal|snapshot|table)$|^reserve/.test(name));
@@ -297,7 +300,7 @@ test('the table has each file of the directory', () => {
   );
 });
 
-test('calls that meet a damaged table end as UNAVAILABLE, and the doctor names it', async () => {
+test('calls that read a damaged table end as UNAVAILABLE, and the doctor names it', async () => {
   reset();
   const { member, lines } = await start([], 3_600_000);
   try {
@@ -349,7 +352,7 @@ test('wal verify names the file as damaged, also in JSON, and its advice for mem
   assert.equal(await atStart('members.json'), 'repaired');
 });
 
-test('without members.json, flags that name other members are not believed', async () => {
+test('without members.json, flags that name other members are not trusted', async () => {
   reset();
   damage('members.json', 'missing');
   await assert.rejects(start(['--name=other']), /members\.json is damaged: the file is missing/);

@@ -183,7 +183,7 @@ test('after a crash in --force-new-cluster, a start has the old cluster or the n
   }
 });
 
-test('the last member of three goes on alone, refuses a former member, and grows again', async () => {
+test('the last member of three continues alone, refuses a former member, and grows again', async () => {
   const members = await Members.start(3);
   const client = await StoreClient.of(members);
   await writtenTo(client);

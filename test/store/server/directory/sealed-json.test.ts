@@ -34,7 +34,7 @@ test('members.json keeps its format', () => {
   assert.deepEqual(read(stored), bootstrap);
 });
 
-test('no changed bit and no cut of members.json is misread', () => {
+test('no flipped bit or truncation of members.json is misread', () => {
   const bytes = Buffer.from(stored);
   for (const [at, byte] of bytes.entries()) {
     const changed = [0, 1, 2, 3, 4, 5, 6, 7].map((bit) =>
@@ -51,7 +51,7 @@ test('no changed bit and no cut of members.json is misread', () => {
   }
 });
 
-test('0.3.0 and a person can rewrite members.json', () => {
+test('0.3.0 and an operator can rewrite members.json', () => {
   const moved = { ...bootstrap, addresses: { n1: 'other:2380' } };
   assert.deepEqual(
     read(`${JSON.stringify({ ...JSON.parse(stored), ...moved }, null, 2)}\n`),

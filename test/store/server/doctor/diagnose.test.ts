@@ -130,7 +130,7 @@ test('the lag of a member without space is not blamed on its speed', () => {
   assert.match(findings.find(({ what }) => what.includes('lags'))?.cause ?? '', /disk space/);
 });
 
-test('a slow disk is what its member calls one', () => {
+test('a disk is listed as slow only if its member reports that', () => {
   const slow = { syncCount: 20, usualSyncMicros: 60_000, slowSyncMicros: 90_000 };
   assert.deepEqual(outline(three(slow)), ['well', 1]);
   const reports = three(
@@ -185,7 +185,7 @@ test('a corrupt member is named once', () => {
   ]);
 });
 
-test('a damaged member is named with its file, also if it only petitions', () => {
+test('a damaged member is named with its file, even if it only asks to rejoin', () => {
   const damage = '/d/0000000001.wal, byte 7 is damaged: a record has changed';
   const own = { ...problem('damage'), what: 'this member is damaged, and is not ready' };
   const running = three({ sees: { n2: { damage } } }, { n2: { problems: [own] } });
@@ -196,7 +196,7 @@ test('a damaged member is named with its file, also if it only petitions', () =>
   assert.deepEqual(outline(petitioning), ['attention', 0, 'n2 is damaged, and takes no part']);
   for (const reports of [running, petitioning])
     assert.equal(diagnose(reports).findings[0]?.cause, damage);
-  // The others may not have heard yet that it has healed.
+  // The others may not have heard yet that the member has healed.
   assert.deepEqual(outline(three({ sees: { n2: { damage } } }, { n2: { sees: {} } })), ['well', 1]);
 });
 
@@ -205,7 +205,7 @@ test('members of the earlier version are up without a report, also as the leader
   assert.deepEqual(outline(reports), ['attention', 1, 'The members run different versions']);
 });
 
-test('members that call themselves 0.1.0 are shown with their true versions', () => {
+test('members that report version 0.1.0 are shown with their true versions', () => {
   const sees = { n2: { version: '0.1.0', level: 5 }, n3: earlier };
   const { members, findings } = diagnose([reportOf('n1', { sees }), reportOf('n2', { sees })]);
   assert.deepEqual(

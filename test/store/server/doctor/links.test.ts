@@ -43,14 +43,14 @@ const [warning, end] = ['a link is too slow for the load', 'a problem has ended'
 
 const full = { waitingBytes: 900_000, backlogMs: 1000 };
 
-test('a link that is often full is logged once, and again when it is calm', () => {
+test('a link that is often full is logged once, and again when it has recovered', () => {
   const busy = Array.from({ length: 50 }, (_, at): Phase => (at % 2 === 0 ? [1, full] : [4, {}]));
   assert.deepEqual(logAfter(...busy), [warning]);
   assert.deepEqual(logAfter(...busy, [15, {}], [1, full]), [warning, end]);
   assert.deepEqual(logAfter(...busy, [15, null]), [warning, end]);
 });
 
-test('the queue of a full link does not pass for distance', () => {
+test('queueing delay on a full link is not mistaken for distance', () => {
   assert.deepEqual(logAfter([1, {}], [60, { ...full, roundTripMs: 400 }]), [warning]);
 });
 

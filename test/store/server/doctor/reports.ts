@@ -15,7 +15,7 @@ export interface Changes extends Partial<Report> {
 /** A member that nobody hears. */
 export const gone: Partial<KnownMember> = { isConnected: false, isFollowing: false };
 
-/** A member of 0.2.0, which calls itself 0.1.0. */
+/** A member of 0.2.0, which reports version 0.1.0. */
 export const earlier: Partial<KnownMember> = { version: '0.1.0', level: 2 };
 
 export const listing = (number: number, more = {}): KnownMember['listed'] => ({

@@ -71,7 +71,7 @@ function examined(electionMs = 1000) {
   return { ...world, ...evidence, status, machine, guard, transfers, health, failing };
 }
 
-test('a member without a leader is not ready at once, and warns only after a while', async () => {
+test('a member without a leader becomes unready at once, and warns only after a while', async () => {
   const { clock, lines, textOf, status, failing } = examined();
   status.leader = null;
   assert.deepEqual([failing(), lines], ['linearizable_read', []]);
@@ -81,7 +81,7 @@ test('a member without a leader is not ready at once, and warns only after a whi
   assert.deepEqual([failing(), lines], ['', ['warn: there is no leader', ended]]);
 });
 
-test('a member that waits for the founding says that', async () => {
+test('a member reports that it waits for the cluster to be founded', async () => {
   const { clock, textOf, status, guard } = examined();
   status.leader = null;
   guard.standing.kind = 'founding';
@@ -182,7 +182,7 @@ test('many slow syncs in a row are a condition, and single ones are not', async 
   assert.equal(health.examine().size, 0);
 });
 
-test('trouble with files takes a member out of service only while another one is better off', () => {
+test('file problems take a member out of service only while another member is healthier', () => {
   const { files, guard, health, failing } = examined();
   files.unreadable = new ReadFailure('a.table', new Error('EIO'));
   assert.deepEqual([failing(), health.alarms], ['serializable_read', []]);

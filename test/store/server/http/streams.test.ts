@@ -136,7 +136,7 @@ test('a request that offers another protocol is answered, however it arrives', a
   };
   const h2c = { Connection: 'Upgrade, HTTP2-Settings', Upgrade: 'h2c', 'HTTP2-Settings': '' };
   for (const [verb, headers, body, status] of [
-    // As Java's client sends it.
+    // The request as Java's client sends it.
     ['POST', { ...h2c, 'Content-Length': '2' }, '{}', 200],
     ['POST', { ...h2c, 'Transfer-Encoding': 'chunked' }, '2\r\n{}\r\n0\r\n\r\n', 200],
     ['POST', { Connection: 'Upgrade', Upgrade: 'TLS/1.2', 'Content-Length': '2' }, '{}', 200],

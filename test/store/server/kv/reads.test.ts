@@ -12,7 +12,7 @@ import { accountOf, clientsOf } from '../net/accounts.ts';
 
 const tooMany = 'etcdserver: too many requests';
 
-/** With two slots of each kind. */
+/** Creates two slots of each kind. */
 function setUp() {
   const clock = new VirtualClock();
   const reads = new Reads({ ...defaultThresholds, answersBytes: 8 * 2 ** 20 }, clock, {
@@ -89,7 +89,7 @@ test('a client that has stopped reading keeps its slot only until another needs 
   assert.equal(call.account.answers.heldBytes, 0);
 });
 
-test('a client that reads slowly keeps its slot, and one that has stopped does not for ever', async () => {
+test('a slow reader keeps its slot, and a stalled reader eventually loses it', async () => {
   const { clock, events, callOf, run, longFor } = setUp();
   const slow = { ...callOf(), waitingBytes: 2 ** 21 };
   const untilRead = (slot: ReadSlot): Promise<void> => {

@@ -321,7 +321,7 @@ test('a client that takes fragments gets long messages in parts', async () => {
   for (const { next } of watches) assert.ok((await next()).created);
   const value = 'x'.repeat(1_000_000);
   for (const name of 'abc') await call('kv/put', { key: `long/${name}`, value });
-  // Before the deletion, because a member that lags would send both in one message.
+  // Read the puts before the deletion, because a member that lags would send both in one message.
   for (const { next } of watches) {
     for (let puts = 0; puts < 3; ) puts += (await next()).events.length;
   }

@@ -1,4 +1,4 @@
-/** Leases and locks on far, thin and lossy links, on virtual time. */
+/** Leases and locks on high-latency, low-bandwidth and lossy links, on virtual time. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -86,7 +86,7 @@ for (const size of [3, 5]) {
   );
 }
 
-test('renewals do not wait for large entries, and a long lease is promised less meanwhile', async () => {
+test('renewals do not wait for large entries, and a long lease gets a shorter TTL meanwhile', async () => {
   const cluster = await FarCluster.found({ size: 3, linkOf: () => ({ bitsPerSecond: 1e6 }) });
   const [leader, follower] = cluster.byRole;
   const [short, long] = [await grant(cluster, leader, 5), await grant(cluster, leader, 600)];
@@ -99,7 +99,7 @@ test('renewals do not wait for large entries, and a long lease is promised less 
   assert.equal(await renew(cluster, follower, long.ID, 300), 600);
 });
 
-test('a follower that is behind renews a lease that it does not know yet, and tells its time', async () => {
+test('a follower that is behind renews a lease that it does not know yet, and reports its TTL', async () => {
   const cluster = await FarCluster.found({
     size: 3,
     flags: ['--preferred-leader=n1'],

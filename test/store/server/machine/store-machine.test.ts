@@ -173,7 +173,7 @@ function collecting(createKeyspace: () => Keyspace) {
   return { machine, garbage };
 }
 
-/** The same with many versions of a key. */
+/** Like `collecting`, with many versions of a key. */
 function withVersions() {
   const { machine, garbage } = collecting(keyspaceInMemory);
   for (let at = 0; at < 2000; at++) {

@@ -160,7 +160,7 @@ test('members compare soon after their start, and then once in each period, unde
   assert.deepEqual(asked, ['a at 10', 'b at 70', 'a at 135']);
 });
 
-test('damaged learners get no voter blamed, in any order of the answers', () => {
+test('damaged learners never cause a voter to be blamed, in any order of the answers', () => {
   const hashes = new Map([['learner', 2]]);
   assert.deepEqual(differingFrom(hashes, ['voter']), []);
   assert.deepEqual(differingFrom(hashes.set('voter', 1), ['voter']), ['learner']);

@@ -84,7 +84,7 @@ test('when memory is short, stalled clients that hold much are disconnected, and
   assert.match(noted[0]?.what ?? '', /stalled/);
 });
 
-test('a client that is slow or far may pause for longer before it has stalled', async () => {
+test('a client that is slow or far may pause for longer before it counts as stalled', async () => {
   const { clock, connect } = setUp();
   const all = [connect(), connect(), connect()] as const;
   const [, far, slow] = all;

@@ -22,7 +22,7 @@ function setUp() {
   return { clock, clients, watcher, connect, crowd };
 }
 
-test('the reserve is bounded, and a crowd that makes no call replaces no probe that is served', async () => {
+test('the reserve is bounded, and idle connections do not evict a probe that is being served', async () => {
   const { clock, clients, watcher, connect, crowd } = setUp();
   const [probe, scraper] = [connect(), connect({}, 'metrics')];
   assert.ok(clients.admitCall(probe.client, true));
@@ -33,7 +33,7 @@ test('the reserve is bounded, and a crowd that makes no call replaces no probe t
   assert.equal((watcher.socket as FakeSocket).isClosed, false);
 });
 
-test('a probe in its handshake outlasts silent connections, and the crowd of another host', () => {
+test('a probe in its handshake outlasts silent connections, and a flood from another host', () => {
   const { connect, crowd } = setUp();
   const near = connect({ bytesRead: 1 });
   crowd();
@@ -67,7 +67,7 @@ test('an ordinary call needs an ordinary connection, and gets one that has becom
   assert.equal(first.socket.isClosed, false);
 });
 
-test('a gRPC client that comes back at once is slowed down, and a probe passes it', async () => {
+test('a gRPC client that reconnects at once is slowed down, and a probe overtakes it', async () => {
   const { clock, clients, connect } = setUp();
   const greeted: string[] = [];
   const comeBack = (): void => {

@@ -76,7 +76,7 @@ test('each fault of the flags is named', async () => {
   );
 });
 
-test('it names learners, damage, and an earlier takeover', async () => {
+test('a dry run names learners, damage, and an earlier takeover', async () => {
   assert.match(
     await complaints(...etcdWithFlags('grown-3.6')),
     /^warning members: the learner .*$/,
@@ -90,7 +90,7 @@ test('it names learners, damage, and an earlier takeover', async () => {
   assert.match(await complaints(data, ...flags), /^failure data: .* is damaged at byte/);
 });
 
-test('it names the users of a backup who could not log in', async () => {
+test('a dry run names the users of a backup who could not log in', async () => {
   const backupWith = (password: string): string => {
     const users = [{ name: 'root', password, since: 1, roles: ['root'] }];
     const buckets = Object.entries(

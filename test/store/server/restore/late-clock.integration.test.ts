@@ -12,7 +12,7 @@ import { Restorable } from '../restorable.ts';
 /** Sets the clock of a process to a time that gives a revision above those of a new store. */
 const late = { NODE_OPTIONS: `--import=data:text/javascript,Date.now=()=>${Date.UTC(2025, 1, 1)}` };
 
-test('a clock is behind if it is before the program, a backup, or a revision', () => {
+test('a clock is behind if it is before the date of the code, a backup, or a revision', () => {
   const [nowMs, dayMs] = [Date.now(), 24 * 3_600_000];
   const backup = (timeMs: number) => [{ timeMs, event: 'the date of a backup' }];
   assert.equal(whyClockIsBehind(nowMs, 5, backup(nowMs + dayMs / 2)), null);
@@ -21,7 +21,7 @@ test('a clock is behind if it is before the program, a backup, or a revision', (
   assert.match(`${whyClockIsBehind(0, 5)}`, /1970-01-01, which is before the date of this program/);
 });
 
-test('restore and the first start say so, and the remedy raises the revision', async () => {
+test('restore and the first start report a clock that is behind, and the remedy raises the revision', async () => {
   const store = await Restorable.start();
   const { members } = store;
   const backup = await store.backup();

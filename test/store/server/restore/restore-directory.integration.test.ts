@@ -129,7 +129,7 @@ test('a cluster that was founded by accident is never chosen', async () => {
   await assert.rejects(directory.restore(), new RegExp(`2 clusters.*${other}.*${real}`, 's'));
 });
 
-test('a restored cluster replaces the earlier one, unless that has gone on', async () => {
+test('a restored cluster replaces the earlier one, unless the earlier one has newer backups', async () => {
   const directory = new Directory();
   await directory.scheduled('a', 1, 5);
   const successor = await directory.scheduled('b-restored', 2, 50);

@@ -142,7 +142,7 @@ test('users, roles and passwords come back, and access is still checked', async 
   assert.equal((await post(ports[0], 'kv/put', get, token)).status, 403);
 });
 
-test('a cluster that has lost its majority goes on from what is left', async () => {
+test('a cluster that has lost its majority is restored from the remaining data', async () => {
   const members = await Members.start(3);
   const first = await StoreClient.of(members, 0);
   await writtenTo(first);

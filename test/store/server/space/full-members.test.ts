@@ -48,7 +48,7 @@ async function found(
   };
   for (const machine of cluster.machines) machine.start();
   await cluster.until('the founding', () => cluster.machines.every(({ life }) => life?.isReady));
-  // The level rises.
+  // Wait for the cluster's level to rise.
   await cluster.pass(500);
   const loadAt = (machine: Machine): Load =>
     new Load(
@@ -172,7 +172,7 @@ integrationTest(
     assert.doesNotMatch(problemsOf(small), /NOSPACE/);
     assert.equal(small.life?.offer?.services.health.obstacles.length, 1);
 
-    // It cannot know how much it has missed, so it may ask again.
+    // The member cannot know how much it has missed, so it may ask again.
     for (let round = 0; round < 3; round++) {
       small.volume.capacityBytes += Math.ceil(1000 * Number(need() ?? 0));
       await cluster.pass(6000);
@@ -241,7 +241,7 @@ test('the values of an election fill a disk no further than puts', async () => {
   await load.untilTaken();
 });
 
-test('a few long keys fill a disk, and leave by one deletion', async () => {
+test('a few long keys fill a disk, and one deletion removes them', async () => {
   const { small, load } = await found(1, 1);
   Object.assign(memberAt(small).thresholds, { shortKeys: 1000 });
   load.suffixBytes = 300;
@@ -299,7 +299,7 @@ test('a follower counts the results in a snapshot, which are written after its t
   for (let added = 0; added < 280; added += 10) assert.ok(await load.add(10));
   await load.makeRoom(0.75);
   await load.call('Maintenance/Defragment', new Uint8Array(0));
-  // A restarted member never confirms the last result of its previous life.
+  // A restarted member never confirms the last result of its previous incarnation.
   const other = cluster.machines[1] as Machine;
   const all = rangeRequest.create({ key: 'key/', rangeEnd: 'key0' });
   const success = [{ requestRange: all }, { requestPut: putRequest.create({ key: 'a' }) }];
@@ -405,13 +405,13 @@ integrationTest('a member that compacts for space makes both compactions itself'
   for (let round = 0; round < 10; round++) assert.ok(await isTaken());
 });
 
-test('a member without a reserve and a free byte serves reads, and goes on when there is room', async () => {
+test('a member with no reserve and no free space serves reads, and resumes when there is room', async () => {
   const { cluster, small, load, problemsOf } = await found(1);
   assert.ok(await load.add(10));
   await cluster.pass(1000);
   const { volume } = small;
   const reserve = volume.folder(`${volume.dataDir}/reserve`);
-  // The first time, it still has an old segment to delete.
+  // The first time, the member still has an old segment to delete.
   for (const ms of [2000, 12_000]) {
     for (const name of [...reserve.files.keys()])
       volume.remove(`${volume.dataDir}/reserve/${name}`);
@@ -428,7 +428,7 @@ test('a member without a reserve and a free byte serves reads, and goes on when 
   await load.makeRoom(1);
 });
 
-test('a member that loses each byte waits, says what it needs, and goes on by itself', async () => {
+test('a member that loses all free space waits, reports what it needs, and resumes by itself', async () => {
   const { cluster, small, load, problemsOf } = await found(1, 300);
   const { life, volume } = small;
   await load.put(0, 5);

@@ -50,7 +50,7 @@ export class Load {
       await this.put(this.end, count);
       return true;
     } catch (error) {
-      // A slow machine may still be freeing space when the wait ends. Clients repeat the request then.
+      // A slow machine may still be freeing space when the wait ends. Clients retry the request then.
       if (repeats > 0 && /too many requests/.test(String(error)))
         return this.add(count, repeats - 1);
       assert.match(String(error), noSpace);

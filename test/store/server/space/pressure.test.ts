@@ -34,7 +34,7 @@ test('the pressure rises as the space falls, and work that frees space stops las
   }
 });
 
-test('a shortage ends with more space than it began with', () => {
+test('a shortage needs more free space to end than to begin', () => {
   assert.equal(decideWith(28).pressure, 'tight');
   assert.equal(decideWith(28, { wasShort: true }).pressure, 'short');
 });

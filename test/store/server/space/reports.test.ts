@@ -16,7 +16,7 @@ const reportOf = (putBytes: number) => ({
   isFreeing: false,
 });
 
-/** As `a` sees the voters a, b and c. Those without a room have no pressure. */
+/** The reports that `a` has of the voters a, b and c. A voter that is not in `rooms` is not under pressure. */
 function reportsOf(rooms: Record<string, number>, connectedMs: Record<string, number | null> = {}) {
   const membership = { voters: ['a', 'b', 'c'], outgoing: [], learners: ['d'] };
   const replica = { leader: 'a', status: () => ({ membership }) };
@@ -38,11 +38,11 @@ test('puts need room at a majority of the voters that run', () => {
   assert.equal(reportsOf({ c: -1 }, { b: null }).put(), verdicts.refuse);
 });
 
-test('the silence of a voter that has just connected does not count as room', () => {
+test('a missing report from a voter that has just connected does not count as room', () => {
   assert.equal(reportsOf({ c: -1 }, { b: 10 }).put(), verdicts.wait);
 });
 
-test('a price stays set aside until a report comes after the end of its write', () => {
+test('a price stays reserved until a report comes after the end of its write', () => {
   const { reports, put } = reportsOf({ a: 100 });
   const call = { isOver: false };
   assert.equal(put(100, call), verdicts.pass);

@@ -40,7 +40,7 @@ const ctl = async (members: Members, ...args: readonly string[]): Promise<string
   (await run(program, ['ctl', '--endpoints', members.endpoints, ...args])).stdout;
 
 test(
-  'a full member says so, and starts again without a free byte, twice',
+  'a full member reports it, and restarts twice with no free space',
   needsSmallDisk,
   async () => {
     const disk = await SmallDisk.mount(64);

@@ -19,7 +19,7 @@ async function onFullDisk() {
   return { disk, members };
 }
 
-test('a first start says once what it needs, and goes on by itself', needsSmallDisk, async () => {
+test('a first start logs once what it needs, and resumes by itself', needsSmallDisk, async () => {
   const { disk, members } = await onFullDisk();
   const file = join(disk.path, 'log');
   members.setFlags(0, '--log-outputs', `stderr,${file}`);
@@ -41,7 +41,7 @@ test('SIGTERM ends a member that waits for space', needsSmallDisk, async () => {
   assert.equal(await members.kill(0, 'SIGTERM'), 'SIGTERM');
 });
 
-test('startStore rejects, because its caller waits', needsSmallDisk, async () => {
+test('startStore rejects on a full disk, because its caller waits', needsSmallDisk, async () => {
   const { disk } = await onFullDisk();
   await assert.rejects(startStore({ directory: join(disk.path, 'own') }), { code: 'ENOSPC' });
 });

@@ -59,7 +59,7 @@ test('after all have stopped, a member that is a little behind gets entries and 
   assert.equal(behind.life?.counts.snapshots, 0);
 });
 
-test('a member without space for its last snapshot stops all the same, and loses nothing', async () => {
+test('a member without space for its last snapshot still stops, and loses nothing', async () => {
   const { cluster, put, countAt, stop, start } = await found(1);
   const [machine] = cluster.machines as [Machine];
   await put(machine, 'kept');

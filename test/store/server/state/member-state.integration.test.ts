@@ -45,11 +45,11 @@ interface Saved {
   readonly disk: MemoryDisk;
   readonly state: Uint8Array;
   readonly files: StateFiles;
-  /** How many commands it has. */
+  /** The number of commands applied. */
   readonly applied: number;
 }
 
-/** What has happened in all runs. */
+/** Counts of events over all runs. */
 const seen = {
   deferred: 0,
   several: 0,
@@ -186,7 +186,7 @@ test('keys and values of any length are in a snapshot as they were', async () =>
   const [state, machine] = await open(disk);
   const textOf = (length: number): string =>
     Array.from({ length }, (_, at) => String.fromCharCode((length + at) % 256)).join('');
-  // Short ones share their memory on the way to the engine, and long ones do not.
+  // Short keys and values share their memory on the way to the engine, and long ones do not.
   const lengths = [1, 40, 41, 63, 64, ...Array.from({ length: 30 }, (_, at) => 1000 + at), 70_000];
   const puts = [...lengths, ...lengths].map((length, at) =>
     commandOf(commandKinds.put, putRequest.encode(putOf(textOf(length), textOf(length + at)))),
@@ -293,7 +293,7 @@ test('a snapshot of level 5, as its first version wrote it, opens', async () => 
   }
 });
 
-test('a snapshot with all keys in itself, as 0.3.0 writes it at level 0, moves to the tables', async () => {
+test('a snapshot that contains all keys, as 0.3.0 writes it at level 0, moves to the tables', async () => {
   const disk = new MemoryDisk();
   const [state, machine] = await open(disk);
   machine.restore(readFileSync(repositoryFile('test/store/server/state/level-0-snapshot')));

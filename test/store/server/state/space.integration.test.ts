@@ -1,4 +1,4 @@
-/** A member as a process gives its disk space back. */
+/** A member process frees its disk space. */
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
@@ -19,7 +19,7 @@ function tableBytes(members: Members): number {
   return readdirSync(directory).reduce((sum, name) => sum + sizeOf(name), 0);
 }
 
-test('an idle store gives the space back after a compaction', async () => {
+test('an idle store frees disk space after a compaction', async () => {
   const members = await Members.start(1, [
     '--unsafe-no-fsync',
     '--snapshot-count=50',
@@ -31,7 +31,7 @@ test('an idle store gives the space back after a compaction', async () => {
   await watch.ready;
   for (let at = 0; at < keys; at++) {
     await store.put(`k${at}`, randomBytes(valueBytes / 2).toString('hex'));
-    // Each kind of read keeps the tables of its moment until it has ended.
+    // Each kind of read keeps the tables that it started with until it has ended.
     if (at % 50 > 0) continue;
     await store.get('k0');
     await store.count({ prefix: 'k' });

@@ -251,7 +251,7 @@ test('a store ends when the disk is full, and the next start has everything', as
   await again.close();
 });
 
-test('a store goes on if its disk has room again before the next command', async () => {
+test('a store continues if its disk has room again before the next command', async () => {
   const disks = { log: createDisk(), state: createDisk() };
   const node = await Node.start(mounted(disks));
   for (let at = 0; at < 5; at++) await node.command();

@@ -1,21 +1,21 @@
 /**
- * The errors that Linux's manual pages list for the calls of a member, as far as a right call on its own files can get
+ * The errors that Linux's manual pages list for the calls of a member, as far as a valid call on its own files can get
  * them. So EBADF, EFAULT, ELOOP and the like are left out. So are ENOENT and ENOTDIR, which say that a file is lost.
  */
 
 export interface Call {
-  /** Its names, which differ between processors. */
+  /** The system call's names, which differ between processors. */
   readonly names: readonly string[];
   readonly errors: readonly string[];
-  /** Whether the log needs it for writing. Only then may its failure end a running member. */
+  /** Whether the log needs the call for writing. Only then may its failure end a running member. */
   readonly writes?: boolean;
-  /** Whether it fails while a member starts. */
+  /** Whether the failure is injected while a member starts. */
   readonly atStart?: boolean;
   /** Limits the fault to these files of the data directory, because sockets use the call too. */
   readonly files?: readonly string[];
 }
 
-/** These never end a member. */
+/** These errors never end a member. */
 export const noSpace: readonly string[] = ['ENOSPC', 'EDQUOT'];
 const noRight = ['EACCES', 'EPERM', 'EROFS'];
 

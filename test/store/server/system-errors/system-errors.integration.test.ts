@@ -1,4 +1,6 @@
-/** strace lets the system calls of real members fail for a moment. No file changes, so nothing may remain of it. */
+/**
+ * strace makes the system calls of real members fail briefly. No file is damaged, so the members must recover fully.
+ */
 
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs';
@@ -89,7 +91,7 @@ class Site {
     this.#child.write('\n');
   }
 
-  /** Whether it is ready, and lists no alarm. */
+  /** Whether the member is ready, and lists no alarm. */
   async isWell(): Promise<boolean> {
     const ready = await fetch(`http://127.0.0.1:${this.port}/readyz`, { method: 'HEAD' }).catch(
       () => null,
@@ -162,7 +164,7 @@ const trials = calls.flatMap((call) => {
 
 for (const call of trials.filter(({ errors }) => errors.length > 0)) {
   const { names, errors, mayExit, atStart } = call;
-  test(`members get through errors of ${names[0]}${atStart ? ' at a start' : ''}: ${errors.join(', ')}`, {
+  test(`members recover from errors of ${names[0]}${atStart ? ' at a start' : ''}: ${errors.join(', ')}`, {
     skip,
   }, async (t) => {
     const sites = await threeSites(t);

@@ -1,4 +1,7 @@
-/** A cluster of real etcds with a past. At any point of it, the takeover can be compared with etcd's own restart. */
+/**
+ * A cluster of real etcds with a history of changes. At any point, the takeover can be compared with etcd's own
+ * restart.
+ */
 
 import assert from 'node:assert/strict';
 import { cpSync, rmSync, writeFileSync } from 'node:fs';
@@ -21,7 +24,7 @@ interface Listed {
 
 interface Member {
   site: Site;
-  /** As at its first start: etcd ignores it later. */
+  /** The `--initial-cluster` of the member's first start. etcd ignores the flag later. */
   readonly cluster: string;
   isLearner?: boolean;
   child?: Child;
@@ -30,7 +33,7 @@ interface Member {
 export class Life {
   /** The program that is started from now on. */
   etcd: string;
-  /** More flags for it. */
+  /** More flags for etcd. */
   flags: readonly string[];
   /** Whether requests come from root, whose password is `first`. */
   isRoot = false;
@@ -147,7 +150,7 @@ export class Life {
     await this.start('--initial-cluster-state=existing');
   }
 
-  /** As kubeadm does it. */
+  /** Adds a member as a learner and then promotes it, as kubeadm does. */
   async grow(name: string): Promise<void> {
     await this.addLearner(name);
     await this.call('cluster/member/promote', { ID: await this.idOf(name) });
@@ -176,7 +179,10 @@ export class Life {
     await this.write();
   }
 
-  /** One member after the other. @param minor the 6 of 3.6, which the cluster must then report */
+  /**
+   * Upgrades one member after the other.
+   * @param minor the minor version that the cluster must then report, such as 6 for 3.6
+   */
   async upgrade(etcd: string, minor?: number): Promise<void> {
     this.etcd = etcd;
     for (const name of this.#members.keys()) {
@@ -236,7 +242,7 @@ export class Life {
   /**
    * Takes over each voter, as docs/store/backup.md says. Returns what `restore` has printed.
    *
-   * @param isBusy no two logs may have the same end, so all get the best one
+   * @param isBusy the logs may all end differently, so each voter gets the most complete one
    */
   async #takeOver(voters: readonly string[], isBusy: boolean): Promise<string> {
     const restore = async (name: string, source = this.directoryOf(name)) => {

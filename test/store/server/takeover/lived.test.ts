@@ -1,4 +1,4 @@
-/** Directories of etcds that have lived are taken over. lives.deep.test.ts has made them, and tells their stories. */
+/** Takeovers of etcd directories with a history of changes. lives.deep.test.ts creates and describes them. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * Real etcds that have lived are taken over. The store must serve what etcd serves after its own restart.
- * `FIXTURE=test/store/server/takeover/lived` keeps some directories for lived.test.ts.
+ * Takeovers of real etcd clusters with a history of changes. The store must serve what etcd serves after its own
+ * restart. `FIXTURE=test/store/server/takeover/lived` keeps some directories for lived.test.ts.
  */
 
 import assert from 'node:assert/strict';
@@ -25,7 +25,7 @@ const releases = {
 
 const withSnapshots = '--snapshot-count=4';
 
-/** Most writes are then in the log alone. */
+/** With this flag, most writes are only in the log. */
 const lateCommits = '--backend-batch-interval=1h';
 
 function lifeOf(t: TestContext, etcd: string, ...flags: readonly string[]): Life {
@@ -98,7 +98,7 @@ for (const [version, etcd] of Object.entries(releases)) {
     });
   }
 
-  test(`${version} has lost its majority, and was forced to go on`, async (t) => {
+  test(`${version} has lost its majority, and was forced into a new cluster`, async (t) => {
     const life = lifeOf(t, etcd, withSnapshots);
     await life.found(['a', 'b', 'c']);
     await life.write(9);
@@ -184,7 +184,7 @@ test('a restore has left the former voters in confState', async (t) => {
   await life.compare({ fixture: 'restored-3.6' });
 });
 
-test('a learner that 3.5.16 lists as a voter after an update is none', async (t) => {
+test('a learner that 3.5.16 lists as a voter after an update does not become a voter', async (t) => {
   const life = lifeOf(t, releases['3.5.16']);
   await life.found(['a']);
   await life.addLearner('b');

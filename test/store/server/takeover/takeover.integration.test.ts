@@ -297,7 +297,7 @@ test('changes of members that etcd has refused do not count, nor does an old --i
   assert.deepEqual([addresses['g'], addresses['h']], ['127.0.0.1:6', '127.0.0.1:8']);
 });
 
-test('keys of the v2 API are not dropped without a word', async () => {
+test('keys of the v2 API are not dropped silently', async () => {
   const data = continued(entry(term, next, encoded([1, 7], [2, 'PUT'], [3, '/1/key'], [4, 'v'])));
   const { findings } = await restored(data, '--data-dir', data);
   assert.match(findings[0]?.text ?? '', /v2 API are not taken over/);

@@ -150,7 +150,7 @@ test('a client cannot renegotiate after it was verified', async (t) => {
   assert.match(String(outcome), /no renegotiation/);
 });
 
-test('a client without a certificate gets the alert that says so', async (t) => {
+test('a client without a certificate gets the matching TLS alert', async (t) => {
   const { port } = await clientPort(t, []);
   const [error] = await once(connect({ host: '127.0.0.1', port, ca: root.cert }).resume(), 'error');
   assert.match(String(error), /certificate required/);

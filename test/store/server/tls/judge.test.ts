@@ -30,10 +30,10 @@ function judged(side: Side, { shown, trusted }: Certificates, ...more: readonly 
     .join('\n');
 }
 
-test('a chain that etcd accepts has no problem, and another one has its true cause', () => {
+test('a chain that etcd accepts has no problem, and any other is reported with its true cause', () => {
   for (const each of cases) {
     const fault = each.faultOf('serverAuth') ?? each.faultOf('clientAuth');
-    // These have messages of their own.
+    // Expired certificates and missing key usages have their own messages.
     const expected = fault && new RegExp(`${fault.source}|has expired|lacks \\w+Auth`);
     assert.match(judged('peer', each), expected ?? /^$/, each.name);
   }
@@ -75,7 +75,7 @@ test('trust settings of OpenSSL are refused, because they may withdraw the trust
   assert.match(judged('client', { ...signedByRoot(), trusted }), /^fatal.*trust settings/);
 });
 
-test('certificates that a member would make are not made', () => {
+test('the check does not generate self-signed certificates', () => {
   const data = join(directory, 'data');
   const flags = ['--auto-tls', '--listen-client-urls=https://127.0.0.1:1', `--data-dir=${data}`];
   assert.deepEqual(judgeCertificates(parseMemberFlags(flags, {})), []);

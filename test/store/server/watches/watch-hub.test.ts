@@ -288,7 +288,7 @@ test('many megabytes of events are delivered in steps', async () => {
   await state.close();
 });
 
-test('compactions end no watch that is behind only because its member is', async () => {
+test('a compaction does not cancel a watch that lags only because its member is slow', async () => {
   const { machine, hub } = new Member();
   const [idle, busy] = [new WatchingClient('config', 'config\0'), new WatchingClient('j', 'k')];
   const put = (key: string): void =>

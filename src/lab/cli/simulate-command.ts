@@ -109,7 +109,7 @@ export async function simulateCommand(args: readonly string[]): Promise<number> 
   return status;
 }
 
-/** One run in this thread, which may be told of, event by event. */
+/** Runs one seed in this thread, where its events can be traced. */
 async function runOne(flags: SimulateFlags): Promise<SeedResult> {
   const { from: seed, changes, options, trace, hasPages, store } = flags;
   const task = { seed, changes, options };

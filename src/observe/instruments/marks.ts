@@ -59,7 +59,7 @@ export function registerMarks(registry: Registry, source: RaftSource): Instrumen
       base = core.log.baseIndex;
     },
     effects: {
-      // A snapshot from the leader replaces the log. That does not count as compaction.
+      // A snapshot from the leader replaces the log, which does not count as compaction.
       restore(_, core) {
         base = core.log.baseIndex;
       },

@@ -4,7 +4,7 @@ import { membersOf, type NodeId, type RaftStatus, type RaftView } from '../../ra
 import type { Clock, LinkMeasures, Observer } from '../../replica/index.ts';
 import { wallSeconds } from '../metrics/wall-clock.ts';
 
-/** What the metrics read from a replica at each scrape. */
+/** The values that the metrics read from a replica at each scrape. */
 export interface Scraped {
   status(): RaftStatus;
   measures?(node: NodeId): LinkMeasures | null;

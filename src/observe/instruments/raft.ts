@@ -20,7 +20,7 @@ import { registerRoundTrips } from './round-trips.ts';
 import { registerSnapshots } from './snapshots.ts';
 
 export interface RaftMetricsOptions {
-  /** Of this software, for people. */
+  /** The software's version, for display. */
   readonly version: string;
   /** The replica's own; default: the real one. */
   readonly clock?: Clock;

@@ -1,4 +1,4 @@
-/** What instruments take as a number. */
+/** Checks the numbers that instruments receive. */
 
 import { shown } from '../../common/options.ts';
 

@@ -9,11 +9,11 @@ export type LabelValues<Names extends readonly string[]> = {
   readonly [Index in keyof Names]: string;
 };
 
-/** What every family is registered with. */
+/** The options for registering any family. */
 export interface Definition {
   /** snake_case, `<prefix>_<what>_<unit>`; counters, and only counters, end in `_total`. */
   readonly name: string;
-  /** What it measures, in a sentence, for somebody who reads the scrape. */
+  /** One sentence that tells the reader of a scrape what the family measures. */
   readonly help: string;
   /** Base unit (`seconds`, `bytes`, ...); must be the suffix of the name, before `_total`. */
   readonly unit?: string;

@@ -10,12 +10,12 @@
 /** The types of family that exist here, named as in the exposition formats. */
 export type FamilyType = 'counter' | 'gauge' | 'histogram';
 
-/** What is fixed about a family when it is registered; documentation is generated from it. */
+/** The fixed properties of a registered family. Documentation is generated from them. */
 export interface Family {
   /** As it was registered. */
   readonly name: string;
   readonly type: FamilyType;
-  /** Its meaning, in one sentence. */
+  /** The family's meaning, in one sentence. */
   readonly help: string;
   /**
    * Names of the labels, in the order in which label values are given everywhere; empty when there
@@ -26,7 +26,7 @@ export interface Family {
    * Base unit (`seconds`, `bytes`, ...), which is also the suffix of the name, if one was declared.
    */
   readonly unit: string | undefined;
-  /** What exemplars of a histogram are labelled with, if it has any. */
+  /** The label of a histogram's exemplars, if it has any. */
   readonly exemplarLabel: string | undefined;
 }
 
@@ -45,13 +45,13 @@ export interface HistogramSample {
   readonly cumulativeCounts: readonly number[];
   /** All observations: what lies below `+Inf`. */
   readonly count: number;
-  /** Of all observations. */
+  /** The sum of all observations. */
   readonly sum: number;
   /** By bucket, the last one is `+Inf`; those that have none are undefined or missing. */
   readonly exemplars: readonly (Exemplar | undefined)[];
 }
 
-/** One observation, and where to look for what was observed. */
+/** One observation, with a reference to the observed event. */
 export interface Exemplar {
   /** The name of the reference. */
   readonly label: string;
@@ -82,9 +82,9 @@ export type CollectedFamily = ScalarFamily | HistogramFamily;
 
 /** A way to write families down. */
 export interface Encoding {
-  /** What clients ask for in their `Accept` header, and are told in `Content-Type`. */
+  /** The media type in the `Accept` and `Content-Type` headers. */
   readonly mediaType: string;
-  /** Of the format; a part of `Content-Type`. */
+  /** The format's version, a part of `Content-Type`. */
   readonly version: string;
   /** The text for families as `Registry.collect` gives them. */
   readonly encode: (families: readonly CollectedFamily[]) => string;

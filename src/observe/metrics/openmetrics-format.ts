@@ -22,7 +22,7 @@ export const openMetricsFormat: Encoding = {
   encode: (families) => `${families.map(encodeFamily).join('')}# EOF\n`,
 };
 
-/** What the labels of an exemplar may have in all, names and values, in characters. */
+/** The maximum total length of an exemplar's label names and values, in characters. */
 const exemplarLengthMax = 128;
 
 function encodeFamily(family: CollectedFamily): string {

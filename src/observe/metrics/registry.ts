@@ -26,19 +26,16 @@ export type ReadSamples<Names extends LabelNames> = () => Iterable<{
   readonly value: number | undefined;
 }>;
 
-/** What a registry may hold, and whom it tells of errors. */
+/** The limits of a registry, and its error handler. */
 export interface RegistryOptions {
-  /**
-   * Most combinations of label values that a family holds, 1,000 unless told; more are refused, and
-   * counted.
-   */
+  /** The maximum number of label combinations in a family. More are refused, and counted. Default: 1,000. */
   readonly combinationsMax?: number;
   /**
    * Told what a read callback threw; the family is then without samples in that scrape, and this is
    * counted.
    */
   readonly onReadError?: (family: string, error: unknown) => void;
-  /** For the times of exemplars, in seconds since the Unix epoch; the time of day unless told. */
+  /** The clock for exemplars, in seconds since the Unix epoch. Default: the time of day. */
   readonly nowSeconds?: () => number;
 }
 
@@ -68,10 +65,7 @@ export class Registry {
   readonly #onReadError: (family: string, error: unknown) => void;
   readonly #nowSeconds: () => number;
   #entries: readonly Entry[] = [];
-  /**
-   * What the registry says about itself; collected last, so that a scrape includes what went wrong
-   * in it.
-   */
+  /** The registry's own families. Collected last, so that a scrape includes its own errors. */
   readonly #ownEntries: Entry[] = [];
   readonly #refused: Table<Counter>;
   readonly #readErrors: Table<Counter>;

@@ -48,7 +48,7 @@ const defaultLimits: ServerLimits = {
 
 /** The contents and the address of the server. */
 export interface ServeOptions {
-  /** What `/metrics` shows. */
+  /** The registry that `/metrics` shows. */
   readonly registry: Registry;
   /**
    * Checks whether the process can serve. They are added to the registry's checks, such as those of
@@ -68,7 +68,7 @@ export interface ServeOptions {
   readonly basePort: number;
   /** Position of this node among those that share the base port. */
   readonly position: number;
-  /** Address to bind, 127.0.0.1 unless told. */
+  /** The address to bind. Default: 127.0.0.1. */
   readonly host?: string;
   /** Logs errors, one line at a time. */
   readonly log: (line: string) => void;

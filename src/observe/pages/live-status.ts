@@ -1,7 +1,7 @@
 /**
- * What a node tells at `/status`, as JSON: all that its live page shows beside the metrics. Times are
- * milliseconds since 1970 by the node's clock, which is the system's at the start of the process and
- * goes on evenly from there, so that differences are right whatever becomes of the system's.
+ * A node's JSON answer at `/status`: the data of its live page, apart from the metrics. Times are
+ * milliseconds since 1970 by the node's clock. The clock starts at the system's time and is monotonic,
+ * so differences stay right when the system's clock is set.
  */
 
 import type { RoleChangeReason, RoleKind } from '../../raft/index.ts';
@@ -12,7 +12,7 @@ export interface LiveStatus {
   readonly version: string;
   /** The process id. */
   readonly process: number;
-  /** When this was said, and when the process was started. */
+  /** The time of this answer, and the start of the process. */
   readonly nowMs: number;
   readonly startedMs: number;
   readonly uptimeSeconds: number;
@@ -52,8 +52,8 @@ export interface LiveStatus {
 export interface LiveMember {
   readonly node: string;
   /**
-   * Its part in the newest membership: `outgoing` votes only until the change of membership is over;
-   * `none` was started with the others, and is no member.
+   * The node's part in the newest membership. `outgoing` votes only until the membership change ends.
+   * `none` was started with the others, but is not a member.
    */
   readonly part: 'voter' | 'learner' | 'outgoing' | 'none';
   /** The port of the node's pages; null when that is unknown. */

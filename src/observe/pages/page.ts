@@ -15,7 +15,7 @@ export interface Page {
   readonly style?: string;
   /** The file of a script that the build has put together with its imports. It runs after the body. */
   readonly script?: URL;
-  /** What the script reads: `JSON.parse(document.getElementById('data').textContent)`. */
+  /** The script's input: `JSON.parse(document.getElementById('data').textContent)`. */
   readonly data?: unknown;
   /** Whether the script may talk to the server that the page is from. */
   readonly isLive?: boolean;

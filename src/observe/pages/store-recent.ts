@@ -1,9 +1,9 @@
-/** What a member of the store answers at `/recent`: its figures of the last minutes, for the plots of its page. */
+/** A store member's answer at `/recent`: its figures of the last minutes, for the plots of its page. */
 
 /** Cumulative counts, one for each of the family's bounds, and the count of all. */
 export type Counts = readonly number[];
 
-/** Totals since the member's start, and present values. What the member does not know is left out. */
+/** Totals since the member's start, and present values. Unknown values are left out. */
 export interface Moment {
   /** By the member's monotonic clock, in milliseconds. */
   readonly atMs: number;

@@ -9,13 +9,13 @@ export interface Fault {
   /** `partition`, `kill`, `pause`, or another word. */
   readonly kind: string;
   readonly fromMs: number;
-  /** The same as `fromMs` for what is over at once. */
+  /** Equals `fromMs` for a fault without duration. */
   readonly toMs: number;
   /** The affected nodes, in a few words. */
   readonly text: string;
 }
 
-/** What one node was, over time. */
+/** The roles and conditions of one node over time. */
 export interface NodeLane {
   readonly node: string;
   /** Without overlaps, in order; gaps are times of which nothing is known. */

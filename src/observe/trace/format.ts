@@ -18,7 +18,7 @@ export interface TraceHeader {
   readonly format: typeof traceFormat;
   readonly version: number;
   readonly source: 'node' | 'bench' | 'simulation' | 'scenario';
-  /** What is recorded of nodes: all inputs and effects of their cores, or only role changes. */
+  /** The detail of the nodes' records: all inputs and effects of their cores, or only role changes. */
   readonly level: TraceLevel;
   /** In the order in which they are drawn. */
   readonly nodes: readonly string[];

@@ -59,7 +59,7 @@ export class RunFiles {
     }
   }
 
-  /** The names of what is in a subdirectory and ends so, without the ending; n2 before n10. */
+  /** The names in a subdirectory that have this ending, without it; n2 before n10. */
   names(subdirectory: string, ending: string): string[] {
     const path = this.path(subdirectory);
     if (!existsSync(path)) return [];

@@ -25,7 +25,7 @@ export interface RecordedHistory {
   readonly lines: readonly number[];
   /** The clients, and the other processes that have events. */
   readonly clients: Clients;
-  /** How many events of the nemesis make no sense here: a verdict does not hang on them. */
+  /** The number of nemesis events that were not understood. The verdict does not depend on them. */
   readonly strange: number;
 }
 
@@ -66,8 +66,8 @@ export function readHistoryEvents(text: string, functions: readonly string[]): R
 }
 
 /**
- * Of transactions of which only the ends are told, nobody knows when they began, or in which order a
- * client asked for them. So each has a client of its own, and they all begin at first.
+ * Adds invocations to a history that has only completions. Their times and order are unknown, so each
+ * transaction gets its own client, and all begin at the start.
  */
 function withInvocations(
   events: readonly HistoryEvent[],
@@ -121,10 +121,10 @@ class ClientEventReader {
 
   #isFirst = true;
 
-  /** Whether events say their keys, be it null, as those of the bench do. */
+  /** Whether events have a `key` field, even a null one, as those of the bench do. */
   hasKeys = false;
 
-  /** The fault of a history in which transactions only end, as in the examples of Elle, if another begins. */
+  /** Set if the history has only completions, as Elle's examples do. Thrown if an invocation follows. */
   unasked: MalformedHistory | null = null;
 
   constructor(functions: readonly string[], clients: Clients) {

@@ -34,7 +34,7 @@ function verdictIn(form: Edn | undefined): Verdict | null {
   return textIn(form) === 'unknown' ? 'unknown' : null;
 }
 
-/** What Maelstrom says of the history alone; older ones say it of the run only. */
+/** Maelstrom's verdict on the history alone. Older versions only judge the whole run. */
 function theirs(results: Edn | null): Verdict | null {
   const form = results ?? undefined;
   return verdictIn(at(form, 'workload', 'valid?')) ?? verdictIn(at(form, 'valid?'));

@@ -11,7 +11,7 @@ export const sleep = (clock: Clock, ms: number): Promise<void> =>
  */
 const patienceMs = 120_000;
 
-/** The same after it is known that the store is wrong, and may never do it. */
+/** The time limit once the store is known to be wrong, and may never finish. */
 const shortPatienceMs = 5000;
 
 /**

@@ -59,7 +59,7 @@ class DiagramBuilder {
   readonly #arrows: Keeper<Arrow>;
   readonly #operationKeeper: Keeper<Operation>;
   readonly #network: NetworkArrows;
-  /** Null as soon as the network has told something itself. */
+  /** Null after the first event of the network. */
   #content: ContentArrows | null;
   #contentArrows: Keeper<Arrow> | null;
   readonly #nodes: NodeStates;

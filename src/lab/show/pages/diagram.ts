@@ -61,7 +61,7 @@ function summary({ messages, nodes, startUs, endUs, operations, about }: Diagram
   return `<p class="soft">${facts.map(escapeHtml).join(' · ')}</p>`;
 }
 
-/** What the page does not show, or nothing. */
+/** A note on the data that the page leaves out, or an empty text. */
 function notice(leftOut: LeftOut): string {
   const parts = [
     leftOut.messages > 0 &&

@@ -4,10 +4,10 @@ import type { FaultTraceEvent } from '../../../observe/trace/format.ts';
 
 /** Times are in the unit in which they were given. */
 export interface FaultSpan {
-  /** Its beginning, or all of it. */
+  /** The event that begins the fault, or its only event. */
   readonly event: FaultTraceEvent;
   readonly from: number;
-  /** The same as `from` for what is over at once; null while it lasts. */
+  /** Equals `from` for a fault without duration; null while the fault lasts. */
   to: number | null;
 }
 

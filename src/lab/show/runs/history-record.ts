@@ -29,7 +29,7 @@ export function recordOfHistory({ leastDurationMs, ...run }: HistoryRun): RunRec
   const found = reading.finish(durationMs);
   const warnings = [...run.warnings, ...silencedIn(events).map(({ why }) => why)];
   const record = { ...run, ...found, warnings, durationMs };
-  // Of a run that broke off before its history was written, the trace tells the faults.
+  // If a run was aborted before its history was written, the faults come from the trace.
   if (events.every(({ process }) => process !== 'nemesis')) return record;
   const faults = faultBands(events, durationMs).map(
     ({ kind, fromMs, toMs, who: text }): Fault => ({ kind, fromMs, toMs, text }),

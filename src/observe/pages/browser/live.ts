@@ -17,7 +17,7 @@ import { showTips } from './parts/tip.ts';
 const everyMs = 1000;
 /** A page in a hidden tab asks less often. */
 const everyMsHidden = 5000;
-/** A node that is paused takes the question, and does not answer. */
+/** The timeout of a request. A paused node accepts the connection, but does not answer. */
 const patienceMs = 2500;
 
 const ranges = [
@@ -56,7 +56,7 @@ async function look(): Promise<void> {
   ]);
   if (status.status === 'rejected') {
     memory.noteSilence();
-    // Before the first answer, nobody knows the node's time.
+    // The node's time is unknown before its first answer.
     if (memory.status !== null) plots.add(new Map(), memory.nodeMs(performance.now()));
   } else {
     const { startedMs, nowMs } = status.value;

@@ -6,5 +6,5 @@ import { Application } from './diagram/application.ts';
 import { Model } from './diagram/model.ts';
 
 const application = new Application(new Model(readData<DiagramData>()));
-// What has been drawn can be asked for, by people and by tests.
+// Exposes the drawing's state to the browser's console and to tests.
 Object.assign(globalThis, { diagram: application });

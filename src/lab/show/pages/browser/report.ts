@@ -61,7 +61,7 @@ function showPlots(): void {
   };
   const view = new View(durationMs, drawSoon);
 
-  /** `#ms=1234.5` marks a moment, and shows what is around it. */
+  /** `#ms=1234.5` marks a moment, and zooms to it. */
   let momentMs: number | null = null;
   const choose = (atMs: number): void => {
     momentMs = atMs;

@@ -24,9 +24,9 @@ export interface BadKey {
   readonly operations: readonly ShownOperation[];
   /** All that the register can have held when the impossible operation completed. */
   readonly possible: readonly string[];
-  /** What is not shown, and why it may be left out; each a sentence. */
+  /** Sentences that say which operations are left out, and why. */
   readonly leftOut: readonly string[];
-  /** Every order of what is shown, as far as it goes; null when there are too many. */
+  /** Every order of the shown operations, up to its dead end; null when there are too many. */
   readonly deadEnds: readonly ShownDeadEnd[] | null;
 }
 
@@ -45,9 +45,9 @@ export interface ShownOperation {
   readonly completedRank: number | null;
   readonly invokedMs: number | null;
   readonly completedMs: number | null;
-  /** Its place in an order that explains what completed before the impossible operation; from 1. */
+  /** The position, from 1, in an order that explains the operations completed before the impossible one. */
   readonly place: number | null;
-  /** What the register holds after it in that order. */
+  /** The register's value after this operation in that order. */
   readonly leaves: string | null;
   readonly isImpossible: boolean;
   /** The operation was answered, but here it is treated as an operation that may have happened. */

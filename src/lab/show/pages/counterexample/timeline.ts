@@ -11,7 +11,7 @@ import type { BadKey, ShownOperation } from './input.ts';
 const left = 142;
 const rowHeight = 62;
 const barHeight = 16;
-/** Of a step: labels must fit, and few steps fill the page. */
+/** The width of a step: labels must fit, and a few steps should fill the page. */
 const leastStep = 84;
 const mostStep = 150;
 const fullWidth = 905;
@@ -135,7 +135,7 @@ function point(operation: ShownOperation, x: number, y: number, toY: number): st
   return `<g data-tip="${escapeHtml(tipOf(operation))}"><line class="effect" x1="${x}" x2="${x}" y1="${y + 9}" y2="${toY}"/><circle class="point" cx="${x}" cy="${y}" r="10"/><text class="place" x="${x}" y="${y + 0.5}">${place}</text></g>`;
 }
 
-/** What the register holds, after each operation of the order. */
+/** Draws the register's value after each operation of the order. */
 function register(
   { operations, possible }: BadKey,
   points: ReadonlyMap<number, number>,

@@ -65,7 +65,7 @@ export class NetworkArrows {
     for (const arrow of arrows) this.#keeper.keep(sentUs, arrow);
   }
 
-  /** Of what was sent before the trace began, or is not kept any more, nothing is shown. */
+  /** Ignores a packet that was sent before the trace began, or is no longer kept. */
   end(atUs: number, id: number, isLost: boolean): void {
     const arrows = this.#packets.get(id) ?? [];
     const isAgain = arrows.some(({ endUs }) => endUs !== null);

@@ -29,7 +29,7 @@ interface OpenShape {
 const deepShapes = 16;
 const flatShapes = 48;
 
-/** Of all types; above that the type itself goes into the value. */
+/** The limit for all message types together. Beyond it, the type is stored in the value. */
 const maxShapes = 2000;
 const maxFields = 40;
 const maxDepth = 3;

@@ -15,7 +15,7 @@ for (let digit = 0; digit < alphabet.length; digit++) {
 /** The greatest magnitude that a column may hold. */
 export const maxInColumn: number = 2 ** 50;
 
-/** @throws RangeError for what is no integer, or too large */
+/** @throws RangeError if a value is not an integer, or is too large */
 export function encodeColumn(values: Iterable<number>): string {
   const parts: string[] = [];
   let previous = 0;
@@ -36,7 +36,7 @@ export function encodeColumn(values: Iterable<number>): string {
   return parts.join('');
 }
 
-/** Like `encodeColumn`, for numbers that others have written: what is out of range becomes its end. */
+/** Like `encodeColumn`, for untrusted numbers: rounds them, and clamps them to the range. */
 export function encodeBounded(values: readonly number[]): string {
   return encodeColumn(
     values.map((value) => Math.max(-maxInColumn, Math.min(maxInColumn, Math.round(value) || 0))),

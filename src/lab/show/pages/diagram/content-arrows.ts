@@ -59,7 +59,7 @@ export class ContentArrows {
     }
   }
 
-  /** What waited for its disk never leaves. */
+  /** Drops the messages that were waiting for the node's disk. */
   stopped(node: string): void {
     this.#held.delete(node);
   }
@@ -76,7 +76,7 @@ export class ContentArrows {
       const { sentUs } = alike.arrived;
       this.#keeper.keep(sentUs, { ...alike.arrived, endUs: atUs, fate: 'receivedAgain' });
     } else {
-      // Its sender's trace is missing or begins later, so its sending time is unknown.
+      // The sender's trace is missing or begins later, so the sending time is unknown.
       const unknown = this.#arrow(atUs, message);
       if (unknown === null) return;
       unknown.endUs = atUs;

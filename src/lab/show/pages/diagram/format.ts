@@ -39,15 +39,15 @@ export interface MessageColumns {
   readonly to: Column;
   /** Messages with the same number travelled as one. */
   readonly packet: Column;
-  /** What it looks like: which of `shapes`. Its contents are the next row of that shape. */
+  /** An index into `shapes`. The message's contents are the next row of that shape. */
   readonly shape: Column;
   /** Position of a relayed message's origin, plus 1; 0 for a message that went straight. */
   readonly origin: Column;
 }
 
 /**
- * What became of a message; a column has the position. `inFlight`: it was neither received nor lost
- * before the trace ended. `sentUnseen`: it was received, and that it was sent is not in the trace.
+ * The fates of a message; a column stores the index. `inFlight`: neither received nor lost before the
+ * trace ended. `sentUnseen`: received, but the trace lacks its sending.
  */
 export const fates = ['received', 'receivedAgain', 'lost', 'inFlight', 'sentUnseen'] as const;
 export type Fate = (typeof fates)[number];
@@ -121,14 +121,14 @@ export type Outcome = (typeof outcomes)[number];
 export interface FaultBand {
   readonly kind: string;
   readonly fromUs: number;
-  /** The same as `fromUs` for what is over at once. */
+  /** Equals `fromUs` for a fault without duration. */
   readonly toUs: number;
   /** Positions of the nodes that it hits. */
   readonly nodes: readonly number[];
   readonly text: string;
 }
 
-/** What does not stand in the page, since there was too much. */
+/** The data that the page leaves out to limit its size. */
 export interface LeftOut {
   readonly messages: number;
   /** When those messages were sent. */
@@ -138,7 +138,7 @@ export interface LeftOut {
   readonly marks: number;
   readonly faults: number;
   readonly nodes: number;
-  /** Messages from or to others than nodes: operations tell the same. */
+  /** Messages from or to clients. The operations show the same information. */
   readonly clientMessages: number;
   /** Steps of the log's progress closer than this are one. */
   readonly progressUs: number;

@@ -9,7 +9,7 @@ export interface Kept {
   readonly forget?: () => void;
 }
 
-/** What lies in the same stretch of time, of this length, is kept or goes together. */
+/** Items in one interval of this length are kept or dropped together. */
 const stretchUs = 250_000;
 
 /** How many stretches on each side of a notable one are also kept. */
@@ -51,7 +51,7 @@ export class Keeper<Thing extends Kept> {
     if ((this.#interests.get(stretch) ?? 0) < interest) this.#interests.set(stretch, interest);
   }
 
-  /** What is left, and when the rest was. */
+  /** Returns the kept items, and the intervals of the dropped ones. */
   finish(): {
     readonly things: readonly Thing[];
     readonly dropped: number;

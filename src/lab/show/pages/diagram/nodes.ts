@@ -33,7 +33,7 @@ interface Progress {
 
 const maxSpans = 100_000;
 const maxMarks = 100_000;
-/** Of all nodes together. */
+/** The limit for all nodes together. */
 const maxProgress = 400_000;
 
 export class NodeStates {
@@ -41,10 +41,10 @@ export class NodeStates {
   readonly #current: (Span | undefined)[] = [];
   readonly #marks: Mark[] = [];
   readonly #progress: Progress[][] = [];
-  /** Of nodes that have not made a step since. */
+  /** The start states of nodes that have not made a step yet. */
   readonly #starts: ({ readonly atUs: number; readonly state: StateSummary } | undefined)[] = [];
   #progressCount = 0;
-  /** Steps of progress that are closer together than this are one. */
+  /** Steps of progress that are closer than this are merged. */
   progressUs = 0;
   droppedSpans = 0;
   droppedMarks = 0;
@@ -54,15 +54,15 @@ export class NodeStates {
   }
 
   /**
-   * A node begins with this in its memory. How far its log is counts from its first step on: a node
-   * that tells only its roles never says it again.
+   * Records a node's state at its start. The log positions count only after its first step, because a
+   * node that traces only roles never updates them.
    */
   start(atUs: number, node: number, state: StateSummary): void {
     this.#remember(atUs, node, state);
     this.#starts[node] = { atUs, state };
   }
 
-  /** After a step, a node has this in its memory. */
+  /** Records a node's state after a step. */
   step(atUs: number, node: number, state: StateSummary): void {
     const start = this.#starts[node];
     this.#starts[node] = undefined;
@@ -171,7 +171,7 @@ export class NodeStates {
     if (this.#progressCount > maxProgress) this.#thin();
   }
 
-  /** Makes every other step one with the step before it, and so it goes on. */
+  /** Doubles `progressUs`, and merges the steps that are now too close. */
   #thin(): void {
     this.progressUs = Math.max(1000, this.progressUs * 2);
     this.#progressCount = 0;

@@ -6,7 +6,7 @@ const maxValueChars = 4000;
 /** All values together, as JSON, in characters. */
 const maxChars = 24_000_000;
 
-/** What stands for a value when no more are kept. */
+/** The placeholder for values beyond the limit. */
 export const notKept = '(left out: the page has enough text)';
 
 export class Values {

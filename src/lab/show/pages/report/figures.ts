@@ -62,7 +62,7 @@ export function figuresTable({ figures, operations }: ReportInput): string {
 </table></div>`;
 }
 
-/** What the figures leave to be said. */
+/** The explanations of the figures. */
 export function remarks({ figures, bound, operations, answersAlone }: ReportInput): string {
   const { messages, faults } = figures;
   const sentences = ['Latency is that of operations that ended ok.'];
@@ -120,7 +120,7 @@ function answeredOf({ answered }: Bound['uncertain']): string {
 /** How many kinds of errors are listed. */
 const maxErrors = 12;
 
-/** What clients were told, other than ok, and how often. */
+/** A table of the errors that clients received, with their counts. */
 export function errorTable(operations: readonly ReportOperation[]): string {
   const counts = new Map<
     string,

@@ -8,7 +8,7 @@ import { RoleSpans } from './lanes.ts';
 import { ConditionSpans } from './trace-faults.ts';
 
 export interface TraceFindings {
-  /** By node; nodes of which the trace tells nothing are missing. */
+  /** By node. Nodes without events in the trace are missing. */
   readonly roles: ReadonlyMap<string, readonly RoleSpan[]>;
   readonly conditions: ReadonlyMap<string, readonly ConditionSpan[]>;
   readonly faults: readonly Fault[];
@@ -18,7 +18,7 @@ export interface TraceFindings {
   readonly lost: number;
 }
 
-/** Is told the events of a trace, in the order of time. */
+/** Consumes the events of a trace, in the order of time. */
 export class TraceReading {
   readonly #roles = new RoleSpans();
   readonly #conditions = new ConditionSpans();

@@ -30,13 +30,13 @@ export function outcomeOf({ type, isAnswered }: ReportOperation): Outcome {
 export interface ReportInput {
   readonly title: string;
   readonly verdict: Verdict;
-  /** What is said of it, in a word, when it is valid. */
+  /** The word for a valid run. */
   readonly validWord: string;
-  /** What is wrong, or could not be decided; each a line or a few. */
+  /** Why the run is invalid or undecided. Each reason has one or a few lines. */
   readonly reasons: readonly string[];
-  /** What must not be overlooked whatever the verdict is: two judges that differ. */
+  /** Warnings to show whatever the verdict is, such as two checkers that disagree. */
   readonly warnings: readonly string[];
-  /** What the run was: flags and their values. */
+  /** The run's flags and their values. */
   readonly facts: readonly (readonly [name: string, value: string])[];
   /** The other pages of the run. */
   readonly links: readonly Link[];
@@ -46,11 +46,11 @@ export interface ReportInput {
   readonly nodes: readonly string[];
   readonly durationMs: number;
   readonly figures: Figures;
-  /** What any protocol could have answered; null where that cannot be said. */
+  /** The requests that any protocol could have answered; null if unknown. */
   readonly bound: Bound | null;
-  /** What the checker has counted, beside the verdict. */
+  /** The checker's figures. */
   readonly findings: readonly (readonly [name: string, value: string])[];
-  /** Whether a node may answer without asking others, as far as what is promised goes. */
+  /** Whether the workload's guarantees allow a node to answer without asking others. */
   readonly answersAlone: boolean | 'sometimes';
   /** In the order of their invocations. */
   readonly operations: readonly ReportOperation[];
@@ -63,7 +63,7 @@ export interface ReportInput {
   readonly sends: SendTimes | null;
   /** The cluster's history, if the nodes have left samples. */
   readonly cluster?: ClusterHistory | undefined;
-  /** What else the page does not show. */
+  /** Notes on data that the pages leave out. */
   readonly omitted: readonly string[];
 }
 
@@ -73,11 +73,11 @@ export interface ReportOperation {
   readonly process: string;
   /** The node that was asked; empty when that is not known. */
   readonly node: string;
-  /** What was asked for; that it was asked at the end, after the quiet time, is said here. */
+  /** The function, with `(final)` if it was invoked after the quiet time at the end. */
   readonly f: string;
   /** Empty where there are no keys. */
   readonly key: string;
-  /** What was written, expected and written, or read. */
+  /** The value written or read, or both values of a compare-and-set. */
   readonly value: string;
   readonly type: OutcomeType;
   /** The operation ended ok, or the state machine refused it. */

@@ -11,7 +11,7 @@ export class RoleSpans {
 
   /** Takes the next event, in the order of time. */
   note(event: TraceEvent): void {
-    // What was before the run began is shown from its beginning on.
+    // Earlier events are shown at the start of the run.
     const fromMs = Math.max(0, event.timeMs);
     if (event.kind === 'start' || event.kind === 'step') {
       const { term, leader } = event.state;
@@ -30,7 +30,7 @@ export class RoleSpans {
     }
   }
 
-  /** By node, in order; nodes of which the trace tells nothing are missing. */
+  /** The roles by node, in order. Nodes without events in the trace are missing. */
   finish(durationMs: number): ReadonlyMap<string, readonly RoleSpan[]> {
     for (const node of [...this.#open.keys()]) this.#close(node, durationMs);
     return this.#spans;
@@ -59,7 +59,7 @@ function roleName(role: string): string {
   return role.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
 
-/** What a core took in when its role changed. */
+/** Names the input that changed a core's role. */
 function reasonOf(input: Extract<TraceEvent, { kind: 'step' }>['input']): string {
   return input.kind === 'receive'
     ? `received ${input.message.kind} from ${input.message.from}`

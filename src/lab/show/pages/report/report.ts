@@ -62,13 +62,13 @@ function whyNot(links: readonly Link[]): string {
   return `<p class="lead"><a href="${link.href}">Why it is not linearizable: the smallest part of the history that shows it</a></p>`;
 }
 
-/** What the checker has counted. */
+/** The checker's figures. */
 function findings({ findings: all }: ReportInput): string {
   if (all.length === 0) return '';
   return `<h2>What the checker counted</h2>\n${namedValues(all)}`;
 }
 
-/** What the page does not show. */
+/** Notes on data that the page leaves out. */
 function notes({ operations, omitted }: ReportInput, shown: number): string {
   const lines = [...omitted];
   if (shown < operations.length) {

@@ -9,7 +9,7 @@ import type { Bound, ReportInput, ReportOperation } from './input.ts';
 import { reigns } from './lanes.ts';
 import { formatMs, formatTime } from './words.ts';
 
-/** Tables are cut there; the files of the run have the rest. */
+/** The maximum length of a table. The run's files have the rest. */
 const maxRows = 200;
 
 /** How many operations are listed as slow, and how many as not answered. */

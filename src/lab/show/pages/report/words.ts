@@ -19,7 +19,7 @@ export function formatTime(ms: number): string {
   return `${(ms / 1000).toFixed(3)} s`;
 }
 
-/** Cut, not rounded: what is not everything does not read as 100 %. */
+/** Rounds down, so that only a share of 1 reads as 100 %. */
 export function percent(share: number): string {
   // 0.29 × 1000 is a little below 290.
   return `${(Math.floor(1000 * share + 1e-9) / 10).toFixed(1)} %`;

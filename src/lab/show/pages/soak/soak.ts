@@ -19,7 +19,7 @@ export interface SoakInput {
   readonly seconds: number;
   readonly cpuSeconds: number;
   readonly traceHash: string;
-  /** What repeats it. */
+  /** The command that repeats the soak. */
   readonly command: string;
 }
 
@@ -29,9 +29,9 @@ export interface SoakFailure {
   readonly rule: string;
   readonly node: string | null;
   readonly timeMs: number;
-  /** Its first line. */
+  /** The first line of the failure's description. */
   readonly detail: string;
-  /** Its pages, relative to this one; none for those that came too late. */
+  /** The failure's pages, relative to this one. Only the first failures have pages. */
   readonly links: readonly { readonly label: string; readonly href: string }[];
 }
 
@@ -39,7 +39,7 @@ const maxRows = 500;
 
 const words = { valid: 'every rule held', invalid: 'invalid', unknown: 'unknown' } as const;
 
-/** What the command prints in a word, and a page can say in more. */
+/** Longer labels for the counts that the command prints. */
 const countWords: { readonly [what: string]: string } = {
   elections: 'elections won',
   committed: 'entries committed',

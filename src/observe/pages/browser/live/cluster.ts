@@ -38,7 +38,7 @@ export function clusterShapes(status: LiveStatus, width: number): Shape[] {
   ];
 }
 
-/** What is known of the link between this node and another; nothing, between two followers. */
+/** Draws the link from this node to another. A link between two followers is shown as unknown. */
 function linkShapes(status: LiveStatus, here: Place, there: Place): Shape[] {
   const { node } = there.member;
   const peer = status.peers.find((each) => each.node === node);

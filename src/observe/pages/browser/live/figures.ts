@@ -1,6 +1,6 @@
 /**
- * Figures of the last minutes from one scrape after the other: rates from differences of counters,
- * quantiles from differences of histograms. What is kept is bounded.
+ * Computes the figures of the last minutes from successive scrapes: rates from differences of
+ * counters, quantiles from differences of histograms. Memory use is bounded.
  */
 
 import { type Buckets, quantileOf } from '../../quantile.ts';
@@ -73,7 +73,7 @@ export class Line {
   #quantile(buckets: Buckets, quantile: number): number | null {
     const previous = this.#buckets.at(-1);
     const hasBegunAnew = (previous?.at(-1)?.[1] ?? 0) > (buckets.at(-1)?.[1] ?? 0);
-    // After a scrape without buckets, nobody knows which observations are new.
+    // After a scrape without buckets, new observations cannot be told from old ones.
     if (hasBegunAnew || previous?.length === 0) this.#buckets.length = 0;
     this.#buckets.push(buckets);
     if (this.#buckets.length > windowScrapes + 1) this.#buckets.shift();
@@ -87,7 +87,7 @@ export class Line {
   }
 }
 
-/** Null when there is no sample: what a node does not tell is not 0. */
+/** Null when there is no sample, because a missing metric does not mean 0. */
 export function sumOf(
   samples: readonly Sample[] | undefined,
   isMeant: (labels: Sample['labels']) => boolean = () => true,

@@ -1,7 +1,4 @@
-/**
- * How far each log is, as bars on one scale: what is durable lies within what is in the log, what is
- * committed within that, and what is applied within that again.
- */
+/** Draws each log's last, durable, commit and applied index as nested bars on one scale. */
 
 import type { LiveMarks, LiveStatus } from '../../live-status.ts';
 import { count, duration, shortened } from '../../words.ts';
@@ -35,7 +32,7 @@ export function marksHeight(status: LiveStatus): number {
   return rowsOf(status).length * rowHeight + axisHeight;
 }
 
-/** What this node knows: on a leader all logs, on a follower its own and what is committed. */
+/** A leader has a row for each log. A follower has its own log and the leader's commit index. */
 function rowsOf(status: LiveStatus): Row[] {
   const { node, leader, marks, peers } = status;
   const own: Row = {

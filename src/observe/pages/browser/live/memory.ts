@@ -1,6 +1,6 @@
 /**
- * What the page remembers of its node: the answers of its present life and the changes of role of
- * earlier ones, and when it did not answer. All of it is bounded.
+ * The page's bounded history of its node: the latest status, the role changes of earlier incarnations,
+ * and the times without an answer.
  */
 
 import type { LiveRoleChange, LiveStatus } from '../../live-status.ts';
@@ -16,10 +16,10 @@ export interface Silence {
 
 export class Memory {
   #status: LiveStatus | null = null;
-  /** Of lives that are over, oldest first. */
+  /** The role changes of earlier incarnations, oldest first. */
   #earlier: readonly LiveRoleChange[] = [];
   #silences: readonly Silence[] = [];
-  /** What to add to the page's clock for the node's. */
+  /** The node's clock minus the page's. */
   #aheadMs = 0;
 
   get status(): LiveStatus | null {

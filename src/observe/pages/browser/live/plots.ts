@@ -1,4 +1,4 @@
-/** Rates and latencies of the last minutes, as small plots. What a node does not tell has none. */
+/** Small plots of the rates and latencies of the last minutes. A missing metric has no plot. */
 
 import { amount, clock, duration, type Unit } from '../../words.ts';
 import { element } from '../parts/data.ts';
@@ -49,7 +49,7 @@ export const latency = (title: string, family: string): PlotOf => ({
 
 const plotHeight = 72;
 const foot = 14;
-/** How much time a plot shows: what there is, within these. */
+/** The limits of the time range that a plot shows. */
 const shownMs = { least: 60_000, most: 300_000 };
 
 export class Plots {
@@ -77,10 +77,10 @@ export class Plots {
 
   #nowMs = 0;
   #shownMs = shownMs.least;
-  /** Of all cards, so that one unit of a drawing is one pixel. */
+  /** The width of every card, so that one unit of a drawing is one pixel. */
   #width = 240;
 
-  /** An empty scrape is none: it breaks the lines. */
+  /** An empty scrape leaves a gap in the lines. */
   add(scrape: Scrape, atMs: number): void {
     for (const { lines } of this.#plots) for (const { line } of lines) line.add(scrape, atMs);
   }
@@ -183,7 +183,7 @@ export class Plots {
   }
 }
 
-/** What the line was at that time: the latest point, or, of the past, one at most 2 s from it. */
+/** The latest value, or for a past time the value of the nearest point within 2 s. */
 function valueAt(points: readonly Point[], atMs: number, isPast: boolean): number | null {
   if (!isPast) return points.at(-1)?.value ?? null;
   const [nearest] = points.toSorted((a, b) => Math.abs(a.atMs - atMs) - Math.abs(b.atMs - atMs));

@@ -11,7 +11,7 @@ export type Scrape = ReadonlyMap<string, readonly Sample[]>;
 const line = /^([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? +(\S+)(?: +-?\d+)?$/;
 const label = /([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\]|\\.)*)",?/g;
 
-/** What is no sample is passed over: a page is no judge of formats. */
+/** Skips lines that are not samples. */
 export function parseMetrics(text: string): Scrape {
   const samples = new Map<string, Sample[]>();
   for (const each of text.split('\n')) {

@@ -14,7 +14,7 @@ export function scaleOf(marks: readonly number[]): { readonly from: number; read
   return { from: Math.max(0, to - span), to: Math.max(to, span) };
 }
 
-/** The next of 1, 2, 5, 10, 20 and so on, also below 1; 1 for what is not above 0. */
+/** Rounds up to 1, 2 or 5 times a power of ten. Returns 1 unless the value is positive. */
 export function roundUp(value: number): number {
   if (!(value > 0)) return 1;
   const power = 10 ** Math.floor(Math.log10(value));

@@ -45,7 +45,7 @@ export function timelineShapes(
   ];
 }
 
-/** Until the next change, or, if that is of another life, until nothing was heard of this one. */
+/** A role lasts until the next change. Before a restart, it ends when the node stopped answering. */
 function endOf(
   { atMs }: LiveRoleChange,
   next: LiveRoleChange | undefined,
@@ -79,7 +79,7 @@ function termLane({ term }: LiveRoleChange): Look {
 const sameLeader = (a: LiveRoleChange, b: LiveRoleChange): boolean => a.leader === b.leader;
 const sameTerm = (a: LiveRoleChange, b: LiveRoleChange): boolean => a.term === b.term;
 
-/** Stretches that touch and look the same are one. */
+/** Merges adjacent stretches that look the same. */
 function joined(
   stretches: readonly Stretch[],
   areSame: (a: LiveRoleChange, b: LiveRoleChange) => boolean,

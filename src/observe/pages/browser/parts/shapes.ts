@@ -1,4 +1,4 @@
-/** Draws by telling what should be there; what is there already, and right, stays as it is. */
+/** Updates the DOM to match a description. Elements that already match are not touched. */
 
 /** An element, HTML or SVG: with text, or with children. Neither is ever taken for markup. */
 export interface Shape {

@@ -27,7 +27,7 @@ export class Tip {
   }
 }
 
-/** Whatever has a `data-tip` says it beside the pointer, but for what is inside `except`. */
+/** Shows the `data-tip` of the element under the pointer, unless it is inside `except`. */
 export function showTips(tip: Tip = new Tip(), except: Element | null = null): void {
   addEventListener('pointermove', ({ target, clientX, clientY }) => {
     if (!(target instanceof Element) || except?.contains(target) === true) return;

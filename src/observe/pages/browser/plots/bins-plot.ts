@@ -4,7 +4,7 @@ import type { Curve, Fault, Span } from '../../timeline.ts';
 import type { Brush } from './brush.ts';
 import type { Plot } from './plot.ts';
 
-/** What lies between two curves. */
+/** The area between two curves. */
 export interface Area {
   readonly colour: string;
   readonly low: readonly (number | null)[];
@@ -17,10 +17,10 @@ export interface BinsPlotOptions {
   readonly faults: readonly Fault[];
   readonly curves: readonly Curve[];
   readonly areas?: readonly Area[];
-  /** The value at the top; without it, one that is round and not below any. */
+  /** The top of the scale. Default: the largest value, rounded up. */
   readonly most?: number;
   readonly label: (value: number) => string;
-  /** What else is to be said of a stretch. */
+  /** More lines for the tooltip of an interval. */
   readonly more?: (at: number) => readonly string[];
 }
 

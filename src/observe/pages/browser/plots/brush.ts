@@ -82,7 +82,7 @@ export class Brush {
     this.label(label, y);
   }
 
-  /** Beside the plot. */
+  /** Writes a label to the left of the plot. */
   label(text: string, y: number): void {
     const { context } = this;
     context.fillStyle = this.colour('soft');
@@ -160,7 +160,7 @@ export class Brush {
   }
 }
 
-/** Faults of one kind that overlap are one stretch: the tint says that there are some. */
+/** Merges overlapping faults, so that their tints do not add up. */
 function united(faults: readonly Fault[]): { fromMs: number; toMs: number }[] {
   const stretches: { fromMs: number; toMs: number }[] = [];
   for (const { fromMs, toMs } of faults) {

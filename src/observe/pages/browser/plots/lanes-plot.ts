@@ -9,7 +9,7 @@ const barHeight = 16;
 /** Below the lanes is the axis of time. */
 const rest = 26;
 
-/** In which a term can be read on the colour of a role. */
+/** Text colours that are readable on the colour of each role. */
 const textColours: { readonly [role: string]: string } = {
   follower: 'ink',
   'pre-candidate': 'on-bright',

@@ -5,6 +5,6 @@ import type { Brush } from './brush.ts';
 export interface Plot {
   readonly heightPx: number;
   draw(brush: Brush): void;
-  /** What is at a time and a height, in pixels from the plot's top; empty when there is nothing. */
+  /** The tooltip at a time and a height, in pixels from the plot's top; empty when there is none. */
   describe(timeMs: number, y: number): string;
 }

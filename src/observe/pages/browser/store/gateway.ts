@@ -8,7 +8,7 @@ export class GatewayFault extends Error {
     this.code = code;
   }
 
-  /** Whether somebody must log in first. */
+  /** Whether the user must log in first. */
   get needsUser(): boolean {
     return this.code === 16 || /user name is empty/.test(this.message);
   }

@@ -8,7 +8,7 @@ import { type Gateway, GatewayFault } from './gateway.ts';
 import { drawTable } from './table.ts';
 import { idText, visible } from './text.ts';
 
-/** What stands at the top of the page. */
+/** The banner at the top of the page. */
 interface Banner {
   readonly tone: Verdict | 'unknown';
   readonly title: string;

@@ -1,4 +1,4 @@
-/** Which keys the page shows. It stands in the address, so that it can be passed on. */
+/** Selects the keys that the page shows. The selection is in the URL, so that it can be shared. */
 
 import { utf8Of } from './text.ts';
 

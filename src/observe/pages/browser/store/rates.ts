@@ -38,7 +38,7 @@ export class Rates {
   readonly #plots = new Plots(plots.map((plot) => ({ isAlwaysShown: true, ...plot })));
   #life = '';
   #latest: Moment | null = null;
-  /** What to add to the member's clock for the page's. */
+  /** The page's clock minus the member's. */
   #aheadMs = 0;
   /** The time of the last point of the lines, by the page's clock; null if they are broken there. */
   #drawnMs: number | null = null;

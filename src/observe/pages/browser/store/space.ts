@@ -1,4 +1,4 @@
-/** Shows which prefixes take the space. The member measures that, and tells its progress. */
+/** Shows the space used by each prefix. The member measures it, and reports its progress. */
 
 import { amount, count } from '../../words.ts';
 import { element } from '../parts/data.ts';

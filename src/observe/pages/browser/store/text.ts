@@ -25,7 +25,7 @@ export const visible = (text: string): string =>
 /** A key as text, from which `keyOf` makes the same key. */
 export const keyText = (key: string): string => visible(decoded(key.replaceAll('\\', '\\\\')));
 
-/** The key that somebody has typed. */
+/** Converts typed text to a key. */
 export const keyOf = (text: string): string =>
   utf8Of(text).replace(/\\(?:\\|x([\da-f]{2}))/gi, (_, digits?: string) =>
     digits === undefined ? '\\' : String.fromCharCode(Number.parseInt(digits, 16)),

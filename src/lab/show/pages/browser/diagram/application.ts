@@ -49,7 +49,7 @@ export class Application {
     this.#settle();
   }
 
-  /** Selects something; null for nothing. What is seen stays. */
+  /** Sets the selection, or clears it with null. The view does not move. */
   select(selection: Selection | null): void {
     this.#scene.selection = selection;
     this.#scene.related = this.#relatedTo(selection);
@@ -268,7 +268,7 @@ export class Application {
     this.#fragment = location.hash;
   }
 
-  /** The view has changed; what is slow follows when it has come to rest. */
+  /** Called when the view changes. Slow updates wait until the view stops moving. */
   #settle(): void {
     const { view } = this.#scene;
     element('#seen').textContent = stretch(view.fromMs, view.toMs);

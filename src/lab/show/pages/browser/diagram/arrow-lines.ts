@@ -37,7 +37,7 @@ export function lineOf(scene: Scene, message: number): Line {
   }
 }
 
-/** The line of the arrow that stands at this position of what was drawn. */
+/** The line of the drawn arrow with index `at`. */
 export function lineAt({ lines }: Drawn, at: number): Line {
   const first = at * 4;
   return [lines[first] ?? 0, lines[first + 1] ?? 0, lines[first + 2] ?? 0, lines[first + 3] ?? 0];
@@ -51,7 +51,7 @@ function ends({ lanes }: Layout, from: number, to: number): readonly [number, nu
   return from < to ? [sender.bottom, receiver.top] : [sender.top, receiver.bottom];
 }
 
-/** Far outside of what is seen a line ends early, and keeps its slope: a canvas has its limits. */
+/** Clips a line far outside the view and keeps its slope, because canvas coordinates are limited. */
 function cut({ width }: Layout, [x1, y1, x2, y2]: Line): Line {
   const slope = x2 === x1 ? 0 : (y2 - y1) / (x2 - x1);
   const begin = Math.max(x1, Math.min(-200, x2));

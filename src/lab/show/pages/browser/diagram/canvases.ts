@@ -82,7 +82,7 @@ export class Canvases {
     this.#draw();
   }
 
-  /** What is to be seen has changed: it is drawn with the screen's next frame. */
+  /** Schedules a redraw for the next animation frame. */
   change(): void {
     if (this.#isFrameDue) return;
     this.#isFrameDue = true;

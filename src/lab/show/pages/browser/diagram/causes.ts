@@ -48,7 +48,7 @@ export function answerOf(model: Model, message: number): number | null {
   return null;
 }
 
-/** What a message answers; null when it answers nothing that is seen here. */
+/** The request that a message answers; null when the diagram has none. */
 export function questionOf(model: Model, message: number): number | null {
   const { messages } = model;
   const question = questions.get(model.typeOf(message));
@@ -71,7 +71,10 @@ function repeats(model: Model, answer: number, asked: number, echo: readonly str
   return echo.every((field) => model.field(answer, field) === model.field(asked, field));
 }
 
-/** What made a node send a message: what it answers, or what the node received just before. */
+/**
+ * The cause of a message: the request that it answers, or the message that its sender received just
+ * before.
+ */
 export function causeOf(model: Model, message: number): number | null {
   const question = questionOf(model, message);
   if (question !== null) return question;
@@ -94,7 +97,7 @@ export function causeOf(model: Model, message: number): number | null {
   return cause;
 }
 
-/** A message, what led to it step by step, and what was answered. */
+/** A message with its chain of causes and its answers. */
 export function chainOf(model: Model, message: number): ReadonlySet<number> {
   const chain = new Set([message]);
   let cause = causeOf(model, message);

@@ -7,7 +7,7 @@ import type { Model } from './model.ts';
 import { Search } from './search.ts';
 import { type Filter, firstFilter, noFilter } from './shown.ts';
 
-/** Of more terms than this, the last can be chosen. */
+/** The maximum number of terms to choose from. The latest are offered. */
 const maxTerms = 2000;
 
 export class Controls {

@@ -104,7 +104,7 @@ export class Detail {
     this.#box.append(contents);
   }
 
-  /** What the receiver was before and after. */
+  /** Shows the receiver's state before and after the message. */
   #effect(message: number, receiver: number): void {
     const { model } = this.#scene;
     const atMs = model.messages.endMs[message] ?? 0;

@@ -18,7 +18,7 @@ const routineWeight = 1.5;
 /** At most this many messages of a bundle get their own lines. */
 const maxBeside = 6;
 
-/** Of arrows whose names would touch, these are named, in this order, and then all others. */
+/** When labels of arrows would overlap, these groups have priority, in this order. */
 const namedFirst = ['vote', 'order', 'snapshot', 'append', 'preVote'];
 
 /** Fewer than this get the details that take time: strokes, and what they say. */
@@ -36,8 +36,8 @@ export function emptyDrawn(): Drawn {
 }
 
 /**
- * Chooses what is drawn as arrows: the rarest groups first, so that an election can be seen among
- * thousands of appends. A group stays what it was in the frame before as long as it may.
+ * Chooses the groups to draw as arrows, the rarest first, so that an election is visible among
+ * thousands of appends. A group keeps its form of the previous frame as long as possible.
  */
 export function chooseArrows(scene: Scene): void {
   const { view, shown, drawn, model, layout } = scene;
@@ -71,7 +71,7 @@ export function chooseArrows(scene: Scene): void {
   chosen.forEach((message, at) => {
     drawn.messages[at] = message;
     const [x1, y1, x2, y2] = lineOf(scene, message);
-    // What travelled as one lies side by side.
+    // Messages of one packet are drawn side by side.
     let part = 0;
     while (part < maxBeside && packet[message - part - 1] === packet[message]) part++;
     drawn.lines.set([x1 + part * 3, y1, x2 + part * 3, y2], at * 4);
@@ -172,7 +172,7 @@ function drawHeads(
   context.stroke();
 }
 
-/** Its end is unknown. */
+/** Marks the arrows whose end is unknown. */
 function drawOpenEnds(
   context: CanvasRenderingContext2D,
   { drawn, model }: Scene,
@@ -207,7 +207,7 @@ function drawCrosses(
   context.stroke();
 }
 
-/** What is selected, with what led to it and what came of it. */
+/** Highlights the selected message, its causes and its effects. */
 function drawRelated(context: CanvasRenderingContext2D, scene: Scene): void {
   const { drawn, related, model, palette, selection } = scene;
   const { group, isAnswer } = model.messages;

@@ -92,7 +92,7 @@ export function drawDensity(context: CanvasRenderingContext2D, scene: Scene): vo
   context.restore();
 }
 
-/** What is counted at a place, in words; null where nothing is. */
+/** Describes the message counts at a position; null where there are none. */
 export function densityAt(scene: Scene, x: number, node: number): string | null {
   if (scene.drawn.dense.length === 0) return null;
   const { layout, view, model } = scene;

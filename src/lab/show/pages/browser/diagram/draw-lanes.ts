@@ -55,7 +55,7 @@ export function drawFaults(context: CanvasRenderingContext2D, scene: Scene): voi
     const colour = palette.fault(fault.kind);
     context.fillStyle = colour;
     if (fault.toMs > fault.fromMs) {
-      // Of one node, its own lane shows it; what is between nodes concerns all.
+      // A partition concerns all lanes. A fault of one node shows in that node's lane.
       if (fault.kind === 'partition') {
         context.globalAlpha = 0.13;
         context.fillRect(x, axisBottom, wide, height - axisBottom);
@@ -171,7 +171,7 @@ function drawSpan(context: CanvasRenderingContext2D, scene: Scene, lane: Lane, s
   context.fillRect(begin - 0.5, lane.top, 1, high);
 }
 
-/** Role and term; on what is hatched the text gets a ground of its own. */
+/** Draws role and term. On a hatched span, the text gets a solid background. */
 function drawSpanName(
   context: CanvasRenderingContext2D,
   scene: Scene,

@@ -5,7 +5,7 @@ import type { Stretch } from './draw-lanes.ts';
 import { firstAbove } from './model.ts';
 import { type Scene, xOf } from './scene.ts';
 
-/** More steps of a log than this within what is seen are not marked one by one. */
+/** The maximum number of visible log steps that are marked one by one. */
 const maxSteps = 160;
 
 /** @param names where names stand on each lane: nothing is written over them */
@@ -171,7 +171,7 @@ export function drawIndex(context: CanvasRenderingContext2D, scene: Scene, index
   });
 }
 
-/** Where what is selected begins; an arrow or an operation is seen itself. */
+/** Marks the start of the selection. An arrow or an operation needs no mark. */
 export function drawMoment(context: CanvasRenderingContext2D, scene: Scene): void {
   const { selection, layout, palette } = scene;
   if (selection === null) return;
@@ -226,7 +226,7 @@ export function indexMoments(
   });
 }
 
-/** What may have led to the selection, and what it may have led to: see causes.ts. */
+/** Shades the causal past and future of the selection: see causes.ts. */
 export function drawCone(context: CanvasRenderingContext2D, scene: Scene): void {
   const { related, layout, palette, isConeShown } = scene;
   const cone = related?.cone;

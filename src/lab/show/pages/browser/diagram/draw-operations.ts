@@ -4,7 +4,7 @@ import { maxOperationRows, operationRowHeight } from './layout.ts';
 import { firstAbove, type Operation } from './model.ts';
 import { type Scene, xOf } from './scene.ts';
 
-/** Operations of a lane within what is seen are drawn one by one up to this number. */
+/** The maximum number of a lane's visible operations that are drawn one by one. */
 const maxSingle = 300;
 
 /** With more operations, each cell of this width in pixels shows only its most important outcome. */
@@ -13,7 +13,7 @@ const cell = 2;
 /** From what matters least to what matters most: later ones are drawn over earlier ones. */
 const byWeight = ['ok', 'no', 'fail', 'open', 'info'];
 
-/** What clients have asked a node. */
+/** Draws the client operations of a node. */
 export function drawOperations(
   context: CanvasRenderingContext2D,
   scene: Scene,

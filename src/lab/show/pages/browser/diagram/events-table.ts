@@ -77,7 +77,7 @@ export function isSame(a: Selection | null, b: Selection | null): boolean {
   }
 }
 
-/** Of messages those that pass the filters. */
+/** The events around a time. Messages must pass the filters. */
 export function rowsAround(scene: Scene, atMs: number): readonly Row[] {
   const rows: Row[] = [];
   const { model } = scene;

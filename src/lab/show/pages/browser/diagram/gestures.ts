@@ -67,7 +67,7 @@ export function listenToCanvas(
   });
 }
 
-/** What was under each finger stays there. */
+/** Zooms so that the time under each finger stays under it. */
 function pinch(scene: Scene, was: readonly number[], is: readonly number[]): void {
   const [was1 = 0, was2 = 1] = was;
   const [is1 = 0, is2 = 1] = is;
@@ -92,7 +92,7 @@ function wheel(event: WheelEvent, scene: Scene, x: number): void {
   scene.view.zoom(Math.exp(delta * strength), msAt(scene, Math.max(x, scene.layout.left)));
 }
 
-/** The window on the overview is dragged, or goes where somebody has pressed. */
+/** Lets the reader drag the overview's window, or move it with a click. */
 export function listenToOverview(overview: Overview, scene: Scene): void {
   const { canvas } = overview;
   let held: { readonly pointer: number; readonly offsetMs: number } | null = null;

@@ -8,7 +8,7 @@ export interface Group {
   /** Lengths of strokes and gaps, in pixels; none for a whole line. */
   readonly dash: readonly number[];
   readonly width: number;
-  /** What stands at the arrow's end; answers have it open. */
+  /** The shape of the arrowhead. Answers have an open one. */
   readonly head: 'triangle' | 'diamond' | 'barb';
   readonly help: string;
   /** Goes on all the time; where there are many, single ones say little. */

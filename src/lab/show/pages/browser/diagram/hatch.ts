@@ -2,7 +2,7 @@
 
 const patterns = new Map<string, CanvasPattern | null>();
 
-/** @param paper what is between the lines; null for nothing */
+/** @param paper the colour between the lines; null for transparent */
 export function hatch(
   context: CanvasRenderingContext2D,
   colour: string,

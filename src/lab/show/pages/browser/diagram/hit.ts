@@ -10,7 +10,7 @@ import { outcomeWords, sayMessage, sayOperation, saySpan, sayValue } from './wor
 
 const reachPixels = 7;
 
-/** The thing at a place on the canvas, and what is to be said of it. */
+/** The object at a position on the canvas, and its description. */
 export interface Hit {
   readonly selection: Selection | null;
   readonly text: string;
@@ -125,7 +125,7 @@ function operationAt(scene: Scene, x: number, y: number, node: number): Hit | nu
     if ((its.rows[at] ?? 0) !== row) return;
     const from = xOf(scene, operation.invokedMs) - 2;
     if (x < from || x > Math.max(xOf(scene, operation.completedMs) + 1, from + 5)) return;
-    // What failed is drawn over what did not.
+    // Failed operations are drawn on top.
     if (found === null || !['ok', 'no'].includes(operation.outcome)) found = operation;
   });
   if (found === null) return null;
@@ -146,7 +146,7 @@ export function tellOperation({ model }: Pick<Scene, 'model'>, operation: Operat
   ].join('\n');
 }
 
-/** What became of a message, in words. */
+/** Describes the fate of a message. */
 export function tellFate({ model }: Pick<Scene, 'model'>, message: number): string {
   const took = (model.messages.endMs[message] ?? 0) - (model.messages.sentMs[message] ?? 0);
   switch (model.fateOf(message)) {

@@ -76,7 +76,7 @@ export function rowsOf(
   });
 }
 
-/** What clients have asked one node, in the order of time. */
+/** The client operations of one node, in the order of time. */
 export interface OperationLane {
   readonly operations: readonly Operation[];
   readonly rows: Uint8Array;

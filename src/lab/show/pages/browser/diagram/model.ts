@@ -326,7 +326,7 @@ export class Model {
     return this.nodes[node] ?? '?';
   }
 
-  /** What a node was at a moment; null before anything was heard of it. */
+  /** A node's state at a moment; null before its first event. */
   spanAt(node: number, atMs: number): Span | null {
     const spans = this.spans[node] ?? [];
     const after = firstAbove(spans.length, (at) => (spans[at]?.fromMs ?? 0) > atMs);

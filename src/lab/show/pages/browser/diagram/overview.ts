@@ -7,7 +7,7 @@ import { sizeCanvas } from './size-canvas.ts';
 
 const trackHeight = 22;
 
-/** Of all lanes together, at most; and of one. */
+/** The maximum heights of all lanes together, and of one lane. */
 const lanesHeight = 60;
 const mostLaneHeight = 6;
 
@@ -81,7 +81,7 @@ export class Overview {
   #drawFaults(pen: CanvasRenderingContext2D, height: number): void {
     const { model, palette } = this.#scene;
     for (const { kind, fromMs, toMs } of model.faults) {
-      // What hits single nodes is seen at them.
+      // Faults of single nodes show in their lanes.
       if (kind === 'kill' || kind === 'pause') continue;
       pen.fillStyle = palette.fault(kind);
       pen.globalAlpha = 0.3;

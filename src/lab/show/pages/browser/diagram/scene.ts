@@ -18,7 +18,7 @@ export type Selection =
 
 /** Messages that have to do with the one that is selected. */
 export interface Related {
-  /** What led to it, and what came of it, itself included. */
+  /** The selected message, its causes and its effects. */
   readonly chain: ReadonlySet<number>;
   readonly cone: Cone | null;
 }
@@ -35,7 +35,7 @@ export interface Scene {
   selection: Selection | null;
   related: Related | null;
   isConeShown: boolean;
-  /** What the last frame has drawn, for finding what is under the pointer. */
+  /** The arrows of the last frame, for hit testing. */
   drawn: Drawn;
 }
 

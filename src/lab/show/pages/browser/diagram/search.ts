@@ -11,7 +11,7 @@ export class Search {
   readonly #onDone: (matches: Uint8Array | null, count: number) => void;
   #timer = 0;
 
-  /** @param onDone is told which messages match; null when nothing is looked for */
+  /** @param onDone receives the matching messages, or null when the query is empty */
   constructor(model: Model, onDone: (matches: Uint8Array | null, count: number) => void) {
     this.#model = model;
     this.#onDone = onDone;
@@ -43,7 +43,7 @@ export class Search {
   }
 }
 
-/** What is looked through: `voteRequest n1 n2 vote? t3 {"type":"voteRequest","term":3,…}`. */
+/** The searched text: `voteRequest n1 n2 vote? t3 {"type":"voteRequest","term":3,…}`. */
 export function textOf(model: Model, message: number): string {
   const { from, to } = model.messages;
   const ends = `${model.nameOf(from[message] ?? 0)}→${model.nameOf(to[message] ?? 0)}`;

@@ -14,7 +14,7 @@ export function moment(ms: number): string {
   return signed((ms / 1000).toFixed(6).replace(/000$/, ''));
 }
 
-/** What is seen, in as many digits as one could point at: `2.49 s – 2.89 s (400.0 ms)`. */
+/** Formats the visible range, as precisely as one can point: `2.49 s – 2.89 s (400.0 ms)`. */
 export function stretch(fromMs: number, toMs: number): string {
   const spanMs = toMs - fromMs;
   const digits = Math.min(6, Math.max(0, 2 - Math.floor(Math.log10(spanMs / 1000))));

@@ -35,7 +35,7 @@ export class View {
     return (this.fromMs + this.toMs) / 2;
   }
 
-  /** Shows this stretch, or what is nearest to it. */
+  /** Shows this time range, or the nearest possible one. */
   set(fromMs: number, toMs: number): void {
     cancelAnimationFrame(this.#animation);
     this.#put(fromMs, toMs);
@@ -74,7 +74,7 @@ export class View {
     this.glide(atMs - spanMs / 2, atMs + spanMs / 2);
   }
 
-  /** What moves is there now. */
+  /** Ends a running animation at its target. */
   arrive(): void {
     this.set(this.#goal.fromMs, this.#goal.toMs);
   }

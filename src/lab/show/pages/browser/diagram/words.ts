@@ -2,7 +2,7 @@
 
 import type { Model, Operation, Span } from './model.ts';
 
-/** What a message says, short enough to stand on its arrow. */
+/** A summary of a message, short enough to label its arrow. */
 export function sayMessage(model: Model, message: number): string {
   const type = model.typeOf(message);
   const field = (...path: string[]): unknown => model.field(message, ...path);

@@ -5,7 +5,7 @@ import type { Span } from '../../../../../observe/pages/timeline.ts';
 import { type Bins, stretchAt } from '../../report/bins.ts';
 import type { ReportData } from '../../report/data.ts';
 
-/** Operations that ended, a second. */
+/** Completed operations per second. */
 export function ratePlot({ bins, faults }: ReportData): BinsPlot {
   const aSecond = (counts: readonly number[]): number[] =>
     counts.map((count, at) => {
@@ -28,7 +28,7 @@ export function ratePlot({ bins, faults }: ReportData): BinsPlot {
   });
 }
 
-/** Shares of what was invoked in each stretch, whenever it ended. */
+/** The answered share of the operations that were invoked in each interval. */
 export function availabilityPlot({ bins, faults }: ReportData): BinsPlot {
   const { attainable, conceivable, invoked } = bins;
   const areas =
@@ -71,7 +71,7 @@ export function messagesPlot({ bins, faults }: ReportData): BinsPlot {
   });
 }
 
-/** Of what was invoked; null where nothing was. */
+/** Divides counts by the number of invoked operations; null where that is 0. */
 function shares(counts: readonly number[], { invoked }: Bins): (number | null)[] {
   return counts.map((count, at) => {
     const all = invoked[at] ?? 0;

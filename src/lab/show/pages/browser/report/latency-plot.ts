@@ -89,7 +89,7 @@ export class LatencyPlot implements Plot {
     const scale = devicePixelRatio;
     const image = new ImageData(Math.ceil(plotWidth * scale), Math.ceil(plotHeight * scale));
     const pixels = new Uint32Array(image.data.buffer);
-    // What went wrong lies on top.
+    // Failures are drawn on top.
     for (const [outcome, those] of this.#byOutcome) {
       const colour = pixelOf(brush.colour(marks[outcome].colour));
       const { size, inked } = stampOf(marks[outcome], scale);
@@ -152,7 +152,7 @@ export class LatencyPlot implements Plot {
     return (power - this.#low) / (this.#high - this.#low);
   }
 
-  /** Powers of ten, and what is between them when there are few. */
+  /** The grid lines: powers of ten, and their multiples by 2 and 5 in a narrow range. */
   #levels(): number[] {
     const factors = this.#high - this.#low < 2 ? [1, 2, 5] : [1];
     const levels: number[] = [];

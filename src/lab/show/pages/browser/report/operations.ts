@@ -23,7 +23,7 @@ export class Operations {
     });
   }
 
-  /** The first that was invoked at a time or later. */
+  /** The index of the first operation that was invoked at or after a time. */
   firstFrom(timeMs: number): number {
     let [low, high] = [0, this.count];
     while (low < high) {

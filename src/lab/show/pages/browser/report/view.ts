@@ -27,7 +27,7 @@ export class View {
     return this.#fromMs === 0 && this.#toMs === this.wholeMs;
   }
 
-  /** Shows a part, as far as it is one of the run. */
+  /** Shows a time range, clamped to the run. */
   show(fromMs: number, toMs: number): void {
     const length = Math.min(this.wholeMs, Math.max(leastMs, toMs - fromMs));
     this.#fromMs = Math.min(Math.max(0, fromMs), this.wholeMs - length);
@@ -46,7 +46,7 @@ export class View {
     this.show(middle - half, middle + half);
   }
 
-  /** @param share of what is shown; below 0 goes back */
+  /** @param share a fraction of the visible range; negative moves back in time */
   pan(share: number): void {
     const by = (this.#toMs - this.#fromMs) * share;
     this.show(this.#fromMs + by, this.#toMs + by);

@@ -2,13 +2,8 @@
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { grouped, plural } from '../../../ground/counts.ts';
-import {
-  type Bound,
-  type Outcome,
-  outcomeOf,
-  type ReportInput,
-  type ReportOperation,
-} from './input.ts';
+import type { AvailabilityBound } from '../../../ground/history/availability-bound.ts';
+import { type Outcome, outcomeOf, type ReportInput, type ReportOperation } from './input.ts';
 import { formatMs, outcomeWords, percent } from './words.ts';
 
 /** The figures that one looks for first. */
@@ -88,7 +83,7 @@ export function remarks({ figures, bound, operations, answersAlone }: ReportInpu
 }
 
 function boundText(
-  { attainable, attained, unattainable, uncertain }: Bound,
+  { attainable, attained, unattainable, uncertain }: AvailabilityBound,
   answersAlone: ReportInput['answersAlone'],
 ): string {
   const could =
@@ -112,7 +107,7 @@ function boundText(
   return `<p>${could} A request could be answered if its node ${way}, in spite of the faults.${not}${wrong}${perhaps}</p>`;
 }
 
-function answeredOf({ answered }: Bound['uncertain']): string {
+function answeredOf({ answered }: AvailabilityBound['uncertain']): string {
   if (answered === 0) return 'none of these was answered';
   return `${grouped(answered)} of these ${answered === 1 ? 'was' : 'were'} answered`;
 }

@@ -16,3 +16,12 @@ export const doctorStatus = { well: 0, attention: 1, broken: 2, unknown: 3 } as 
 export class UsageError extends Error {
   override readonly name: string = 'UsageError';
 }
+
+/** Runs `action`. Any error becomes a UsageError with the message `<context>: <its message>`. */
+export function orUsageError<Result>(context: string, action: () => Result): Result {
+  try {
+    return action();
+  } catch (error) {
+    throw new UsageError(`${context}: ${(error as Error).message}`);
+  }
+}

@@ -2,7 +2,7 @@
 
 import { existsSync, realpathSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { exitStatus, UsageError } from '../../cli/exit-status.ts';
+import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
 import {
   mergeTraces,
@@ -44,7 +44,7 @@ export function diagramCommand(args: readonly string[]): number {
     throw new UsageError('diagram takes traces; see raftwright diagram --help');
   }
   const page = render([first, ...more], values.title ?? nameOf(first));
-  write(values.output, page);
+  orUsageError(`${values.output} cannot be written`, () => writeFileSync(values.output, page));
   const megabytes = (Buffer.byteLength(page) / 1e6).toFixed(1);
   process.stdout.write(`${values.output}: ${megabytes} MB\n`);
   return exitStatus.valid;
@@ -63,14 +63,6 @@ function render(files: readonly string[], title: string): string {
   } catch (error) {
     if (error instanceof TraceFault) throw new UsageError(error.message);
     throw unreadable(error);
-  }
-}
-
-function write(file: string, page: string): void {
-  try {
-    writeFileSync(file, page);
-  } catch (error) {
-    throw new UsageError(`${file} cannot be written: ${(error as Error).message}`);
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { closeSync, openSync, realpathSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { exitStatus, UsageError } from '../../cli/exit-status.ts';
+import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
 import { samplesFolder } from '../../observe/samples/sample.ts';
@@ -57,9 +57,9 @@ export function reportCommand(args: readonly string[]): number {
     throw new UsageError('report takes one directory; see raftwright report --help');
   }
   if (values.openmetrics === '') throw new UsageError('--openmetrics must name a file');
-  const found = findOrSay(directory);
-  const run = readRun(found.directory);
-  const output = outputDirectory(values.output ?? found.directory);
+  const { found, run } = readRun(directory);
+  const output = values.output ?? found.directory;
+  orUsageError('--output', () => makeDirectories(output));
   if (found.among !== null) {
     print(
       `${directory} has ${plural(found.among, 'run')}; this is the newest with a history: ${found.directory}\n`,
@@ -80,7 +80,7 @@ function exportSamples({ samples }: RunRecord, directory: string, path: string):
       `--openmetrics: ${join(directory, samplesFolder)} has no samples. Only lin-kv and raft-node write them, since version 0.5.0`,
     );
   }
-  try {
+  orUsageError('--openmetrics', () => {
     makeDirectories(dirname(path));
     const file = openSync(path, 'w');
     try {
@@ -89,47 +89,28 @@ function exportSamples({ samples }: RunRecord, directory: string, path: string):
     } finally {
       closeSync(file);
     }
-  } catch (error) {
-    throw new UsageError(`--openmetrics: ${(error as Error).message}`);
-  }
+  });
   print(path);
 }
 
-function findOrSay(path: string): FoundRun {
-  return orUsage(() => {
-    const found = findRun(path);
-    if (found !== null) return found;
-    throw new RunFault(
-      `${path} has no run: it has neither history.jsonl, results.json or trace.jsonl of the bench, nor history.edn, results.edn or jepsen.log of Maelstrom`,
-    );
-  });
-}
-
-function readRun(directory: string): RunRecord {
-  return orUsage(() => {
-    const files = new RunFiles(directory);
-    if (files.has(storeCallsName)) {
-      throw new RunFault(`${directory}: only the test itself can write the pages of a store test`);
-    }
-    return isBenchRun(files) ? readBenchRun(files) : readMaelstromRun(files);
-  });
-}
-
-function orUsage<T>(act: () => T): T {
+function readRun(path: string): { readonly found: FoundRun; readonly run: RunRecord } {
   try {
-    return act();
+    const found = findRun(path);
+    if (found === null) {
+      throw new UsageError(
+        `${path} has no run: it has neither history.jsonl, results.json or trace.jsonl of the bench, nor history.edn, results.edn or jepsen.log of Maelstrom`,
+      );
+    }
+    const files = new RunFiles(found.directory);
+    if (files.has(storeCallsName)) {
+      throw new UsageError(
+        `${found.directory}: only the test itself can write the pages of a store test`,
+      );
+    }
+    return { found, run: isBenchRun(files) ? readBenchRun(files) : readMaelstromRun(files) };
   } catch (error) {
     if (!(error instanceof RunFault)) throw error;
     throw new UsageError(error.message);
-  }
-}
-
-function outputDirectory(path: string): string {
-  try {
-    makeDirectories(path);
-    return path;
-  } catch (error) {
-    throw new UsageError(`--output: ${(error as Error).message}`);
   }
 }
 

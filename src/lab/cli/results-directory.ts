@@ -1,5 +1,5 @@
 import { accessSync, constants } from 'node:fs';
-import { UsageError } from '../../cli/exit-status.ts';
+import { orUsageError } from '../../cli/exit-status.ts';
 import { makeDirectories } from '../../persistence/make-directories.ts';
 
 /**
@@ -8,10 +8,8 @@ import { makeDirectories } from '../../persistence/make-directories.ts';
  * @throws UsageError when it cannot be made or written
  */
 export function demandResultsDirectory(path: string): void {
-  try {
+  orUsageError('--store cannot be written', () => {
     makeDirectories(path);
     accessSync(path, constants.W_OK | constants.X_OK);
-  } catch (error) {
-    throw new UsageError(`--store cannot be written: ${(error as Error).message}`);
-  }
+  });
 }

@@ -1,6 +1,6 @@
 /** `raftwright scenario`: runs scripts in the language of test/scenarios/README.md. */
 
-import { exitStatus, UsageError } from '../../cli/exit-status.ts';
+import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
 import { readTextFile, TextFileFault } from '../../common/text-file.ts';
 import { writeTrace } from '../../observe/trace/index.ts';
@@ -89,11 +89,9 @@ function demandCommands({ path, lines, text }: Scenario): void {
 
 /** Called also when the script stopped before its end. */
 function writeDown(recorder: ScenarioRecorder, script: string, path: string): void {
-  try {
-    writeTrace({ header: recorder.header({ script }), events: recorder.events }, path);
-  } catch (error) {
-    throw new UsageError(`the trace cannot be written: ${(error as Error).message}`);
-  }
+  orUsageError('the trace cannot be written', () =>
+    writeTrace({ header: recorder.header({ script }), events: recorder.events }, path),
+  );
 }
 
 function read(file: string): string {

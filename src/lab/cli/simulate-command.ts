@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
-import { exitStatus, UsageError } from '../../cli/exit-status.ts';
+import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, integerFlag, numberFlag, parseFlags } from '../../cli/flags.ts';
 import { FileSink, type TraceHeader, TraceWriter } from '../../observe/trace/index.ts';
 import { noFaults } from '../simulate/raft/faults.ts';
@@ -227,8 +227,10 @@ export async function writingTo<T>(
   header: TraceHeader,
   run: (writer: TraceWriter) => T | Promise<T>,
 ): Promise<T> {
-  const file = openTrace(path);
-  const writer = new TraceWriter({ write: (lines) => writeTo(file, path, lines) });
+  const file = orUsageError('the trace cannot be written', () => new FileSink(path));
+  const writer = new TraceWriter({
+    write: (lines) => orUsageError(`the trace ${path} cannot be written`, () => file.write(lines)),
+  });
   try {
     writer.writeHeader(header);
     return await run(writer);
@@ -238,21 +240,5 @@ export async function writingTo<T>(
     } finally {
       file.close();
     }
-  }
-}
-
-function writeTo(file: FileSink, path: string, lines: string): void {
-  try {
-    file.write(lines);
-  } catch (error) {
-    throw new UsageError(`the trace ${path} cannot be written: ${(error as Error).message}`);
-  }
-}
-
-function openTrace(path: string): FileSink {
-  try {
-    return new FileSink(path);
-  } catch (error) {
-    throw new UsageError(`the trace cannot be written: ${(error as Error).message}`);
   }
 }

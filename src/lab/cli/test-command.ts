@@ -6,7 +6,7 @@
 import { randomInt } from 'node:crypto';
 import { accessSync, constants, existsSync, realpathSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { exitStatus, UsageError } from '../../cli/exit-status.ts';
+import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, integerFlag, numberFlag, parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
 import { FileSink } from '../../observe/trace/index.ts';
@@ -205,11 +205,7 @@ export function parseTestFlags(
 
 /** Fails before the run, not after it, when the trace file cannot be written. */
 function demandWritable(path: string): void {
-  try {
-    new FileSink(path).close();
-  } catch (error) {
-    throw new UsageError(`--trace cannot be written: ${(error as Error).message}`);
-  }
+  orUsageError('--trace cannot be written', () => new FileSink(path).close());
 }
 
 function parseSeed(text: string): number {

@@ -1,7 +1,7 @@
 /** `raftwright trace`: shows, merges, explains and checks traces (format: docs/testing/reports.md). */
 
 import { statSync } from 'node:fs';
-import { exitStatus, UsageError } from '../../cli/exit-status.ts';
+import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import {
   choiceFlag,
   type FlagValues,
@@ -295,7 +295,7 @@ function hasNetworkEvents({ source }: TraceHeader): boolean {
 
 /** To a file, or to stdout. */
 function writeLines(path: string | null, lines: () => Iterable<string>): void {
-  const file = path === null ? null : createFile(path);
+  const file = path === null ? null : orSayWhy(() => new FileSink(path));
   const stdout = { write: (text: string) => void process.stdout.write(text) };
   try {
     const writer = new TraceWriter(
@@ -308,15 +308,7 @@ function writeLines(path: string | null, lines: () => Iterable<string>): void {
   }
 }
 
-function createFile(path: string): FileSink {
-  return orSayWhy(() => new FileSink(path));
-}
-
 /** @throws UsageError with the message of the file system */
 function orSayWhy<T>(act: () => T): T {
-  try {
-    return act();
-  } catch (error) {
-    throw new UsageError(`--output cannot be written: ${(error as Error).message}`);
-  }
+  return orUsageError('--output cannot be written', act);
 }

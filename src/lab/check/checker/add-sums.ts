@@ -2,6 +2,7 @@
  * Computes sums of a counter's adds up to any moment, without iterating over all adds each time.
  */
 
+import { firstAbove } from '../../ground/collections.ts';
 import { endRank } from './calls.ts';
 import type { CounterAdd } from './counter.ts';
 
@@ -94,12 +95,8 @@ function running(adds: readonly CounterAdd[]): Sums[] {
 
 /** The number of adds for which `isSo` holds; they must all come first. */
 function placeOf(adds: readonly CounterAdd[], isSo: (add: CounterAdd) => boolean): number {
-  let [low, high] = [0, adds.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    const add = adds[middle];
-    if (add !== undefined && isSo(add)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return firstAbove(adds.length, (at) => {
+    const add = adds[at];
+    return add === undefined || !isSo(add);
+  });
 }

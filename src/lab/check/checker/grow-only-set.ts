@@ -16,6 +16,7 @@
  *   certain, because the end of its add is unknown.
  */
 
+import { countByName } from '../../ground/collections.ts';
 import type { AnsweredCall, Call } from './calls.ts';
 
 /** Elements are compared as texts: equal elements are equal texts. */
@@ -120,7 +121,7 @@ export function checkGrowOnlySet({ adds, reads }: SetHistory): SetFindings {
   for (const add of adds) noteAdd(elementOf(elements, add.element), add);
   const duplicated: DuplicatedElement[] = [];
   for (const read of reads) {
-    for (const [element, times] of countsOf(read.elements)) {
+    for (const [element, times] of countByName(read.elements)) {
       noteSeen(elementOf(elements, element), read);
       if (times > 1) duplicated.push({ element, times, read });
     }
@@ -237,12 +238,6 @@ function disputeOf(reads: readonly SetRead[]): (it: Element) => DisputedElement 
     const missingIn = reads.filter((read) => read.isFinal && !has.has(read));
     return { element, adds, missingIn, presentIn };
   };
-}
-
-function countsOf(elements: readonly string[]): ReadonlyMap<string, number> {
-  const counts = new Map<string, number>();
-  for (const element of elements) counts.set(element, (counts.get(element) ?? 0) + 1);
-  return counts;
 }
 
 /** The worst of each. */

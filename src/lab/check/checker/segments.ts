@@ -3,6 +3,7 @@
  * contradict an order.
  */
 
+import { addToGroup } from '../../ground/collections.ts';
 import { isPending, type State, type Step } from './register.ts';
 
 /** A step with its place in sets of steps in flight. */
@@ -61,9 +62,7 @@ export function scheduleOf(steps: readonly Step[]): Schedule {
     flights.set(step, flight);
     arrivals.push(flight);
     if (!isPending(step)) continue;
-    const others = expiring.get(lastSight);
-    if (others === undefined) expiring.set(lastSight, [flight]);
-    else others.push(flight);
+    addToGroup(expiring, lastSight, flight);
   }
   return { segments, unseen };
 }

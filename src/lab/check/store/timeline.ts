@@ -1,5 +1,7 @@
 /** The history of a store, and the state that each revision has left: the plain model of the judge. */
 
+import { addToGroup, firstAbove } from '../../ground/collections.ts';
+
 export interface Write {
   readonly key: string;
   /** Null deletes the key. Every other value is unique, and begins with the number of its call. */
@@ -56,7 +58,7 @@ export class Timeline {
   /** Adds the next event. Returns the pair that it leaves, or null. */
   add(event: StoreEvent): Pair | null {
     const { key, value, lease, revision } = event;
-    addTo(this.revisions, revision, event);
+    addToGroup(this.revisions, revision, event);
     if (!this.#keys.has(key)) this.#sorted.push(key);
     const before = this.#keys.get(key)?.at(-1)?.pair;
     const pair = value !== null && {
@@ -67,7 +69,7 @@ export class Timeline {
       version: (before?.version ?? 0) + 1,
       ...(lease && { lease }),
     };
-    addTo(this.#keys, key, { revision, pair: pair || null });
+    addToGroup(this.#keys, key, { revision, pair: pair || null });
     return pair || null;
   }
 
@@ -88,23 +90,10 @@ export class Timeline {
   }
 }
 
-function addTo<Key, Value>(groups: Map<Key, Value[]>, key: Key, value: Value): void {
-  const group = groups.get(key);
-  if (group === undefined) groups.set(key, [value]);
-  else group.push(value);
-}
-
 /** The place of the first that is not before a revision. */
 export function firstFrom(
   sorted: readonly { readonly revision: number }[],
   revision: number,
 ): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((sorted[middle]?.revision ?? 0) < revision) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return firstAbove(sorted.length, (at) => (sorted[at]?.revision ?? 0) >= revision);
 }

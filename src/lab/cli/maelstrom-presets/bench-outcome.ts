@@ -1,8 +1,9 @@
 /** Reads `results.json` of the bench for the table. Missing fields are left out. */
 
+import { countByName } from '../../ground/collections.ts';
 import type { RunFiles } from '../../run/recorded/files.ts';
 import { RunFault } from '../../run/recorded/run-fault.ts';
-import { countByName, noResults, type Results, type Verdict } from './outcome.ts';
+import { noResults, type Results, type Verdict } from './outcome.ts';
 
 interface Fields {
   readonly [name: string]: unknown;

@@ -3,13 +3,14 @@
 import { canonicalEdn, type Edn, EdnError, readEdn } from '../../check/checker/edn.ts';
 import { checkHistory, MalformedHistory, readJepsenHistory } from '../../check/checker/index.ts';
 import { linKv } from '../../check/workloads/lin-kv.ts';
+import { countByName } from '../../ground/collections.ts';
 import { at, isKeyword, numberIn, textIn } from '../../run/recorded/edn-values.ts';
 import type { RunFiles } from '../../run/recorded/files.ts';
 import { RunFault } from '../../run/recorded/run-fault.ts';
 import { workloadIn } from '../../run/recorded/workload-in.ts';
 import { brief } from './brief.ts';
 import { faultOfNode, findingsIn, type LogFindings } from './log-warnings.ts';
-import { countByName, noResults, type Results, type Verdict } from './outcome.ts';
+import { noResults, type Results, type Verdict } from './outcome.ts';
 
 /** A longer history is not read for its latencies and faults: that would take longer than it is worth. */
 const maxHistoryCharacters = 64 * 1024 * 1024;

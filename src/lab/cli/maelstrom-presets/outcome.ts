@@ -50,12 +50,6 @@ export const noResults: Results = {
   partitions: new Map(),
 };
 
-export function countByName(names: readonly string[]): ReadonlyMap<string, number> {
-  const counts = new Map<string, number>();
-  for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);
-  return counts;
-}
-
 export interface Outcome extends Results {
   readonly preset: string;
   readonly workload: string;

@@ -1,5 +1,6 @@
 /** The combined knowledge of all clients about the log of one key. */
 
+import { firstAbove } from '../../../ground/collections.ts';
 import { MalformedHistory } from '../history.ts';
 import { endOf, type KafkaOperation, type Placed, type Send } from './operation.ts';
 
@@ -68,13 +69,7 @@ export class KeyLog {
   /** The least offset from `from` on that has a message; undefined when none is known. */
   nextKnown(from: number): number | undefined {
     const sorted = this.#knownOffsets;
-    let low = 0;
-    for (let high = sorted.length; low < high; ) {
-      const middle = (low + high) >> 1;
-      if ((sorted[middle] ?? 0) < from) low = middle + 1;
-      else high = middle;
-    }
-    return sorted[low];
+    return sorted[firstAbove(sorted.length, (at) => (sorted[at] ?? 0) >= from)];
   }
 
   /** Offsets from 0 to the highest known one of which nothing is known. */

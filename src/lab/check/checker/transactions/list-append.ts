@@ -18,6 +18,7 @@
  * in topological order are an order that explains every read.
  */
 
+import { addToGroup } from '../../../ground/collections.ts';
 import type { Findings } from './anomaly.ts';
 import { type GraphBuilder, label } from './graph.ts';
 import { isPrefix, judgeListReads } from './list-reads.ts';
@@ -148,9 +149,7 @@ export class ListHistory {
       for (const [key, length] of this.#updatesOf(operations)) {
         const ofKey = updates.get(key) ?? new Map<number, number[]>();
         updates.set(key, ofKey);
-        const same = ofKey.get(length);
-        if (same === undefined) ofKey.set(length, [transaction]);
-        else same.push(transaction);
+        addToGroup(ofKey, length, transaction);
       }
     }
     for (const [key, ofKey] of updates) {

@@ -7,6 +7,7 @@
  * as many as there were clients at a time. All other pairs follow from these.
  */
 
+import { addToGroup } from '../../../ground/collections.ts';
 import { type AnyTransaction, endOf } from './transaction.ts';
 
 /**
@@ -57,9 +58,7 @@ export function linkProcesses(
   const byProcess = new Map<number | undefined, number[]>();
   for (const node of nodes) {
     const process = transactions[node]?.process;
-    const same = byProcess.get(process);
-    if (same === undefined) byProcess.set(process, [node]);
-    else same.push(node);
+    addToGroup(byProcess, process, node);
   }
   for (const same of byProcess.values()) linkRealTime(transactions, same, link);
 }

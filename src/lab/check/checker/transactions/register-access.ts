@@ -1,5 +1,6 @@
 /** What transactions did with one register, as others can see it. */
 
+import { addToGroup } from '../../../ground/collections.ts';
 import type { RegisterTransaction } from './transaction.ts';
 
 /**
@@ -23,9 +24,7 @@ export function accessesOf(
   const accesses = new Map<string, Access[]>();
   for (const transaction of committed) {
     for (const [key, access] of accessesIn(transactions, transaction)) {
-      const ofKey = accesses.get(key);
-      if (ofKey === undefined) accesses.set(key, [access]);
-      else ofKey.push(access);
+      addToGroup(accesses, key, access);
     }
   }
   return accesses;

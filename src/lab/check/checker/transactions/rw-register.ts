@@ -6,6 +6,7 @@
  * that explains it. To decide that for good is NP-complete (Papadimitriou 1979).
  */
 
+import { addToGroup } from '../../../ground/collections.ts';
 import type { Findings, VersionCycle, VersionStep } from './anomaly.ts';
 import { combined, type GraphBuilder, label } from './graph.ts';
 import type { Reason } from './reason.ts';
@@ -102,9 +103,7 @@ export class RegisterHistory {
         for (const [key, later] of accesses) {
           const earlier = byTransaction.get(source)?.get(key);
           if (earlier === undefined) continue;
-          const ofKey = pairs.get(key) ?? [];
-          pairs.set(key, ofKey);
-          ofKey.push({ earlier, later });
+          addToGroup(pairs, key, { earlier, later });
         }
       }
     }
@@ -173,9 +172,7 @@ function readersIn(accesses: readonly Access[]): ReadonlyMap<string | null, read
   const readers = new Map<string | null, number[]>();
   for (const { transaction, reads } of accesses) {
     for (const read of reads) {
-      const same = readers.get(read);
-      if (same === undefined) readers.set(read, [transaction]);
-      else same.push(transaction);
+      addToGroup(readers, read, transaction);
     }
   }
   return readers;
@@ -201,9 +198,7 @@ function judgeUpdates(key: string, accesses: readonly Access[], findings: Findin
   const updates = new Map<string | null, number[]>();
   for (const { transaction, read, written } of accesses) {
     if (read === undefined || written === undefined) continue;
-    const same = updates.get(read);
-    if (same === undefined) updates.set(read, [transaction]);
-    else same.push(transaction);
+    addToGroup(updates, read, transaction);
   }
   for (const [version, same] of updates) {
     if (same.length < 2) continue;

@@ -5,6 +5,7 @@
  */
 
 import type { Effect } from '../../../../raft/index.ts';
+import { addToGroup } from '../../../ground/collections.ts';
 import type { Arrow } from './arrows.ts';
 import type { Body } from './bodies.ts';
 import type { Keeper } from './keeper.ts';
@@ -44,9 +45,7 @@ export class ContentArrows {
       if (effect.kind === 'send') this.#send(atUs, effect.message);
       // A trace may come from anywhere: what stands inside effects has not been looked at.
       if (effect.kind === 'persist' && Array.isArray(effect.messages)) {
-        const held = this.#held.get(node) ?? [];
-        held.push({ token: effect.token, messages: effect.messages });
-        this.#held.set(node, held);
+        addToGroup(this.#held, node, { token: effect.token, messages: effect.messages });
       }
     }
   }

@@ -4,6 +4,8 @@
  * something failed, and how the run ended.
  */
 
+import { addToGroup } from '../../../ground/collections.ts';
+
 export interface Kept {
   /** Called when the item is dropped. */
   readonly forget?: () => void;
@@ -38,9 +40,7 @@ export class Keeper<Thing extends Kept> {
       thing.forget?.();
       return;
     }
-    const things = this.#stretches.get(stretch);
-    if (things === undefined) this.#stretches.set(stretch, [thing]);
-    else things.push(thing);
+    addToGroup(this.#stretches, stretch, thing);
     this.#count++;
     if (this.#count > this.#limit * slack) this.#drop();
   }

@@ -5,6 +5,7 @@
  */
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
+import { addToGroup } from '../../../ground/collections.ts';
 import type { ReportOperation } from './input.ts';
 import { formatMs } from './words.ts';
 
@@ -57,9 +58,7 @@ function curvesOf(operations: readonly ReportOperation[]): Curve[] {
   const byKind = new Map<string, number[]>();
   for (const { f, type, durationMs } of operations) {
     if (type !== 'ok') continue;
-    const own = byKind.get(f) ?? [];
-    byKind.set(f, own);
-    own.push(durationMs);
+    addToGroup(byKind, f, durationMs);
   }
   return Array.from(byKind, ([f, values]) => ({ f, sortedMs: values.sort((a, b) => a - b) })).sort(
     (a, b) => (a.f < b.f ? -1 : 1),

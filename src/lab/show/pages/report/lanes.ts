@@ -2,6 +2,7 @@
 
 import type { RoleSpan } from '../../../../observe/pages/timeline.ts';
 import type { TraceEvent } from '../../../../observe/trace/format.ts';
+import { addToGroup } from '../../../ground/collections.ts';
 
 type OpenSpan = Omit<RoleSpan, 'toMs'>;
 
@@ -48,9 +49,7 @@ export class RoleSpans {
     const span = this.#open.get(node);
     this.#open.delete(node);
     if (span === undefined || toMs <= span.fromMs) return;
-    const own = this.#spans.get(node) ?? [];
-    this.#spans.set(node, own);
-    own.push({ ...span, toMs });
+    addToGroup(this.#spans, node, { ...span, toMs });
   }
 }
 

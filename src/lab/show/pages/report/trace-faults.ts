@@ -2,6 +2,7 @@
 
 import type { ConditionSpan } from '../../../../observe/pages/timeline.ts';
 import type { TraceEvent } from '../../../../observe/trace/format.ts';
+import { addToGroup } from '../../../ground/collections.ts';
 
 const conditions = { partition: 'cut-off', kill: 'down', pause: 'paused' } as const;
 
@@ -56,9 +57,7 @@ export class ConditionSpans {
     const begun = open?.get(condition);
     open?.delete(condition);
     if (begun === undefined) return;
-    const own = this.#spans.get(node) ?? [];
-    this.#spans.set(node, own);
-    own.push({ ...begun, toMs, condition });
+    addToGroup(this.#spans, node, { ...begun, toMs, condition });
   }
 }
 

@@ -2,6 +2,7 @@
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { renderPage } from '../../../../observe/pages/page.ts';
+import { countByName } from '../../../ground/collections.ts';
 import { grouped, plural } from '../../../ground/counts.ts';
 import { formatTime } from '../report/words.ts';
 
@@ -102,11 +103,7 @@ function duration(seconds: number): string {
 
 function failureTables({ failures }: SoakInput): string {
   if (failures.length === 0) return '';
-  const byRule = new Map<string, number>();
-  for (const { net, rule } of failures) {
-    const name = `${net}: ${rule}`;
-    byRule.set(name, (byRule.get(name) ?? 0) + 1);
-  }
+  const byRule = countByName(failures.map(({ net, rule }) => `${net}: ${rule}`));
   const rules = [...byRule]
     .sort(([, a], [, b]) => b - a)
     .map(([name, count]) => row(name, String(count)));

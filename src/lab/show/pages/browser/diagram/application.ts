@@ -2,6 +2,7 @@
 
 import { element } from '../../../../../observe/pages/browser/parts/data.ts';
 import { Tip } from '../../../../../observe/pages/browser/parts/tip.ts';
+import { firstAbove } from '../../../../ground/collections.ts';
 import { Canvases } from './canvases.ts';
 import { chainOf, coneOf } from './causes.ts';
 import { Controls, makeJumps } from './controls.ts';
@@ -12,7 +13,7 @@ import { listenToCanvas, listenToOverview } from './gestures.ts';
 import { hitAt } from './hit.ts';
 import { type Jump, jumpsOf, nextStop } from './jumps.ts';
 import { listenToKeys } from './keys.ts';
-import { firstAbove, type Model } from './model.ts';
+import type { Model } from './model.ts';
 import { msAt, type Related, type Scene, type Selection } from './scene.ts';
 import { moment, stretch } from './times.ts';
 

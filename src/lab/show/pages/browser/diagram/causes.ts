@@ -4,7 +4,8 @@
  * received, at the same time or a moment before.
  */
 
-import { firstAbove, type Model } from './model.ts';
+import { firstAbove } from '../../../../ground/collections.ts';
+import type { Model } from './model.ts';
 
 /** How long after a message a node may do something because of it, where nothing says so. */
 const reactionMs = 1;

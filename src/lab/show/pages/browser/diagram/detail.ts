@@ -1,10 +1,11 @@
 /** The panel with the details of the selected item. */
 
+import { firstAbove } from '../../../../ground/collections.ts';
 import { answerOf, causeOf, questionOf } from './causes.ts';
 import { sayFault } from './draw-lanes.ts';
 import { indexMoments } from './draw-marks.ts';
 import { tellFate, tellProgress } from './hit.ts';
-import { firstAbove, type Operation, type Span } from './model.ts';
+import type { Operation, Span } from './model.ts';
 import type { Scene, Selection } from './scene.ts';
 import { duration, moment } from './times.ts';
 import { outcomeWords, sayMessage, sayOperation, saySpan, sayValue } from './words.ts';

@@ -1,9 +1,10 @@
 /** Draws the time axis, faults, and a lane for each node with its role, operations and log. */
 
+import { firstAbove } from '../../../../ground/collections.ts';
 import { drawOperations } from './draw-operations.ts';
 import { hatch } from './hatch.ts';
 import { bandHeight, faultRowHeight, type Lane } from './layout.ts';
-import { firstAbove, type Span } from './model.ts';
+import type { Span } from './model.ts';
 import { type Scene, xOf } from './scene.ts';
 import { ticks } from './times.ts';
 import { sayRole } from './words.ts';

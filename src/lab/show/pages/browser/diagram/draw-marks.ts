@@ -1,8 +1,8 @@
 /** Draws single events on the lanes: elections won, crashes, snapshots, and log positions. */
 
+import { firstAbove } from '../../../../ground/collections.ts';
 import { noNode } from '../../diagram/format.ts';
 import type { Stretch } from './draw-lanes.ts';
-import { firstAbove } from './model.ts';
 import { type Scene, xOf } from './scene.ts';
 
 /** The maximum number of visible log steps that are marked one by one. */

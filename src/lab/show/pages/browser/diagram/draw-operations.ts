@@ -1,7 +1,8 @@
 /** Draws clients' operations as bars below the lane of their node. */
 
+import { firstAbove } from '../../../../ground/collections.ts';
 import { maxOperationRows, operationRowHeight } from './layout.ts';
-import { firstAbove, type Operation } from './model.ts';
+import type { Operation } from './model.ts';
 import { type Scene, xOf } from './scene.ts';
 
 /** The maximum number of a lane's visible operations that are drawn one by one. */

@@ -1,8 +1,8 @@
 /** Shows the diagram as text: the events around a moment, one per row. */
 
+import { firstAbove } from '../../../../ground/collections.ts';
 import { sayFault } from './draw-lanes.ts';
 import { tellFate } from './hit.ts';
-import { firstAbove } from './model.ts';
 import type { Scene, Selection } from './scene.ts';
 import { moment } from './times.ts';
 import { sayMessage, sayOperation, saySpan } from './words.ts';

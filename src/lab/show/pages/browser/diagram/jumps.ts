@@ -1,7 +1,8 @@
 /** The kinds of events that the reader can jump to. */
 
+import { firstAbove } from '../../../../ground/collections.ts';
 import { outcomes } from '../../diagram/format.ts';
-import { firstAbove, type Model } from './model.ts';
+import type { Model } from './model.ts';
 import type { Selection } from './scene.ts';
 import { lostFate } from './shown.ts';
 

@@ -1,7 +1,7 @@
 /** Keyboard commands while the canvas has the focus. */
 
+import { firstAbove } from '../../../../ground/collections.ts';
 import { answerOf, causeOf } from './causes.ts';
-import { firstAbove } from './model.ts';
 import type { Scene, Selection } from './scene.ts';
 
 export interface KeyListener {

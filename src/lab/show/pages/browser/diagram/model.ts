@@ -1,5 +1,6 @@
 /** The decoded data of the page: arrays that are fast to search. */
 
+import { firstAbove } from '../../../../ground/collections.ts';
 import { countColumn, decodeColumn } from '../../diagram/columns.ts';
 import {
   type DiagramData,
@@ -342,16 +343,4 @@ export class Model {
 
 function isObject(value: unknown): value is { readonly [field: string]: unknown } {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-/** The first position for which `isAbove` holds, which then holds for all after it. */
-export function firstAbove(count: number, isAbove: (at: number) => boolean): number {
-  let low = 0;
-  let high = count;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (isAbove(middle)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }

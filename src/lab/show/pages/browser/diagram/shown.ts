@@ -1,8 +1,9 @@
 /** Selects the messages that pass the filters and lie in a time range. */
 
+import { firstAbove } from '../../../../ground/collections.ts';
 import { fates } from '../../diagram/format.ts';
 import { groups } from './groups.ts';
-import { firstAbove, type Messages, type Model } from './model.ts';
+import type { Messages, Model } from './model.ts';
 
 export interface Filter {
   /** Positions of groups and nodes that are not wanted. */

@@ -3,6 +3,7 @@
 import { type Brush, left } from '../../../../../observe/pages/browser/plots/brush.ts';
 import type { Plot } from '../../../../../observe/pages/browser/plots/plot.ts';
 import type { Fault } from '../../../../../observe/pages/timeline.ts';
+import { firstAbove } from '../../../../ground/collections.ts';
 import { outcomes } from '../../report/data.ts';
 import type { Outcome } from '../../report/input.ts';
 import type { Operations } from './operations.ts';
@@ -129,7 +130,8 @@ export class LatencyPlot implements Plot {
     const [fromMs, toMs] = [brush.timeAt(left), brush.timeAt(brush.width)];
     const scale = brush.x(fromMs + 1) - left;
     const [top, height] = [brush.y(1), brush.plotHeight];
-    for (let nth = firstFrom(those, startMs, fromMs); nth < those.length; nth++) {
+    const first = firstAbove(those.length, (nth) => (startMs[those[nth] ?? 0] ?? 0) >= fromMs);
+    for (let nth = first; nth < those.length; nth++) {
       const at = those[nth] ?? 0;
       const timeMs = startMs[at] ?? 0;
       if (timeMs > toMs) return;
@@ -204,17 +206,6 @@ function stampOf({ size: wanted, covers }: Mark, scale: number) {
 function pixelOf(colour: string): number {
   const rgb = Number.parseInt(colour.trim().slice(1), 16);
   return (0xff000000 | ((rgb & 0xff) << 16) | (rgb & 0xff00) | (rgb >> 16)) >>> 0;
-}
-
-/** The first of some operations, in order, that was invoked at a time or later. */
-function firstFrom(those: Int32Array, startMs: Float64Array, timeMs: number): number {
-  let [low, high] = [0, those.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((startMs[those[middle] ?? 0] ?? 0) < timeMs) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 function nameOf(ms: number): string {

@@ -1,5 +1,6 @@
 /** The operations of a run, decoded for drawing and searching. */
 
+import { firstAbove } from '../../../../ground/collections.ts';
 import { outcomes, type ReportData } from '../../report/data.ts';
 import type { Outcome } from '../../report/input.ts';
 import { outcomeWords } from '../../report/words.ts';
@@ -25,13 +26,7 @@ export class Operations {
 
   /** The index of the first operation that was invoked at or after a time. */
   firstFrom(timeMs: number): number {
-    let [low, high] = [0, this.count];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.startMs[middle] ?? 0) < timeMs) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return firstAbove(this.count, (at) => (this.startMs[at] ?? 0) >= timeMs);
   }
 
   outcomeOf(at: number): Outcome {

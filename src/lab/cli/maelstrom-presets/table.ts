@@ -1,6 +1,7 @@
 /** Prints the results: a few lines after each run, and a table at the end. */
 
 import { join, relative } from 'node:path';
+import { table } from '../../../cli/table.ts';
 import { shellWord } from '../../../common/shell-word.ts';
 import { plural } from '../../ground/counts.ts';
 import { raftwright } from './command.ts';
@@ -92,11 +93,7 @@ export function renderTable(outcomes: readonly Outcome[]): string {
     columns.map(([title]) => title),
     ...outcomes.map((outcome) => columns.map(([, cell]) => cell(outcome))),
   ];
-  const widths = columns.map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
-  return rows
-    .map((row) => row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join('  '))
-    .map((line) => `${line.trimEnd()}\n`)
-    .join('');
+  return `${table(rows).join('\n')}\n`;
 }
 
 function mark(outcome: Outcome): string {

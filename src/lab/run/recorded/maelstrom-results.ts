@@ -1,6 +1,7 @@
 /** Reads Maelstrom's own verdict from `results.edn`, for comparison with this project's checker. */
 
 import { type Edn, EdnError, readEdn } from '../../check/checker/edn.ts';
+import { lineCounter } from '../../check/checker/line-counter.ts';
 import type { BenchWorkload, Judgement } from '../../check/workloads/bench-workload.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';
 import { at, numberIn, textIn } from './edn-values.ts';
@@ -18,12 +19,8 @@ export function readResults(files: RunFiles): Edn | null {
     return form;
   } catch (error) {
     if (!(error instanceof EdnError)) throw error;
-    throw new RunFault(`${path}: line ${lineOf(text, error.at)}: ${error.message}`);
+    throw new RunFault(`${path}: line ${lineCounter(text)(error.at)}: ${error.message}`);
   }
-}
-
-function lineOf(text: string, offset: number): number {
-  return text.slice(0, offset).split('\n').length;
 }
 
 type Verdict = RunRecord['verdict'];
@@ -135,11 +132,9 @@ export function factsOf(
   facts.push(['raftwright says of the history', judgement?.verdict ?? 'nothing']);
   const fraction = numberIn(at(form, 'availability', 'ok-fraction'));
   if (fraction !== undefined) facts.push(['Maelstrom’s availability', `${fraction} ended ok`]);
-  const { ok, fail, info } = {
-    ok: numberIn(at(form, 'stats', 'ok-count')),
-    fail: numberIn(at(form, 'stats', 'fail-count')),
-    info: numberIn(at(form, 'stats', 'info-count')),
-  };
+  const ok = numberIn(at(form, 'stats', 'ok-count'));
+  const fail = numberIn(at(form, 'stats', 'fail-count'));
+  const info = numberIn(at(form, 'stats', 'info-count'));
   if (ok !== undefined) {
     facts.push(['Maelstrom counts', `${ok} ok, ${fail ?? 0} fail, ${info ?? 0} info`]);
   }

@@ -5,6 +5,7 @@
  */
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
+import { shortened } from '../../../../observe/pages/words.ts';
 import { formatTime } from '../report/words.ts';
 import type { BadKey, ShownOperation } from './input.ts';
 
@@ -152,14 +153,10 @@ function register(
     if (leaves === holds) continue;
     const middle = (fromX + x) / 2;
     parts.push(
-      `<rect class="holds" x="${fromX}" y="${y + 14}" width="${Math.max(2, x - fromX)}" height="24" rx="3"/><text class="held" x="${middle}" y="${y + 26.5}">${escapeHtml(short(holds))}</text>`,
+      `<rect class="holds" x="${fromX}" y="${y + 14}" width="${Math.max(2, x - fromX)}" height="24" rx="3"/><text class="held" x="${middle}" y="${y + 26.5}">${escapeHtml(shortened(holds, 9))}</text>`,
     );
     [fromX, holds] = [x, leaves];
   }
   const can = `can hold ${possible.join(' or ')} when "${impossible?.label ?? ''}" completes`;
   return `<g data-tip="${escapeHtml(can)}">${parts.join('')}</g>`;
-}
-
-function short(text: string): string {
-  return text.length <= 9 ? text : `${text.slice(0, 8)}…`;
 }

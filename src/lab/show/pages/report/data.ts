@@ -2,6 +2,7 @@
 
 import type { ClusterHistory } from '../../../../observe/pages/cluster/history.ts';
 import type { Fault, NodeLane } from '../../../../observe/pages/timeline.ts';
+import { shortened } from '../../../../observe/pages/words.ts';
 import { type Bins, binsOf } from './bins.ts';
 import { type Outcome, outcomeOf, type ReportInput, type ReportOperation } from './input.ts';
 
@@ -113,7 +114,7 @@ class Texts {
   readonly #places = new Map<string, number>();
 
   add(text: string): number {
-    const short = cut(text);
+    const short = shortened(text, maxTextCharacters);
     let place = this.#places.get(short);
     if (place === undefined) {
       place = this.all.push(short) - 1;
@@ -121,8 +122,4 @@ class Texts {
     }
     return place;
   }
-}
-
-export function cut(text: string, most: number = maxTextCharacters): string {
-  return text.length <= most ? text : `${text.slice(0, most - 1)}…`;
 }

@@ -1,6 +1,7 @@
 /** The figures of a run: tiles, a table for each kind of operation, and explanations. */
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
+import { shortened } from '../../../../observe/pages/words.ts';
 import { grouped, plural } from '../../../ground/counts.ts';
 import type { AvailabilityBound } from '../../../ground/history/availability-bound.ts';
 import { type Outcome, outcomeOf, type ReportInput, type ReportOperation } from './input.ts';
@@ -148,8 +149,6 @@ export function errorTable(operations: readonly ReportOperation[]): string {
 
 /** Errors that differ in the value that was found, or in a node's name, are of one kind. */
 function errorKind(error: string | null): string {
-  const text = error ?? 'no error was given';
-  const cut = text.length > 80 ? `${text.slice(0, 79)}…` : text;
-  const [code, ...words] = cut.split(' ');
+  const [code, ...words] = shortened(error ?? 'no error was given', 80).split(' ');
   return [code, ...words.map((word) => word.replace(/\d+/g, '…'))].join(' ');
 }

@@ -3,9 +3,10 @@
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import type { Fault, NodeLane } from '../../../../observe/pages/timeline.ts';
 import { faultClass, faultWord } from '../../../../observe/pages/timeline.ts';
+import { shortened } from '../../../../observe/pages/words.ts';
 import { grouped } from '../../../ground/counts.ts';
 import type { AvailabilityBound } from '../../../ground/history/availability-bound.ts';
-import { cut, isMissed } from './data.ts';
+import { isMissed } from './data.ts';
 import type { ReportInput, ReportOperation } from './input.ts';
 import { reigns } from './lanes.ts';
 import { formatMs, formatTime } from './words.ts';
@@ -51,10 +52,16 @@ function listing(operations: readonly ReportOperation[], input: ReportInput): st
         ? when
         : `<a href="${escapeHtml(diagram)}#ms=${startMs.toFixed(1)}&amp;operation=${id}">${when}</a>`;
     const outcome = `<i class="dot ${type}"></i>${type}${isMissed(operation) ? ', missed' : ''}`;
-    const texts = [f, ...(hasKeys ? [cut(key, 20)] : []), cut(value, 30), node, process];
+    const texts = [
+      f,
+      ...(hasKeys ? [shortened(key, 20)] : []),
+      shortened(value, 30),
+      node,
+      process,
+    ];
     const cells = [
       `<td>${escapeHtml(formatMs(durationMs))}</td>`,
-      ...[...texts.map(escapeHtml), outcome, escapeHtml(cut(error ?? '', 80))].map(
+      ...[...texts.map(escapeHtml), outcome, escapeHtml(shortened(error ?? '', 80))].map(
         (html) => `<td class="text">${html}</td>`,
       ),
     ];
@@ -128,7 +135,7 @@ export function messageTable({ sends, figures }: ReportInput): string {
     .slice(0, maxRows)
     .map(
       ([type, count]) =>
-        `<tr><th scope="row">${escapeHtml(cut(type, 40))}</th><td>${grouped(count)}</td><td>${(count / operations).toFixed(2)}</td></tr>`,
+        `<tr><th scope="row">${escapeHtml(shortened(type, 40))}</th><td>${grouped(count)}</td><td>${(count / operations).toFixed(2)}</td></tr>`,
     );
   return `<h2>Messages between servers</h2>
 <div class="scroll tall" tabindex="0"><table>

@@ -1,6 +1,7 @@
 /** Draws the common parts of a plot: frame, time axis, and faults in the background. */
 
 import { type Fault, faultClass, type Span } from '../../timeline.ts';
+import { roundUp } from '../live/scale.ts';
 
 export const left = 62;
 export const right = 8;
@@ -94,7 +95,7 @@ export class Brush {
     const { context } = this;
     const { fromMs, toMs } = this.#view;
     const most = Math.max(2, Math.floor(this.plotWidth / 90));
-    const step = niceStep((toMs - fromMs) / most);
+    const step = roundUp(Math.max(1e-6, (toMs - fromMs) / most));
     const digits = Math.max(0, -Math.floor(Math.log10(step / 1000) + 1e-9));
     const y = top + this.plotHeight;
     context.fillStyle = this.colour('soft');
@@ -169,9 +170,4 @@ function united(faults: readonly Fault[]): { fromMs: number; toMs: number }[] {
     else stretches.push({ fromMs, toMs });
   }
   return stretches;
-}
-
-function niceStep(least: number): number {
-  const power = 10 ** Math.floor(Math.log10(Math.max(1e-6, least)));
-  return power * ([1, 2, 5, 10].find((factor) => factor * power >= least) ?? 10);
 }

@@ -38,11 +38,6 @@ export class Controls {
     this.#onFilter(noFilter);
   }
 
-  showTerm(term: number): void {
-    element<HTMLSelectElement>('#term').value = String(term);
-    this.#change({ term });
-  }
-
   #change(change: Partial<Filter>): void {
     this.#filter = { ...this.#filter, ...change };
     this.#onFilter(this.#filter);

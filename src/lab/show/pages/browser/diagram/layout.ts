@@ -16,7 +16,6 @@ export interface Layout {
   /** Names of nodes stand left of this. */
   readonly left: number;
   readonly axisBottom: number;
-  readonly faultRows: number;
   readonly lanesTop: number;
   readonly lanes: readonly Lane[];
   /** Between two lanes, and below the last. */
@@ -55,7 +54,6 @@ export function layOut(
     height,
     left: Math.min(isNarrow ? 64 : 110, 18 + 8 * longest),
     axisBottom,
-    faultRows: rows.faults,
     lanesTop,
     lanes,
     gap,

@@ -68,7 +68,7 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
     if (error instanceof FlagFault) throw new UsageError(error.message);
     throw error;
   }
-  // Its files have all keys and the hashes of passwords, which are for nobody else on the machine.
+  // The files contain all keys and password hashes, so other users must not read them.
   process.umask(0o077);
   const onSkipped = (reason: string): void =>
     void process.stdout.write(`Skipped: ${escapeControls(reason)}.\n`);

@@ -126,7 +126,7 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
 }
 
 async function run(flags: MemberFlags, given: Given, output: LogOutput): Promise<number> {
-  // Its files have all keys and the hashes of passwords, which are for nobody else on the machine.
+  // The files contain all keys and password hashes, so other users must not read them.
   const socketMode = 0o777 & ~process.umask(0o077);
   const log = logAbove(flags.logLevel, output, flags.logFormat);
   for (const { level, msg, fields } of flags.remarks) log(level, msg, fields);

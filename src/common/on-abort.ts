@@ -1,4 +1,4 @@
-/** What ends when a signal is aborted. */
+/** Helpers for abort signals. */
 
 import { setMaxListeners } from 'node:events';
 

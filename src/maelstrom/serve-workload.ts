@@ -253,7 +253,7 @@ export function serveWorkload<
   }
 }
 
-/** Of a leader's followers, in ticks; 0 for other nodes. */
+/** The median round trip to a leader's followers, in ticks; 0 for other nodes. */
 function medianRoundTrip(replica: ServingReplica | undefined): number {
   const ticks = (replica?.status().peers ?? []).flatMap((peer) => peer.roundTripTicks ?? []);
   return ticks.sort((a, b) => a - b)[ticks.length >> 1] ?? 0;

@@ -1,4 +1,4 @@
-/** What a command of `raftwright ctl` consists of. */
+/** The interface of a command of `raftwright ctl`. */
 
 import type { Session } from './session.ts';
 
@@ -22,7 +22,7 @@ export interface CtlCommand {
   readonly name: string;
   /** The names of its arguments. Those in brackets may be missing. */
   readonly usage: string;
-  /** Its own flags, besides those of all commands. */
+  /** The command's own flags, besides the common ones. */
   readonly flags: readonly string[];
   readonly about: string;
   /**

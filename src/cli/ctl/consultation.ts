@@ -34,7 +34,7 @@ export interface Failure {
 export interface Consultation {
   /** At most one of each member. */
   readonly reports: readonly Report[];
-  /** Of the endpoints that the user has named. */
+  /** The failures of the endpoints that the user has named. */
   readonly failures: readonly Failure[];
   /** The endpoints whose members belong to another cluster than that of the reports. */
   readonly strangers: readonly string[];
@@ -82,7 +82,7 @@ export async function consult(session: Session): Promise<Consultation> {
   });
   const visit = async (urls: readonly string[]): Promise<void> => {
     const endpoint = urls.join();
-    // What holds if the time runs out.
+    // Sets the failure to report if the time runs out.
     const expect = (kind: Failure['kind'], reason: string): void =>
       void failures.set(endpoint, { endpoint, kind, reason: `${endpoint}: ${reason}` });
     let isConnecting = false;

@@ -18,7 +18,7 @@ export interface SummaryOptions {
   readonly isJson: boolean;
   /** Where failures are written. */
   readonly store: string;
-  /** What was fixed of each seed's plan. */
+  /** The overrides of each seed's plan. */
   readonly changes: PlanChanges;
 }
 
@@ -63,7 +63,7 @@ export class SimulationSummary {
     return [...this.#failures].sort((a, b) => a.seed - b.seed);
   }
 
-  /** What a page tells of it; the pages of seeds are up to others. */
+  /** The data for the soak's page. The caller adds the pages of the seeds. */
   forPage(): Omit<SoakInput, 'failures' | 'command'> {
     const { from, to } = this.#options;
     return {

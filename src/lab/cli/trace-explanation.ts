@@ -12,7 +12,7 @@ import {
 export interface Question {
   readonly node: string;
   readonly atMs: number;
-  /** Of the entry that is asked about; null for the next. */
+  /** The index of the entry to explain; null for the next. */
   readonly index: number | null;
 }
 

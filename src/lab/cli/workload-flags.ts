@@ -117,7 +117,7 @@ export function parseConsistencyModels(
   throw new UsageError(`--consistency-models: ${what}, not ${unknown || '""'}`);
 }
 
-/** What the checker has counted, in lines that fit; none when it has counted nothing. */
+/** The checker's figures, wrapped into lines. Empty when there are none. */
 export function figuresLines(figures: { readonly [name: string]: Json }): readonly string[] {
   const lines: string[] = [];
   for (const [name, figure] of Object.entries(figures)) {

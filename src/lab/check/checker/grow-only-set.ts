@@ -83,7 +83,7 @@ export interface DisputedElement {
   readonly presentIn: readonly SetRead[];
 }
 
-/** What is wrong with a set that only grows, and how long it took until elements were seen. */
+/** The anomalies of a grow-only set, and how long it took until elements were seen. */
 export interface SetFindings {
   readonly attempted: number;
   readonly acknowledged: number;
@@ -96,7 +96,7 @@ export interface SetFindings {
   readonly unexpected: readonly UnexpectedElement[];
   readonly duplicated: readonly DuplicatedElement[];
   readonly disputed: readonly DisputedElement[];
-  /** Of each known element that was read: how long it was stale, or 0. In order. */
+  /** How long each known element that was read was stale, or 0. Sorted. */
   readonly visibleAfterMs: readonly number[];
 }
 
@@ -128,7 +128,7 @@ export function checkGrowOnlySet({ adds, reads }: SetHistory): SetFindings {
   }
   const all = [...elements.values()];
   for (const read of reads) noteRead(all, read);
-  // What is not even to be there cannot be lost.
+  // An unexpected element cannot be lost.
   const expected = all.filter(({ unexpectedIn }) => unexpectedIn === null);
   return {
     attempted: new Set(adds.map(({ element }) => element)).size,
@@ -183,7 +183,7 @@ function noteSeen(it: Element, read: SetRead): void {
     it.firstSeen = read;
   }
   if (read.isFinal) it.presentIn.push(read);
-  // Its add must have been invoked before the read ended.
+  // The element's add must have been invoked before the read ended.
   const isPossible = it.adds.some(
     ({ outcome, invoked }) => outcome !== 'fail' && invoked.rank < read.completed.rank,
   );

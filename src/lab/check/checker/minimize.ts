@@ -107,7 +107,7 @@ class Minimizer {
     };
   }
 
-  /** What was invoked before the impossible operation completed, as it was known then. */
+  /** The operations invoked before the impossible one completed, as they were known then. */
   #inQuestion(): readonly Operation[] {
     const endRank = this.#endRank;
     return this.#whole.operations.flatMap((it): Operation[] => {

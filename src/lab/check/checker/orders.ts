@@ -15,7 +15,7 @@ import {
 
 /** An order that cannot be continued. */
 export interface DeadEnd {
-  /** What happens, one after the other. */
+  /** The operations, in the order in which they take effect. */
   readonly order: readonly Operation[];
   /** The value of the register at that time. */
   readonly holds: Contents;

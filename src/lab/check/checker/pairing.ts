@@ -43,7 +43,7 @@ export interface HistoryEvent {
   readonly observation: Observation | undefined;
 }
 
-/** What an operation's completion fills in. */
+/** The fields that an operation's completion fills in. */
 interface Ending {
   completed: Moment | undefined;
   outcome: Outcome;

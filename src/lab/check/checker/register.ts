@@ -15,7 +15,7 @@ export type State = number;
 /** The initial value. */
 export const initialState: State = 0;
 
-/** What can be decided about registers. */
+/** Options for the behaviour of registers. */
 export interface RegisterRules {
   /**
    * Whether definite failures must be right as well: a cas that failed with precondition-failed

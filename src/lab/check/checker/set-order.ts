@@ -21,7 +21,7 @@ export type SetDisorder =
   | {
       readonly kind: 'apart';
       readonly reads: readonly [SetRead, SetRead];
-      /** What only the first has, and what only the second has: one each. */
+      /** One element that only the first read has, and one that only the second has. */
       readonly elements: readonly [string, string];
     }
   /** The add was acknowledged before the read began, and the read does not have the element. */
@@ -66,7 +66,7 @@ export function findSetDisorder({ adds, reads }: SetHistory): SetDisorder | null
   let level = 0;
   let sizeBefore = -1;
   for (const { read, size } of chain) {
-    // Of two reads of one size, in a chain, both have the same.
+    // In a chain, two reads of the same size have the same elements.
     if (size > sizeBefore) level += 2;
     sizeBefore = size;
     levelOf.set(read, level);

@@ -145,7 +145,7 @@ function becomeLeader(world: World, node: Node): void {
   const { id, term, log, disk } = node;
   const { history } = world;
   demand(node.role === 'candidate', id, 'only a candidate becomes leader', node.role);
-  // Its own vote must survive a crash, like any other vote.
+  // The node's own vote must survive a crash, like any other vote.
   if (disk.remembersVote(term, id)) node.votes.add(id);
   const hasWon = isQuorum(membershipOf(node), (voter) => node.votes.has(voter));
   demand(hasWon, id, 'a leader has the votes of a quorum', term, [...node.votes].join(' '));

@@ -56,7 +56,7 @@ export interface Read {
   readonly answers: number[];
 }
 
-/** What only a leader has. */
+/** The state that only a leader has. */
 export interface Leading {
   readonly term: number;
   /**

@@ -106,7 +106,7 @@ export function drawTransaction(
       success: operations(isWriting, depth),
       failure: operations(isWriting, depth),
     });
-  /** Its value tells which call has made a revision. */
+  /** The put's value identifies the call that made a revision. */
   const withPut = (some: readonly RequestOp[]): readonly RequestOp[] => {
     const at = draw(some.length + 1);
     return [...some.slice(0, at), put(), ...some.slice(at)];

@@ -24,7 +24,7 @@ export type Answer =
       readonly revision: number;
       /** Whether the condition held, so that the writes were made. */
       readonly succeeded: boolean;
-      /** What was read, and then what each write has replaced. */
+      /** The values read, then the value that each write replaced. */
       readonly values: readonly (string | null)[];
       /** How many keys were deleted. Default: 0 */
       readonly deleted?: number;
@@ -56,14 +56,14 @@ export interface Call {
   readonly drawn?: TxnRequest;
 }
 
-/** What a watch was told from a revision on. */
+/** The events that a watch received from a revision on. */
 export interface Watched {
   readonly name: string;
   readonly from: number;
   /** The store has said that the watch has seen everything up to this revision. */
   readonly until?: number;
   readonly seen: readonly StoreEvent[];
-  /** What was to be watched. Default: everything */
+  /** The watch's request. Default: all keys. */
   readonly request?: WatchCreateRequest;
 }
 
@@ -181,7 +181,7 @@ function judgeDrawn(
   return [`${said} was told ${told[at]} at revision ${revision}, and it was ${answers[at]}`];
 }
 
-/** What began after another call had ended must not come before it. */
+/** A call that began after another had ended must not be ordered before it. */
 function judgeTime(calls: readonly Call[], effects: ReadonlyMap<number, number>): string[] {
   const ended = calls
     .filter(({ answer }) => answer.kind === 'ok')

@@ -1,4 +1,4 @@
-/** What the API promises of ranges and transactions, as a plain program over a list of pairs. */
+/** A model of the API's ranges and transactions, as a plain program over a list of pairs. */
 
 import {
   type Compare,
@@ -21,7 +21,7 @@ import type { Pair, Timeline, Write } from './timeline.ts';
 
 export type Found = Pick<RangeResponse, 'more' | 'count'> & { readonly kvs: readonly Pair[] };
 
-/** What can be sorted by and compared, in the order of the API's numbers. */
+/** The targets of sorting and comparison, in the order of the API's numbers. */
 const sortValues: readonly ((pair: Pair) => string | number)[] = [
   ({ key }) => key,
   ({ version }) => version,
@@ -104,7 +104,7 @@ export function transact(request: TxnRequest, timeline: Timeline, revision: numb
   const taken: RequestOp[] = [];
   /** A response has the new revision once the transaction has written something. */
   const header = () => responseHeader.create({ revision: revision - (writes.length > 0 ? 0 : 1) });
-  /** What there is now. Later operations see what earlier ones have written. */
+  /** The current pairs. Later operations see the writes of earlier ones. */
   const state = (): Pair[] => [...pairs.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   const put = (request: PutRequest): void => {
     const { key, ignoreValue, ignoreLease } = request;

@@ -46,7 +46,7 @@ export function drawRange(
   isLong = false,
 ): RangeRequest {
   const draw = (count: number): number => nextInteger(random, 0, count);
-  // What is compacted may be refused. But if it is answered, that must be right.
+  // A read of a compacted revision may be refused, but an answer must be right.
   const revision = (): number => nextInteger(random, Math.max(1, compacted - 3), newest + 1);
   const [key = '', last] = [...keys].sort();
   const isSorted = draw(3) === 0;

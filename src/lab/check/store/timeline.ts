@@ -43,7 +43,7 @@ export const showPair = ({
   `${key} = ${value} (version ${version}, of ${createRevision} and ${modRevision}${lease ? `, lease ${lease}` : ''})`;
 
 export class Timeline {
-  /** What each revision has changed. */
+  /** The events of each revision. */
   readonly revisions: Map<number, StoreEvent[]> = new Map();
   /** The states of each key, from the first one on. */
   readonly #keys = new Map<string, { readonly revision: number; readonly pair: Pair | null }[]>();

@@ -144,7 +144,7 @@ function warningsIn(counts: ReadonlyMap<string, number>): Warning[] {
   return [...counts].map(([text, times]) => ({ text, times }));
 }
 
-/** What the message of an exception says against a node; null when it says nothing. */
+/** The node's fault that the message of an exception describes, or null. */
 export function faultOfNode(text: string): string | null {
   const at = text.search(nodeFaults);
   return at < 0 ? null : inOneLine(text.slice(at));

@@ -119,7 +119,7 @@ function readParts(results: Edn): Omit<Results, keyof FromHistory> {
   };
 }
 
-/** Of a map from quantiles to values. */
+/** Reads the median and the maximum from a map of quantiles. */
 function medianAndMax(quantiles: Edn | undefined): Results['stableLatencyMs'] {
   if (quantiles?.kind !== 'map') return null;
   const [median, max] = [0.5, 1].map((quantile) =>

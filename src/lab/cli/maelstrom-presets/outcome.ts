@@ -28,9 +28,9 @@ export interface Results {
   } | null;
   /** Ok among all, 0 to 1. */
   readonly okShare: number | null;
-  /** Of operations that ended ok. */
+  /** The latency of operations that ended ok. */
   readonly latencyMs: { readonly median: number; readonly p99: number } | null;
-  /** Of sets: from the acknowledgement of an element until the last read without it. */
+  /** For sets: the time from the acknowledgement of an element until the last read without it. */
   readonly stableLatencyMs: { readonly median: number; readonly max: number } | null;
   /** Between servers. */
   readonly messagesPerOperation: number | null;

@@ -110,7 +110,7 @@ function readRun(
   return { ...results, nodeWarnings: ofNodes, otherWarnings: others, ...place };
 }
 
-/** What was printed and stands in the log of no run belongs to the last, which may have none. */
+/** Adds printed findings that are in no run's log to the last run, which may have no log. */
 function withOutput(last: Outcome, output: LogFindings, earlier: readonly Outcome[]): Outcome {
   const isNew =
     (kind: 'nodeWarnings' | 'otherWarnings') =>

@@ -2,7 +2,7 @@
 
 export interface Preset {
   readonly name: string;
-  /** Its purpose, in one line. */
+  /** The preset's purpose, in one line. */
   readonly about: string;
   readonly workload: string;
   /** Flags of `maelstrom test` but for the workload and the node program; words without spaces. */

@@ -78,7 +78,7 @@ export class SimulatedDisk {
     return sumOf(this.#names.values(), ({ length }) => length);
   }
 
-  /** Its files, by name. */
+  /** The disk's files, by name. */
   get files(): ReadonlyMap<string, SimulatedFile> {
     return this.#names;
   }

@@ -9,7 +9,7 @@ interface Timer {
   dueMs: number;
   order: number;
   readonly action: () => void;
-  /** Its position in the heap; -1 when it has run or is cancelled. */
+  /** The timer's position in the heap; -1 when it has run or is cancelled. */
   at: number;
 }
 

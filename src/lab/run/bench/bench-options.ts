@@ -57,7 +57,7 @@ export interface BenchResult {
   readonly warnings: readonly string[];
   /** The meaning of a valid verdict: "the history is linearizable". */
   readonly claim: string;
-  /** What the workload's checker has counted. */
+  /** The figures of the workload's checker. */
   readonly figures: { readonly [name: string]: Json };
   readonly statistics: Statistics;
   readonly bound: AvailabilityBound;

@@ -363,7 +363,7 @@ function* linesOf(events: readonly HistoryEvent[]): Generator<string, void, unde
   for (const event of events) yield stringifyJson(event);
 }
 
-/** What the header of the trace says of a run. */
+/** The facts about a run for the header of its trace. */
 function aboutRun(options: BenchOptions): TraceHeader['about'] {
   const { workload, bin, args, seed, rate, concurrency, latency, messageCostMs, faults } = options;
   return {

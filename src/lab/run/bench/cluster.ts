@@ -219,7 +219,7 @@ export class Cluster implements Processes {
     const { node, fault, line } = badLine;
     const member = this.#members.find(({ name }) => name === node);
     if (member?.client.isWaiting !== true) return this.#options.onBadLine(badLine);
-    // Its reply to `init` would not be read.
+    // The node's reply to `init` would not be read.
     const what = `printed a line to stdout that is no message (${fault}): ${line}`;
     const words = describeStderr(member.process.lastWords);
     this.#fail(

@@ -7,7 +7,7 @@ export function untagged(form: Edn): Edn {
   return form.kind === 'tagged' ? untagged(form.form) : form;
 }
 
-/** What a map has under a path of keywords; undefined when it has nothing there. */
+/** The value at a path of keywords in nested maps, or undefined. */
 export function at(form: Edn | undefined, ...path: readonly string[]): Edn | undefined {
   let here = form === undefined ? undefined : untagged(form);
   for (const name of path) {

@@ -11,7 +11,7 @@ import type { ClientEvent, HistoryEvent } from '../../ground/history/history.ts'
 
 /** What clients do there besides sending and polling. */
 export const assign = 'assign';
-/** What changes nothing that a history tells. */
+/** Functions that do not affect the verdict on a history. */
 export const idleFunctions: readonly unknown[] = ['crash', 'debug-topic-partitions'];
 
 /** The next position that a client would poll, and whether it finally polled everything. */

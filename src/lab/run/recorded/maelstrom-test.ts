@@ -19,7 +19,7 @@ export interface MaelstromTest {
 /** The map comes first; what nodes write comes after it, and may be long. */
 const readBytes = 512 * 1024;
 
-/** Whatever the log does not tell is null: it is for people, and changes with Jepsen's versions. */
+/** Facts that the log lacks are null. The log is meant for people, and changes with Jepsen's versions. */
 export function readMaelstromTest(files: RunFiles): MaelstromTest {
   const log = files.beginning('jepsen.log', readBytes);
   const number = (pattern: RegExp): number | null => {

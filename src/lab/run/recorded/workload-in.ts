@@ -8,7 +8,7 @@ import { findWorkload } from '../../check/workloads/index.ts';
 import { linKv } from '../../check/workloads/lin-kv.ts';
 import { fieldsIn } from './history-events.ts';
 
-/** What only one workload has, be it a function or a step of a transaction. */
+/** Functions and transaction steps that identify a workload. */
 const workloadOf: ReadonlyMap<string, string> = new Map([
   ['echo', 'echo'],
   ['generate', 'unique-ids'],
@@ -38,7 +38,7 @@ function nameIn(history: string): string {
       if (seen.has('list') && seen.has('add')) return 'g-set';
     }
   } catch (error) {
-    // Its reader will say what is wrong with it.
+    // The history's reader reports the error later.
     if (!(error instanceof MalformedHistory)) throw error;
   }
   if (seen.has('txn')) return 'txn-rw-register';

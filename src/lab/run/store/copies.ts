@@ -14,9 +14,9 @@ import { membersFile } from '../../../store/server/directory/files.ts';
 
 export interface Copy {
   readonly path: string;
-  /** Its name among Raft's nodes. */
+  /** The member's name among Raft's nodes. */
   readonly node: string;
-  /** Its term, and the end of its log. */
+  /** The term, and the end of the log. */
   readonly holdings: Position;
 }
 

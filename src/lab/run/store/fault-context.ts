@@ -54,7 +54,7 @@ export class FaultContext {
    */
   readonly undecided: Set<string> = new Set();
   readonly injected: Injected[] = [];
-  /** What members have done that they must not do. */
+  /** The members' violations. */
   readonly faults: string[] = [];
   #noteFault: () => void = () => {};
   /** Resolves at the first of these. */

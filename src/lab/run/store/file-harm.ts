@@ -45,7 +45,7 @@ export function drawFile(files: readonly string[], random: Random): string | und
 }
 
 export interface Harmed {
-  /** What has happened to which file. */
+  /** Describes the damage, and names the file. */
   readonly text: string;
   /** Whether the member must detect the damage. True for a flipped bit in a file that holds data. */
   readonly mustBeFound: boolean;

@@ -140,7 +140,7 @@ export class Load {
     return writes;
   }
 
-  /** What may hold now. */
+  /** Draws a condition that may hold now. */
   #condition(): Condition {
     const recent = this.calls.slice(-5).flatMap(({ writes, answer }): readonly Condition[] => {
       const isByRevision = answer.kind === 'ok' && answer.succeeded && this.#draw(2) === 0;

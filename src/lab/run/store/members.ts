@@ -78,7 +78,7 @@ export class StoreMembers {
     this.logs = new MemberLogs(options.directory);
   }
 
-  /** What members have done as processes that they must not do. */
+  /** The violations of the members' processes. */
   get faults(): readonly string[] {
     const logged = this.names.flatMap((name) => judgeLog(name, this.logs.linesOf(name)));
     return [...this.#faults, ...logged];

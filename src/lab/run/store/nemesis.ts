@@ -96,7 +96,7 @@ export class Nemesis {
     this.#context.stop();
   }
 
-  /** What the faults themselves have seen. Call it when they are over. */
+  /** The violations that the faults have observed. Call this when they are over. */
   async judge(): Promise<string[]> {
     return [...(await this.#stranger.judge()), ...this.#context.faults];
   }
@@ -177,7 +177,7 @@ export class Nemesis {
     return this.#context.one([true, false]) ? await this.#findLeader() : '';
   }
 
-  /** Its name, or '' if no member says that it leads. */
+  /** The leader's name, or '' if no member says that it leads. */
   async #findLeader(): Promise<string> {
     const { clock, names } = this.#options;
     const answers = this.#members.endpoints.map(async (endpoint, at): Promise<string> => {

@@ -48,7 +48,7 @@ export function registerEvents(calls: readonly Call[], isPlain = false): ClientE
       { atMs: endMs, isEnd: true, call, operations },
     ];
   });
-  // What is told to have happened at one time was concurrent.
+  // Events with the same time count as concurrent.
   moments.sort((a, b) => a.atMs - b.atMs || Number(a.isEnd) - Number(b.isEnd));
   const events = beginningOf(calls);
   const processes = new Map<Operation, number>();

@@ -18,7 +18,7 @@ export interface StoreReport {
   readonly names: readonly string[];
   readonly facts: readonly (readonly [name: string, value: string])[];
   readonly calls: readonly Call[];
-  /** What the judge has found. */
+  /** The violations that the judge has found. */
   readonly faults: readonly string[];
   readonly injected: readonly Injected[];
   readonly startMs: number;

@@ -111,7 +111,7 @@ class StoreTest {
   /** Aborted when the test is interrupted, or need not go on. */
   readonly #over: AbortSignal;
   readonly #startMs: number;
-  /** What was found before the judge has begun. */
+  /** The violations found before the judge runs. */
   readonly #faults: string[] = [];
   /** The client that writes until it succeeds. */
   #writing: StoreClient<string> | null = null;

@@ -28,7 +28,7 @@ export class Stranger {
     return this.#cluster;
   }
 
-  /** Its member answers at the address of one of ours, and its members call one of ours. */
+  /** A foreign member answers at the address of one of ours, and foreign members call one of ours. */
   async cross({ pause, isOver }: Span): Promise<void> {
     const context = this.#context;
     const { members: own } = context;

@@ -56,7 +56,7 @@ export class Watcher {
     for await (const event of this.#client.watch({ prefix }, { from })) {
       const { key, revision } = event;
       const [value, before] = [kept(key, event.value ?? null), kept(key, event.before ?? null)];
-      // What was before the compacted revision is not known any more.
+      // The state before the compacted revision is no longer known.
       const isKnown = event.before !== undefined || revision > compactRevision();
       const isOld = isRepeated(seen, key, revision);
       seen.push({ key, value, revision, ...(isKnown && { before }) });

@@ -25,7 +25,7 @@ export const kafkaAnomalyNames = [
 /** `kafkaMeaningOf` says what each is. */
 export type KafkaAnomalyName = (typeof kafkaAnomalyNames)[number];
 
-/** What each is, in one sentence. */
+/** The meaning of each anomaly, in one sentence. */
 export const kafkaMeaningOf: { readonly [name in KafkaAnomalyName]: string } = {
   'lost-write':
     'an acknowledged message was never polled, though one at the same or a higher offset was',

@@ -50,7 +50,7 @@ export function judgePolls(
 interface Shown {
   readonly messages: readonly Placed[];
   readonly log: KeyLog;
-  /** Of the poll among all operations. */
+  /** The poll's position among all operations. */
   readonly position: number;
   readonly rules: PollRules;
 }

@@ -28,7 +28,7 @@ export interface CycleAnomaly extends AnomalyBase {
   readonly isShortest: boolean;
 }
 
-/** Of two writes to a key one came first, as the other order would close this cycle. */
+/** The order of two writes to a key, decided because the other order would close this cycle. */
 export interface DecidedOrder {
   readonly key: string;
   readonly before: string;

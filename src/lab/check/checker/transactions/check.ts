@@ -19,7 +19,7 @@ import { RegisterHistory } from './rw-register.ts';
 import type { AnyTransaction, ListTransaction, RegisterTransaction } from './transaction.ts';
 import type { OpenOrder } from './write-order.ts';
 
-/** What is said of one anomaly, and whether one of the models asked for rules it out. */
+/** An anomaly's description, and whether one of the requested models rules it out. */
 export interface FoundAnomaly {
   readonly anomaly: Anomaly;
   readonly isRuledOut: boolean;
@@ -44,7 +44,7 @@ export interface TransactionsResult {
     readonly ok: number;
     readonly fail: number;
     readonly info: number;
-    /** Of those that ended info, those of which something was read. */
+    /** The number of transactions that ended info, and had a write that was read. */
     readonly infoSeen: number;
     readonly dependencies: number;
     /** How many transactions the largest knot of cycles has. */

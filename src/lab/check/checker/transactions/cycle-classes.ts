@@ -74,7 +74,7 @@ export function cyclesWith(order: TransactionOrder): readonly CycleClass[] {
   });
 }
 
-/** What a model rules out of cycles, put shortly. */
+/** A summary of the cycles that a model rules out. */
 export interface CycleRule {
   readonly order: TransactionOrder;
   /** Of the classes that an order adds, how many are ruled out, from the worst on. */

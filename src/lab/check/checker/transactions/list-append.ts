@@ -47,7 +47,7 @@ export class ListHistory {
   readonly #findings: Findings;
   readonly #writers: Writers;
   readonly #keys = new Map<string, KeyReads>();
-  /** Of those that ended info, those of which something was seen. */
+  /** The transactions that ended info, and had an append that was seen. */
   readonly #seen = new Set<number>();
   /** By key, the appends that took effect and that no longest read shows; first to end first. */
   readonly #unseen: ReadonlyMap<string, readonly Unseen[]>;

@@ -30,7 +30,7 @@ export function judgeListReads(
   }
 }
 
-/** What a transaction knows of a key by itself: all of it, or how it ends. */
+/** A transaction's own knowledge of a key: the whole list, or its end. */
 interface Known {
   readonly isWhole: boolean;
   readonly elements: readonly string[];

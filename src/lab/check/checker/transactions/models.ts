@@ -37,10 +37,10 @@ export const anomalyNames = [
   'cyclic-versions-realtime',
 ] as const;
 
-/** What can be wrong with transactions; `meaningOf` says what each is. */
+/** The anomalies of transactions; `meaningOf` explains each. */
 export type AnomalyName = (typeof anomalyNames)[number];
 
-/** What each anomaly is, in one sentence. */
+/** The meaning of each anomaly, in one sentence. */
 export const meaningOf: { readonly [name in AnomalyName]: string } = {
   'garbage-read': 'a read saw a value that nobody wrote',
   'duplicate-elements': 'a read saw an element twice that was appended once',
@@ -109,7 +109,7 @@ export const modelNames = [
 export type ModelName = (typeof modelNames)[number];
 
 interface Model {
-  /** Whatever these rule out, it rules out as well. */
+  /** This model also rules out every anomaly that these models rule out. */
   readonly implies: readonly ModelName[];
   readonly rulesOut: readonly AnomalyName[];
 }
@@ -230,7 +230,7 @@ export function modelsWithout(anomaly: AnomalyName): readonly ModelName[] {
   return modelNames.filter((model) => ruledOutBy(model).has(anomaly));
 }
 
-/** Of these models those that imply none of the others: all that are stronger follow. */
+/** The weakest models that rule out an anomaly. All stronger models do so, too. */
 export function weakestWithout(anomaly: AnomalyName): readonly ModelName[] {
   const without = modelsWithout(anomaly);
   // Of those between a model and one that it implies each rules out the anomaly, too.

@@ -8,11 +8,11 @@ export interface Reason {
   readonly before: string | null;
   /** The version that the second wrote or read. */
   readonly after: string | null;
-  /** What puts the one version before the other, where it is more than the edge itself. */
+  /** The reason for the order of the two versions, if the edge alone does not give it. */
   readonly order?: VersionReason;
 }
 
-/** What puts one version of a register before another. Transactions are given by position. */
+/** The reason why one version of a register precedes another. Transactions are given by position. */
 export type VersionReason =
   /** One transaction read the first version and wrote the second. */
   | { readonly kind: 'written-after-read'; readonly by: number }

@@ -1,4 +1,4 @@
-/** What transactions did with one register, as others can see it. */
+/** The externally visible reads and writes of transactions, by register. */
 
 import { addToGroup } from '../../../ground/collections.ts';
 import type { RegisterTransaction } from './transaction.ts';

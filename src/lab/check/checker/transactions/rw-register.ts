@@ -73,7 +73,7 @@ export class RegisterHistory {
     }
   }
 
-  /** Of each key all that was written: of two values, one came first. */
+  /** All written values of each key. Any two of them have an order. */
   get openOrders(): readonly OpenOrder[] {
     return Array.from(this.#accesses, ([key, accesses]) => {
       const readers = readersIn(accesses);
@@ -143,7 +143,7 @@ export class RegisterHistory {
     const isAfterAnother = new Set(edges.flatMap((it) => (it.before === null ? [] : [it.after])));
     const pairs = new Map<string | null, number>();
     for (const { before, after, reason: order, label: orderLabel } of edges) {
-      // Whatever comes after a version that was written comes after nothing, too.
+      // A successor of a written version already follows the initial state.
       if (before === null && isAfterAnother.has(after) && order.kind === 'initial') continue;
       const later = after === null ? undefined : this.#writerOf(key, after);
       if (later === undefined) continue;

@@ -37,7 +37,7 @@ export class Ways {
   /** Pairs in topological order, and where each stands. */
   readonly #order: Int32Array;
   readonly #position: Int32Array;
-  /** Of each pair, from which sources it is reached: one bit each. */
+  /** For each pair, the sources that reach it: one bit each. */
   readonly #sources: Uint32Array;
   #touched: number[] = [];
   /** How many edges were followed. */

@@ -142,11 +142,11 @@ function edgesOf(key: string, before: Version, after: Version): readonly Conclud
   ];
 }
 
-/** What is known of the order of one key's versions. Sets of versions are the bits of a number. */
+/** The known order of one key's versions. Sets of versions are the bits of a number. */
 class KeyOrder {
   readonly name: string;
   readonly #versions: readonly Version[];
-  /** Of each version, those that come before it. */
+  /** For each version, its predecessors. */
   readonly #earlier: bigint[];
   /** Of each version, those of which it was said already. */
   readonly #told: bigint[];

@@ -16,6 +16,7 @@
  *   certain, because the end of its add is unknown.
  */
 
+import { countByName } from '../../ground/collections.ts';
 import type { AnsweredCall, Call } from './calls.ts';
 
 /** Elements are compared as texts: equal elements are equal texts. */
@@ -82,7 +83,7 @@ export interface DisputedElement {
   readonly presentIn: readonly SetRead[];
 }
 
-/** What is wrong with a set that only grows, and how long it took until elements were seen. */
+/** The anomalies of a grow-only set, and how long it took until elements were seen. */
 export interface SetFindings {
   readonly attempted: number;
   readonly acknowledged: number;
@@ -95,7 +96,7 @@ export interface SetFindings {
   readonly unexpected: readonly UnexpectedElement[];
   readonly duplicated: readonly DuplicatedElement[];
   readonly disputed: readonly DisputedElement[];
-  /** Of each known element that was read: how long it was stale, or 0. In order. */
+  /** How long each known element that was read was stale, or 0. Sorted. */
   readonly visibleAfterMs: readonly number[];
 }
 
@@ -120,14 +121,14 @@ export function checkGrowOnlySet({ adds, reads }: SetHistory): SetFindings {
   for (const add of adds) noteAdd(elementOf(elements, add.element), add);
   const duplicated: DuplicatedElement[] = [];
   for (const read of reads) {
-    for (const [element, times] of countsOf(read.elements)) {
+    for (const [element, times] of countByName(read.elements)) {
       noteSeen(elementOf(elements, element), read);
       if (times > 1) duplicated.push({ element, times, read });
     }
   }
   const all = [...elements.values()];
   for (const read of reads) noteRead(all, read);
-  // What is not even to be there cannot be lost.
+  // An unexpected element cannot be lost.
   const expected = all.filter(({ unexpectedIn }) => unexpectedIn === null);
   return {
     attempted: new Set(adds.map(({ element }) => element)).size,
@@ -182,7 +183,7 @@ function noteSeen(it: Element, read: SetRead): void {
     it.firstSeen = read;
   }
   if (read.isFinal) it.presentIn.push(read);
-  // Its add must have been invoked before the read ended.
+  // The element's add must have been invoked before the read ended.
   const isPossible = it.adds.some(
     ({ outcome, invoked }) => outcome !== 'fail' && invoked.rank < read.completed.rank,
   );
@@ -237,12 +238,6 @@ function disputeOf(reads: readonly SetRead[]): (it: Element) => DisputedElement 
     const missingIn = reads.filter((read) => read.isFinal && !has.has(read));
     return { element, adds, missingIn, presentIn };
   };
-}
-
-function countsOf(elements: readonly string[]): ReadonlyMap<string, number> {
-  const counts = new Map<string, number>();
-  for (const element of elements) counts.set(element, (counts.get(element) ?? 0) + 1);
-  return counts;
 }
 
 /** The worst of each. */

@@ -5,13 +5,14 @@
  */
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
+import { shortened } from '../../../../observe/pages/words.ts';
 import { formatTime } from '../report/words.ts';
 import type { BadKey, ShownOperation } from './input.ts';
 
 const left = 142;
 const rowHeight = 62;
 const barHeight = 16;
-/** Of a step: labels must fit, and few steps fill the page. */
+/** The width of a step: labels must fit, and a few steps should fill the page. */
 const leastStep = 84;
 const mostStep = 150;
 const fullWidth = 905;
@@ -135,7 +136,7 @@ function point(operation: ShownOperation, x: number, y: number, toY: number): st
   return `<g data-tip="${escapeHtml(tipOf(operation))}"><line class="effect" x1="${x}" x2="${x}" y1="${y + 9}" y2="${toY}"/><circle class="point" cx="${x}" cy="${y}" r="10"/><text class="place" x="${x}" y="${y + 0.5}">${place}</text></g>`;
 }
 
-/** What the register holds, after each operation of the order. */
+/** Draws the register's value after each operation of the order. */
 function register(
   { operations, possible }: BadKey,
   points: ReadonlyMap<number, number>,
@@ -152,14 +153,10 @@ function register(
     if (leaves === holds) continue;
     const middle = (fromX + x) / 2;
     parts.push(
-      `<rect class="holds" x="${fromX}" y="${y + 14}" width="${Math.max(2, x - fromX)}" height="24" rx="3"/><text class="held" x="${middle}" y="${y + 26.5}">${escapeHtml(short(holds))}</text>`,
+      `<rect class="holds" x="${fromX}" y="${y + 14}" width="${Math.max(2, x - fromX)}" height="24" rx="3"/><text class="held" x="${middle}" y="${y + 26.5}">${escapeHtml(shortened(holds, 9))}</text>`,
     );
     [fromX, holds] = [x, leaves];
   }
   const can = `can hold ${possible.join(' or ')} when "${impossible?.label ?? ''}" completes`;
   return `<g data-tip="${escapeHtml(can)}">${parts.join('')}</g>`;
-}
-
-function short(text: string): string {
-  return text.length <= 9 ? text : `${text.slice(0, 8)}…`;
 }

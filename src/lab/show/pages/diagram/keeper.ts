@@ -4,12 +4,14 @@
  * something failed, and how the run ended.
  */
 
+import { addToGroup } from '../../../ground/collections.ts';
+
 export interface Kept {
   /** Called when the item is dropped. */
   readonly forget?: () => void;
 }
 
-/** What lies in the same stretch of time, of this length, is kept or goes together. */
+/** Items in one interval of this length are kept or dropped together. */
 const stretchUs = 250_000;
 
 /** How many stretches on each side of a notable one are also kept. */
@@ -38,9 +40,7 @@ export class Keeper<Thing extends Kept> {
       thing.forget?.();
       return;
     }
-    const things = this.#stretches.get(stretch);
-    if (things === undefined) this.#stretches.set(stretch, [thing]);
-    else things.push(thing);
+    addToGroup(this.#stretches, stretch, thing);
     this.#count++;
     if (this.#count > this.#limit * slack) this.#drop();
   }
@@ -51,7 +51,7 @@ export class Keeper<Thing extends Kept> {
     if ((this.#interests.get(stretch) ?? 0) < interest) this.#interests.set(stretch, interest);
   }
 
-  /** What is left, and when the rest was. */
+  /** Returns the kept items, and the intervals of the dropped ones. */
   finish(): {
     readonly things: readonly Thing[];
     readonly dropped: number;

@@ -1,14 +1,10 @@
 /** The figures of a run: tiles, a table for each kind of operation, and explanations. */
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
+import { shortened } from '../../../../observe/pages/words.ts';
 import { grouped, plural } from '../../../ground/counts.ts';
-import {
-  type Bound,
-  type Outcome,
-  outcomeOf,
-  type ReportInput,
-  type ReportOperation,
-} from './input.ts';
+import type { AvailabilityBound } from '../../../ground/history/availability-bound.ts';
+import { type Outcome, outcomeOf, type ReportInput, type ReportOperation } from './input.ts';
 import { formatMs, outcomeWords, percent } from './words.ts';
 
 /** The figures that one looks for first. */
@@ -62,7 +58,7 @@ export function figuresTable({ figures, operations }: ReportInput): string {
 </table></div>`;
 }
 
-/** What the figures leave to be said. */
+/** The explanations of the figures. */
 export function remarks({ figures, bound, operations, answersAlone }: ReportInput): string {
   const { messages, faults } = figures;
   const sentences = ['Latency is that of operations that ended ok.'];
@@ -88,7 +84,7 @@ export function remarks({ figures, bound, operations, answersAlone }: ReportInpu
 }
 
 function boundText(
-  { attainable, attained, unattainable, uncertain }: Bound,
+  { attainable, attained, unattainable, uncertain }: AvailabilityBound,
   answersAlone: ReportInput['answersAlone'],
 ): string {
   const could =
@@ -112,7 +108,7 @@ function boundText(
   return `<p>${could} A request could be answered if its node ${way}, in spite of the faults.${not}${wrong}${perhaps}</p>`;
 }
 
-function answeredOf({ answered }: Bound['uncertain']): string {
+function answeredOf({ answered }: AvailabilityBound['uncertain']): string {
   if (answered === 0) return 'none of these was answered';
   return `${grouped(answered)} of these ${answered === 1 ? 'was' : 'were'} answered`;
 }
@@ -120,7 +116,7 @@ function answeredOf({ answered }: Bound['uncertain']): string {
 /** How many kinds of errors are listed. */
 const maxErrors = 12;
 
-/** What clients were told, other than ok, and how often. */
+/** A table of the errors that clients received, with their counts. */
 export function errorTable(operations: readonly ReportOperation[]): string {
   const counts = new Map<
     string,
@@ -153,8 +149,6 @@ export function errorTable(operations: readonly ReportOperation[]): string {
 
 /** Errors that differ in the value that was found, or in a node's name, are of one kind. */
 function errorKind(error: string | null): string {
-  const text = error ?? 'no error was given';
-  const cut = text.length > 80 ? `${text.slice(0, 79)}…` : text;
-  const [code, ...words] = cut.split(' ');
+  const [code, ...words] = shortened(error ?? 'no error was given', 80).split(' ');
   return [code, ...words.map((word) => word.replace(/\d+/g, '…'))].join(' ');
 }

@@ -5,6 +5,12 @@
 
 import type { ClusterHistory } from '../../../../observe/pages/cluster/history.ts';
 import type { Fault, NodeLane } from '../../../../observe/pages/timeline.ts';
+import type {
+  AnswersAlone,
+  Attainability,
+  AvailabilityBound,
+} from '../../../ground/history/availability-bound.ts';
+import type { Statistics } from '../../../ground/history/statistics.ts';
 
 export interface Link {
   readonly label: string;
@@ -27,44 +33,48 @@ export function outcomeOf({ type, isAnswered }: ReportOperation): Outcome {
   return type === 'fail' && isAnswered ? 'no' : type;
 }
 
-export interface ReportInput {
+/** The fields that the report shares with the record of a run. */
+export interface RunSummary {
   readonly title: string;
   readonly verdict: Verdict;
-  /** What is said of it, in a word, when it is valid. */
+  /** The word for a valid run. */
   readonly validWord: string;
-  /** What is wrong, or could not be decided; each a line or a few. */
+  /** Why the run is invalid or undecided. Each reason has one or a few lines. */
   readonly reasons: readonly string[];
-  /** What must not be overlooked whatever the verdict is: two judges that differ. */
+  /** Warnings to show whatever the verdict is, such as two checkers that disagree. */
   readonly warnings: readonly string[];
-  /** What the run was: flags and their values. */
+  /** The run's flags and their values. */
   readonly facts: readonly (readonly [name: string, value: string])[];
+  /** In the order in which they are drawn; empty when the nodes are not known. */
+  readonly nodes: readonly string[];
+  readonly durationMs: number;
+  /** The requests that any protocol could have answered; null if unknown. */
+  readonly bound: AvailabilityBound | null;
+  /** Whether the workload's guarantees allow a node to answer without asking others. */
+  readonly answersAlone: AnswersAlone;
+  /** In the order in which they began. */
+  readonly faults: readonly Fault[];
+  /** When servers sent each other messages; null when that was not written down. */
+  readonly sends: SendTimes | null;
+  /** Notes on data that the pages leave out. */
+  readonly omitted: readonly string[];
+}
+
+export interface ReportInput extends RunSummary {
   /** The other pages of the run. */
   readonly links: readonly Link[];
   /** The space-time diagram, to which operations lead; null when there is none. */
   readonly diagram: string | null;
-  /** In the order in which they are drawn. */
-  readonly nodes: readonly string[];
-  readonly durationMs: number;
   readonly figures: Figures;
-  /** What any protocol could have answered; null where that cannot be said. */
-  readonly bound: Bound | null;
-  /** What the checker has counted, beside the verdict. */
+  /** The checker's figures. */
   readonly findings: readonly (readonly [name: string, value: string])[];
-  /** Whether a node may answer without asking others, as far as what is promised goes. */
-  readonly answersAlone: boolean | 'sometimes';
   /** In the order of their invocations. */
   readonly operations: readonly ReportOperation[];
-  /** In the order in which they began. */
-  readonly faults: readonly Fault[];
   readonly lanes: readonly NodeLane[];
   /** Why lanes do not show roles; null when they do. */
   readonly whyNoRoles: string | null;
-  /** When servers sent each other messages; null when that was not written down. */
-  readonly sends: SendTimes | null;
   /** The cluster's history, if the nodes have left samples. */
   readonly cluster?: ClusterHistory | undefined;
-  /** What else the page does not show. */
-  readonly omitted: readonly string[];
 }
 
 export interface ReportOperation {
@@ -73,17 +83,17 @@ export interface ReportOperation {
   readonly process: string;
   /** The node that was asked; empty when that is not known. */
   readonly node: string;
-  /** What was asked for; that it was asked at the end, after the quiet time, is said here. */
+  /** The function, with `(final)` if it was invoked after the quiet time at the end. */
   readonly f: string;
   /** Empty where there are no keys. */
   readonly key: string;
-  /** What was written, expected and written, or read. */
+  /** The value written or read, or both values of a compare-and-set. */
   readonly value: string;
   readonly type: OutcomeType;
   /** The operation ended ok, or the state machine refused it. */
   readonly isAnswered: boolean;
   /** Whether any protocol could have answered it; null where that was not asked. */
-  readonly attainability: 'attainable' | 'uncertain' | 'unattainable' | null;
+  readonly attainability: Attainability | null;
   readonly error: string | null;
   readonly startMs: number;
   readonly durationMs: number;
@@ -96,49 +106,11 @@ export interface SendTimes {
   readonly byType: readonly (readonly [type: string, count: number])[];
 }
 
-export interface OperationFigures {
-  readonly invoked: number;
-  readonly ok: number;
-  readonly fail: number;
-  readonly info: number;
-  /** Of those that ended ok. */
-  readonly latencyMs: {
-    readonly median: number;
-    readonly p95: number;
-    readonly p99: number;
-    readonly max: number;
-  } | null;
-}
-
-export interface Figures {
-  readonly all: OperationFigures;
-  readonly byFunction: { readonly [f: string]: OperationFigures };
-  /** Operations that ended ok, of those that were invoked. */
-  readonly availability: number;
-  readonly longestWithoutOkMs: number;
+export interface Figures extends Omit<Statistics, 'messages'> {
+  /** Null when messages were not counted. */
   readonly messages: {
     readonly servers: number;
     readonly lost: number | null;
     readonly serverMessagesPerOperation: number;
   } | null;
-  readonly faults: {
-    readonly kills: number;
-    readonly pauses: number;
-    readonly restarts: number;
-    readonly restartMs: { readonly median: number; readonly max: number } | null;
-  };
-}
-
-export interface Bound {
-  readonly attainable: number;
-  readonly attained: number;
-  readonly attainedShare: number;
-  readonly unattainable: { readonly invoked: number; readonly answered: number };
-  readonly uncertain: { readonly invoked: number; readonly answered: number };
-  readonly missed: readonly {
-    readonly node: string;
-    readonly fromMs: number;
-    readonly toMs: number;
-    readonly requests: number;
-  }[];
 }

@@ -2,6 +2,7 @@
 
 import type { RoleSpan } from '../../../../observe/pages/timeline.ts';
 import type { TraceEvent } from '../../../../observe/trace/format.ts';
+import { addToGroup } from '../../../ground/collections.ts';
 
 type OpenSpan = Omit<RoleSpan, 'toMs'>;
 
@@ -11,7 +12,7 @@ export class RoleSpans {
 
   /** Takes the next event, in the order of time. */
   note(event: TraceEvent): void {
-    // What was before the run began is shown from its beginning on.
+    // Earlier events are shown at the start of the run.
     const fromMs = Math.max(0, event.timeMs);
     if (event.kind === 'start' || event.kind === 'step') {
       const { term, leader } = event.state;
@@ -30,7 +31,7 @@ export class RoleSpans {
     }
   }
 
-  /** By node, in order; nodes of which the trace tells nothing are missing. */
+  /** The roles by node, in order. Nodes without events in the trace are missing. */
   finish(durationMs: number): ReadonlyMap<string, readonly RoleSpan[]> {
     for (const node of [...this.#open.keys()]) this.#close(node, durationMs);
     return this.#spans;
@@ -48,9 +49,7 @@ export class RoleSpans {
     const span = this.#open.get(node);
     this.#open.delete(node);
     if (span === undefined || toMs <= span.fromMs) return;
-    const own = this.#spans.get(node) ?? [];
-    this.#spans.set(node, own);
-    own.push({ ...span, toMs });
+    addToGroup(this.#spans, node, { ...span, toMs });
   }
 }
 
@@ -59,7 +58,7 @@ function roleName(role: string): string {
   return role.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
 
-/** What a core took in when its role changed. */
+/** Names the input that changed a core's role. */
 function reasonOf(input: Extract<TraceEvent, { kind: 'step' }>['input']): string {
   return input.kind === 'receive'
     ? `received ${input.message.kind} from ${input.message.from}`

@@ -2,6 +2,7 @@
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { renderPage } from '../../../../observe/pages/page.ts';
+import { countByName } from '../../../ground/collections.ts';
 import { grouped, plural } from '../../../ground/counts.ts';
 import { formatTime } from '../report/words.ts';
 
@@ -19,7 +20,7 @@ export interface SoakInput {
   readonly seconds: number;
   readonly cpuSeconds: number;
   readonly traceHash: string;
-  /** What repeats it. */
+  /** The command that repeats the soak. */
   readonly command: string;
 }
 
@@ -29,9 +30,9 @@ export interface SoakFailure {
   readonly rule: string;
   readonly node: string | null;
   readonly timeMs: number;
-  /** Its first line. */
+  /** The first line of the failure's description. */
   readonly detail: string;
-  /** Its pages, relative to this one; none for those that came too late. */
+  /** The failure's pages, relative to this one. Only the first failures have pages. */
   readonly links: readonly { readonly label: string; readonly href: string }[];
 }
 
@@ -39,7 +40,7 @@ const maxRows = 500;
 
 const words = { valid: 'every rule held', invalid: 'invalid', unknown: 'unknown' } as const;
 
-/** What the command prints in a word, and a page can say in more. */
+/** Longer labels for the counts that the command prints. */
 const countWords: { readonly [what: string]: string } = {
   elections: 'elections won',
   committed: 'entries committed',
@@ -102,11 +103,7 @@ function duration(seconds: number): string {
 
 function failureTables({ failures }: SoakInput): string {
   if (failures.length === 0) return '';
-  const byRule = new Map<string, number>();
-  for (const { net, rule } of failures) {
-    const name = `${net}: ${rule}`;
-    byRule.set(name, (byRule.get(name) ?? 0) + 1);
-  }
+  const byRule = countByName(failures.map(({ net, rule }) => `${net}: ${rule}`));
   const rules = [...byRule]
     .sort(([, a], [, b]) => b - a)
     .map(([name, count]) => row(name, String(count)));

@@ -2,6 +2,7 @@
 
 import { element } from '../../../../../observe/pages/browser/parts/data.ts';
 import { Tip } from '../../../../../observe/pages/browser/parts/tip.ts';
+import { firstAbove } from '../../../../ground/collections.ts';
 import { Canvases } from './canvases.ts';
 import { chainOf, coneOf } from './causes.ts';
 import { Controls, makeJumps } from './controls.ts';
@@ -12,7 +13,7 @@ import { listenToCanvas, listenToOverview } from './gestures.ts';
 import { hitAt } from './hit.ts';
 import { type Jump, jumpsOf, nextStop } from './jumps.ts';
 import { listenToKeys } from './keys.ts';
-import { firstAbove, type Model } from './model.ts';
+import type { Model } from './model.ts';
 import { msAt, type Related, type Scene, type Selection } from './scene.ts';
 import { moment, stretch } from './times.ts';
 
@@ -49,7 +50,7 @@ export class Application {
     this.#settle();
   }
 
-  /** Selects something; null for nothing. What is seen stays. */
+  /** Sets the selection, or clears it with null. The view does not move. */
   select(selection: Selection | null): void {
     this.#scene.selection = selection;
     this.#scene.related = this.#relatedTo(selection);
@@ -268,7 +269,7 @@ export class Application {
     this.#fragment = location.hash;
   }
 
-  /** The view has changed; what is slow follows when it has come to rest. */
+  /** Called when the view changes. Slow updates wait until the view stops moving. */
   #settle(): void {
     const { view } = this.#scene;
     element('#seen').textContent = stretch(view.fromMs, view.toMs);

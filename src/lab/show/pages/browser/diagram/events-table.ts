@@ -1,8 +1,8 @@
 /** Shows the diagram as text: the events around a moment, one per row. */
 
+import { firstAbove } from '../../../../ground/collections.ts';
 import { sayFault } from './draw-lanes.ts';
 import { tellFate } from './hit.ts';
-import { firstAbove } from './model.ts';
 import type { Scene, Selection } from './scene.ts';
 import { moment } from './times.ts';
 import { sayMessage, sayOperation, saySpan } from './words.ts';
@@ -77,7 +77,7 @@ export function isSame(a: Selection | null, b: Selection | null): boolean {
   }
 }
 
-/** Of messages those that pass the filters. */
+/** The events around a time. Messages must pass the filters. */
 export function rowsAround(scene: Scene, atMs: number): readonly Row[] {
   const rows: Row[] = [];
   const { model } = scene;

@@ -129,7 +129,7 @@ class Session {
     assert.deepEqual(this.#snapshot.position, positionAt(this.#plain.log.length));
   }
 
-  /** It comes back as if another engine had sent it. Earlier views still show what came later. */
+  /** The snapshot comes back as if another engine had sent it. Earlier views still show what came later. */
   async #restore(): Promise<void> {
     if (this.#snapshot === null) return;
     const { manifest, position, files } = this.#snapshot;

@@ -124,7 +124,7 @@ test('a restarted node finds its data, and the next test of that Maelstrom does 
   const jvm = await withValue(t, 7, { TMPDIR: temporary(t), RAFTWRIGHT_RUN: 'inherited' });
   assert.equal(await jvm.valueAfterKill(), 7);
   assert.equal(await jvm.valueAfterKill(), 7);
-  await jvm.kill(); // It is down when the test ends.
+  await jvm.kill(); // The node is down when the test ends.
   await jvm.start();
   assert.equal(await jvm.valueAfterKill(), 'error 20');
   assert.equal(existsSync(await jvm.data()), false, 'the data of the first test is removed');

@@ -6,7 +6,7 @@ import { realClock } from '../../src/replica/index.ts';
 test('an interval that is too long for a timer of Node.js does not fire at once', async () => {
   let calls = 0;
   const cancel = realClock.every(2 ** 32, () => calls++);
-  // Such a timer would be due after 1 ms, and so before this one.
+  // An overflowing timer would be due after 1 ms, and so before this one.
   await setTimeout(5);
   cancel();
   assert.equal(calls, 0);

@@ -37,7 +37,7 @@ test('a tree matches a plain map, and a view keeps its earlier contents', () => 
     const views: { view: View<number>; plainThen: Map<string, number> }[] = [];
     for (let step = 0; step < 20_000; step++) {
       const key = someKey(random, most);
-      // It grows, shrinks to nothing, and grows again.
+      // The map grows, shrinks to nothing, and grows again.
       const isDeletion = nextInteger(random, 0, 10) < (step % 10_000 < 6000 ? 3 : 9);
       const value = isDeletion ? undefined : step;
       for (const each of [map, plain]) {

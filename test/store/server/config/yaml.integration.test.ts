@@ -103,7 +103,7 @@ test('what the library writes is read as the library reads it', () => {
     assert.deepEqual(found, expected, JSON.stringify(text));
     read++;
   }
-  // It refuses a few rare forms, such as `|2`.
+  // The parser refuses a few rare forms, such as `|2`.
   assert.ok(read > 0.9 * rounds, `${read}`);
 });
 

@@ -151,7 +151,7 @@ class Watching {
   readonly seen: Event[] = [];
   isIdle = false;
 
-  /** It was told that nothing else has happened up to a revision. */
+  /** The watch was told that nothing else has happened up to a revision. */
   check(revision: number): void {
     const { key, rangeEnd, filters, prevKv } = this.request;
     const wanted = events.filter(({ type, kv }) => {
@@ -195,7 +195,7 @@ test('keys, leases and watches are those of a plain store', async () => {
       await call('lease/leases', {}, at);
       const watch = new Watching();
       stream.send({ createRequest: watch.request });
-      // It may have much to read before that.
+      // The watch may have much to read before that.
       stream.send({ progressRequest: {} });
       const { watchId } = await until(({ created }) => created);
       assert.ok(!watches.has(watchId));

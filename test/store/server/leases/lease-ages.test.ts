@@ -44,7 +44,7 @@ class Cluster {
     return this.#clock.now();
   }
 
-  /** It keeps its leases, and forgets their times. */
+  /** The member keeps its leases, and forgets their times. */
   restart(node: string, keyspace = this.#members.get(node)?.keyspace ?? keyspaceInMemory()): void {
     this.#members.get(node)?.timers.end();
     if (this.#leader === node) this.#leader = null;

@@ -142,7 +142,7 @@ test('a member that crashes while it applies commands comes back to the same rev
     const machine = new StoreMachine(keyspaceInMemory);
     const taken = nextInteger(random, 1, log.length);
     for (const command of log.slice(0, taken)) machine.apply(command);
-    // It goes on while its snapshot is written, and crashes when that is done.
+    // The machine goes on while its snapshot is written, and crashes when that is done.
     const parts: Uint8Array[] = [];
     const tables = copyVersions(machine.keyspace.versions);
     let applied = taken;

@@ -109,7 +109,7 @@ test('--max-learners counts the learners that clients ask for, also at the same 
       peerURLs: [`http://127.0.1.${host}:${ports[0]}`],
       isLearner,
     });
-  // It is a learner until it runs.
+  // The member is a learner until it runs.
   assert.equal((await add(1, false)).status, 200);
   const answers = await Promise.all([add(2, true), add(3, true)]);
   const tooMany = 'etcdserver: too many learner members in cluster';

@@ -154,7 +154,7 @@ test('a cluster that has lost its majority is restored from the remaining data',
   await Promise.all([members.kill(0), members.kill(1)]);
   await writing;
   const without = (list: readonly KeyValue[]) => list.filter(({ key }) => key !== 'counter');
-  // It still gives a backup, though it can neither write nor promise that this is the newest state.
+  // The member still gives a backup, though it can neither write nor promise that this is the newest state.
   const path = stored('survivor.db', await survivor.backup());
   await members.kill(2);
   for (const source of [path, members.directoryOf(2)]) {

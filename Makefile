@@ -14,8 +14,9 @@ DEEP_TOOLS := test/support/etcd/bin/.others-built .tools/kubernetes/.installed .
 NEWEST_NODE := 26
 ON_NEWEST := PATH="$(CURDIR)/.tools/node-$(NEWEST_NODE)/only:$$PATH" node
 # The integration tests of what Node.js does itself: sockets, HTTP and TLS.
-NETWORK_TESTS := rpc fuzz/http fuzz/transport store/server/http store/server/net store/server/tls \
-  store/server/cluster/unix-sockets store/client/client store/client/failures store/client/tls store/x509
+NETWORK_TESTS := rpc search/fuzz/http search/fuzz/transport store/server/http store/server/net store/server/tls \
+  store/server/cluster/unix-sockets store/server/cluster/link-problems \
+  store/client/client store/client/failures store/client/tls store/x509
 
 .PHONY: help run maelstrom test tools unit integration newest fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum course-comparison course-mutants bench profile bench-storage torture clean
 

@@ -12,7 +12,6 @@ import { SteadyClients } from '../../../../src/lab/simulate/store/steady-clients
 import { World } from '../../../../src/lab/simulate/store/world.ts';
 import { RelayingTransport } from '../../../../src/replica/index.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
-import { integrationTest } from '../../../support/tiers.ts';
 import { brokenBy, type Direction, directedPlan } from './directed.ts';
 
 /** Three members without faults, whose links are alike. */
@@ -26,16 +25,13 @@ function planWith(link: Partial<Link>, largeValueBytes = 30_000): Direction {
   };
 }
 
-integrationTest(
-  'the store passes the trial at 600 ms of round trip, 1 Mbit/s and 2 % of lost packets',
-  async () => {
-    const plan = planWith({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 }, 300_000);
-    const { violation, story, reached } = await simulatePlan(directedPlan(plan));
-    assert.equal(violation, null);
-    assert.match(story[0] ?? '', /n1-n2, n1-n3, n2-n3: 600 ms of round trip, 1 Mbit\/s, 2 % lost/);
-    assert.ok(reached.has('a packet is lost') && reached.has('a leader is replaced in time'));
-  },
-);
+test('the store passes the trial at 600 ms of round trip, 1 Mbit/s and 2 % of lost packets', async () => {
+  const plan = planWith({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 }, 300_000);
+  const { violation, story, reached } = await simulatePlan(directedPlan(plan));
+  assert.equal(violation, null);
+  assert.match(story[0] ?? '', /n1-n2, n1-n3, n2-n3: 600 ms of round trip, 1 Mbit\/s, 2 % lost/);
+  assert.ok(reached.has('a packet is lost') && reached.has('a leader is replaced in time'));
+});
 
 test('renewals that wait behind large values are found', async (t) => {
   const { send } = Connection.prototype;
@@ -98,7 +94,7 @@ test('seeds draw three and five members, timer flags, a remote member, and the w
   );
 });
 
-integrationTest('a failure is reduced to the links that it needs', async (t) => {
+test('a failure is reduced to the links that it needs', async (t) => {
   const { open } = Wire.prototype;
   const until = t.mock.method(World.prototype, 'until');
   const defective: typeof open = function (this: Wire, ...rest) {

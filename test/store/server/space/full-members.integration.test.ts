@@ -15,7 +15,6 @@ import {
   txnRequest,
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
-import { integrationTest } from '../../../support/tiers.ts';
 import { FarCluster, memberAt } from '../far-cluster.ts';
 import { Load, noSpace } from './load.ts';
 
@@ -109,22 +108,19 @@ test('overwrites fill a disk with history, and a compaction alone makes room', a
   await load.check();
 });
 
-integrationTest(
-  'deletions that are not compacted are refused before they fill the disk',
-  async () => {
-    const { load } = await found(1, 20);
-    load.suffixBytes = 50;
-    await load.fill(5);
-    await assert.rejects(async () => {
-      while (load.first < load.end) await load.delete(3 / (load.end - load.first));
-    }, noSpace);
-    await load.compact();
-    await load.untilTaken();
-    await load.check();
-  },
-);
+test('deletions that are not compacted are refused before they fill the disk', async () => {
+  const { load } = await found(1, 20);
+  load.suffixBytes = 50;
+  await load.fill(5);
+  await assert.rejects(async () => {
+    while (load.first < load.end) await load.delete(3 / (load.end - load.first));
+  }, noSpace);
+  await load.compact();
+  await load.untilTaken();
+  await load.check();
+});
 
-integrationTest('the collector leaves space for thinning while a view keeps tables', async () => {
+test('the collector leaves space for thinning while a view keeps tables', async () => {
   const { cluster, small, load, problemsOf } = await found(1, 1);
   await assert.rejects(async () => {
     for (let at = 0; ; at = (at + 50) % 100) await load.put(at, 50);
@@ -145,7 +141,7 @@ integrationTest('the collector leaves space for thinning while a view keeps tabl
   await cluster.until('the end of the problem', () => !problemsOf(small).includes('no room'));
 });
 
-integrationTest('a lease ends although its keys have filled the disk', async () => {
+test('a lease ends although its keys have filled the disk', async () => {
   const { load } = await found(1, 300);
   load.lease = 7n;
   await load.call('Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 9999, ID: load.lease }));
@@ -157,32 +153,29 @@ integrationTest('a lease ends although its keys have filled the disk', async () 
   await load.check();
 });
 
-integrationTest(
-  'a full follower stops no put, and is ready again with the space that it asks for',
-  async () => {
-    const { cluster, first, small, load, problemsOf, untilCaughtUp } = await found(3);
-    const need = (): string | undefined =>
-      /needs at least ([\d.]+) kB/.exec(small.conditions.map(({ cause }) => cause).join())?.[1];
-    while (need() === undefined) {
-      assert.ok(load.end < 200, 'the follower names its need');
-      assert.ok(await load.add(1));
-      await cluster.pass(200);
-    }
-    assert.equal(problemsOf(first), '');
-    assert.doesNotMatch(problemsOf(small), /NOSPACE/);
-    assert.equal(small.life?.offer?.services.health.obstacles.length, 1);
+test('a full follower stops no put, and is ready again with the space that it asks for', async () => {
+  const { cluster, first, small, load, problemsOf, untilCaughtUp } = await found(3);
+  const need = (): string | undefined =>
+    /needs at least ([\d.]+) kB/.exec(small.conditions.map(({ cause }) => cause).join())?.[1];
+  while (need() === undefined) {
+    assert.ok(load.end < 200, 'the follower names its need');
+    assert.ok(await load.add(1));
+    await cluster.pass(200);
+  }
+  assert.equal(problemsOf(first), '');
+  assert.doesNotMatch(problemsOf(small), /NOSPACE/);
+  assert.equal(small.life?.offer?.services.health.obstacles.length, 1);
 
-    // The member cannot know how much it has missed, so it may ask again.
-    for (let round = 0; round < 3; round++) {
-      small.volume.capacityBytes += Math.ceil(1000 * Number(need() ?? 0));
-      await cluster.pass(6000);
-    }
-    await untilCaughtUp();
-    assert.deepEqual(small.life?.offer?.services.health.obstacles, []);
-  },
-);
+  // The member cannot know how much it has missed, so it may ask again.
+  for (let round = 0; round < 3; round++) {
+    small.volume.capacityBytes += Math.ceil(1000 * Number(need() ?? 0));
+    await cluster.pass(6000);
+  }
+  await untilCaughtUp();
+  assert.deepEqual(small.life?.offer?.services.health.obstacles, []);
+});
 
-integrationTest('a full leader hands over once, and no put is refused', async () => {
+test('a full leader hands over once, and no put is refused', async () => {
   const { cluster, small, load } = await found(3);
   void memberAt(cluster.byRole[0]).replica.transferLeadership(asNodeId(small.name));
   await cluster.pass(1000);
@@ -193,7 +186,7 @@ integrationTest('a full leader hands over once, and no put is refused', async ()
   assert.equal(memberAt(small).raftTerm, raftTerm + 1);
 });
 
-integrationTest('puts stop for one full voter while the majority needs it', async () => {
+test('puts stop for one full voter while the majority needs it', async () => {
   const { cluster, first, load, problemsOf } = await found(3);
   const away = cluster.machines[1] as Machine;
   away.kill(false);
@@ -207,25 +200,19 @@ integrationTest('puts stop for one full voter while the majority needs it', asyn
   await load.untilTaken();
 });
 
-integrationTest(
-  'at level 0, a deletion that would copy too much is refused, and its advice works',
-  async () => {
-    const { first, load } = await found(2, 2000, [], 3);
-    assert.equal(memberAt(first).machine.roster.level, 0);
-    const fullBytes = await load.fill(1);
-    await assert.rejects(
-      load.delete(1),
-      /delete fewer keys at a time, and compact after each part/,
-    );
-    await load.check();
-    while (load.first < load.end) {
-      await load.delete(Math.min(1, 3 / (load.end - load.first)));
-      await load.compact();
-    }
-    await load.untilTaken();
-    assert.ok((await load.fill(1)) > 0.8 * fullBytes);
-  },
-);
+test('at level 0, a deletion that would copy too much is refused, and its advice works', async () => {
+  const { first, load } = await found(2, 2000, [], 3);
+  assert.equal(memberAt(first).machine.roster.level, 0);
+  const fullBytes = await load.fill(1);
+  await assert.rejects(load.delete(1), /delete fewer keys at a time, and compact after each part/);
+  await load.check();
+  while (load.first < load.end) {
+    await load.delete(Math.min(1, 3 / (load.end - load.first)));
+    await load.compact();
+  }
+  await load.untilTaken();
+  assert.ok((await load.fill(1)) > 0.8 * fullBytes);
+});
 
 test('the values of an election fill a disk no further than puts', async () => {
   const { load } = await found(1);
@@ -265,31 +252,25 @@ async function leftBehind(missed: 'entries' | 'tables') {
 }
 
 for (const missed of ['entries', 'tables'] as const) {
-  integrationTest(
-    `the others go on without a follower that has no room for their ${missed}`,
-    async () => {
-      const { cluster, small, load, untilCaughtUp } = await leftBehind(missed);
-      const { life } = small;
-      await cluster.pass(1000);
-      assert.ok(await load.add(1));
+  test(`the others go on without a follower that has no room for their ${missed}`, async () => {
+    const { cluster, small, load, untilCaughtUp } = await leftBehind(missed);
+    const { life } = small;
+    await cluster.pass(1000);
+    assert.ok(await load.add(1));
 
-      small.volume.capacityBytes = 10 * smallBytes;
-      await untilCaughtUp();
-      assert.equal(small.life, life);
-    },
-  );
+    small.volume.capacityBytes = 10 * smallBytes;
+    await untilCaughtUp();
+    assert.equal(small.life, life);
+  });
 
-  integrationTest(
-    `a follower without room for ${missed} catches up when the keys are gone`,
-    async () => {
-      const { small, load, untilCaughtUp } = await leftBehind(missed);
-      const { life } = small;
-      await load.makeRoom(1);
-      await load.compact();
-      await untilCaughtUp();
-      assert.equal(small.life, life);
-    },
-  );
+  test(`a follower without room for ${missed} catches up when the keys are gone`, async () => {
+    const { small, load, untilCaughtUp } = await leftBehind(missed);
+    const { life } = small;
+    await load.makeRoom(1);
+    await load.compact();
+    await untilCaughtUp();
+    assert.equal(small.life, life);
+  });
 }
 
 test('a follower counts the results in a snapshot, which are written after its tables', async () => {
@@ -319,40 +300,34 @@ test('a follower counts the results in a snapshot, which are written after its t
   await untilCaughtUp();
 });
 
-integrationTest(
-  'a follower takes in parts the entries that it has no room for at once',
-  async () => {
-    const { cluster, small, load, untilCaughtUp } = await found(3);
-    small.kill(false);
-    await cluster.pass(7000);
-    for (let added = 0; added < 45; added++) assert.ok(await load.add(1));
-    small.volume.capacityBytes = 200_000;
-    small.start();
-    await untilCaughtUp();
-    assert.equal(small.life?.counts.snapshots, 0);
-  },
-);
+test('a follower takes in parts the entries that it has no room for at once', async () => {
+  const { cluster, small, load, untilCaughtUp } = await found(3);
+  small.kill(false);
+  await cluster.pass(7000);
+  for (let added = 0; added < 45; added++) assert.ok(await load.add(1));
+  small.volume.capacityBytes = 200_000;
+  small.start();
+  await untilCaughtUp();
+  assert.equal(small.life?.counts.snapshots, 0);
+});
 
-integrationTest(
-  'a second deletion of a range waits for a compaction if its copies do not fit',
-  async () => {
-    const { cluster, small, load } = await found(1, 200);
-    const all = deleteRangeRequest.encode({ key: 'key/', rangeEnd: 'key0' });
-    await load.fill(10);
-    await load.call('KV/DeleteRange', all);
-    load.first = load.end;
-    small.volume.capacityBytes += smallBytes / 4;
-    // One small put may fit before the member has seen the new space.
-    await cluster.pass(1000);
-    await load.fill(10);
-    await assert.rejects(load.call('KV/DeleteRange', all), noSpace);
-    await load.compact();
-    await load.untilTaken();
-    await load.makeRoom(1);
-  },
-);
+test('a second deletion of a range waits for a compaction if its copies do not fit', async () => {
+  const { cluster, small, load } = await found(1, 200);
+  const all = deleteRangeRequest.encode({ key: 'key/', rangeEnd: 'key0' });
+  await load.fill(10);
+  await load.call('KV/DeleteRange', all);
+  load.first = load.end;
+  small.volume.capacityBytes += smallBytes / 4;
+  // One small put may fit before the member has seen the new space.
+  await cluster.pass(1000);
+  await load.fill(10);
+  await assert.rejects(load.call('KV/DeleteRange', all), noSpace);
+  await load.compact();
+  await load.untilTaken();
+  await load.makeRoom(1);
+});
 
-integrationTest('tiny values that wait for a second compaction do not hold the quota', async () => {
+test('tiny values that wait for a second compaction do not hold the quota', async () => {
   const { first, load } = await found(1, 1, ['--quota-backend-bytes=50000']);
   await load.fill(100);
   assert.ok(first.life?.offer);
@@ -387,7 +362,7 @@ async function withTinyValuesDeleted(flags: readonly string[]) {
   return { cluster, load, isTaken };
 }
 
-integrationTest('a put passes if only a second compaction can drop the tombstones', async () => {
+test('a put passes if only a second compaction can drop the tombstones', async () => {
   const { cluster, load, isTaken } = await withTinyValuesDeleted([]);
   await load.compact();
   await cluster.pass(10_000);
@@ -397,7 +372,7 @@ integrationTest('a put passes if only a second compaction can drop the tombstone
   for (let round = 0; round < 10; round++) assert.ok(await isTaken());
 });
 
-integrationTest('a member that compacts for space makes both compactions itself', async () => {
+test('a member that compacts for space makes both compactions itself', async () => {
   const { cluster, load, isTaken } = await withTinyValuesDeleted(['--auto-compaction-mode=space']);
   await cluster.pass(10_000);
   await load.untilTaken();

@@ -6,7 +6,6 @@ import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { lockRequest, lockResponse } from '../../../../src/store/api/concurrency.ts';
 import { putRequest, putResponse } from '../../../../src/store/api/kv.ts';
 import * as api from '../../../../src/store/api/lease.ts';
-import { integrationTest } from '../../../support/tiers.ts';
 import { FarCluster, memberAt } from '../far-cluster.ts';
 
 const keepAlive = 'Lease/LeaseKeepAlive';
@@ -32,11 +31,11 @@ function timeToLive(cluster: FarCluster, at: Machine, ID: bigint, ms: number) {
 
 const largePut = putRequest.encode({ key: 'large', value: 'x'.repeat(900_000) });
 
-for (const [size, roundTrips, register] of [
-  [3, 1, test],
-  [5, 2, integrationTest],
+for (const [size, roundTrips] of [
+  [3, 1],
+  [5, 2],
 ] as const) {
-  register(`among ${size} far members, a follower renews in ${roundTrips} × 600 ms`, async () => {
+  test(`among ${size} far members, a follower renews in ${roundTrips} × 600 ms`, async () => {
     const cluster = await FarCluster.found({ size, linkOf: () => ({ roundTripMs: 600 }) });
     const [leader, follower] = cluster.byRole;
     const { ID, TTL } = await grant(cluster, follower, 2);
@@ -48,7 +47,7 @@ for (const [size, roundTrips, register] of [
   });
 }
 
-integrationTest('a renewal is answered although a quorum takes over a second', async () => {
+test('a renewal is answered although a quorum takes over a second', async () => {
   const cluster = await FarCluster.found({ size: 5, linkOf: () => ({ roundTripMs: 1200 }) });
   const [leader, follower] = cluster.byRole;
   const { ID } = await grant(cluster, leader, 600);
@@ -57,33 +56,30 @@ integrationTest('a renewal is answered although a quorum takes over a second', a
 });
 
 for (const size of [3, 5]) {
-  integrationTest(
-    `among ${size} members on bad links, a lock is held as long as it is renewed`,
-    async () => {
-      const linkOf = () => ({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 });
-      const cluster = await FarCluster.found({ size, linkOf });
-      const [leader, follower] = cluster.byRole;
-      const lock = (at: Machine, lease: bigint): Promise<Buffer> =>
-        cluster.begin(at, '/v3lockpb.Lock/Lock', lockRequest.encode({ name: 'it', lease }));
-      const { ID, TTL } = await grant(cluster, follower, 2);
-      const answers: Promise<Buffer>[] = [];
-      let renewedMs = 0;
-      const stopRenewing = cluster.world.clock.every((1000 * TTL) / 3, () => {
-        renewedMs = cluster.nowMs;
-        answers.push(cluster.begin(follower, keepAlive, api.leaseRequest.encode({ ID })));
-      });
-      await cluster.within(7000, lock(follower, ID));
-      const next = lock(leader, 0n).then(
-        (answer) => [lockResponse.decode(answer), cluster.nowMs] as const,
-      );
-      await cluster.pass(60_000);
-      stopRenewing();
-      const [, takenMs] = await cluster.within(10_000, next);
-      assert.ok(takenMs >= renewedMs + 1000 * TTL);
-      for (const answer of answers)
-        assert.equal(api.leaseKeepAliveResponse.decode(await answer).TTL, TTL);
-    },
-  );
+  test(`among ${size} members on bad links, a lock is held as long as it is renewed`, async () => {
+    const linkOf = () => ({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 });
+    const cluster = await FarCluster.found({ size, linkOf });
+    const [leader, follower] = cluster.byRole;
+    const lock = (at: Machine, lease: bigint): Promise<Buffer> =>
+      cluster.begin(at, '/v3lockpb.Lock/Lock', lockRequest.encode({ name: 'it', lease }));
+    const { ID, TTL } = await grant(cluster, follower, 2);
+    const answers: Promise<Buffer>[] = [];
+    let renewedMs = 0;
+    const stopRenewing = cluster.world.clock.every((1000 * TTL) / 3, () => {
+      renewedMs = cluster.nowMs;
+      answers.push(cluster.begin(follower, keepAlive, api.leaseRequest.encode({ ID })));
+    });
+    await cluster.within(7000, lock(follower, ID));
+    const next = lock(leader, 0n).then(
+      (answer) => [lockResponse.decode(answer), cluster.nowMs] as const,
+    );
+    await cluster.pass(60_000);
+    stopRenewing();
+    const [, takenMs] = await cluster.within(10_000, next);
+    assert.ok(takenMs >= renewedMs + 1000 * TTL);
+    for (const answer of answers)
+      assert.equal(api.leaseKeepAliveResponse.decode(await answer).TTL, TTL);
+  });
 }
 
 test('renewals do not wait for large entries, and a long lease gets a shorter TTL meanwhile', async () => {

@@ -25,7 +25,7 @@ async function compile(name, entry, ...plugins) {
 const onlyServe = {
   name: 'only-serve',
   setup({ onResolve }) {
-    onResolve({ filter: /-command\.ts$/ }, ({ path, kind }) =>
+    onResolve({ filter: /-commands?\.ts$/ }, ({ path, kind }) =>
       kind === 'dynamic-import' && !path.endsWith('/serve-command.ts') ? { external: true } : null,
     );
   },

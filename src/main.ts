@@ -27,17 +27,17 @@ raftwright COMMAND --help says more. raftwright --version prints the version.
 
 type Run = (args: readonly string[]) => Promise<number> | number;
 
-/** Only the code of the command that runs is loaded. */
+/** The code of a command is loaded when it runs. */
 const commands: ReadonlyMap<string, () => Promise<Run>> = new Map<string, () => Promise<Run>>([
   ['course', async () => (await import('./lab/cli/course-command.ts')).courseCommand],
   ['test', async () => (await import('./lab/cli/test-command.ts')).testCommand],
   ['check', async () => (await import('./lab/cli/check-command.ts')).checkCommand],
-  ['report', async () => (await import('./lab/cli/report-command.ts')).reportCommand],
-  ['simulate', async () => (await import('./lab/cli/simulate-command.ts')).simulateCommand],
-  ['explore', async () => (await import('./lab/cli/explore-command.ts')).exploreCommand],
-  ['scenario', async () => (await import('./lab/cli/scenario-command.ts')).scenarioCommand],
-  ['trace', async () => (await import('./lab/cli/trace-command.ts')).traceCommand],
-  ['diagram', async () => (await import('./lab/cli/diagram-command.ts')).diagramCommand],
+  ['report', async () => (await import('./lab/cli/offline-commands.ts')).reportCommand],
+  ['simulate', async () => (await import('./lab/cli/offline-commands.ts')).simulateCommand],
+  ['explore', async () => (await import('./lab/cli/offline-commands.ts')).exploreCommand],
+  ['scenario', async () => (await import('./lab/cli/offline-commands.ts')).scenarioCommand],
+  ['trace', async () => (await import('./lab/cli/offline-commands.ts')).traceCommand],
+  ['diagram', async () => (await import('./lab/cli/offline-commands.ts')).diagramCommand],
   ['serve', async () => (await import('./cli/serve-command.ts')).serveCommand],
   ['ctl', async () => (await import('./cli/ctl/ctl-command.ts')).ctlCommand],
   ['restore', async () => (await import('./cli/restore-command.ts')).restoreCommand],

@@ -135,8 +135,10 @@ test('nothing else is packed', () => {
     );
 });
 
-test('the tarball is below 5.1 MB, and below 18 MB when it is unpacked', () => {
-  assert.ok(tarball.size < 5.1e6, `${tarball.size} bytes`);
-  const unpacked = tarball.files.reduce((sum, { size }) => sum + size, 0);
-  assert.ok(unpacked < 18e6, `${unpacked} bytes`);
+test('without the API reference, the package has less than 1,000 files and 8.1 MB', () => {
+  const files = tarball.files.filter(({ path }) => !path.startsWith('docs/api/'));
+  assert.ok(files.length < 1000, `${files.length} files`);
+  const bytes = files.reduce((sum, { size }) => sum + size, 0);
+  assert.ok(bytes < 8.1e6, `${bytes} bytes`);
+  assert.ok(tarball.size < 2.6e6, `the tarball has ${tarball.size} bytes`);
 });

@@ -75,21 +75,26 @@ export function nodeAskedBy(process: number, nodes: readonly string[]): string {
 function describeValue({ f, type, value }: RunRecord['operations'][number]): string {
   if (type !== 'ok' && value === null) return '';
   if (f === 'cas' && Array.isArray(value) && value.length === 2) {
-    return `${stringifyJson(value[0] ?? null)} → ${stringifyJson(value[1] ?? null)}`;
+    return `${show(value[0] ?? null)} → ${show(value[1] ?? null)}`;
   }
-  return stringifyJson(value);
+  return show(value);
 }
 
 /** Texts are shown without quotes. */
 function showText(value: Json): string {
-  return typeof value === 'string' ? value : stringifyJson(value);
+  return typeof value === 'string' ? value : show(value);
 }
 
 function describeError(error: Json): string {
   if (error === null) return '';
   if (typeof error === 'string') return error;
-  if (Array.isArray(error)) return error.map(showText).join(' ');
-  return stringifyJson(error);
+  if (Array.isArray(error))
+    return error.map((it) => (typeof it === 'string' ? it : show(it))).join(' ');
+  return show(error);
+}
+
+function show(value: Json): string {
+  return stringifyJson(value);
 }
 
 function openOperations({ statistics, operations }: RunRecord): string[] {

@@ -1,35 +1,64 @@
 /** The data of a run for its pages, from the bench, a simulation, or Maelstrom. */
 
 import type { Json } from '../../../machine/json.ts';
-import type { ConditionSpan, RoleSpan } from '../../../observe/pages/timeline.ts';
+import type { ConditionSpan, Fault, RoleSpan } from '../../../observe/pages/timeline.ts';
 import type { TraceEvent, TraceHeader } from '../../../observe/trace/format.ts';
 import type { CheckResult } from '../../check/checker/index.ts';
-import type { JudgedOperation } from '../../ground/history/availability-bound.ts';
+import type {
+  AnswersAlone,
+  AvailabilityBound,
+  JudgedOperation,
+} from '../../ground/history/availability-bound.ts';
 import type { HistoryEvent } from '../../ground/history/history.ts';
-import type { CompletedOperation } from '../../ground/history/statistics.ts';
-import type { Figures, RunSummary } from '../pages/report/input.ts';
+import type { CompletedOperation, Statistics } from '../../ground/history/statistics.ts';
+import type { SendTimes } from '../pages/report/input.ts';
 import type { RunSamples } from './read-samples.ts';
 
-export interface RunRecord extends RunSummary {
+export interface RunRecord {
+  readonly title: string;
+  readonly verdict: 'valid' | 'invalid' | 'unknown';
+  /** The word for a valid run. */
+  readonly validWord: string;
+  readonly reasons: readonly string[];
+  /** Warnings to show whatever the verdict is. */
+  readonly warnings: readonly string[];
+  readonly facts: readonly (readonly [name: string, value: string])[];
+  /** Empty when the nodes are not known. */
+  readonly nodes: readonly string[];
   /** Clients ask any node, so that it is not known which one has answered. Default: each asks one. */
   readonly hasRoamingClients?: boolean;
+  readonly durationMs: number;
   /** The events of clients in order; events of the nemesis may be among them. */
   readonly events: readonly HistoryEvent[];
   /** All operations that have ended. Where possible, with whether they could have been answered. */
   readonly operations: readonly (CompletedOperation & Partial<JudgedOperation>)[];
-  readonly statistics: Figures;
+  /** `messages` is null when messages were not counted. */
+  readonly statistics: Omit<Statistics, 'messages'> & {
+    readonly messages: {
+      readonly servers: number;
+      readonly lost: number | null;
+      readonly serverMessagesPerOperation: number;
+    } | null;
+  };
+  readonly bound: AvailabilityBound | null;
   /** The figures of the workload's checker, by name. */
   readonly figures: { readonly [name: string]: Json };
+  /** Whether the workload's guarantees allow a node to answer without asking others. */
+  readonly answersAlone: AnswersAlone;
   /** The result of the checker; null when it did not run. */
   readonly checked: CheckResult | null;
+  readonly faults: readonly Fault[];
   readonly roles: ReadonlyMap<string, readonly RoleSpan[]>;
   /** The reason why there are no roles, if there are none. */
   readonly whyNoRoles: string;
   readonly conditions: ReadonlyMap<string, readonly ConditionSpan[]>;
+  readonly sends: SendTimes | null;
   /** The data for the diagram; null when there is no trace. */
   readonly trace: RunTrace | null;
   /** Only runs of node programs have samples. */
   readonly samples?: RunSamples;
+  /** Notes on what the pages leave out. */
+  readonly omitted: readonly string[];
 }
 
 export interface RunTrace {

@@ -9,7 +9,7 @@ const noFigures = {
   availability: 0,
   longestWithoutOkMs: 0,
   messages: null,
-  faults: { partitions: 0, kills: 0, pauses: 0, restarts: 0, restartMs: null },
+  faults: { kills: 0, pauses: 0, restarts: 0, restartMs: null },
 };
 
 /** A report of nothing, but for what is given. */

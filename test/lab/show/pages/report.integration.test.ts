@@ -67,7 +67,7 @@ const figures: ReportInput['figures'] = {
   availability: 0.72999,
   longestWithoutOkMs: 777,
   messages: { servers: 54_321, lost: 99, serverMessagesPerOperation: 4.4 },
-  faults: { partitions: 0, kills: 3, pauses: 2, restarts: 3, restartMs: { median: 100, max: 412 } },
+  faults: { kills: 3, pauses: 2, restarts: 3, restartMs: { median: 100, max: 412 } },
 };
 
 test('the figures of a run stand in its report as they are; shares are cut, not rounded', () => {

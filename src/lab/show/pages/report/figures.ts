@@ -3,8 +3,13 @@
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { shortened } from '../../../../observe/pages/words.ts';
 import { grouped, plural } from '../../../ground/counts.ts';
-import type { AvailabilityBound } from '../../../ground/history/availability-bound.ts';
-import { type Outcome, outcomeOf, type ReportInput, type ReportOperation } from './input.ts';
+import {
+  type Bound,
+  type Outcome,
+  outcomeOf,
+  type ReportInput,
+  type ReportOperation,
+} from './input.ts';
 import { formatMs, outcomeWords, percent } from './words.ts';
 
 /** The figures that one looks for first. */
@@ -84,7 +89,7 @@ export function remarks({ figures, bound, operations, answersAlone }: ReportInpu
 }
 
 function boundText(
-  { attainable, attained, unattainable, uncertain }: AvailabilityBound,
+  { attainable, attained, unattainable, uncertain }: Bound,
   answersAlone: ReportInput['answersAlone'],
 ): string {
   const could =
@@ -108,7 +113,7 @@ function boundText(
   return `<p>${could} A request could be answered if its node ${way}, in spite of the faults.${not}${wrong}${perhaps}</p>`;
 }
 
-function answeredOf({ answered }: AvailabilityBound['uncertain']): string {
+function answeredOf({ answered }: Bound['uncertain']): string {
   if (answered === 0) return 'none of these was answered';
   return `${grouped(answered)} of these ${answered === 1 ? 'was' : 'were'} answered`;
 }

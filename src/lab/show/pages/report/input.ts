@@ -5,12 +5,6 @@
 
 import type { ClusterHistory } from '../../../../observe/pages/cluster/history.ts';
 import type { Fault, NodeLane } from '../../../../observe/pages/timeline.ts';
-import type {
-  AnswersAlone,
-  Attainability,
-  AvailabilityBound,
-} from '../../../ground/history/availability-bound.ts';
-import type { Statistics } from '../../../ground/history/statistics.ts';
 
 export interface Link {
   readonly label: string;
@@ -33,8 +27,7 @@ export function outcomeOf({ type, isAnswered }: ReportOperation): Outcome {
   return type === 'fail' && isAnswered ? 'no' : type;
 }
 
-/** The fields that the report shares with the record of a run. */
-export interface RunSummary {
+export interface ReportInput {
   readonly title: string;
   readonly verdict: Verdict;
   /** The word for a valid run. */
@@ -45,36 +38,33 @@ export interface RunSummary {
   readonly warnings: readonly string[];
   /** The run's flags and their values. */
   readonly facts: readonly (readonly [name: string, value: string])[];
-  /** In the order in which they are drawn; empty when the nodes are not known. */
-  readonly nodes: readonly string[];
-  readonly durationMs: number;
-  /** The requests that any protocol could have answered; null if unknown. */
-  readonly bound: AvailabilityBound | null;
-  /** Whether the workload's guarantees allow a node to answer without asking others. */
-  readonly answersAlone: AnswersAlone;
-  /** In the order in which they began. */
-  readonly faults: readonly Fault[];
-  /** When servers sent each other messages; null when that was not written down. */
-  readonly sends: SendTimes | null;
-  /** Notes on data that the pages leave out. */
-  readonly omitted: readonly string[];
-}
-
-export interface ReportInput extends RunSummary {
   /** The other pages of the run. */
   readonly links: readonly Link[];
   /** The space-time diagram, to which operations lead; null when there is none. */
   readonly diagram: string | null;
+  /** In the order in which they are drawn. */
+  readonly nodes: readonly string[];
+  readonly durationMs: number;
   readonly figures: Figures;
+  /** The requests that any protocol could have answered; null if unknown. */
+  readonly bound: Bound | null;
   /** The checker's figures. */
   readonly findings: readonly (readonly [name: string, value: string])[];
+  /** Whether the workload's guarantees allow a node to answer without asking others. */
+  readonly answersAlone: boolean | 'sometimes';
   /** In the order of their invocations. */
   readonly operations: readonly ReportOperation[];
+  /** In the order in which they began. */
+  readonly faults: readonly Fault[];
   readonly lanes: readonly NodeLane[];
   /** Why lanes do not show roles; null when they do. */
   readonly whyNoRoles: string | null;
+  /** When servers sent each other messages; null when that was not written down. */
+  readonly sends: SendTimes | null;
   /** The cluster's history, if the nodes have left samples. */
   readonly cluster?: ClusterHistory | undefined;
+  /** Notes on data that the pages leave out. */
+  readonly omitted: readonly string[];
 }
 
 export interface ReportOperation {
@@ -93,7 +83,7 @@ export interface ReportOperation {
   /** The operation ended ok, or the state machine refused it. */
   readonly isAnswered: boolean;
   /** Whether any protocol could have answered it; null where that was not asked. */
-  readonly attainability: Attainability | null;
+  readonly attainability: 'attainable' | 'uncertain' | 'unattainable' | null;
   readonly error: string | null;
   readonly startMs: number;
   readonly durationMs: number;
@@ -106,11 +96,49 @@ export interface SendTimes {
   readonly byType: readonly (readonly [type: string, count: number])[];
 }
 
-export interface Figures extends Omit<Statistics, 'messages'> {
-  /** Null when messages were not counted. */
+export interface OperationFigures {
+  readonly invoked: number;
+  readonly ok: number;
+  readonly fail: number;
+  readonly info: number;
+  /** Of those that ended ok. */
+  readonly latencyMs: {
+    readonly median: number;
+    readonly p95: number;
+    readonly p99: number;
+    readonly max: number;
+  } | null;
+}
+
+export interface Figures {
+  readonly all: OperationFigures;
+  readonly byFunction: { readonly [f: string]: OperationFigures };
+  /** Operations that ended ok, of those that were invoked. */
+  readonly availability: number;
+  readonly longestWithoutOkMs: number;
   readonly messages: {
     readonly servers: number;
     readonly lost: number | null;
     readonly serverMessagesPerOperation: number;
   } | null;
+  readonly faults: {
+    readonly kills: number;
+    readonly pauses: number;
+    readonly restarts: number;
+    readonly restartMs: { readonly median: number; readonly max: number } | null;
+  };
+}
+
+export interface Bound {
+  readonly attainable: number;
+  readonly attained: number;
+  readonly attainedShare: number;
+  readonly unattainable: { readonly invoked: number; readonly answered: number };
+  readonly uncertain: { readonly invoked: number; readonly answered: number };
+  readonly missed: readonly {
+    readonly node: string;
+    readonly fromMs: number;
+    readonly toMs: number;
+    readonly requests: number;
+  }[];
 }

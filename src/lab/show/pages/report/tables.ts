@@ -5,9 +5,8 @@ import type { Fault, NodeLane } from '../../../../observe/pages/timeline.ts';
 import { faultClass, faultWord } from '../../../../observe/pages/timeline.ts';
 import { shortened } from '../../../../observe/pages/words.ts';
 import { grouped } from '../../../ground/counts.ts';
-import type { AvailabilityBound } from '../../../ground/history/availability-bound.ts';
 import { isMissed } from './data.ts';
-import type { ReportInput, ReportOperation } from './input.ts';
+import type { Bound, ReportInput, ReportOperation } from './input.ts';
 import { reigns } from './lanes.ts';
 import { formatMs, formatTime } from './words.ts';
 
@@ -98,7 +97,7 @@ export function faultTable(faults: readonly Fault[]): string {
 <tbody>${rows.join('\n')}</tbody></table></div>${rest(faults.length)}`;
 }
 
-export function missedTable(bound: AvailabilityBound | null): string {
+export function missedTable(bound: Bound | null): string {
   if (bound === null || bound.missed.length === 0) return '';
   const rows = bound.missed
     .slice(0, maxRows)

@@ -21,7 +21,7 @@ function programBeside(name: string): string {
 
 /** One of the node programs in test/lab/nodes. */
 export function nodeProgram(name: string): string {
-  return programBeside(`../nodes/${name}`);
+  return programBeside(`../../nodes/${name}`);
 }
 
 /** Whether a run has shown what a test wants to see. */

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { settled, VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import type { Body, MaelstromMessage } from '../../src/maelstrom/message.ts';
 import { MaelstromNode } from '../../src/maelstrom/node.ts';
 import { serveWorkload } from '../../src/maelstrom/serve-workload.ts';
@@ -46,6 +46,8 @@ async function start(name: string) {
   const ask = async (body: Body): Promise<Body | undefined> => {
     node.receive({ src: 'c0', dest: 'n0', body: { ...body, msg_id: 1 } });
     await clock.advance(100);
+    // If no timer was due, the promise of the reply has not run its reactions yet.
+    await settled();
     return sent.pop()?.body;
   };
   await ask({ type: 'init', node_id: 'n0', node_ids: ['n0'] });

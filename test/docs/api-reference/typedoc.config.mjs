@@ -20,6 +20,8 @@ export default {
   excludeReferences: true,
   validation: { notExported: false, notDocumented: false },
   router: 'module',
+  // Names that differ only in case, such as RunPlan and runPlan, get anchors that no heading has.
+  useHTMLAnchors: true,
   hidePageHeader: true,
   hideBreadcrumbs: true,
   expandParameters: true,

@@ -35,7 +35,7 @@ test: $(if $(ONLY),,check) unit ## build, lint, and run the quick tests, in thre
 unit: dist/.built ## the quick tests without the linter
 	node dist/test/run.js test $(ONLY)
 
-integration: build $(ETCD_TOOLS) ## the slower tests, and those with etcd, Chromium or Prometheus, in up to half an hour; ONLY=store
+integration: build $(ETCD_TOOLS) ## the slower tests, and those with etcd, Chromium or Prometheus, in about half an hour; ONLY=store
 	@sh test/support/tools.sh check
 	node dist/test/run.js integration $(ONLY)
 
@@ -45,7 +45,7 @@ newest: build $(ETCD_TOOLS) .tools/node-$(NEWEST_NODE)/.installed ## the quick t
 	$(ON_NEWEST) dist/test/run.js test
 	$(ON_NEWEST) dist/test/run.js integration $(NETWORK_TESTS)
 
-deep: build api $(ETCD_TOOLS) $(DEEP_TOOLS) ## all tests, with more inputs, all small worlds, Kubernetes and Wine, in an hour or more; ONLY=lsm
+deep: build api $(ETCD_TOOLS) $(DEEP_TOOLS) ## all tests, with more inputs, all small worlds, Kubernetes and Wine, in three hours; PART=store, ONLY=lsm
 	@sh test/support/tools.sh check deep
 	node dist/test/run.js deep $(ONLY)
 

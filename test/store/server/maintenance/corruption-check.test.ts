@@ -17,6 +17,9 @@ import { Members, post } from '../members.ts';
 
 const put = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
 
+/** Work takes no time, so a hash never rests on the real clock while virtual time passes. */
+const loop = { ...realLoop, now: () => 0 };
+
 for (const setup of [
   { intervalMs: 1000, isFirst: false },
   { intervalMs: 0, isFirst: true },
@@ -40,7 +43,7 @@ async function findOne(
     }
     const status = () => ({ membership: { voters: names, learners: [] } });
     const member = {
-      loop: realLoop,
+      loop,
       node,
       replica: { leader: 'a', patienceMs: () => 140, status },
       machine: { keys: keyspace, roster: new Roster() },
@@ -66,7 +69,7 @@ test('a leader begins no comparison alone, or while its last hash is not finishe
       thresholds: defaultThresholds,
     });
     const member = {
-      loop: realLoop,
+      loop,
       node: 'a',
       replica: {
         leader: 'a',
@@ -85,7 +88,7 @@ test('the next comparison waits for a far member, because it would discard its a
   const clock = new VirtualClock();
   const status = () => ({ membership: { voters: ['a', 'b'], learners: [] } });
   const member = {
-    loop: realLoop,
+    loop,
     node: 'a',
     replica: { leader: 'a', patienceMs: () => 2000, status },
     machine: { keys: keyspaceInMemory() },
@@ -133,7 +136,7 @@ test('members compare soon after their start, and then once in each period, unde
     const member = {
       node,
       replica,
-      loop: realLoop,
+      loop,
       machine: { keys: keyspaceInMemory() },
     } as unknown as Member;
     const tell = (to: string, bytes: Uint8Array): void => {

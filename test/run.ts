@@ -45,6 +45,7 @@ const limit = Number(process.env['LIMIT'] || limitSeconds[tier]);
 if (!(limit > 0 && limit <= 1e6)) refuse('LIMIT must be a number of seconds, from 1 to 1000000');
 const part = process.env['PART'] || null;
 if (part !== null && !parts.includes(part)) refuse(`PART must be one of: ${parts.join(', ')}`);
+if (part !== null && only.length > 0) refuse('Give either PART or ONLY, not both');
 const files = testFiles().filter(({ path }) => part === null || partOf(path) === part);
 const selection = select(tier, only, files);
 if (selection.kind === 'refused') refuse(selection.reason);

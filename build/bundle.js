@@ -49,8 +49,7 @@ const { outputFiles } = await build({
     'message-cost-thread': 'src/lab/run/bench/message-cost-thread.ts',
     'soak-worker': 'src/lab/simulate/raft/soak-worker.ts',
     'store-soak-worker': 'src/lab/simulate/store/store-soak-worker.ts',
-    'jumping-clock': 'src/lab/run/store/jumping-clock.ts',
-    'failing-disk': 'src/lab/run/store/failing-disk.ts',
+    'member-preload': 'src/lab/run/store/preload.ts',
   },
   // An entry, or a command of `raftwright`, loads only the code that it needs.
   splitting: true,

@@ -119,8 +119,7 @@ export class Workshop {
     for (const [program, file] of [
       ['raftwright', 'main'],
       ['raft-node', 'cli/raft-node'],
-      ['jumping-clock', 'lab/run/store/jumping-clock'],
-      ['failing-disk', 'lab/run/store/failing-disk'],
+      ['member-preload', 'lab/run/store/preload'],
     ]) {
       const text = `export * from '../src/${file}.js';\n`;
       writeFileSync(join(directory, `dist/programs/${program}.js`), text);

@@ -1,7 +1,6 @@
 /**
- * Loaded into a member's process before its program. It makes the disk under the member's data fail when
- * the test says so, by standing before the calls of node:fs that write and sync. So it needs no other
- * tool, and no rights.
+ * Part of preload.ts: makes the disk under a member's data fail. Wraps the calls of node:fs that write and sync, so it
+ * needs no other tool, and no rights.
  */
 
 import fs from 'node:fs';
@@ -94,15 +93,11 @@ Object.assign(fs, {
   fsync: (fd: number, done: Done) => sync(() => fsync(fd, done), 'fsync', fd, done),
 });
 
-process.on('message', (wanted: DiskState | number | DiskLimit) => {
-  // Numbers are for jumping-clock.ts.
-  if (typeof wanted === 'number') return;
-  if (typeof wanted === 'object') return setLimit(wanted);
+export function setDisk(wanted: DiskState | DiskLimit): void {
+  if (typeof wanted === 'object') return void setLimit(wanted);
   state = wanted;
   if (state !== 'works') return;
   for (const goOn of waiting.splice(0)) goOn();
-  process.send?.({ hasFailed } satisfies DiskReport);
-});
-// The member ends although the test could still say something, and never outlives the test.
-process.channel?.unref();
-process.on('disconnect', () => process.exit(1));
+}
+
+export const diskReport = (): DiskReport => ({ hasFailed });

@@ -23,8 +23,7 @@ export interface MembersOptions {
 }
 
 const ownProgram = fileURLToPath(new URL('../../../../../bin/raftwright', import.meta.url));
-const jumpingClock = new URL('../../../../programs/jumping-clock.js', import.meta.url).href;
-const failingDisk = new URL('../../../../programs/failing-disk.js', import.meta.url).href;
+const preload = new URL('../../../../programs/member-preload.js', import.meta.url).href;
 
 /** So few that members often restart from a snapshot, or are sent one. */
 const snapshotEntries = 50;
@@ -194,7 +193,7 @@ export class StoreMembers {
       ...(this.#flags.get(name) ?? []),
       ...(this.#getsRejoin(name, isEmpty) ? ['--rejoin'] : []),
     ];
-    const own = ['--import', jumpingClock, '--import', failingDisk, ownProgram, 'serve', ...flags];
+    const own = ['--import', preload, ownProgram, 'serve', ...flags];
     // A terminal sends Ctrl-C to the whole group of this process. Members must go on until all is judged.
     const detached = true;
     const limit = this.#limits.get(name) ?? null;

@@ -41,7 +41,7 @@ test('exactly the space that statfs reports as free can be written', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-limited-disk-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const limit = { directory, sizeBytes: 65_536, takenBytes: 4096 };
-  const disk = repositoryFile('dist/programs/failing-disk.js');
+  const disk = repositoryFile('dist/programs/member-preload.js');
   const { stdout, stderr } = spawnSync(
     process.execPath,
     ['--import', disk, '--input-type=module', '--eval', program],

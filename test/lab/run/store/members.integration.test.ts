@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { blamesDisk } from '../../../../src/lab/run/store/exits.ts';
 import { StoreMembers } from '../../../../src/lab/run/store/members.ts';
-import { sleep } from '../../../../src/lab/run/store/sleep.ts';
+import { happens, sleep } from '../../../../src/lab/run/store/sleep.ts';
 import { realClock } from '../../../../src/replica/index.ts';
 import { connect } from '../../../../src/store/client/index.ts';
 
@@ -22,6 +22,25 @@ async function untilServing(members: StoreMembers, name: string): Promise<void> 
   );
   store.close();
 }
+
+test('a fault of the disk can begin and end while the member starts', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-disks-'));
+  mkdirSync(join(directory, 'data'));
+  const members = await StoreMembers.start({
+    names: ['n1'],
+    bin: null,
+    directory,
+    clock: realClock,
+  });
+  t.after(async () => {
+    await members.close();
+    rmSync(directory, { recursive: true });
+  });
+  members.breakDisk('n1', 'full');
+  assert.ok(await happens(realClock, members.mendDisk('n1')), 'the member has missed the order');
+  await untilServing(members, 'n1');
+  assert.deepEqual(members.faults, []);
+});
 
 test('a member waits on a full disk, stops on a failing one, and comes back', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-disks-'));

@@ -54,7 +54,7 @@ function schedule(): void {
   setImmediate(begin);
 }
 
-/** Its `then` queues a microtask without the `AsyncResource` that `queueMicrotask` creates. */
+/** This promise's `then` queues a microtask without the `AsyncResource` that `queueMicrotask` creates. */
 const resolved = Promise.resolve();
 
 function begin(): void {

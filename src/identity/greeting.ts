@@ -40,7 +40,7 @@ export interface Greeting extends Health {
   /** The id of the node's directory. */
   readonly directory: string;
   readonly contents: Contents;
-  /** Its bindings are on the node's disk. */
+  /** The cluster's bindings are on the node's disk. */
   readonly cluster: ClusterRecord | null;
   /** The id that this node proposes for a new cluster, and the one that it supports: see founding.ts. */
   readonly proposal: string | null;

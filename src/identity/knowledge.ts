@@ -38,7 +38,7 @@ import { lossOf, type Self, strangeness } from './verdicts.ts';
 
 /** Whether a node takes part in its cluster. */
 export type Standing =
-  /** Its votes and acknowledgements count. */
+  /** The node's votes and acknowledgements count. */
   | { readonly kind: 'admitted' }
   /** Nodes take part without identity checks, because some member runs 0.2.0. */
   | { readonly kind: 'unidentified' }

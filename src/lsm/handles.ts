@@ -69,7 +69,7 @@ export interface Loaded {
 /** A file of a snapshot. */
 export interface SnapshotFile {
   readonly name: string;
-  /** Its length. */
+  /** The file's length. */
   readonly bytes: number;
 }
 
@@ -89,7 +89,7 @@ export interface Snapshot {
    * @throws EngineFault when the file is damaged
    */
   read(name: string, offset: number, length: number): Promise<Uint8Array>;
-  /** Its files can be removed when the engine does not need them any more. */
+  /** The snapshot's files can be removed when the engine does not need them any more. */
   release(): void;
 }
 

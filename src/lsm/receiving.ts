@@ -26,7 +26,7 @@ export interface EarlierFiles {
 
 /** What the engine has, and does with complete files. */
 export interface ReceivedFiles {
-  /** Its present tables. */
+  /** The engine's present tables. */
   readonly tables: readonly TableInfo[];
   readonly earlier: EarlierFiles;
   /** Gives them names of this engine. `parts` are the files, in the order of the manifest. */

@@ -3,7 +3,7 @@
 import type { CommandReading } from './log-record.ts';
 
 export interface OpaqueCommand {
-  /** Its length as stored, in bytes. */
+  /** The command's length as stored, in bytes. */
   readonly length: number;
   readonly beginning: Uint8Array;
 }

@@ -4,7 +4,7 @@
 export interface LogUsage {
   /** The number of files, including those prepared for later writes. */
   readonly segments: number;
-  /** Their total size in bytes, including space that is not written yet. */
+  /** The segments' total size in bytes, including space that is not written yet. */
   readonly bytes: number;
 }
 

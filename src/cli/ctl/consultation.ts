@@ -48,7 +48,7 @@ interface Brief {
 
 interface Answer {
   readonly endpoint: string;
-  /** Its own is the first. */
+  /** The endpoint's own report is the first. */
   readonly reports: readonly Report[];
   readonly brief?: Brief;
 }

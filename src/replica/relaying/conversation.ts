@@ -6,7 +6,7 @@
 import type { PeerMessageKind } from '../parse-peer-message.ts';
 
 type Part =
-  /** Its receiver answers soon. */
+  /** The receiver answers soon. */
   | 'question'
   | 'answer'
   /** Neither of these. */

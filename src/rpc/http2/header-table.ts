@@ -85,7 +85,7 @@ const staticFields: readonly Field[] = staticTable.map(([name, value]) => fieldO
 export interface Field {
   readonly name: string;
   readonly value: string;
-  /** Its size, as HPACK counts it. */
+  /** The field's size, as HPACK counts it. */
   readonly bytes: number;
 }
 

@@ -182,7 +182,7 @@ export class Stream {
     this.isLocalClosed = true;
     this.#connection.closed(this);
     if (!this.resetsWhenDone) return;
-    // Its end may have come already.
+    // The peer's end may have come already.
     setImmediate(() => {
       if (!this.isRemoteClosed) this.reset(errors.noError);
     });

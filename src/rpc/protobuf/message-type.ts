@@ -51,7 +51,7 @@ interface NamedField extends Field {
   /** As in the .proto file. */
   readonly protoName: string;
   readonly tag: number;
-  /** Its value in a message that leaves it out. */
+  /** The field's value in a message that leaves it out. */
   readonly empty: Value;
 }
 

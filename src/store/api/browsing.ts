@@ -93,7 +93,7 @@ export const spaceRequest: MessageType<SpaceRequest> = new MessageType({ fresh: 
 
 /** The space that some keys take, in bytes as the quota counts them. */
 export interface Usage {
-  /** Their common prefix. */
+  /** The keys' common prefix. */
   readonly name: string;
   /** Whether `name` is a whole key, and only that key is meant. */
   readonly isKey: boolean;
@@ -115,7 +115,7 @@ const usage: MessageType<Usage> = new MessageType({
 
 /** The last message of a call has `total`. Those before it only have `readBytes`. */
 export interface SpaceResponse {
-  /** Its revision is the one that is measured. */
+  /** The header's revision is the one that is measured. */
   readonly header: ResponseHeader | undefined;
   readonly readBytes: number;
   /** Of all keys that the user may read. */

@@ -45,7 +45,7 @@ const finding: MessageType<Finding> = new MessageType({
 
 export interface MemberHealth {
   readonly ID: bigint;
-  /** Its id in hexadecimal digits until it has started. */
+  /** The member's name, or its id in hexadecimal digits until it has started. */
   readonly name: string;
   readonly clientURLs: readonly string[];
   /** `up`: it runs. `unreachable`: no member that has answered hears it. */
@@ -79,7 +79,7 @@ const memberHealth: MessageType<MemberHealth> = new MessageType(
 
 /** A member, as the author of a report knows it. */
 export interface KnownMember {
-  /** Its name among Raft's nodes. Unlike the id, it is the same before and after a member has joined. */
+  /** The member's name among Raft's nodes. Unlike the id, it is the same before and after a member has joined. */
   readonly node: string;
   readonly listed: Member | undefined;
   /** Whether it votes in the newest membership, and in the one that a joint configuration leaves. */
@@ -194,13 +194,13 @@ export interface Report {
   readonly leader: string;
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** Its commit index some seconds ago. A member that has not come so far lags, however busy the cluster is. */
+  /** The commit index some seconds ago. A member that has not come so far lags, however busy the cluster is. */
   readonly earlierCommitIndex: number;
   /** Whether an entry has waited for its commit for some seconds, in one term. */
   readonly isStuck: boolean;
   /** The number of its recent syncs. */
   readonly syncCount: number;
-  /** Their median and their 99th percentile, in microseconds; 0 without any. */
+  /** The syncs' median and 99th percentile, in microseconds; 0 without any. */
   readonly usualSyncMicros: number;
   readonly slowSyncMicros: number;
   /** Whether it has the alarm NOSPACE. */

@@ -12,7 +12,7 @@ import type { Versions } from './versions.ts';
 
 export interface Lease {
   readonly id: bigint;
-  /** Its time to live, in seconds. */
+  /** The time to live, in seconds. */
   readonly ttl: number;
   readonly keys: ReadonlySet<string>;
 }

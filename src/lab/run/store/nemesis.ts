@@ -106,7 +106,7 @@ export class Nemesis {
     const pause = (): Promise<void> =>
       limit.sleep(nemesisIntervalSeconds * nextInteger(this.#context.random, 500, 1500));
     const span = { pause, isOver: () => limit.leftMs === 0 };
-    // Its copy must get old first.
+    // A rollback's copy must get old first.
     if (fault !== 'rollback') await pause();
     for (; limit.leftMs > 0; await pause()) await this.#inject(fault, span, compact);
   }

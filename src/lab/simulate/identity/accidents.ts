@@ -40,7 +40,7 @@ interface Copy {
 
 /** What a machine has lost, and how that ends. */
 interface Loss {
-  /** Its directory, if a person is to put that back. */
+  /** The node's directory, if a person is to put that back. */
   readonly original: SimulatedDisk | null;
   /** The loss is over when the machine is a voter of this generation or a later one. */
   readonly generation: number;

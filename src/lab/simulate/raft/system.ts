@@ -46,7 +46,7 @@ export interface Controlled {
 export interface NodeProcess<B extends AnyBody> {
   /** Null while it is starting. */
   readonly replica: Controlled | null;
-  /** Its complete state, for comparison with other nodes. */
+  /** The state machine's complete state, for comparison with other nodes. */
   machineState(): string;
   receive(message: NetworkMessage<B>): void;
 }

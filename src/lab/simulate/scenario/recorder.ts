@@ -81,7 +81,7 @@ export class ScenarioRecorder {
     }
   }
 
-  /** Its core had nothing to hand over. */
+  /** The node's core had nothing to hand over. */
   idle(node: string): void {
     this.#idle.add(node);
   }

@@ -26,7 +26,7 @@ export interface Story {
 interface Taken {
   readonly input: Input<unknown>;
   readonly timeMs: number;
-  /** Its place among the events. */
+  /** The place among the events. */
   readonly at: number;
 }
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { packageFile } from './files.ts';
 
 export interface Skeleton {
-  /** Its directory in course/skeletons. */
+  /** The skeleton's directory in course/skeletons. */
   readonly language: string;
   readonly aliases: readonly string[];
   /** The file that the learner fills. */

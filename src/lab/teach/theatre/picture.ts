@@ -93,7 +93,7 @@ export interface MessagePicture {
   readonly from: string;
   readonly to: string;
   readonly term: number;
-  /** Its fields in the notation of traces, such as `term=2 granted`. */
+  /** The message's fields in the notation of traces, such as `term=2 granted`. */
   readonly fields: string;
   /** Held by the command `hold`. */
   readonly isHeld: boolean;

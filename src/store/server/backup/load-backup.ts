@@ -81,7 +81,7 @@ export async function loadBackup(backup: Backup, loading: Loading): Promise<Rest
 const marks = { deletion: 'd', copied: 'c', large: 'l' } as const;
 
 interface SortedEvent extends BackupEvent {
-  /** Its key in `changes`. */
+  /** The event's key in `changes`. */
   readonly at: string;
   /** The mark, and what follows it. */
   readonly rest: string;

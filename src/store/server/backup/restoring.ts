@@ -17,7 +17,7 @@ export interface RestoredState {
   /** A new machine that has only the keyspace, without leases. */
   readonly machine: StoreMachine;
   readonly files: MachineFiles & { close(): Promise<void> };
-  /** They can be read once. */
+  /** The leases can be read once. */
   readonly leases: Iterable<Pick<Lease, 'id' | 'ttl'>>;
   readonly access: AccessState;
   /** See `Backup`. */

@@ -28,7 +28,7 @@ export interface OtherMember {
   readonly name: string;
   /** Where this member calls it. */
   readonly url: string;
-  /** Its ID for etcdctl, if that is known. */
+  /** The member's ID for etcdctl, if that is known. */
   readonly id?: bigint | null;
   /** The address that the peer reports while it is connected to this member. */
   readonly toldUrl?: string | null;

@@ -21,7 +21,7 @@ export interface ServiceDiscovery {
   /** Whether an endpoint without a scheme has TLS. */
   readonly isSecure: boolean;
   readonly isVerified: boolean;
-  /** Their paths; empty for none. */
+  /** The files' paths; empty for none. */
   readonly files: { readonly ca: string; readonly cert: string; readonly key: string };
   readonly auth: { readonly name: string; readonly password: string } | null;
 }

@@ -41,7 +41,7 @@ export interface Picture {
 export function pictureOf(reports: readonly Report[]): Picture {
   const leaderNode = leaderIn(reports);
   const full = reports.filter(({ isBrief }) => !isBrief);
-  // Its report may be from before its election.
+  // The leader's report may be from before its election.
   const leading = full.find(({ node, leader }) => node === leaderNode && leader === node);
   const main =
     leading ??

@@ -44,7 +44,7 @@ interface Timing {
   readonly lease: Lease;
   /** When it ends, in `#passedMs`. */
   endMs: number;
-  /** Its place in `#periods`. */
+  /** The lease's place in `#periods`. */
   period: number;
   /** When this leader proposed the last renewal that is in the log, by the clock. */
   loggedMs: number | null;

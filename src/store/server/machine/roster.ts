@@ -9,7 +9,7 @@ import { isPeerUrl } from '../config/urls.ts';
 import { checkLevel } from '../config/version.ts';
 
 export interface MemberRecord {
-  /** Its Raft node id. The id is never reused after the member is removed. */
+  /** The member's Raft node id. The id is never reused after the member is removed. */
   readonly node: string;
   /** The name that the operator gave it. Empty until the member has started. */
   readonly name: string;

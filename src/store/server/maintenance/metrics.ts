@@ -204,7 +204,7 @@ const aliases: readonly [name: string, original: string, labels?: readonly strin
   ['etcd_disk_wal_write_bytes_total', 'raft_wal_written_bytes_total'],
   ['etcd_debugging_snap_save_total_duration_seconds', 'raft_snapshot_create_duration_seconds'],
   ['etcd_mvcc_db_total_size_in_use_in_bytes', 'etcd_mvcc_db_total_size_in_bytes'],
-  // Its name until etcd 3.4, which the alerts and dashboards of that time use.
+  // The metric's name until etcd 3.4, which the alerts and dashboards of that time use.
   ['etcd_debugging_mvcc_db_total_size_in_bytes', 'etcd_mvcc_db_total_size_in_bytes'],
   ['etcd_server_is_learner', 'raft_is_learner'],
   ['os_fd_used', 'process_open_fds'],

@@ -45,7 +45,7 @@ export function idOf(...names: readonly string[]): bigint {
 }
 
 export interface MemberOptions {
-  /** Its name among Raft's nodes. */
+  /** The member's name among Raft's nodes. */
   readonly node: string;
   readonly cluster: string;
   readonly replica: Replica<Uint8Array, StoreQuery, Uint8Array>;

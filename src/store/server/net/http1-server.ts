@@ -86,7 +86,7 @@ export class Http1Server {
     if (connection === undefined) return void request.socket.destroy();
     const { socket, client, last } = connection;
     if (connection.openRequests > 0) {
-      // Its answer would get between those to earlier requests.
+      // The upgrade's answer would get between those to earlier requests.
       if (connection.openRequests > 1 || !last?.writableEnded) return void socket.destroy();
       // With TLS, the client may have the last answer before Node.js says that it is sent.
       return void last.once('close', () => socket.destroyed || this.#onUpgrade(request, rest));

@@ -70,7 +70,7 @@ async function derive(
 
 const digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
-/** Its base64 has another order of digits. */
+/** bcrypt's base64 has another order of digits. */
 function decode(text: string): Buffer {
   const usual = text.replace(/./g, (digit) => `${digits}+/`[`./${digits}`.indexOf(digit)] ?? '');
   return Buffer.from(usual, 'base64');

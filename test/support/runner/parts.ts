@@ -2,6 +2,7 @@
 
 /** A file belongs to the first part whose pattern matches its path below test/. */
 const patterns = {
+  mutants: /^lab\/teach\/course\/mutants\//,
   course: /^lab\/teach\//,
   simulation: /^lab\/simulate\//,
   lab: /^lab\//,

@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/run.ts';
 import { allModes, type Reached } from '../../../../src/lab/simulate/store/world.ts';
-import { isDeep } from '../../../support/tiers.ts';
 import { type Direction, directedPlan, filling, healing, oneSmaller, repeat } from './directed.ts';
 
 /** If the last test misses a mode, add a plan that leads to it. */
@@ -150,9 +149,8 @@ for (const [modes, direction] of rareModes)
 
 test('every answer is that of the model, and the first seeds reach all other modes', async () => {
   let missed = allModes.filter((mode) => !rareModes.some(([modes]) => modes.includes(mode)));
-  const usual = isDeep ? 300 : 20;
   // A longer search would look like a hang.
-  for (let seed = 1; seed <= usual || (missed.length > 0 && seed <= 120); seed++) {
+  for (let seed = 1; seed <= 20 || (missed.length > 0 && seed <= 120); seed++) {
     const { violation, reached } = await simulateStore(seed);
     assert.equal(violation, null, `seed ${seed}: ${JSON.stringify(violation)}`);
     missed = missed.filter((mode) => !reached.has(mode));

@@ -1,4 +1,4 @@
-/** The extras accept correct programs. The wrong ones are in mistakes/. */
+/** The extras accept correct programs. blame-extras.integration.test.ts has the wrong ones. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

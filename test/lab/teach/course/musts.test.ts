@@ -1,6 +1,6 @@
 /**
  * Every demand of a page has a check. Each sentence under "What to build" is quoted by a mistake that
- * breaks it, and stages.integration.test.ts shows that the grader finds that mistake.
+ * breaks it, and blame*.integration.test.ts show that the grader finds that mistake.
  */
 
 import assert from 'node:assert/strict';

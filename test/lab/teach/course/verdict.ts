@@ -1,0 +1,59 @@
+/** Grades a program in the test's process. */
+
+import assert from 'node:assert/strict';
+import type { Program } from '../../../../src/lab/teach/course/program.ts';
+import type { Failure, Stage } from '../../../../src/lab/teach/course/stage.ts';
+import { is } from '../../../../src/lab/teach/course/stages/scene/messages.ts';
+import { show } from '../../../../src/lab/teach/course/stages/scene/store.ts';
+import { stages } from '../../../../src/lab/teach/course/stages.ts';
+import { isDeep } from '../../../support/tiers.ts';
+import type { ClassicMistake } from './mistakes/mistake.ts';
+import { reseeded, shortRaft } from './short-raft.ts';
+
+const rounds = isDeep ? [0, 1, 2] : [0];
+
+/** Each command that the verdict names is in the story: as a request, in an entry, or in a remark. */
+function assertStoryShowsRequests({ mistake, story }: Failure): void {
+  const shown = story.flatMap((it) => {
+    if (it.kind !== 'message') return it.kind === 'remark' ? [it.text] : [];
+    const { body } = it.message;
+    return is(body, 'AppendEntries')
+      ? body.entries.map(({ command }) => show(command))
+      : [show(body)];
+  });
+  const named = mistake.message.match(/\b(read|write|cas)\([^)]*\)/g) ?? [];
+  const missing = named.filter((command) => !shown.some((text) => text.includes(command)));
+  assert.deepEqual(missing, [], mistake.message);
+}
+
+/** `passes`, or the first failure as `stage 2, grant-vote: expected …`. */
+export async function verdict(program: Program, checked: readonly Stage[]): Promise<string> {
+  for (const stage of checked) {
+    const failure = await stage.check(program);
+    if (failure === null) continue;
+    if (stage.number !== 12) assertStoryShowsRequests(failure);
+    return `stage ${stage.number}, ${failure.mistake.message}`;
+  }
+  return 'passes';
+}
+
+/** The verdict begins with `start`. `make deep` also tries other random numbers. */
+export async function assertVerdict(
+  program: Program,
+  checked: readonly Stage[],
+  start: string,
+): Promise<void> {
+  for (const round of rounds) {
+    const came = await verdict(reseeded(program, round), checked);
+    assert.ok(came.startsWith(start), `expected "${start}" in round ${round}, but: ${came}`);
+  }
+}
+
+/** The mistake's stage fails, and names its rule. */
+export function assertBlamed({ stage, rule, replacements }: ClassicMistake): Promise<void> {
+  // Only `make deep` takes the time to see that the earlier stages pass.
+  const checked = stages.filter(
+    ({ number }) => number === stage || (isDeep && number < Math.min(stage, 12)),
+  );
+  return assertVerdict(shortRaft(replacements), checked, `stage ${stage}, ${rule}:`);
+}

@@ -36,7 +36,7 @@ export function holdings(core: RaftView): Position {
   return { term: core.currentTerm, index: lastIndex(logOf(core)) };
 }
 
-/** What a node will never be without: its durable term, and the entries that stay during that term. */
+/** The position that a node promises to keep: its durable term, and the entries that stay during that term. */
 export function promiseOf({ durability, role, currentTerm, verifiedIndex }: RaftView): Position {
   const { durableHardState, durableIndex } = durability;
   const term = durableHardState.currentTerm;

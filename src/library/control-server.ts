@@ -27,7 +27,7 @@ interface Asker {
 export class ControlServer {
   readonly #options: ControlServerOptions;
   readonly #askers = new Map<string, Asker>();
-  /** This node has led in no later term before its last start. */
+  /** The term at this node's start. Earlier incarnations cannot have led in a later term. */
   readonly #firstTerm: number;
 
   constructor(options: ControlServerOptions) {

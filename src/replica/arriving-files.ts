@@ -118,7 +118,7 @@ export class ArrivingFiles {
     return part.subarray(data.length);
   }
 
-  /** This node has an own snapshot up to an index. So an unfinished one up to there will not go on. */
+  /** Discards an unfinished snapshot if this node's own snapshot, up to `index`, covers it. */
   discardUpTo(index: LogIndex): void {
     const receiving = this.#receiving;
     if (receiving === null || this.#index > index) return;

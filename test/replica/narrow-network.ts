@@ -9,7 +9,7 @@ export class NarrowNetwork implements Network {
   readonly maxMessageBytes: number = 64 * 1024 * 1024;
   /** All that was sent, lost or not. */
   bytes = 0;
-  /** Who is cut off. */
+  /** The nodes that are cut off. */
   readonly isolated: Set<string> = new Set<string>();
   readonly #bytesPerMs: number;
   readonly #places = new Map<string, NetworkPlace>();

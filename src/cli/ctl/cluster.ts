@@ -25,7 +25,7 @@ const hex = (id: bigint): string => id.toString(16);
 
 interface MemberStatus {
   readonly member: Member;
-  /** Or why there is none. */
+  /** The member's answer, or the reason why it gave none. */
   readonly status: StatusResponse | string;
 }
 

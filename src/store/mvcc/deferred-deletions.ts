@@ -208,7 +208,7 @@ export class DeferredDeletions {
     const versions = owner.versions;
     const taken = yield* deletion.take(versions, range, limit);
     if (isCollected) this.#thresholds.onMode?.('a deletion is carried out after its compaction');
-    // What is compacted already need not be written first. But the compacted revision itself can still be watched.
+    // Compacted versions need not be written. Only the compacted revision itself can still be watched.
     if (isCollected) for (const version of taken) owner.forget(version);
     else owner.keep(taken);
     if (!isCollected || deletion.place.revision === owner.compactRevision())

@@ -58,7 +58,7 @@ export function deadEndsOf(
     const isStuck = possible.every(isPending);
     if (!isStuck) return;
     const stuck = next.filter((step) => !isPending(step)).map(({ operation }) => operation);
-    // What may never have happened need not be tried for its own sake.
+    // A pending step may never have happened, so it does not count as stuck.
     if (stuck.length === 0 || (order.length > 0 && isIdle(order))) return;
     found.push({
       order: order.map(({ operation }) => operation),

@@ -78,7 +78,7 @@ export function registerOf(operations: readonly Operation[], rules: RegisterRule
   return { steps, contents: states.contents };
 }
 
-/** What a read that returns a value, or a cas from it, finds. */
+/** The states in which a read can return a value, or a cas from that value can succeed. */
 type Sight = Pick<Step, 'sees' | 'admits'>;
 
 /** A write works with any current value. */

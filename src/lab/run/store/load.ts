@@ -190,7 +190,7 @@ export class Load {
     if (response === null) return;
     this.ranges.push({ request, response });
     if (request.serializable || request.revision > 0) return;
-    // What it has read is the present, as with all other calls.
+    // A linearizable range reads the current values, so it enters the history like any other read.
     const kvs = request.keysOnly ? [] : response.kvs.filter(({ key }) => hotKeys.includes(key));
     const [reads, values] = [kvs.map(({ key }) => key), kvs.map(({ value }) => value)];
     const revision = response.header?.revision ?? 0;

@@ -25,10 +25,10 @@ export interface MembersOptions {
 const ownProgram = fileURLToPath(new URL('../../../../../bin/raftwright', import.meta.url));
 const preload = new URL('../../../../programs/member-preload.js', import.meta.url).href;
 
-/** So few that members often restart from a snapshot, or are sent one. */
+/** A low number, so that members often restart from a snapshot, or receive one. */
 const snapshotEntries = 50;
 
-/** So few that keys on disk soon fill several levels of tables. */
+/** A small size, so that the keys soon fill several levels of tables. */
 const memtableBytes = 32 * 1024;
 
 /** When to restart a member that has ended by itself, in milliseconds. */

@@ -107,7 +107,7 @@ export function checkRegisters(calls: readonly Call[]): Registers {
   return plain.checked.verdict === 'invalid' ? plain : check(false);
 }
 
-/** The smallest part of the history that is wrong by itself, for the first key of which there is one. */
+/** The smallest invalid part of the first invalid key's history. */
 export function smallestFault({ keys }: CheckResult): CheckResult | null {
   for (const key of keys) {
     if (key.verdict !== 'invalid') continue;

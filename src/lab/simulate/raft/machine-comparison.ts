@@ -14,7 +14,7 @@ export class MachineComparison {
   readonly #nameOf: (command: unknown) => unknown;
   /** The names of the commands that were carried out. */
   readonly #names = new Set<unknown>();
-  /** What the first machine that came so far has done; the n-th command at n - 1. */
+  /** The outcome of each command at the first machine that applied it. The n-th command is at n - 1. */
   readonly #applied: Applied[] = [];
 
   /** @param nameOf tells a command from all others; null when that cannot be said */

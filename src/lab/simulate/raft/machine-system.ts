@@ -46,7 +46,7 @@ const resultBytes = 100;
 
 type Peer<C, R> = ReplicaMessage<NumberedCommand<C>, R>;
 
-/** What stands in the log. */
+/** A command as the log stores it. */
 type Logged<C> = SessionCommand<NumberedCommand<C>>;
 
 export type MachineBody<C, Q, R> = AnyBody &

@@ -93,7 +93,7 @@ export class OverloadCheck {
     this.#fail('a cluster recovers from an overload within seconds', detail);
   }
 
-  /** This time does not count, because it has no bound with chunks of ten bytes. */
+  /** A snapshot's transfer does not count as recovery time, because chunks of ten bytes can make it very long. */
   #isSendingSnapshot(): boolean {
     return this.#parts.nodes.some(
       ({ view }) =>

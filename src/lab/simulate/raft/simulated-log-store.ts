@@ -129,7 +129,7 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
     maxBytes: number,
     done: (part: SnapshotPart | null) => void,
   ): void {
-    // What is read is what the store has now: see Store.
+    // The read sees the current snapshot, and only its answer is delayed: see `LogStore`.
     this.#medium.readSnapshot(index, offset, maxBytes, (part) => this.#soon(() => done(part)));
   }
 

@@ -86,7 +86,7 @@ export async function shrinkPlan(
     }
     if (isSmaller) continue;
     if (best.counts.steps < fewSteps) break;
-    // What fails rarely needs more seeds.
+    // A rare failure needs more seeds.
     seeds *= 4;
   }
   return { plan: best.plan, result: best, runs };

@@ -161,7 +161,7 @@ class Storyteller {
     if (node.sinceMs === null && taken.timeMs > node.stateMs) this.#compare(node);
     node.sinceMs ??= taken.timeMs;
     node.open.push(taken);
-    // What waited for the disk leaves at once, and may arrive before the effects are handed over.
+    // Messages that waited for the disk leave at once, and may arrive before the effects are handed over.
     if (taken.input.kind !== 'persisted') return;
     const isAlone = node.open.length === 1 && !node.isBatching && this.#isAlone(node.name, taken);
     this.#write(node, isAlone ? 'each' : 'later');
@@ -219,7 +219,7 @@ class Storyteller {
       node.isDiskSlow = isSlow;
     }
     if (!effects.some(isElectionNews)) return this.#write(node, 'together');
-    // What a new leader takes in on hearing of its election leaves in its first append.
+    // A new leader's first append includes the proposals that it gets in reaction to its election.
     this.#write(node, 'later');
     this.#narrator.say(`drain-once ${node.name}`);
   }

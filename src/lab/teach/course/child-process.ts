@@ -260,7 +260,7 @@ export class ChildProcess implements NodeProcess {
     if (this.#exit !== null || this.#hang !== null) {
       if (waited > graceSeconds) this.#failEnded();
     } else if (waited > this.#options.hangSeconds) {
-      // What the program does at the end of its input tells the causes of a hang apart.
+      // The program's reaction to the end of its input shows the cause of the hang.
       this.#hang = { unfinished: this.#lines.unfinished, isFlushed: false };
       this.#waitedSeconds = 0;
       this.#child.stdin.end();

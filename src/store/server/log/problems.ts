@@ -33,7 +33,7 @@ export interface OpenProblem extends Problem {
 interface Entry {
   problem: Problem;
   readonly sinceMs: number;
-  /** What its last line has said, and when. */
+  /** The problem as it was last logged, and the time of that line. */
   logged: Problem;
   loggedMs: number;
   /** How often it has happened since its last line; always 0 for a state. */

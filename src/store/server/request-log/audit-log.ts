@@ -39,7 +39,7 @@ export interface AuditLogOptions extends AuditFileOptions {
   readonly log: Log;
 }
 
-/** Who asks for what. */
+/** An operation, and the client that requested it. */
 interface Origin {
   readonly operation: string;
   /** Null: the member acts on its own. */

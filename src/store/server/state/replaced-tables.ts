@@ -16,7 +16,7 @@ export function limitReplacedTables(
   clock: Pick<Clock, 'every'>,
   renewSnapshot: () => void,
 ): void {
-  /** What the last snapshot has not freed. A backup or a long read may keep these tables. */
+  /** The size of the tables that the last snapshot did not free. A backup or a long read may keep them. */
   let keptBytes = 0;
   clock.every(checkMs, () => {
     const { diskBytes, replacedBytes } = state;

@@ -35,7 +35,7 @@ export interface Watch extends KeyRange {
   /** Nothing before this revision is sent. */
   next: number;
   isWanted(event: KeyEvent): boolean;
-  /** What must be read from the history for it. Default: the event. */
+  /** The data that this watch needs from the history. Default: the event. */
   wants?(isDeletion: boolean): Wanted;
   /** Equal for watches that get the same messages from the same revision on. They catch up as one. */
   readonly likeness?: string;

@@ -286,7 +286,7 @@ test('who came first leads or has the lock, until the key is gone', async () => 
     else {
       const { leader } = await gone.won;
       if (leader === undefined) await call('lock/unlock', { key: gone.key });
-      // Who has lost the answer resigns again.
+      // A client that has lost the answer resigns again.
       else for (const _ of ['first', 'again']) await call('election/resign', { leader });
       const late = call('election/proclaim', { leader, value: 'late' });
       await assert.rejects(late, /election: not leader|must be provided/);

@@ -192,7 +192,7 @@ class KeyOrder {
   #learn(ways: Ways, { rw }: Reach, first: number): void {
     const versions = this.#versions;
     const sources = versions.slice(first, first + maxSources).map(({ writer }) => writer);
-    /** What leads to a writer or reader of a version comes before it; not so the two themselves. */
+    /** Records that the versions in `reached` precede version `at`, except `at` itself and the version of `end`. */
     const note = (at: number, end: number, reached: number): void => {
       const own = sources.indexOf(end);
       const others = (own < 0 ? reached : reached & ~(1 << own)) >>> 0;

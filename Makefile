@@ -144,7 +144,7 @@ course-comparison: build ## how many mistakes of the course a minute of the benc
 course-mutants: build ## which small changes of the course's solutions the grader misses; ARGS='--solution raft.ts --lines 114..144'
 	node dist/test/lab/teach/course/mutants/run.js $(ARGS)
 
-bench: build ## measure everything, in up to an hour, and write docs/benchmarks.md; ARGS='core loop' for only these sections
+bench: build ## measure everything, in about 80 minutes, and write docs/benchmarks.md; ARGS='core loop' for only these sections
 	node dist/test/benchmarks/run.js $(ARGS)
 
 profile: build ## where a loaded cluster spends its time; ARGS='dist/test/benchmarks/core-child.js core 64' for a script

@@ -75,7 +75,7 @@ ends when \`/health\` succeeds at all three. Times are in milliseconds, as the r
 
 ${table(rows)}
 
-A clone has bytecode for the Node.js that built it. From an installed package, a start takes longer.
+In a clone, \`make build\` saves bytecode for its version of Node.js. From an installed package, a start takes longer.
 The only member of a cluster waits half a second after it has opened its files, in case members that it has forgotten call it.`;
   },
 };

@@ -10,7 +10,7 @@ import { run } from '../process.ts';
 const runner = new URL('run-files.js', import.meta.url).href;
 const tiers = new URL('../tiers.js', import.meta.url).href;
 
-async function reportOf(t: TestContext, tests: string, limitSeconds = 1000, env = {}) {
+async function reportOf(t: TestContext, tests: string, limitSeconds = 1000, env = {}, copies = 1) {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), 'raftwright-runner-')));
   t.after(() => rmSync(directory, { recursive: true }));
   const [file, main] = [join(directory, 'some.test.mjs'), join(directory, 'main.mjs')];
@@ -21,10 +21,10 @@ async function reportOf(t: TestContext, tests: string, limitSeconds = 1000, env 
 // With this variable Node.js takes this process for a part of the outer test.
 delete process.env.NODE_TEST_CONTEXT;
 const maySkip = (reason) => reason === 'it needs root';
-await runFiles([${JSON.stringify(file)}], { limitSeconds: ${limitSeconds}, maySkip });`,
+await runFiles(${JSON.stringify(Array(copies).fill(file))}, { limitSeconds: ${limitSeconds}, maySkip });`,
   );
-  const { status, stdout } = await run(process.execPath, [main], env);
-  return { status, stdout, end: stdout.trimEnd().split('\n').slice(-3) };
+  const { status, stdout, stderr } = await run(process.execPath, [main], env);
+  return { status, stdout, stderr, end: stdout.trimEnd().split('\n').slice(-3) };
 }
 
 test('the last lines name the tests that failed, and not the suites around them', async (t) => {
@@ -44,6 +44,11 @@ test('nothing is added when all is well', async (t) => {
   const { status, end } = await reportOf(t, `test('right', () => {});`);
   assert.equal(status, 0);
   assert.doesNotMatch(end.join('\n'), /failed/);
+});
+
+test('a run of more than ten files prints no warning', async (t) => {
+  const { status, stderr } = await reportOf(t, `test('right', () => {});`, 1000, {}, 11);
+  assert.deepEqual({ status, stderr }, { status: 0, stderr: '' });
 });
 
 const skipping = (reason: string): string =>

@@ -1,5 +1,6 @@
 /** Runs test files, each in a process of its own, and prints the report. */
 
+import { setMaxListeners } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { relative } from 'node:path';
 import { run } from 'node:test';
@@ -28,6 +29,8 @@ export async function runFiles(
   rules: Rules,
 ): Promise<readonly FileTime[]> {
   const hang = new AbortController();
+  // Each file listens to the signal, and Node.js warns of a leak beyond ten listeners.
+  setMaxListeners(Number.POSITIVE_INFINITY, hang.signal);
   // Many tests wait for their child processes, so one more file runs than there are processors.
   const events = run({ files, concurrency: availableParallelism() + 1, signal: hang.signal });
 

@@ -3,6 +3,7 @@
 /** A file belongs to the first part whose pattern matches its path below test/. */
 const patterns = {
   mutants: /^lab\/teach\/course\/mutants\//,
+  mistakes: /^lab\/teach\/course\/blame/,
   course: /^lab\/teach\//,
   simulation: /^lab\/simulate\//,
   lab: /^lab\//,

@@ -262,7 +262,7 @@ test('users, roles and permissions are what was set', async () => {
   }
 });
 
-test('who came first leads or has the lock, until the key is gone', async () => {
+test('the first client leads or holds the lock until its key is deleted', async () => {
   const name = 'chair';
   const observer = open<LeaderResponse>('election/observe', { name });
   const winners = new Set<bigint>();

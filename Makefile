@@ -45,7 +45,7 @@ newest: build $(ETCD_TOOLS) .tools/node-$(NEWEST_NODE)/.installed ## the quick t
 	$(ON_NEWEST) dist/test/run.js test
 	$(ON_NEWEST) dist/test/run.js integration $(NETWORK_TESTS)
 
-deep: build api $(ETCD_TOOLS) $(DEEP_TOOLS) ## all tests, with more inputs, all small worlds, Kubernetes and Wine, in over three hours; PART=store or ONLY=lsm
+deep: build api $(ETCD_TOOLS) $(DEEP_TOOLS) ## all tests, with more inputs, all small worlds, Kubernetes and Wine, in about four hours; PART=store or ONLY=lsm
 	@sh test/support/tools.sh check deep
 	node dist/test/run.js deep $(ONLY)
 

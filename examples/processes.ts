@@ -51,6 +51,7 @@ async function serve(id: string, directory: string, ports: readonly string[]): P
     storage: { directory: join(directory, id) },
     network: new TcpNetwork({ addresses }),
   });
+  await node.ready;
   console.log('ready');
   for await (const line of createInterface({ input: process.stdin })) {
     console.log(line === 'read' ? await node.query() : await node.command(Number(line)));

@@ -6,6 +6,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { startStore } from 'raftwright/store';
 
@@ -18,13 +19,14 @@ const replicas = new Map<string, ChildProcess>();
 /** Emits `billed` with the name of a replica. */
 const events = new EventEmitter();
 
-for (const name of names) start(name);
+// A new replica has no vote until it is ready, so it could not stand in for one that fails earlier.
+await Promise.all(names.map(start));
 let biller = await nextBiller(null);
 
 const killed = biller;
 await end(killed, 'SIGKILL');
 biller = await nextBiller(killed);
-start(killed);
+await start(killed);
 console.log(`${killed} was killed, and ${biller} has taken over.`);
 
 const paused = biller;
@@ -39,11 +41,14 @@ await Promise.all(names.map((name) => end(name, 'SIGTERM')));
 await checkInvoices();
 await rm(directory, { recursive: true });
 
-function start(name: string): void {
+/** Resolves when the replica is ready. Each later line of its output is an invoice. */
+async function start(name: string): Promise<void> {
   const service = fileURLToPath(new URL('service.js', import.meta.url));
   const replica = spawn(process.execPath, [service, name, join(directory, name), peers]);
-  replica.stdout.on('data', () => events.emit('billed', name));
   replicas.set(name, replica);
+  const output = createInterface({ input: replica.stdout });
+  await once(output, 'line');
+  output.on('line', () => events.emit('billed', name));
 }
 
 async function end(name: string, signal: NodeJS.Signals): Promise<void> {

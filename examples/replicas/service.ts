@@ -13,6 +13,8 @@ const periodMs = 250;
 const [name = '', directory, peers] = process.argv.slice(2);
 const store = await startStore({ name, directory, peers });
 const { client } = store;
+await store.ready;
+console.log('ready');
 
 const stopping = new AbortController();
 process.once('SIGTERM', () => {

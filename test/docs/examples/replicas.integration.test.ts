@@ -5,11 +5,18 @@ import { test } from 'node:test';
 import { hangMs, repositoryFile, run } from '../../support/process.ts';
 import { shownIn } from './shown.ts';
 
-test('each period is billed exactly once', { timeout: hangMs }, async () => {
+/** Two replicas can create the cluster and bill before the third one has started. */
+const lateStart = `if (process.argv[2] === 'b') await new Promise((go) => setTimeout(go, 3000));`;
+
+test('each period is billed exactly once, although a replica starts late', {
+  timeout: hangMs,
+}, async () => {
   const [shown] = shownIn('examples/replicas/README.md');
   assert.ok(shown !== undefined);
   const program = repositoryFile(shown.command[1] ?? '');
-  const { status, stdout, stderr } = await run(process.execPath, [program]);
+  const { status, stdout, stderr } = await run(process.execPath, [program], {
+    NODE_OPTIONS: `--import="data:text/javascript,${lateStart}"`,
+  });
   assert.match(stdout, shown.output, stderr);
   assert.deepEqual([status, stderr], [0, '']);
 });

@@ -16,8 +16,11 @@ const [store, cluster, replica = ''] = codeOf('in-your-program');
 /** Runs the replica on the loopback, with work that prints when it leads. */
 const given = `import * as real from 'raftwright/store';
 const [name, directory, peers] = process.argv.slice(2);
-const startStore = ({ tls, ...options }: real.StoreOptions<string>) =>
-  real.startStore({ ...options, name, directory, peers });
+async function startStore({ tls, ...options }: real.StoreOptions<string>) {
+  const started = await real.startStore({ ...options, name, directory, peers });
+  void started.ready.then(() => console.error('this replica is ready'));
+  return started;
+}
 async function bill(signal: AbortSignal, { fencingToken }: { fencingToken: number }) {
   while (!signal.aborted) {
     await store.client.increment('bills');
@@ -68,6 +71,9 @@ test('replicas survive pauses, and stop without a majority', {
     return next[0] === except ? nextLeader(except) : next[0];
   }
 
+  for (const replica of replicas) {
+    await replica.until(({ stderr }) => stderr.includes('this replica is ready'));
+  }
   let leader = await nextLeader();
   for (let round = 0; round < (isDeep ? 6 : 2); round++) {
     const paused = leader;

@@ -30,4 +30,4 @@ console.log('loaded');
 await once(process.stdin, 'data');
 const running = await serve({ ...flags, thresholds }, log).catch(fail);
 surviveSystemErrors(running, fail);
-fail(await running.ended);
+fail((await running.ended)?.text);

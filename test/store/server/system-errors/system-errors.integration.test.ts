@@ -3,7 +3,7 @@
  */
 
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -14,6 +14,7 @@ import { Child, hangMs } from '../../../support/process.ts';
 import { post } from '../members.ts';
 import { Writers } from '../writers.ts';
 import { type Call, calls, noSpace } from './errors.ts';
+import { Injection, skip } from './injection.ts';
 
 const program = fileURLToPath(new URL('busy-member.js', import.meta.url));
 
@@ -59,24 +60,13 @@ class Site {
       this.#child = this.#load();
       await this.#child.until(({ lines }) => lines.length > 0);
     }
-    const set = names.map((name) => `?${name}`).join();
-    const strace = new Child('strace', [
-      ...['-f', '-p', `${this.#child.process.pid}`],
-      ...['-e', `trace=${set}`, '-e', `inject=${set}:error=${error}`],
-      ...files.flatMap((file) => ['-P', join(this.#directory, file)]),
-    ]);
-    await strace.until(({ stderr }) => stderr.includes('attached'));
+    const paths = files.map((file) => join(this.#directory, file));
+    const injection = new Injection(this.#child, { names, error, paths });
+    await injection.attached();
     if (atStart) this.#child.write('\n');
-    const hit = RegExp(`${error} .*\\(INJECTED\\)`);
-    await strace
-      .until(({ stderr }) => hit.test(stderr))
-      .catch(async () => assert.match((await strace.ended).stderr, hit));
+    await injection.hit();
     await setTimeout(lastingMs);
-    strace.process.kill();
-    // strace can wait for ever to detach from a process that is exiting.
-    await Promise.race([strace.ended, setTimeout(2000)]);
-    strace.process.kill('SIGKILL');
-    await strace.ended;
+    await injection.end();
   }
 
   /** Checks the log, and starts a member again that has exited. */
@@ -146,12 +136,6 @@ async function tryErrors(call: Call, sites: readonly Site[], signal: AbortSignal
     await writers.end();
   }
 }
-
-/** With Yama, only root may trace a process that is not its child. */
-const scope = '/proc/sys/kernel/yama/ptrace_scope';
-const mayTrace =
-  process.getuid?.() === 0 || !existsSync(scope) || Number(readFileSync(scope, 'utf8')) === 0;
-const skip = !(process.platform === 'linux' && mayTrace) && 'it needs root and Linux';
 
 /** Lack of space gets tests of its own, so that no other error excuses an exit. */
 const trials = calls.flatMap((call) => {

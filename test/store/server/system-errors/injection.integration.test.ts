@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Child } from '../../../support/process.ts';
+import { Injection, skip } from './injection.ts';
+
+/** Four threads write without a pause. At the end of its input, the program prints the errors that they got. */
+const writer = `
+  const fd = fs.openSync('/dev/null', 'w');
+  const codes = new Set();
+  function write(error) {
+    if (error) codes.add(error.code);
+    fs.write(fd, 'x', 0, write);
+  }
+  for (let thread = 0; thread < 4; thread++) write();
+  process.stdin.resume().on('end', () => {
+    console.log([...codes].join());
+    process.exit();
+  });
+  console.log('writing');
+`;
+
+const fullDisk = { names: ['pwrite64'], error: 'ENOSPC', paths: [] };
+
+test('an injection gives no other error when it ends', { skip }, async (t) => {
+  const child = new Child(process.execPath, ['-e', writer]);
+  t.after(() => child.process.kill('SIGKILL'));
+  await child.until(({ lines }) => lines.length > 0);
+  for (let round = 0; round < 50; round++) {
+    const injection = new Injection(child, fullDisk);
+    await injection.hit();
+    await injection.end();
+  }
+  child.process.stdin.end();
+  await child.ended;
+  assert.deepEqual(child.lines, ['writing', 'ENOSPC']);
+});
+
+test('an injection ends while its process exits', { skip }, async (t) => {
+  const child = new Child(process.execPath, ['-e', writer]);
+  t.after(() => child.process.kill('SIGKILL'));
+  await child.until(({ lines }) => lines.length > 0);
+  const injection = new Injection(child, fullDisk);
+  await injection.hit();
+  child.process.kill('SIGKILL');
+  await injection.end();
+  assert.equal((await child.ended).signal, 'SIGKILL');
+});

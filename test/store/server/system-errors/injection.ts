@@ -1,0 +1,77 @@
+/** Makes system calls of a running process fail, with strace. */
+
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { Child } from '../../../support/process.ts';
+
+/** With Yama, only root may trace a process that is not its child. */
+const scope = '/proc/sys/kernel/yama/ptrace_scope';
+const mayTrace =
+  process.getuid?.() === 0 || !existsSync(scope) || Number(readFileSync(scope, 'utf8')) === 0;
+
+/** Why this machine cannot inject errors, or false if it can. */
+export const skip: string | false =
+  !(process.platform === 'linux' && mayTrace) && 'it needs root and Linux';
+
+interface Fault {
+  /** The system calls that fail. */
+  readonly names: readonly string[];
+  readonly error: string;
+  /** If there are any, only calls on these files fail. */
+  readonly paths: readonly string[];
+}
+
+export class Injection {
+  readonly #target: Child;
+  readonly #error: string;
+  readonly #strace: Child;
+
+  constructor(target: Child, { names, error, paths }: Fault) {
+    this.#target = target;
+    this.#error = error;
+    const set = names.map((name) => `?${name}`).join();
+    this.#strace = new Child('strace', [
+      ...['-f', '-p', `${target.process.pid}`],
+      ...['-e', `trace=${set}`, '-e', `inject=${set}:error=${error}`],
+      ...paths.flatMap((path) => ['-P', path]),
+    ]);
+  }
+
+  /** Resolves when the fault has begun. */
+  attached(): Promise<void> {
+    return this.#strace.until(({ stderr }) => stderr.includes('attached'));
+  }
+
+  /** Resolves when a call has failed. */
+  async hit(): Promise<void> {
+    const hit = RegExp(`${this.#error} .*\\(INJECTED\\)`);
+    await this.#strace
+      .until(({ stderr }) => hit.test(stderr))
+      .catch(async () => assert.match((await this.#strace.ended).stderr, hit));
+  }
+
+  /**
+   * Ends the fault. strace makes a call invalid when it begins, and sets the error when it returns. If strace left
+   * between the two, the call would fail with ENOSYS. So the process is paused while strace leaves.
+   */
+  async end(): Promise<void> {
+    this.#signal('SIGSTOP');
+    // If the process exits instead, strace exits too.
+    await this.#strace.until(() => this.#isPaused()).catch(() => {});
+    // On SIGTERM, strace can wait for ever to detach from a process that is exiting.
+    this.#strace.process.kill('SIGKILL');
+    await this.#strace.ended;
+    this.#signal('SIGCONT');
+  }
+
+  #isPaused(): boolean {
+    const threads = readdirSync(`/proc/${this.#target.process.pid}/task`);
+    return this.#strace.stderr.split('stopped by SIGSTOP').length - 1 >= threads.length;
+  }
+
+  /** `ChildProcess.kill` would set `killed`, which tells a test's own kill from a crash. */
+  #signal(signal: NodeJS.Signals): void {
+    const { pid, exitCode, signalCode } = this.#target.process;
+    if (pid !== undefined && exitCode === null && signalCode === null) process.kill(pid, signal);
+  }
+}

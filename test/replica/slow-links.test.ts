@@ -127,3 +127,37 @@ test('a peer whose long message still moves is not suspected', async () => {
   await town.clock.advance(6000);
   assert.deepEqual([town.surveyPackets, town.answersOf(1)], [0, 1]);
 });
+
+/** The packets that a question of n0 to n1 and its answer take: two if both use the direct link. */
+async function packetsOfExchange(town: Town): Promise<number> {
+  town.forget();
+  town.send({ kind: 'appendRequest', from: town.node(0), to: town.node(1), text: 'short' });
+  await town.clock.advance(700);
+  assert.equal(town.answersOf(1), 1);
+  return town.packets;
+}
+
+test('a detour ends when the direct link works again, although a long message still moves on that link', async () => {
+  const town = new Town(3);
+  town.patienceMs = 1200;
+  await town.ask(0, 200);
+  town.separate(0, 1);
+  await town.ask(0, 3000);
+  town.cut.clear();
+  town.clock.every(50, () => town.transports.get(town.node(0))?.noteAlive(town.node(1)));
+  await town.ask(0, 5000);
+  await town.clock.advance(5000);
+  assert.equal(await packetsOfExchange(town), 2);
+});
+
+test('a far link is not left when a survey confirms it just after a long message was sent', async () => {
+  const town = new Town(3);
+  town.patienceMs = 1200;
+  town.extraMs.set('n0>n1', 300).set('n1>n0', 300);
+  const word = { number: 1, heard: {} };
+  town.transports.get(town.node(2))?.receive(town.node(0), { kind: 'survey', word });
+  await town.clock.advance(100);
+  town.transports.get(town.node(0))?.noteBytes(town.node(1), 1_000_000);
+  await town.clock.advance(5000);
+  assert.equal(await packetsOfExchange(town), 2);
+});

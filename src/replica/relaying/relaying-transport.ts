@@ -269,15 +269,15 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   }
 
   /**
-   * Updates each peer's path from the survey. A working path is kept until a new one is found, and
-   * also while long messages may delay the survey message that would confirm it.
+   * Updates each peer's path from the survey. A working path is kept until a new one is found. No
+   * detour is taken while long messages may delay the survey message that confirms the direct link.
    */
   #followSurvey(): void {
     const nowMs = this.#options.clock.now();
     const lost: Peer[] = [];
     for (const peer of this.#peers.values()) {
       const path = this.#surveyor.survey.path(this.#options.id, peer.id);
-      const isKept = path === null || peer.conversation.isHeldUp(nowMs);
+      const isKept = path === null || (path.length > 1 && peer.conversation.isHeldUp(nowMs));
       const isAnother = !isKept && this.#offer(peer, path);
       const isFound = peer.isDoubted && this.#isReachable(peer);
       if (isFound) this.#trust(peer);

@@ -17,6 +17,7 @@ import {
   catchUp,
   coordinate,
   failOver,
+  measureLink,
   replaceMember,
   settleSnapshots,
   shortLog,
@@ -58,6 +59,7 @@ const catchesUp =
       calmly(t, cluster, {}, async () => {
         const missingBytes = 2_000_000;
         const settle = by === 'snapshot' ? settleSnapshots : undefined;
+        await measureLink(cluster, link);
         assertSentOnce((await catchUp(cluster, link, missingBytes, settle)).bytes, missingBytes);
         const metrics = await cluster.metrics(size - 1);
         const installed = by === 'snapshot' ? 1 : 0;

@@ -71,6 +71,17 @@ export function settleSnapshots(cluster: Cluster): Promise<void> {
   });
 }
 
+/** Gives the last member a link, and waits until the leader has measured it. The limits of a new detour depend on that. */
+export async function measureLink(cluster: Cluster, link: Link): Promise<void> {
+  const last = lastOf(cluster);
+  await cluster.network.set(link, last);
+  await eventually(async () => {
+    const gauge = `\nraft_link_round_trip_seconds{peer="n${last}"} `;
+    const seconds = Number.parseFloat((await cluster.metrics(0)).split(gauge)[1] ?? '');
+    return 1000 * seconds >= (link.roundTripMs ?? 0);
+  });
+}
+
 /**
  * The last member misses some writes, and returns behind a slow link.
  *

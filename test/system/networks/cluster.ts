@@ -49,6 +49,10 @@ export async function eventually(step: () => Promise<unknown>): Promise<void> {
   }
 }
 
+/** The value of a series in a member's metrics, or NaN if it is missing. */
+export const gaugeOf = (metrics: string, series: string): number =>
+  Number.parseFloat(metrics.split(`\n${series} `)[1] ?? '');
+
 export const peerUrlOf = (at: number): string => `http://${addressOf(at)}:2380`;
 
 /** A member's URL for clients, which only the emulator's hosts can reach. */

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import type { Diagnosis } from '../../../src/store/api/doctor.ts';
 import { repositoryFile, run } from '../../support/process.ts';
-import { type Cluster, clientUrlOf, eventually, randomText } from './cluster.ts';
+import { type Cluster, clientUrlOf, eventually, gaugeOf, randomText } from './cluster.ts';
 import type { Link } from './emulator.ts';
 
 type Result = Pick<Diagnosis, 'links' | 'findings'>;
@@ -35,8 +35,8 @@ export async function showsRoundTrips(cluster: Cluster, { roundTripMs = 0 }: Lin
     assert.equal(links.length, size * (size - 1));
     assert.ok(links.every(({ roundTripMicros }) => roundTripMicros >= 1000 * roundTripMs));
   });
-  const metric = /^raft_link_round_trip_seconds\{peer="n2"\} (.+)$/m.exec(await cluster.metrics(1));
-  assert.ok(Number(metric?.[1]) >= roundTripMs / 1000);
+  const seconds = gaugeOf(await cluster.metrics(1), 'raft_link_round_trip_seconds{peer="n2"}');
+  assert.ok(seconds >= roundTripMs / 1000);
   for (const at of cluster.running) assert.doesNotMatch(cluster.logOf(at), /a link is too slow/);
 }
 

@@ -8,7 +8,7 @@ import {
   memberListResponse,
   memberUpdateRequest,
 } from '../../../src/store/api/maintenance.ts';
-import { type Cluster, eventually, peerUrlOf, randomText } from './cluster.ts';
+import { type Cluster, eventually, gaugeOf, peerUrlOf, randomText } from './cluster.ts';
 import type { Link } from './emulator.ts';
 
 /** A member receives at most this many times the bytes that it lacks. */
@@ -62,22 +62,23 @@ export function settleSnapshots(cluster: Cluster): Promise<void> {
   const writer = cluster.client(0);
   return eventually(async () => {
     const metrics = await cluster.metrics(0);
-    const gauge = (name: string): number =>
-      Number.parseInt(metrics.split(`\n${name} `)[1] ?? '', 10);
-    const entries = gauge('raft_last_log_index') - gauge('raft_snapshot_last_index');
+    const entries =
+      gaugeOf(metrics, 'raft_last_log_index') - gaugeOf(metrics, 'raft_snapshot_last_index');
     // Each member draws its own count, from 7 to 10.
     if (entries >= 7 && entries < 10) await writer.put('filler', '');
     return entries < 7;
   });
 }
 
-/** Gives the last member a link, and waits until the leader has measured it. The limits of a new detour depend on that. */
+/** Sets the last member's link, and waits until the leader has measured it. A new detour's limits depend on that. */
 export async function measureLink(cluster: Cluster, link: Link): Promise<void> {
   const last = lastOf(cluster);
   await cluster.network.set(link, last);
   await eventually(async () => {
-    const gauge = `\nraft_link_round_trip_seconds{peer="n${last}"} `;
-    const seconds = Number.parseFloat((await cluster.metrics(0)).split(gauge)[1] ?? '');
+    const seconds = gaugeOf(
+      await cluster.metrics(0),
+      `raft_link_round_trip_seconds{peer="n${last}"}`,
+    );
     return 1000 * seconds >= (link.roundTripMs ?? 0);
   });
 }

@@ -10,6 +10,7 @@ import { type Clock, joinObservers, type Observer } from '../replica/index.ts';
 import { FileWatch } from '../startup/file-watch.ts';
 import { startReplica } from '../startup/start-replica.ts';
 import type { Connection } from '../transport/index.ts';
+import { CommandVersions } from './command-versions.ts';
 import type { TextReplica } from './current-replica.ts';
 import type { DamageReports } from './damage-reports.ts';
 import type { Format } from './formats.ts';
@@ -26,6 +27,7 @@ import { settingsWithin } from './message-sizes.ts';
 import type { NodeDirectory } from './node-directory.ts';
 import { createGuard } from './node-guard.ts';
 import { type CommonOptions, clusterOnNetwork, hasLeaseReads } from './node-options.ts';
+import { isNote } from './notes.ts';
 import { withStartingState } from './starting-state.ts';
 import { type Text, textBytes } from './text.ts';
 import type { AnyTextMachine, Question } from './text-machine.ts';
@@ -61,6 +63,7 @@ export interface IncarnationOptions<Query> extends Lasting<Query> {
 export class Incarnation<Query> {
   readonly ledger: LedgerMachine<Query>;
   readonly upkeep: Upkeep<Query>;
+  readonly versions: CommandVersions;
   /** `guard` and `watch` are null for a node without a directory. */
   readonly guard: Guard | null = null;
   readonly watch: FileWatch | null = null;
@@ -83,12 +86,18 @@ export class Incarnation<Query> {
       machine: inSessions(machine),
       version,
       clock,
+      onVersionReported: () => this.upkeep.checkSoon(),
       onDiverged(divergence) {
         instruments.onDiverged();
         observer?.onDiverged?.(divergence);
       },
     });
     this.upkeep = new Upkeep({ id, machine: this.ledger, version, compareStates, clock });
+    this.versions = new CommandVersions({
+      version,
+      machine: this.ledger,
+      registration: this.upkeep,
+    });
     if (directory === null) return;
     this.guard = createGuard(node, {
       disk: directory.disk,
@@ -114,7 +123,7 @@ export class Incarnation<Query> {
   async start(): Promise<TextReplica<Query>> {
     const { node, machine, directory, instruments, clock, seed, backup } = this.#options;
     const { id, nodes, storage, network, machineVersion = 0, maxOpenRequests } = node;
-    const { ledger, upkeep, guard, watch } = this;
+    const { ledger, upkeep, versions, guard, watch } = this;
     const leaseReads = hasLeaseReads(node);
     const store = createLogStore(node, directory?.disk, instruments.wal, (damage) =>
       watch?.noteDamage(damage),
@@ -130,6 +139,9 @@ export class Incarnation<Query> {
       settings: { ...settingsWithin(network, node.settings), leaseReads },
       machine: ledger,
       sizeOf: textBytes,
+      isInternal: isNote,
+      beforeSend: (text) => (isNote(text) ? text : versions.beforeSend(text)),
+      beforeAppend: (text) => (isNote(text) ? text : versions.beforeAppend(text)),
       store: checkedWhenLoaded(withStartingState(store, starting), storage, (stored) =>
         ledger.checkStored(stored),
       ),
@@ -139,6 +151,7 @@ export class Incarnation<Query> {
       },
       onStopped: this.#onStopped,
       observer: joinObservers(this.#options.observer, {
+        onLoaded: (core) => versions.attach(core),
         onDrain: (effects) => ledger.expect(effects),
         onRoleChange: () => upkeep.checkSoon(),
         onHalted: (reason, _, cause) => this.#options.onHalted(reason, cause),

@@ -12,7 +12,7 @@ import type { Effect, Entry } from '../raft/index.ts';
 import type { Clock } from '../replica/index.ts';
 import { type Divergence, divergenceOf } from './divergence.ts';
 import type { Format } from './formats.ts';
-import { emptyLedger, type Ledger, withNote } from './ledger.ts';
+import { emptyLedger, type Ledger, withCommand, withNote } from './ledger.ts';
 import { decodeLedger, encodeLedger, hasLedger } from './ledger-snapshot.ts';
 import type { LoggedCommand, LoggedResult } from './logged-command.ts';
 import { isNote, parseNote } from './notes.ts';
@@ -41,6 +41,8 @@ export interface LedgerMachineOptions<Query> {
   readonly version: number;
   readonly clock: Clock;
   readonly onDiverged: (divergence: Divergence) => void;
+  /** Called when a node's report of its version is applied. */
+  readonly onVersionReported: () => void;
 }
 
 export class LedgerMachine<Query>
@@ -71,6 +73,11 @@ export class LedgerMachine<Query>
 
   get ledger(): Ledger {
     return this.#ledger;
+  }
+
+  /** Starts a new cluster from a backup of this machine version. No command gets a lower one. */
+  beginAtVersion(usedVersion: number): void {
+    this.#ledger = { ...emptyLedger, usedVersion };
   }
 
   /** This node's state at the latest comparison; null when it was not hashed. */
@@ -122,14 +129,14 @@ export class LedgerMachine<Query>
   /** @throws Error after which the node must stop */
   apply(command: LoggedCommand): LoggedResult {
     const index = this.#position.advance();
-    const version = versionIn(command);
-    this.#checkVersion(version, 'commands');
-    if (version > this.#ledger.usedVersion)
-      this.#ledger = { ...this.#ledger, usedVersion: version };
+    this.#checkVersion(versionIn(command), 'commands');
     const result = this.#options.machine.apply(command);
     const note = noteIn(command);
     if (note !== null) this.#take(note, index);
-    else if (command.kind === 'command') this.#hasChanged = true;
+    else if (command.kind === 'command') {
+      this.#ledger = withCommand(this.#ledger, command.command, index);
+      this.#hasChanged = true;
+    }
     return result;
   }
 
@@ -177,6 +184,7 @@ export class LedgerMachine<Query>
     if (note.kind === 'compare') this.#judge(index, true);
     this.#ledger = withNote(this.#ledger, note, index);
     if (note.kind === 'compare') this.#hashState(index);
+    if (note.kind === 'version') this.#options.onVersionReported();
     if (note.kind === 'state') this.#judge(index, false);
   }
 

@@ -17,10 +17,10 @@ export interface LedgerSnapshot {
 
 /** The bytes before the machine's part. */
 export function encodeLedger({ version, ledger }: LedgerSnapshot): Uint8Array {
-  if (version === 0 && ledger === emptyLedger) return new Uint8Array(0);
-  const { versions, usedVersion, comparison } = ledger;
+  const { versions, usedVersion, isNew, comparison } = ledger;
+  if (version === 0 && versions.size === 0 && comparison === null) return new Uint8Array(0);
   const compared = comparison && { ...comparison, states: [...comparison.states] };
-  const fields = { version, versions: [...versions], usedVersion, comparison: compared };
+  const fields = { version, versions: [...versions], usedVersion, isNew, comparison: compared };
   const text = Buffer.from(JSON.stringify(fields));
   const length = Buffer.alloc(4);
   length.writeUInt32BE(text.length);
@@ -40,14 +40,24 @@ export function hasLedger(data: Uint8Array): boolean {
 export function decodeLedger(data: Uint8Array): LedgerSnapshot & { readonly machine: Uint8Array } {
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
   if (!bytes.subarray(0, mark.length).equals(mark)) {
-    return { version: 0, ledger: emptyLedger, machine: data };
+    return { version: 0, ledger: { ...emptyLedger, isNew: false }, machine: data };
   }
   const start = mark.length + 4;
   const end = start + bytes.readUInt32BE(mark.length);
-  const { version, versions, usedVersion, comparison } = JSON.parse(
-    bytes.subarray(start, end).toString(),
-  );
+  // Snapshots of 0.5.0 and older lack `isNew`.
+  const {
+    version,
+    versions,
+    usedVersion,
+    isNew = false,
+    comparison,
+  } = JSON.parse(bytes.subarray(start, end).toString());
   const compared = comparison && { ...comparison, states: new Map(comparison.states) };
-  const ledger = { versions: new Map<string, number>(versions), usedVersion, comparison: compared };
+  const ledger = {
+    versions: new Map<string, number>(versions),
+    usedVersion,
+    isNew,
+    comparison: compared,
+  };
   return { version, ledger, machine: data.subarray(end) };
 }

@@ -3,7 +3,8 @@
  * states. It depends only on the log, so it is the same on every node. Snapshots contain it.
  */
 
-import type { Note, StateHash } from './notes.ts';
+import { isNote, type Note, parseNote, type StateHash } from './notes.ts';
+import { type Text, versionOf } from './text.ts';
 
 /** The voters' states at one index of the log. */
 export interface Comparison {
@@ -16,12 +17,27 @@ export interface Comparison {
 export interface Ledger {
   /** The latest version that each node has reported. */
   readonly versions: ReadonlyMap<string, number>;
-  /** The highest version that any command was written for. */
+  /** The highest version that any command was written for, or that of the restored backup. */
   readonly usedVersion: number;
+  /** True until the first command of a client in this cluster. */
+  readonly isNew: boolean;
   readonly comparison: Comparison | null;
 }
 
-export const emptyLedger: Ledger = { versions: new Map(), usedVersion: 0, comparison: null };
+export const emptyLedger: Ledger = {
+  versions: new Map(),
+  usedVersion: 0,
+  isNew: true,
+  comparison: null,
+};
+
+/** The ledger after the client's command or the note at `index`. */
+export function withCommand(ledger: Ledger, command: Text, index: number): Ledger {
+  if (isNote(command)) return withNote(ledger, parseNote(command), index);
+  const usedVersion = Math.max(ledger.usedVersion, versionOf(command));
+  const isUnchanged = usedVersion === ledger.usedVersion && !ledger.isNew;
+  return isUnchanged ? ledger : { ...ledger, usedVersion, isNew: false };
+}
 
 /** @param index of the note in the log */
 export function withNote(ledger: Ledger, note: Note, index: number): Ledger {
@@ -38,13 +54,6 @@ export function withNote(ledger: Ledger, note: Note, index: number): Ledger {
       return { ...ledger, comparison: { ...comparison, states } };
     }
   }
-}
-
-/** The highest version that all these nodes support. */
-export function commonVersion(ledger: Ledger, nodes: readonly string[]): number {
-  const lowest = Math.min(...nodes.map((node) => ledger.versions.get(node) ?? 0));
-  // A node that does not support a version already in use has stopped.
-  return Math.max(ledger.usedVersion, lowest);
 }
 
 /** The state that a majority of the voters has, or null when there is none (yet). */

@@ -136,7 +136,7 @@ export class NodeLife<Query> {
 
   /** See `RaftNode.commandVersion`. */
   get commandVersion(): number {
-    return Math.max(this.recovery.commandVersion, this.incarnation?.upkeep.commandVersion ?? 0);
+    return Math.max(this.recovery.commandVersion, this.incarnation?.versions.current ?? 0);
   }
 
   async #run(): Promise<void> {

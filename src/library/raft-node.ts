@@ -21,7 +21,7 @@ import {
 } from './errors.ts';
 import type { Formats } from './formats.ts';
 import { checkNames, checkTimeout } from './option-checks.ts';
-import { asText, bytesOf, faultOf, type Text, writtenFor } from './text.ts';
+import { asText, bytesOf, faultOf, type Text, withVersionAtLeast } from './text.ts';
 import type { Question } from './text-machine.ts';
 import { type TimeLimits, timeLimits } from './time-limits.ts';
 
@@ -207,13 +207,13 @@ export class RaftNode<Command, Query, Result> {
     }
     const text = asText(encoded);
     formats.command.decode(bytesOf(text));
-    return writtenFor(this.commandVersion, text);
+    return withVersionAtLeast(this.commandVersion, text);
   }
 
   /**
-   * The machine version that this node's commands are currently written for: the lowest one of all
-   * members, or 0 until every member has reported its version. Do not send commands that this
-   * version does not support.
+   * The lowest machine version that a new command can get. Once the node is ready, it is the lowest
+   * version of all members, as far as this node knows. During a rolling upgrade, do not send
+   * commands that this version does not support.
    */
   get commandVersion(): number {
     return this.#parts.life.commandVersion;

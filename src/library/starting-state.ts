@@ -29,7 +29,7 @@ export interface StartingState {
   /** Takes the state from the backup. */
   readonly machine: Pick<AnyTextMachine<never>, 'restore' | 'restoreParts'>;
   /** Wraps the machine, and gives the snapshots of this node. */
-  readonly ledger: Pick<LedgerMachine<never>, 'snapshotParts'>;
+  readonly ledger: Pick<LedgerMachine<never>, 'beginAtVersion' | 'snapshotParts'>;
 }
 
 type Log = StoredLog<LoggedCommand>;
@@ -97,6 +97,7 @@ async function beginWith(
     const what = `is complete, but the machine cannot restore it: ${messageOf(error)}`;
     throw new BackupFault(what, { cause: error });
   }
+  ledger.beginAtVersion(header.machineVersion);
   const term = termOf(hash);
   const entry = { kind: 'noop', index: first, term, bytes: 0 } as const;
   const truncateFrom = log.entries.length === 0 ? null : first;

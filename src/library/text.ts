@@ -32,9 +32,10 @@ function letterAt(text: Text): number {
   return at;
 }
 
-/** Adds the machine version that a command was written for; 0 for none. */
-export function writtenFor(version: number, command: Text): Text {
-  return version === 0 ? command : (`${version}${command}` as Text);
+/** Raises the machine version of a command, unless it is that high already. */
+export function withVersionAtLeast(version: number, command: Text): Text {
+  if (version <= versionOf(command)) return command;
+  return `${version}${command.slice(letterAt(command))}` as Text;
 }
 
 /** The machine version that a command was written for; 0 for none. */

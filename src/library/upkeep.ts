@@ -5,7 +5,6 @@
  */
 
 import type { Cancel, Clock, Replica } from '../replica/index.ts';
-import { commonVersion } from './ledger.ts';
 import type { LedgerMachine } from './ledger-machine.ts';
 import { type Note, noteText } from './notes.ts';
 import type { Text } from './text.ts';
@@ -14,10 +13,19 @@ import type { Question } from './text-machine.ts';
 /** How often to check for tasks, in milliseconds. */
 const intervalMs = 1000;
 
+/** The same until the node has registered, because commands may be waiting for that. */
+const startupIntervalMs = 10;
+
+/** How long a new cluster waits for the versions of absent members, in election timeouts. */
+const graceTimeouts = 2;
+
 /** The time between comparisons while clients change the state, in milliseconds. */
 const comparisonMs = 5000;
 
-type AnyReplica<Query> = Pick<Replica<Text, Question<Query>, Text>, 'status' | 'submit'>;
+type AnyReplica<Query> = Pick<
+  Replica<Text, Question<Query>, Text>,
+  'status' | 'submit' | 'hasCaughtUp' | 'patienceMs'
+>;
 
 export interface UpkeepOptions<Query> {
   readonly id: string;
@@ -36,6 +44,7 @@ export class Upkeep<Query> {
   /** The index of this node's last note; infinite while it is under way. Its own ledger may show it much later. */
   #notedIndex = 0;
   #comparedAtMs: number;
+  #graceEndMs: number | null = null;
 
   constructor(options: UpkeepOptions<Query>) {
     this.#options = options;
@@ -46,12 +55,22 @@ export class Upkeep<Query> {
   begin(replica: AnyReplica<Query>): void {
     if (this.#hasStopped) return;
     this.#replica = replica;
-    this.#stopLooking = this.#options.clock.every(intervalMs, () => this.#look());
+    this.checkSoon();
   }
 
-  /** Checks for tasks soon, because there may be a new leader. */
+  /** Checks for tasks now, instead of at the next interval. */
   checkSoon(): void {
-    this.#options.clock.after(0, () => this.#look());
+    this.#schedule(0);
+  }
+
+  #schedule(ms: number): void {
+    const replica = this.#replica;
+    if (replica === null) return;
+    this.#stopLooking();
+    this.#stopLooking = this.#options.clock.after(ms, () => {
+      this.#schedule(this.isRegistered ? intervalMs : startupIntervalMs);
+      if (replica.hasCaughtUp) this.#look(replica);
+    });
   }
 
   stop(): void {
@@ -60,18 +79,26 @@ export class Upkeep<Query> {
     this.#stopLooking();
   }
 
-  /** The machine version for new commands: the lowest version of all members. */
-  get commandVersion(): number {
-    const { machine, version } = this.#options;
-    const membership = this.#replica?.status().membership;
-    if (version === 0 || membership === undefined) return 0;
-    const { voters, outgoing, learners } = membership;
-    return Math.min(version, commonVersion(machine.ledger, [...voters, ...outgoing, ...learners]));
+  /** Whether this node has caught up since its start, and the log has the version that it runs. */
+  get isRegistered(): boolean {
+    return this.#replica?.hasCaughtUp === true && !this.#mustReportVersion();
   }
 
-  #look(): void {
-    const replica = this.#replica;
-    if (replica === null) return;
+  /** Whether the members that started with this one have had time to report their versions. */
+  get isGracePeriodOver(): boolean {
+    return this.#graceEndMs !== null && this.#options.clock.now() >= this.#graceEndMs;
+  }
+
+  #mustReportVersion(): boolean {
+    const { id, machine, version } = this.#options;
+    const { versions, isNew } = machine.ledger;
+    if (versions.has(id)) return versions.get(id) !== version;
+    // In a new cluster, the others cannot tell a node without a version from an absent one.
+    return version > 0 || (isNew && versions.size > 0);
+  }
+
+  #look(replica: AnyReplica<Query>): void {
+    this.#graceEndMs ??= this.#options.clock.now() + graceTimeouts * replica.patienceMs();
     const { leader, membership, appliedIndex } = replica.status();
     if (appliedIndex < this.#notedIndex) return;
     const note = leader === null ? null : this.#due(leader, membership.voters);
@@ -86,8 +113,8 @@ export class Upkeep<Query> {
   /** The next note that the log lacks, or null. */
   #due(leader: string, voters: readonly string[]): Note | null {
     const { id, machine, version, compareStates, clock } = this.#options;
-    const { versions, comparison } = machine.ledger;
-    if ((versions.get(id) ?? 0) !== version) return { kind: 'version', node: id, version };
+    const { comparison } = machine.ledger;
+    if (this.#mustReportVersion()) return { kind: 'version', node: id, version };
     const hash = machine.comparedHash;
     if (comparison !== null && hash !== null) {
       const { index, voters, states } = comparison;

@@ -53,6 +53,8 @@ export interface DispatcherOptions<Command, Query, Result> {
   readonly onForwarded: (outcome: Outcome<SessionResult<Result>>) => void;
   /** See `ReplicaOptions`. */
   readonly isLargeResult?: ((result: Result) => boolean) | undefined;
+  /** See `ReplicaOptions`. */
+  readonly beforeSend?: ((command: Command) => Command | null) | undefined;
 }
 
 /** The time before a retry grows to at most this many times its first value. */
@@ -73,6 +75,10 @@ export class Dispatcher<Command, Query, Result> {
   #earliestRetryMs = Number.POSITIVE_INFINITY;
   /** When a long message last moved slowly on the link with the leader. */
   #slowAtMs = Number.NEGATIVE_INFINITY;
+  /** Whether `beforeSend` has held a command since the last retries. */
+  #hasHeldCommands = false;
+  /** The log index at which this run first opened a session; infinite until then. */
+  firstSessionIndex: number = Number.POSITIVE_INFINITY;
 
   constructor(options: DispatcherOptions<Command, Query, Result>) {
     this.#options = options;
@@ -96,7 +102,10 @@ export class Dispatcher<Command, Query, Result> {
   }
 
   submit(request: NewRequest<Command, Query, Result>): void {
-    this.#dispatch(this.#requests.open(request));
+    const opened = this.#requests.open(request);
+    // The next tick sends all commands in order, so that this one does not overtake those that are held.
+    if (this.#hasHeldCommands && opened.operation?.kind === 'command') this.#retryAt(opened, 0);
+    else this.#dispatch(opened);
   }
 
   /** Records that a long message to or from `node` is moving slowly. */
@@ -127,6 +136,7 @@ export class Dispatcher<Command, Query, Result> {
     this.#requests.expire(nowMs, this.#options.slowUntilMs);
     if (this.#leader === null || nowMs < this.#earliestRetryMs) return;
     this.#earliestRetryMs = Number.POSITIVE_INFINITY;
+    this.#hasHeldCommands = false;
     for (const request of this.#requests.all) {
       if (request.retryAtMs <= nowMs) this.#dispatch(request);
       else this.#retryAt(request, request.retryAtMs);
@@ -157,6 +167,7 @@ export class Dispatcher<Command, Query, Result> {
     if (operation?.kind === 'query') {
       return this.#giveToCore(request, (answer) => read(operation.query, answer));
     }
+    if (!this.#finalize(request)) return;
     if (!this.#sendQueues.take(request)) return;
     const command = this.#toSessionCommand(request);
     if (command === null) return;
@@ -230,6 +241,17 @@ export class Dispatcher<Command, Query, Result> {
     if (isOfOldSession && hasSurelyNotHappened(request)) this.#releaseNumber(request);
     if (operation?.kind === 'command') request.command ??= this.#session.number(operation.command);
     return request.command;
+  }
+
+  /** Applies `beforeSend` to a command that was not sent yet. False if the command is held. */
+  #finalize(request: Request<Command, Query, Result>): boolean {
+    const { beforeSend } = this.#options;
+    const { operation } = request;
+    if (!beforeSend || operation?.kind !== 'command' || request.command !== null) return true;
+    const command = beforeSend(operation.command);
+    if (command === null) this.#hasHeldCommands = true;
+    else request.operation = { kind: 'command', command };
+    return command !== null;
   }
 
   #releaseNumber(request: Request<Command, Query, Result>): void {
@@ -358,7 +380,7 @@ export class Dispatcher<Command, Query, Result> {
         if (request === this.#opening) return;
         return this.#requests.settle(request, { kind: 'done', result: result.result, index });
       case 'opened':
-        if (request === this.#opening) return this.#opened(request, result.session);
+        if (request === this.#opening) return this.#opened(request, result.session, index);
         // No correct leader returns this.
         request.isDoubtful = true;
         return;
@@ -370,7 +392,8 @@ export class Dispatcher<Command, Query, Result> {
     }
   }
 
-  #opened(request: Request<Command, Query, Result>, session: number): void {
+  #opened(request: Request<Command, Query, Result>, session: number, index: LogIndex): void {
+    this.firstSessionIndex = Math.min(this.firstSessionIndex, index);
     this.#session.opened(session);
     this.#requests.end(request);
     const isWaiting = ({ operation, command }: Request<Command, Query, Result>): boolean =>

@@ -168,6 +168,18 @@ export class Effects<Command, Query, Result> {
   }
 
   propose(command: SessionCommand<Command>, bytes: number, answer: Answer<Result>): void {
+    const { beforeAppend } = this.#options;
+    if (!beforeAppend || command.kind !== 'command') return this.#propose(command, bytes, answer);
+    const final = beforeAppend(command.command);
+    if (final === null) return answer({ kind: 'refused', reason: 'notLeader' });
+    this.#propose(
+      final === command.command ? command : { ...command, command: final },
+      bytes,
+      answer,
+    );
+  }
+
+  #propose(command: SessionCommand<Command>, bytes: number, answer: Answer<Result>): void {
     const requestId = this.#coreRequests.open({ answer });
     const input = { kind: 'propose', requestId, command, bytes: sessionBytes + bytes } as const;
     if (!this.#options.gather || command.kind !== 'command') return this.#owner.step(input);

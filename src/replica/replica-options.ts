@@ -55,6 +55,16 @@ export interface ReplicaOptions<Command, Query, Result> {
    */
   readonly gather?: (command: Command, propose: () => void) => void;
   /**
+   * Called before a command of this node's clients is first sent to a leader. Returns the command to send, or null to
+   * hold it until the next tick. Default: the command is sent unchanged.
+   */
+  readonly beforeSend?: (command: Command) => Command | null;
+  /**
+   * Called before a command is proposed to this node's core. Returns the command to append, or null to reject this
+   * attempt, which the sender retries until its deadline. Default: the command is appended unchanged.
+   */
+  readonly beforeAppend?: (command: Command) => Command | null;
+  /**
    * Asked when a snapshot is due, and the machine has applied everything up to `index`. If the answer is no,
    * the log stays complete until the next one is due. Default: yes.
    */
@@ -77,6 +87,11 @@ export interface ReplicaOptions<Command, Query, Result> {
   /** The most operations that may be open at once. More are refused. Default: 10,000. */
   readonly maxOpenRequests?: number;
   /**
+   * Whether a command is the node's own rather than a client's. Such commands, and the sessions that they need, are
+   * exempt from `maxOpenRequests`, because held commands of clients may be waiting for them. Default: none.
+   */
+  readonly isInternal?: (command: Command) => boolean;
+  /**
    * While committed commands of this size wait for the machine, a follower ignores new entries, in bytes. Its leader
    * sends them again. Default: no limit, so the log in memory grows as long as the machine is slower than the leader.
    */
@@ -98,6 +113,8 @@ const kinds: OptionKinds<ReplicaOptions<never, never, never>> = {
   sizeOf: 'function',
   isLargeResult: 'function',
   gather: 'function',
+  beforeSend: 'function',
+  beforeAppend: 'function',
   wantsSnapshot: 'function',
   isHeld: 'function',
   store: 'object',
@@ -106,6 +123,7 @@ const kinds: OptionKinds<ReplicaOptions<never, never, never>> = {
   observer: 'object',
   readConsistency: 'text',
   maxOpenRequests: 'number',
+  isInternal: 'function',
   maxUnappliedBytes: 'number',
   hasRoomFor: 'function',
 };

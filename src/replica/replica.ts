@@ -85,6 +85,7 @@ export class Replica<Command, Query, Result> {
       id,
       clock,
       isLargeResult,
+      beforeSend: options.beforeSend,
       life: drawLife(createRandom(seed)),
       // After this time without an answer, the followers have not heard the leader either.
       patienceMs: () => this.patienceMs(),
@@ -127,13 +128,25 @@ export class Replica<Command, Query, Result> {
     return this.#isStopped ? null : this.#dispatcher.leader;
   }
 
+  /**
+   * Whether the machine has applied everything that was committed before this replica started. A replica opens a session
+   * after each start, and that entry follows all earlier commits. The commit index alone cannot show this: it is not
+   * persisted, so a new leader's may be too low, and a deposed leader's is stale.
+   */
+  get hasCaughtUp(): boolean {
+    return this.#core.view.appliedIndex >= this.#dispatcher.firstSessionIndex;
+  }
+
   /** The number of requests that wait for an answer, including forwarded ones. */
   get openRequests(): number {
     return this.#dispatcher.size + this.#forwarded.size;
   }
 
-  #isFull(): boolean {
-    return this.openRequests >= (this.#options.maxOpenRequests ?? defaultMaxOpenRequests);
+  #isFullFor(request: Operation<Command, Query> | SessionCommand<Command>): boolean {
+    const { maxOpenRequests = defaultMaxOpenRequests, isInternal } = this.#options;
+    if (this.openRequests < maxOpenRequests) return false;
+    if (isInternal === undefined || request.kind === 'query') return true;
+    return request.kind === 'command' && !isInternal(request.command);
   }
 
   /** The measurements of the link with a node, if the transport has any. */
@@ -193,7 +206,7 @@ export class Replica<Command, Query, Result> {
         observer?.onAnswered?.(operation.kind, outcome, clock.now() - startMs);
       };
       if (this.#isStopped) return settle({ kind: 'refused', reason: 'stopped' });
-      if (this.#isFull()) return settle({ kind: 'refused', reason: 'overloaded' });
+      if (this.#isFullFor(operation)) return settle({ kind: 'refused', reason: 'overloaded' });
       const [deadlineMs, latestMs] = [startMs + timeoutMs, startMs + Math.max(timeoutMs, limitMs)];
       this.#dispatcher.submit({ operation, command: null, bytes, deadlineMs, latestMs, settle });
       this.#setTimer();
@@ -261,7 +274,7 @@ export class Replica<Command, Query, Result> {
     observer?.onReceived?.(message);
     switch (message.kind) {
       case 'forwardRequest': {
-        const isFull = !hasRoomFor(message) || this.#isFull();
+        const isFull = !hasRoomFor(message) || this.#isFullFor(message.command);
         return this.#forwarded.receive(message, clock.now(), this.leader === id, isFull);
       }
       case 'snapshotRequest':

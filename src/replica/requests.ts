@@ -26,7 +26,7 @@ export interface Attempt {
 export interface Request<Command, Query, Result> {
   readonly id: number;
   /** The client's operation. Null when this node opens its session. */
-  readonly operation: Operation<Command, Query> | null;
+  operation: Operation<Command, Query> | null;
   /** The size of its command; 0 when it has none. */
   readonly bytes: number;
   /** In the time of the replica's clock. */

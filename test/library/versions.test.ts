@@ -109,8 +109,8 @@ test('a new version is used when every member runs it, and machines are told', a
     await clock.advance(4000);
   }
   assert.equal(nodes[1]?.commandVersion, 3);
-  assert.equal(await passing(clock, nodes[1]?.command('anna*5') ?? reject()), 6);
-  assert.equal(await passing(clock, nodes[2]?.query('anna*5') ?? reject()), 3);
+  assert.equal(await passing(clock, nodes[1]?.command('anna*5') ?? reject()), 11);
+  assert.equal(await passing(clock, nodes[2]?.query('anna*5') ?? reject()), 2);
   assert.equal(machines.get('c')?.told.at(-1), 3);
   assert.ok(machines.get('c')?.told.includes(2), 'commands of old are told apart');
 });

@@ -118,9 +118,17 @@ export class NodeLife<Query> {
     };
   }
 
+  /** Includes the report of this node's version, so that an upgrade is in effect when the last node is ready. */
+  get hasCaughtUp(): boolean {
+    return this.incarnation?.upkeep.isRegistered ?? false;
+  }
+
   /** See `RaftNode.ready`. */
   whenReady(): Promise<boolean> {
-    const { readyz } = nodeHealth(() => this.replica.status());
+    const { readyz } = nodeHealth(
+      () => this.replica.status(),
+      () => this.hasCaughtUp,
+    );
     return new Promise((resolve) => {
       const end = (isReady: boolean): void => {
         cancel();
@@ -143,7 +151,7 @@ export class NodeLife<Query> {
     const { directory, reports } = this.#options;
     const folder = directory && (await directory.unfinishedHealing());
     if (folder !== null) {
-      this.recovery.begin(0, 0);
+      this.recovery.begin(0);
       reports.setAside(folder);
     }
     await this.#cycle.run();
@@ -241,7 +249,7 @@ export class NodeLife<Query> {
   #retire(next: Step): void {
     const { node, instruments } = this.#options;
     this.#next = next;
-    this.recovery.begin(this.replica.status().appliedIndex, this.commandVersion);
+    this.recovery.begin(this.commandVersion);
     if (this.replica.replica === null) return;
     instruments.observer.onHalted?.('it heals', null);
     this.replica.retire();

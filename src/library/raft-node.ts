@@ -87,8 +87,9 @@ export class RaftNode<Command, Query, Result> {
   }
 
   /**
-   * Resolves when the next node may be stopped: this one knows a leader and has caught up, and after
-   * a loss of its data it has its vote again. `/readyz` makes the same checks.
+   * Resolves when the next node may be stopped: this one knows a leader, has applied everything
+   * that was committed before it started, and after a loss of its data has its vote again.
+   * `/readyz` makes the same checks.
    *
    * @throws OperationError when the node stops first
    */

@@ -1,8 +1,7 @@
 /** Tracks a node from the stop of a damaged replica until the next replica has caught up. */
 
 import type { Guard } from '../identity/index.ts';
-import type { RaftStatus } from '../raft/index.ts';
-import type { Cancel, Clock } from '../replica/index.ts';
+import type { Cancel, Clock, Replica } from '../replica/index.ts';
 import type { FileWatch } from '../startup/file-watch.ts';
 import type { DamageReports } from './damage-reports.ts';
 
@@ -23,7 +22,6 @@ export class Recovery {
   #isOver = true;
   readonly #clock: Clock;
   readonly #reports: DamageReports;
-  #appliedIndex = 0;
   #stopLooking: Cancel = () => {};
   #isStopped = false;
 
@@ -32,29 +30,27 @@ export class Recovery {
     this.#reports = reports;
   }
 
-  /** Call this before the machine loses its state, which reaches up to `appliedIndex`. */
-  begin(appliedIndex: number, commandVersion: number): void {
+  /** Call this before the machine loses its state. */
+  begin(commandVersion: number): void {
     this.#stopLooking();
     this.hasState = false;
     this.#isOver = false;
     this.commandVersion = commandVersion;
-    this.#appliedIndex = Math.max(this.#appliedIndex, appliedIndex);
   }
 
   /** Call this when a new replica has started. */
-  follow({ guard, watch }: Followed, replica: { status(): RaftStatus }): void {
+  follow(
+    { guard, watch }: Followed,
+    replica: Pick<Replica<never, never, never>, 'hasCaughtUp'>,
+  ): void {
     if (this.hasState || this.#isStopped || guard === null || watch === null) return;
     // A start does not read the tables of a machine. So it may have succeeded with damaged files.
     let isChecked = false;
     void watch.scrub.checkNow().then(() => {
       isChecked = true;
     });
-    let goal: number | null = null;
     this.#stopLooking = this.#clock.every(lookMs, () => {
-      const { leader, commitIndex, appliedIndex } = replica.status();
-      const isBack = leader !== null && commitIndex > 0 && !guard.isRejoining;
-      if (isBack) goal ??= Math.max(commitIndex, this.#appliedIndex);
-      if (goal === null || appliedIndex < goal) return;
+      if (!replica.hasCaughtUp || guard.isRejoining) return;
       this.hasState = true;
       this.commandVersion = 0;
       if (!isChecked) return;

@@ -71,7 +71,13 @@ export async function startNode<Command, Query, Result, Snapshot>(
     },
   });
   await life.start();
-  instruments.attach(life.replica);
+  instruments.attach({
+    status: () => life.replica.status(),
+    measures: (node) => life.replica.measures(node),
+    get hasCaughtUp() {
+      return life.hasCaughtUp;
+    },
+  });
   tools = createTools(options, life, clock, seed);
   return new RaftNode<Command, Query, Result>(id, {
     ...tools,

@@ -103,7 +103,13 @@ const optionKinds: OptionKinds<ServeOptions<never, never, never, never>> = {
 /** What observers may read from a replica and do with it, for any workload. */
 export type ServingReplica = Pick<
   Replica<unknown, unknown, unknown>,
-  'status' | 'explain' | 'openRequests' | 'changeMembership' | 'transferLeadership' | 'stop'
+  | 'status'
+  | 'hasCaughtUp'
+  | 'explain'
+  | 'openRequests'
+  | 'changeMembership'
+  | 'transferLeadership'
+  | 'stop'
 >;
 
 /** What observers may read from the sessions of a machine. */

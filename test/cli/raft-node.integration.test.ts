@@ -6,6 +6,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { workloads } from '../../src/maelstrom/workloads/index.ts';
 import { Child, patience, repositoryFile, run } from '../support/process.ts';
 import { deepUnless } from '../support/tiers.ts';
@@ -116,7 +117,9 @@ for (const { name, requests } of workloads) {
         assert.ok(text.includes(`\n${messages}\n`), messages);
       }
       assert.equal(text.includes('\nkv_keys '), name === 'lin-kv');
-      assert.equal((await fetch(new URL('/readyz', metrics))).status, 200);
+      // A new leader is ready only after its first commit.
+      while ((await fetch(new URL('/readyz', metrics), { method: 'HEAD' })).status !== 200)
+        await sleep(50);
       assert.match(await (await fetch(page)).text(), /^<!doctype html>/);
       const status = (await (await fetch(new URL('/status', metrics))).json()) as { role: string };
       assert.equal(status.role, 'leader');

@@ -6,13 +6,19 @@ import type { HealthCheck, HealthChecks, HealthResult } from '../metrics/health.
 /** A node that is further behind, in entries, is not ready. */
 const behindMax = 1_000;
 
+const replaying = 'the node has not yet applied all entries that were committed before it started';
+
 /**
  * A stopped node is not alive, because only a restart helps. A node that cannot answer, or is
  * behind, is not ready.
  *
  * @param readStatus returns the node's status, or undefined before it has started
+ * @param hasCaughtUp see `Replica.hasCaughtUp`
  */
-export function nodeHealth(readStatus: () => RaftStatus | undefined): HealthChecks {
+export function nodeHealth(
+  readStatus: () => RaftStatus | undefined,
+  hasCaughtUp: () => boolean,
+): HealthChecks {
   const asked = (name: string, judge: (status: RaftStatus) => string | null): HealthCheck => ({
     name,
     check: () => resultOf(readStatus(), judge),
@@ -30,7 +36,7 @@ export function nodeHealth(readStatus: () => RaftStatus | undefined): HealthChec
       asked('running', whyStopped),
       asked('member', whyNoMember),
       asked('leader', ({ leader }) => (leader === null ? 'no leader is known' : null)),
-      asked('caught-up', whyBehind),
+      asked('caught-up', (status) => whyBehind(status) ?? (hasCaughtUp() ? null : replaying)),
     ],
   };
 }

@@ -7,6 +7,7 @@ import { wallSeconds } from '../metrics/wall-clock.ts';
 /** The values that the metrics read from a replica at each scrape. */
 export interface Scraped {
   status(): RaftStatus;
+  readonly hasCaughtUp: boolean;
   measures?(node: NodeId): LinkMeasures | null;
 }
 
@@ -38,6 +39,11 @@ export class RaftSource {
   /** Undefined before the replica has started. */
   status(): RaftStatus | undefined {
     return this.#replica?.status();
+  }
+
+  /** See `Replica.hasCaughtUp`. */
+  get hasCaughtUp(): boolean {
+    return this.#replica?.hasCaughtUp ?? false;
   }
 
   /** Null if the link to this node is not measured. */

@@ -47,7 +47,12 @@ export function registerRaftMetrics(
   { version, clock = realClock }: RaftMetricsOptions,
 ): RaftMetrics {
   const source = new RaftSource(clock);
-  registry.addHealthChecks(nodeHealth(() => source.status()));
+  registry.addHealthChecks(
+    nodeHealth(
+      () => source.status(),
+      () => source.hasCaughtUp,
+    ),
+  );
   // In the order in which families are shown.
   const instruments: Instrument[] = [
     source.observer,

@@ -20,9 +20,16 @@ const follower = {
 type State = { readonly [K in keyof RaftStatus]?: unknown };
 
 /** The checks that fail in this state, with their reasons; of a follower that is well otherwise. */
-function failures(probe: 'livez' | 'readyz', state: State | null): { [name: string]: string } {
+function failures(
+  probe: 'livez' | 'readyz',
+  state: State | null,
+  hasCaughtUp = true,
+): { [name: string]: string } {
   const status = state === null ? undefined : ({ ...follower, ...state } as RaftStatus);
-  const checks: readonly HealthCheck[] = nodeHealth(() => status)[probe];
+  const checks: readonly HealthCheck[] = nodeHealth(
+    () => status,
+    () => hasCaughtUp,
+  )[probe];
   return Object.fromEntries(
     checks.flatMap(({ name, check }) => {
       const result = check();
@@ -68,4 +75,11 @@ test('a node that no membership names is not ready', () => {
 test('a node that loads its store is alive, and not ready', () => {
   assert.deepEqual(failures('livez', null), {});
   assert.equal(failures('readyz', null)['leader'], 'the node has not started yet');
+});
+
+test('a new leader that has not replayed its log is not ready', () => {
+  const state = { role: 'leader', leader: 'n1', commitIndex: 0, appliedIndex: 0, leaderCommit: 0 };
+  assert.deepEqual(failures('readyz', state, false), {
+    'caught-up': 'the node has not yet applied all entries that were committed before it started',
+  });
 });

@@ -1,7 +1,6 @@
 /** Reads a backup, after it has checked that all of it is there and unchanged. */
 
 import { createHash } from 'node:crypto';
-import { type FileHandle, open } from 'node:fs/promises';
 import { messageOf } from '../common/message-of.ts';
 import {
   BackupFault,
@@ -14,6 +13,7 @@ import {
   parseLength,
   pieceBytes,
 } from './backup-format.ts';
+import type { Host, InputFile } from './host.ts';
 
 export interface OpenBackup {
   readonly header: BackupHeader;
@@ -31,12 +31,13 @@ export interface OpenBackup {
  * @throws Error which names the file and says what is wrong with it
  */
 export async function readBackup<Result>(
+  host: Host,
   path: string,
   use: (backup: OpenBackup) => Promise<Result>,
 ): Promise<Result> {
-  let file: FileHandle | null = null;
+  let file: InputFile | null = null;
   try {
-    file = await open(path, 'r').catch(explained);
+    file = await host.openFile(path).catch(explained);
     return await use(await checked(file));
   } catch (error) {
     if (!(error instanceof BackupFault)) throw error;
@@ -50,7 +51,7 @@ function explained(error: unknown): never {
   throw new BackupFault(`cannot be read: ${messageOf(error)}`, { cause: error });
 }
 
-async function checked(file: FileHandle): Promise<OpenBackup> {
+async function checked(file: InputFile): Promise<OpenBackup> {
   const { size } = await file.stat();
   const head = parseHead(await read(file, 0, Math.min(size, maxHeadBytes)));
   const end = size - endBytes;
@@ -72,13 +73,13 @@ async function checked(file: FileHandle): Promise<OpenBackup> {
   };
 }
 
-async function* piecesOf(file: FileHandle, from: number, to: number): AsyncIterable<Uint8Array> {
+async function* piecesOf(file: InputFile, from: number, to: number): AsyncIterable<Uint8Array> {
   for (let at = from; at < to; at += pieceBytes) {
     yield await read(file, at, Math.min(pieceBytes, to - at));
   }
 }
 
-async function read(file: FileHandle, position: number, bytes: number): Promise<Buffer> {
+async function read(file: InputFile, position: number, bytes: number): Promise<Buffer> {
   const data = Buffer.allocUnsafe(bytes);
   for (let done = 0; done < bytes; ) {
     const { bytesRead } = await file

@@ -1,10 +1,10 @@
 /** Writes a backup. The file has its name only when it is complete and durable. */
 
-import { createHash, randomBytes } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { basename, dirname } from 'node:path';
 import { messageOf } from '../common/message-of.ts';
-import { nodeDisk } from '../persistence/index.ts';
 import { type BackupHeader, encodeHead, encodeLength } from './backup-format.ts';
+import type { Host } from './host.ts';
 
 /**
  * Other work runs between the pieces.
@@ -13,14 +13,15 @@ import { type BackupHeader, encodeHead, encodeLength } from './backup-format.ts'
  * @throws Error when the file cannot be written
  */
 export async function writeBackup(
+  host: Host,
   path: string,
   header: BackupHeader,
   pieces: Iterable<Uint8Array>,
 ): Promise<void> {
-  const disk = nodeDisk(dirname(path));
+  const disk = host.disk(dirname(path));
   const name = basename(path);
   // Two processes may write backups with the same name.
-  const partial = `${name}.${randomBytes(4).toString('hex')}.part`;
+  const partial = `${name}.${host.createId().slice(0, 8)}.part`;
   const hash = createHash('sha256');
   try {
     const file = await disk.open(partial);

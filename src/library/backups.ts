@@ -5,10 +5,12 @@ import type { Outcome } from '../replica/index.ts';
 import { pieceBytes } from './backup-format.ts';
 import { writeBackup } from './backup-writing.ts';
 import type { CurrentReplica } from './current-replica.ts';
+import type { Host } from './host.ts';
 import { StateReplaced } from './text-machine.ts';
 import type { TimeLimits } from './time-limits.ts';
 
 export interface BackupsOptions<Query> {
+  readonly host: Host;
   readonly replica: Pick<CurrentReplica<Query>, 'submit'>;
   readonly machineVersion: number;
   readonly cluster: string;
@@ -45,7 +47,7 @@ export class Backups<Query> {
   }
 
   async #write(path: string, { timeoutMs, limitMs }: TimeLimits): Promise<Outcome<unknown>> {
-    const { replica, machineVersion, cluster, appliedIndex } = this.#options;
+    const { host, replica, machineVersion, cluster, appliedIndex } = this.#options;
     for (;;) {
       let parts: Iterable<Uint8Array> = [];
       let index = 0;
@@ -59,7 +61,7 @@ export class Backups<Query> {
       if (outcome.kind !== 'done') return outcome;
       const header = { machineVersion, index: Math.max(index, outcome.index), cluster };
       try {
-        await writeBackup(path, header, this.#whileRunning(parts));
+        await writeBackup(host, path, header, this.#whileRunning(parts));
         return outcome;
       } catch (error) {
         if (error instanceof Stopped) return { kind: 'refused', reason: 'stopped' };

@@ -5,7 +5,7 @@
 
 import { Ending } from '../common/ending.ts';
 import type { Consent, Guard } from '../identity/index.ts';
-import { FileStore, nodeDisk } from '../persistence/index.ts';
+import { FileStore } from '../persistence/index.ts';
 import { type Clock, joinObservers, type Observer } from '../replica/index.ts';
 import { FileWatch } from '../startup/file-watch.ts';
 import { startReplica } from '../startup/start-replica.ts';
@@ -14,6 +14,7 @@ import { CommandVersions } from './command-versions.ts';
 import type { TextReplica } from './current-replica.ts';
 import type { DamageReports } from './damage-reports.ts';
 import type { Format } from './formats.ts';
+import type { Host } from './host.ts';
 import type { Instruments } from './instruments.ts';
 import { LedgerMachine } from './ledger-machine.ts';
 import { type ClosableLogStore, checkedWhenLoaded, createLogStore } from './log-store.ts';
@@ -35,6 +36,7 @@ import { Upkeep } from './upkeep.ts';
 
 /** What all incarnations of a node share. */
 export interface Lasting<Query> {
+  readonly host: Host;
   readonly node: CommonOptions;
   readonly machine: AnyTextMachine<Query>;
   readonly commandFormat: Format<unknown>;
@@ -75,7 +77,7 @@ export class Incarnation<Query> {
   #onStopped = (): void => {};
 
   constructor(options: IncarnationOptions<Query>) {
-    const { node, machine, directory, instruments, clock } = options;
+    const { host, node, machine, directory, instruments, clock } = options;
     const { id, machineVersion: version = 0, compareStates = true, observer } = node;
     this.#options = options;
     this.stopped = new Promise((resolve) => {
@@ -102,12 +104,13 @@ export class Incarnation<Query> {
     this.guard = createGuard(node, {
       disk: directory.disk,
       clock,
+      createId: host.createId,
       halt: options.onHalted,
       checkFiles: async () => this.watch?.scrub.checkNow(),
     });
     this.watch = new FileWatch({
       clock,
-      diskOf: nodeDisk,
+      diskOf: host.disk,
       files: directory.damagedFiles,
       isSupported: directory.isHealable,
       mayRejoin: Boolean(node.rejoinAs),
@@ -121,15 +124,15 @@ export class Incarnation<Query> {
 
   /** @throws see `startNode`. Call `close` after a failure too */
   async start(): Promise<TextReplica<Query>> {
-    const { node, machine, directory, instruments, clock, seed, backup } = this.#options;
+    const { host, node, machine, directory, instruments, clock, seed, backup } = this.#options;
     const { id, nodes, storage, network, machineVersion = 0, maxOpenRequests } = node;
     const { ledger, upkeep, versions, guard, watch } = this;
     const leaseReads = hasLeaseReads(node);
-    const store = createLogStore(node, directory?.disk, instruments.wal, (damage) =>
+    const store = createLogStore(host, node, directory?.disk, instruments.wal, (damage) =>
       watch?.noteDamage(damage),
     );
     this.#store = store;
-    const starting = { id, backup, nodes, machineVersion, machine, ledger };
+    const starting = { host, id, backup, nodes, machineVersion, machine, ledger };
     const replica = await startReplica<Text, Question<Query>, Text>({
       node: id,
       first: nodes,

@@ -11,6 +11,7 @@ import {
 } from '../persistence/index.ts';
 import { withLoading } from '../persistence/with-loading.ts';
 import type { LogIndex } from '../raft/index.ts';
+import type { Host } from './host.ts';
 import type { Instruments } from './instruments.ts';
 import { hasLedger } from './ledger-snapshot.ts';
 import { type LoggedCommand, loggedCommandFormat } from './logged-command.ts';
@@ -21,6 +22,7 @@ export type ClosableLogStore = LogStore<LoggedCommand> & { close?(): Promise<voi
 
 /** @param disk the disk of `storage.directory` */
 export function createLogStore(
+  { createId }: Host,
   options: CommonOptions,
   disk: Disk | undefined,
   wal: Instruments['wal'],
@@ -34,6 +36,7 @@ export function createLogStore(
     disk,
     node: id,
     cluster: clusterOf(options),
+    createId,
     onDamage,
     format: loggedCommandFormat,
     onRepair(repair) {

@@ -1,16 +1,15 @@
 /** All files of a node, including those of its machine. */
 
-import { existsSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { messageOf } from '../common/message-of.ts';
 import { type Consent, examineState } from '../identity/index.ts';
 import type { HealableFiles, MachineFiles } from '../machine/machine.ts';
 import { identityFile } from '../persistence/identity.ts';
-import { type Disk, nodeDisk } from '../persistence/index.ts';
+import type { Disk } from '../persistence/index.ts';
 import { segmentName, segmentNumbers } from '../persistence/segment-file.ts';
 import { isSnapshotFile } from '../persistence/snapshot-file.ts';
 import { DamagedFiles, damagedFolder } from '../startup/damaged-files.ts';
+import type { Folders } from '../startup/folders.ts';
 
 export class NodeDirectory {
   readonly disk: Disk;
@@ -22,14 +21,16 @@ export class NodeDirectory {
   /** The paths are absolute, because the process may change its working directory. */
   readonly #home: string;
   readonly #others: readonly string[];
+  readonly #folders: Folders;
 
-  constructor(disk: Disk, machineFiles: MachineFiles | undefined) {
+  constructor(folders: Folders, disk: Disk, machineFiles: MachineFiles | undefined) {
+    this.#folders = folders;
     this.disk = disk;
     this.ofMachine = machineFiles?.healable ?? null;
     this.isHealable = machineFiles === undefined || this.ofMachine !== null;
     this.#home = resolve(this.disk.path);
     this.#others = this.ofMachine === null ? [] : [resolve(this.ofMachine.directory)];
-    this.damagedFiles = new DamagedFiles(this.#home, this.#others);
+    this.damagedFiles = new DamagedFiles(this.#home, this.#others, folders);
   }
 
   /** Whether a file is in a directory of this node. */
@@ -40,8 +41,9 @@ export class NodeDirectory {
   /** The folder with the old files, if an earlier process has set them aside and has not rejoined. Otherwise null. */
   async unfinishedHealing(): Promise<string | null> {
     const folder = join(this.#home, damagedFolder);
-    if (!existsSync(folder)) return null;
     // Ignore errors here, because the start reports them.
+    const healings = await this.#folders.namesIn(folder).catch(() => []);
+    if (healings.length === 0) return null;
     const state = await examineState(this.disk).catch(() => null);
     return state !== null && 'isRejoining' in state && state.isRejoining ? folder : null;
   }
@@ -52,7 +54,7 @@ export class NodeDirectory {
    * @throws Error when the disk fails, or another process has taken a directory
    */
   async setAside(consent: Consent): Promise<string> {
-    const disks = [this.#home, ...this.#others].map((path) => nodeDisk(path));
+    const disks = [this.#home, ...this.#others].map((path) => this.#folders.disk(path));
     try {
       for (const disk of disks) await disk.acquire();
       return await this.damagedFiles.setAside(await this.#paths(), consent);
@@ -65,12 +67,14 @@ export class NodeDirectory {
   }
 
   async #paths(): Promise<string[]> {
-    const names = await readdir(this.#home);
+    const names = await this.#folders.namesIn(this.#home);
     const segments = segmentNumbers(names).map(segmentName);
     const ofLog = [identityFile, ...segments, ...names.filter(isSnapshotFile)];
     const paths = ofLog.map((name) => join(this.#home, name));
     for (const directory of this.#others) {
-      const owned = (await readdir(directory)).filter((name) => this.ofMachine?.owns(name));
+      const owned = (await this.#folders.namesIn(directory)).filter((name) =>
+        this.ofMachine?.owns(name),
+      );
       paths.push(...owned.map((name) => join(directory, name)));
     }
     return paths;

@@ -1,18 +1,17 @@
 /** The guard of a node with a directory. */
 
-import { randomBytes } from 'node:crypto';
 import { Guard, type GuardOptions } from '../identity/index.ts';
 import type { CommonOptions } from './node-options.ts';
 
 export interface NodeGuardOptions
-  extends Required<Pick<GuardOptions, 'disk' | 'clock' | 'checkFiles'>> {
+  extends Required<Pick<GuardOptions, 'disk' | 'clock' | 'createId' | 'checkFiles'>> {
   /** Stops the node. */
   readonly halt: (reason: string) => void;
 }
 
 export function createGuard(
   { id, nodes, observer, rejoinAs }: CommonOptions,
-  { disk, clock, checkFiles, halt }: NodeGuardOptions,
+  { disk, clock, createId, checkFiles, halt }: NodeGuardOptions,
 ): Guard {
   const guard: Guard = new Guard({
     node: id,
@@ -20,7 +19,7 @@ export function createGuard(
     disk,
     checkFiles,
     clock,
-    createId: () => randomBytes(16).toString('hex'),
+    createId,
     // A node may keep the option `backup`, and then restores it again after it was wiped.
     isRestoreNew: false,
     rejoinsAs: rejoinAs ?? null,

@@ -4,7 +4,6 @@ import { Ending } from '../common/ending.ts';
 import { messageOf } from '../common/message-of.ts';
 import { nodeHealth } from '../observe/instruments/health.ts';
 import { damageOf } from '../persistence/file-damage.ts';
-import { nodeDisk } from '../persistence/index.ts';
 import { asNodeId, membershipOf, Raft, type RoleChange } from '../raft/index.ts';
 import { joinObservers, type Observer } from '../replica/index.ts';
 import { LifeCycle, type Step } from '../startup/life-cycle.ts';
@@ -44,7 +43,7 @@ export class NodeLife<Query> {
   #onStarted = (): void => {};
 
   constructor(options: NodeLifeOptions<Query>) {
-    const { node, clock, seed, reports, directory } = options;
+    const { host, node, clock, seed, reports, directory } = options;
     const membership = membershipOf(node.nodes.map(asNodeId));
     const blank = Raft.create({ id: asNodeId(node.id), membership, seed }).status();
     this.#options = options;
@@ -52,9 +51,9 @@ export class NodeLife<Query> {
     this.recovery = new Recovery(clock, reports);
     this.#cycle = new LifeCycle({
       clock,
-      diskOf: nodeDisk,
+      diskOf: host.disk,
       incarnate: (onStarted) => this.#incarnate(onStarted),
-      petitioner: async () => directory && petitionerOf(node, directory),
+      petitioner: async () => directory && petitionerOf(node, directory, host.createId()),
       async setAside(consent) {
         if (directory !== null) reports.setAside(await directory.setAside(consent));
       },

@@ -1,15 +1,16 @@
 /** Collects what a node needs for a petition when it is too damaged to run. */
 
-import { randomBytes } from 'node:crypto';
 import { readRemains } from '../identity/index.ts';
 import type { Petitioner } from '../startup/life-cycle.ts';
 import { TcpNetwork } from '../transport/index.ts';
 import type { NodeDirectory } from './node-directory.ts';
 import { type CommonOptions, clusterOf, clusterOnNetwork } from './node-options.ts';
 
+/** @param run a random ID for this petition */
 export async function petitionerOf(
   node: CommonOptions,
   directory: NodeDirectory,
+  run: string,
 ): Promise<Petitioner> {
   const { id, nodes, network, rejoinAs } = node;
   const remains = await readRemains(directory.disk);
@@ -22,7 +23,7 @@ export async function petitionerOf(
     node: id,
     name: clusterOnNetwork(node),
     remains,
-    run: randomBytes(16).toString('hex'),
+    run,
     voters: rejoinAs === 'learner' ? others : [id, ...others],
     isSupported: directory.isHealable && (isTcp || cluster !== null),
     isIdentified: identity

@@ -1,7 +1,6 @@
 /** Starts a node: connects a machine, a store and a network with a replica. */
 
 import { randomInt } from 'node:crypto';
-import { nodeDisk } from '../persistence/index.ts';
 import { asNodeId, createRandom } from '../raft/index.ts';
 import { drawLife } from '../raft/life.ts';
 import { type Clock, realClock } from '../replica/index.ts';
@@ -9,6 +8,7 @@ import { Backups } from './backups.ts';
 import { Controls } from './controls.ts';
 import { DamageReports } from './damage-reports.ts';
 import { type Formats, withDefaults } from './formats.ts';
+import { type Host, realHost } from './host.ts';
 import { createInstruments } from './instruments.ts';
 import { newMachine } from './new-machine.ts';
 import { NodeDirectory } from './node-directory.ts';
@@ -34,7 +34,15 @@ import { TextMachine } from './text-machine.ts';
  * @throws StoreRefusal when the directory is in use, belongs to another node, or is damaged and cannot heal
  * @throws Error when the node's name or address is in use, the directory cannot be used, or the backup cannot be read
  */
-export async function startNode<Command, Query, Result, Snapshot>(
+export function startNode<Command, Query, Result, Snapshot>(
+  options: NodeOptions<Command, Query, Result, Snapshot>,
+): Promise<RaftNode<Command, Query, Result>> {
+  return startNodeOn(realHost, options);
+}
+
+/** @internal Like `startNode`, on a real or simulated host. */
+export async function startNodeOn<Command, Query, Result, Snapshot>(
+  host: Host,
   options: NodeOptions<Command, Query, Result, Snapshot>,
 ): Promise<RaftNode<Command, Query, Result>> {
   checkOptions(options);
@@ -52,9 +60,10 @@ export async function startNode<Command, Query, Result, Snapshot>(
   };
   const instruments = createInstruments(options.metrics, clock, path === null ? null : damage);
   const directory =
-    path === null ? null : new NodeDirectory(nodeDisk(path, instruments.wal), machine.files);
+    path === null ? null : new NodeDirectory(host, host.disk(path, instruments.wal), machine.files);
   let tools: OperatorTools<Query> | null = null;
   const life: NodeLife<Query> = new NodeLife({
+    host,
     node: options,
     machine,
     commandFormat: formats.command,
@@ -78,7 +87,7 @@ export async function startNode<Command, Query, Result, Snapshot>(
       return life.hasCaughtUp;
     },
   });
-  tools = createTools(options, life, clock, seed);
+  tools = createTools(host, options, life, clock, seed);
   return new RaftNode<Command, Query, Result>(id, {
     ...tools,
     life,
@@ -97,6 +106,7 @@ interface OperatorTools<Query> {
 }
 
 function createTools<Query>(
+  host: Host,
   options: CommonOptions,
   life: NodeLife<Query>,
   clock: Clock,
@@ -119,6 +129,7 @@ function createTools<Query>(
       tell: (to, bytes) => connection()?.tell(to, bytes),
     }),
     backups: new Backups({
+      host,
       replica,
       machineVersion,
       cluster: clusterOf(options),

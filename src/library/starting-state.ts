@@ -14,11 +14,13 @@ import { withLoading } from '../persistence/with-loading.ts';
 import { asLogIndex, asNodeId, asTerm, type HardState, membershipOf } from '../raft/index.ts';
 import { BackupFault } from './backup-format.ts';
 import { type OpenBackup, readBackup } from './backup-reading.ts';
+import type { Host } from './host.ts';
 import type { LedgerMachine } from './ledger-machine.ts';
 import type { LoggedCommand } from './logged-command.ts';
 import type { AnyTextMachine } from './text-machine.ts';
 
 export interface StartingState {
+  readonly host: Host;
   readonly id: string;
   /** The path of the backup; null if the node begins with the machine's first state. */
   readonly backup: string | null;
@@ -62,11 +64,11 @@ async function begun(
   starting: StartingState,
 ): Promise<Log> {
   const { hardState, snapshot, entries } = log;
-  const { backup, id } = starting;
+  const { host, backup, id } = starting;
   if (hardState.currentTerm > 0 || hardState.votedFor !== null) return log;
   if (snapshot !== null) return inTerm(store, log, snapshot.term);
   if (backup !== null) {
-    return readBackup(backup, (file) => beginWith(file, store, log, starting));
+    return readBackup(host, backup, (file) => beginWith(file, store, log, starting));
   }
   if (entries.length === 0) return log;
   throw new Error(

@@ -8,6 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { Backups } from '../../src/library/backups.ts';
 import { withDefaults } from '../../src/library/formats.ts';
+import { realHost } from '../../src/library/host.ts';
 import {
   bytesFormat,
   LocalNetwork,
@@ -363,6 +364,7 @@ test('a backup begins again when a snapshot from the leader replaces the state',
   };
   let asked = 0;
   const backups = new Backups<undefined>({
+    host: realHost,
     replica: {
       async submit(operation: Operation<Text, Question<undefined>>): Promise<Outcome<Text>> {
         assert.ok(operation.kind === 'query');

@@ -1,0 +1,32 @@
+/** What a node uses of its process and operating system, besides the clock and the network. The simulator replaces it. */
+
+import { randomBytes } from 'node:crypto';
+import { open } from 'node:fs/promises';
+import { type Disk, type DiskObserver, nodeDisk } from '../persistence/index.ts';
+import { type Folders, realFolders } from '../startup/folders.ts';
+
+/** The part of a `FileHandle` that is needed to read a backup. */
+export interface InputFile {
+  stat(): Promise<{ readonly size: number }>;
+  read(
+    buffer: Uint8Array,
+    offset: number,
+    length: number,
+    position: number,
+  ): Promise<{ readonly bytesRead: number }>;
+  close(): Promise<void>;
+}
+
+export interface Host extends Folders {
+  disk(folder: string, observer?: DiskObserver): Disk;
+  openFile(path: string): Promise<InputFile>;
+  /** Returns a random ID of 32 hexadecimal digits. */
+  createId(): string;
+}
+
+export const realHost: Host = {
+  ...realFolders,
+  disk: nodeDisk,
+  openFile: (path) => open(path, 'r'),
+  createId: () => randomBytes(16).toString('hex'),
+};

@@ -17,22 +17,19 @@ export interface CommandVersionsOptions {
   readonly version: number;
   /** Holds the ledger as of the last applied entry. */
   readonly machine: { readonly ledger: Ledger };
+  /** Returns null until the log is loaded. */
+  readonly core: () => RaftView | null;
   /** See `Upkeep`. */
   readonly registration: { readonly isRegistered: boolean; readonly isGracePeriodOver: boolean };
 }
 
 export class CommandVersions {
   readonly #options: CommandVersionsOptions;
-  #core: RaftView | null = null;
   /** The ledger at an index of the leader's log. It stays valid for the term, because a leader only appends. */
   #scanned: { readonly term: number; index: number; ledger: Ledger } | null = null;
 
   constructor(options: CommandVersionsOptions) {
     this.#options = options;
-  }
-
-  attach(core: RaftView): void {
-    this.#core = core;
   }
 
   /** The lowest version that a new command can get. */
@@ -48,8 +45,9 @@ export class CommandVersions {
 
   /** Returns the command that a leader appends, or null while its version is unknown. */
   beforeAppend(command: Text): Text | null {
-    if (this.#core?.role.kind !== 'leader') return command;
-    const ledger = this.#ledgerAtEndOfLog(this.#core);
+    const core = this.#options.core();
+    if (core?.role.kind !== 'leader') return command;
+    const ledger = this.#ledgerAtEndOfLog(core);
     // A leader with an outdated machine stops as soon as it applies the newer commands.
     if (ledger === null || ledger.usedVersion > this.#options.version) return null;
     const version = this.#nextVersion(ledger);
@@ -58,14 +56,15 @@ export class CommandVersions {
 
   #proposedVersion(): number | null {
     const { version, machine, registration } = this.#options;
-    if (machine.ledger.usedVersion === version) return version;
+    // In a new cluster, the registration also records the initial state, which must precede all commands.
+    if (machine.ledger.usedVersion === version && !machine.ledger.isNew) return version;
     return registration.isRegistered ? this.#nextVersion(machine.ledger) : null;
   }
 
   #nextVersion(ledger: Ledger): number | null {
-    const { version, registration } = this.#options;
+    const { version, core, registration } = this.#options;
     if (ledger.usedVersion === version) return version;
-    const membership = this.#core?.memberships.at(-1)?.membership;
+    const membership = core()?.memberships.at(-1)?.membership;
     if (membership === undefined) return null;
     const common = commonVersion(ledger, membership, registration.isGracePeriodOver);
     return common === null ? null : Math.min(version, common);

@@ -19,12 +19,16 @@ import type { Question } from './text-machine.ts';
 
 export type TextReplica<Query> = Replica<Text, Question<Query>, Text>;
 
+const unavailable: Outcome<never> = { kind: 'refused', reason: 'noLeader' };
+
 export interface CurrentReplicaOptions {
   readonly clock: Clock;
   /** The status of a node that has had no replica yet. */
   readonly blank: RaftStatus;
   /** Notified of operations that end here instead of in a replica. */
   readonly observer: Pick<Observer, 'onAnswered'>;
+  /** Whether the machine's state is known to be wrong. Operations are then refused. */
+  readonly isWrong: () => boolean;
 }
 
 export class CurrentReplica<Query> {
@@ -77,7 +81,7 @@ export class CurrentReplica<Query> {
     timeoutMs: number,
     limitMs: number,
   ): Promise<Outcome<Text>> {
-    const { clock, observer } = this.#options;
+    const { clock, observer, isWrong } = this.#options;
     const startMs = clock.now();
     const end = (outcome: Outcome<Text>): Outcome<Text> => {
       observer.onAnswered?.(operation.kind, outcome, clock.now() - startMs);
@@ -86,19 +90,22 @@ export class CurrentReplica<Query> {
     for (let usedMs = 0; ; usedMs = clock.now() - startMs) {
       const replica = this.#replica;
       if (replica !== null) {
+        if (isWrong() && this.#lastStatus.haltReason === null) return end(unavailable);
         const outcome = await replica.submit(
           operation,
           timeoutMs - usedMs,
           undefined,
           limitMs - usedMs,
         );
+        // A query may have waited for the entries that prove the state wrong.
+        if (operation.kind === 'query' && outcome.kind === 'done' && isWrong()) return unavailable;
         if (replica === this.#replica || !isOfStop(outcome)) return outcome;
         // The node has not stopped, but the answer will never come.
         if (outcome.kind === 'unknown') return end({ kind: 'unknown', reason: 'timedOut' });
       } else if (this.#lastStatus.haltReason !== null)
         return end({ kind: 'refused', reason: 'stopped' });
       else if (!(await this.#nextWithin(timeoutMs - usedMs))) {
-        return end({ kind: 'refused', reason: 'noLeader' });
+        return end(unavailable);
       }
     }
   }

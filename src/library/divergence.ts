@@ -2,10 +2,11 @@
 
 import { type Comparison, majorityState } from './ledger.ts';
 import type { StateHash } from './notes.ts';
+import { isOutvoted } from './verdict.ts';
 
 /**
- * Nodes that have applied the same commands have different states. Their machines depend on
- * something else than the commands, or are not the same.
+ * Nodes that have applied the same commands have different snapshots or results. Their machines
+ * are not deterministic or not the same, or they encode equal states differently.
  */
 export interface Divergence {
   /** The index in the log at which the states were compared. */
@@ -15,6 +16,11 @@ export interface Divergence {
    * unknown which one is right, and these are all nodes that were compared.
    */
   readonly nodes: readonly string[];
+  /**
+   * Whether `nodes` are known to be wrong, because a majority has other values. If false, the states
+   * may differ only in their order or encoding.
+   */
+  readonly isConclusive?: boolean;
   /** The hash of the majority's state, or null when there is no majority. */
   readonly majority: string | null;
   /** The hash of each node's state. */
@@ -36,23 +42,37 @@ export function divergenceOf(
   isOver: boolean,
 ): Divergence | null {
   const { index, voters, states: told } = comparison;
-  const majority = majorityState(comparison);
-  if (majority === null && !isOver && told.size < voters.length) return null;
-  const states = own === null ? told : new Map(told).set(own.node, own);
-  const all = [...states];
-  const diverged = all.filter(([, state]) =>
-    majority === null
-      ? all.some(([, other]) => other.version === state.version && other.hash !== state.hash)
-      : state.version === majority.version && state.hash !== majority.hash,
-  );
+  const majority = majorityState(comparison, 'hash');
+  const all = [...(own === null ? told : new Map(told).set(own.node, own))];
+  const outvoted = all.filter(([, state]) => isOutvoted(comparison, state));
+  const isConclusive = outvoted.length > 0;
+  if (!isConclusive && majority === null && !isOver && told.size < voters.length) return null;
+  const references = majority === null ? all.map(([, state]) => state) : [majority];
+  const differs = ({ version, hash }: StateHash): boolean =>
+    references.some((other) => other.version === version && other.hash !== hash);
+  const diverged = isConclusive ? outvoted : all.filter(([, state]) => differs(state));
   if (diverged.length === 0) return null;
-  const shown = diverged.map(([node, { hash }]) => `${node} has ${hash}`).join(', ');
-  const rest = majority === null ? 'no majority has the same' : `a majority has ${majority.hash}`;
+  const nodes = diverged.map(([node]) => node);
   return {
     index,
-    nodes: diverged.map(([node]) => node),
+    nodes,
+    isConclusive,
     majority: majority?.hash ?? null,
     hashes: Object.fromEntries(all.map(([node, { hash }]) => [node, hash])),
-    message: `the machines have come to different states at index ${index} of the log: ${shown}, ${rest}`,
+    message: describe(index, nodes.join(', '), isConclusive, majority !== null),
   };
+}
+
+function describe(
+  index: number,
+  nodes: string,
+  isConclusive: boolean,
+  hasMajority: boolean,
+): string {
+  const where = `different states at index ${index} of the log`;
+  if (isConclusive) {
+    return `the machines have diverged to ${where}: the values or results of ${nodes} differ from those of a majority`;
+  }
+  const others = hasMajority ? ' from those of a majority' : ', and no majority has the same';
+  return `the machines may have diverged to ${where}: the snapshot bytes of ${nodes} differ${others}`;
 }

@@ -100,3 +100,10 @@ function promiseOf(reason: OperationReason): string {
     ? 'The voters are the same as before.'
     : 'The operation has had no effect, and will have none.';
 }
+
+/** An error without a stack trace, because only the message is useful. */
+export function plainError(message: string): Error {
+  const error = new Error(message);
+  error.stack = message;
+  return error;
+}

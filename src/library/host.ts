@@ -3,7 +3,10 @@
 import { randomBytes } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import { type Disk, type DiskObserver, nodeDisk } from '../persistence/index.ts';
+import { defaultSettings } from '../raft/index.ts';
 import { type Folders, realFolders } from '../startup/folders.ts';
+import type { SnapshotInterval } from './snapshot-failures.ts';
+import type { WarningCode } from './warnings.ts';
 
 /** The part of a `FileHandle` that is needed to read a backup. */
 export interface InputFile {
@@ -22,6 +25,9 @@ export interface Host extends Folders {
   openFile(path: string): Promise<InputFile>;
   /** Returns a random ID of 32 hexadecimal digits. */
   createId(): string;
+  warn(code: WarningCode, message: string): void;
+  /** Determines how long a log may grow in memory while snapshots fail: see snapshot-failures.ts. */
+  readonly minSnapshotInterval: SnapshotInterval;
 }
 
 export const realHost: Host = {
@@ -29,4 +35,6 @@ export const realHost: Host = {
   disk: nodeDisk,
   openFile: (path) => open(path, 'r'),
   createId: () => randomBytes(16).toString('hex'),
+  warn: (code, message) => process.emitWarning(message, { code }),
+  minSnapshotInterval: defaultSettings,
 };

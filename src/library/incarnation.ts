@@ -6,6 +6,7 @@
 import { Ending } from '../common/ending.ts';
 import type { Consent, Guard } from '../identity/index.ts';
 import { FileStore } from '../persistence/index.ts';
+import type { RaftView } from '../raft/index.ts';
 import { type Clock, joinObservers, type Observer } from '../replica/index.ts';
 import { FileWatch } from '../startup/file-watch.ts';
 import { startReplica } from '../startup/start-replica.ts';
@@ -13,8 +14,9 @@ import type { Connection } from '../transport/index.ts';
 import { CommandVersions } from './command-versions.ts';
 import type { TextReplica } from './current-replica.ts';
 import type { DamageReports } from './damage-reports.ts';
-import type { Format } from './formats.ts';
+import type { Formats } from './formats.ts';
 import type { Host } from './host.ts';
+import type { InitialState } from './initial-state.ts';
 import type { Instruments } from './instruments.ts';
 import { LedgerMachine } from './ledger-machine.ts';
 import { type ClosableLogStore, checkedWhenLoaded, createLogStore } from './log-store.ts';
@@ -29,17 +31,22 @@ import type { NodeDirectory } from './node-directory.ts';
 import { createGuard } from './node-guard.ts';
 import { type CommonOptions, clusterOnNetwork, hasLeaseReads } from './node-options.ts';
 import { isNote } from './notes.ts';
+import { reportSnapshotFailure } from './snapshot-failures.ts';
 import { withStartingState } from './starting-state.ts';
+import { StateCheck } from './state-check.ts';
 import { type Text, textBytes } from './text.ts';
 import type { AnyTextMachine, Question } from './text-machine.ts';
 import { Upkeep } from './upkeep.ts';
+import type { Warnings } from './warnings.ts';
 
 /** What all incarnations of a node share. */
 export interface Lasting<Query> {
   readonly host: Host;
   readonly node: CommonOptions;
   readonly machine: AnyTextMachine<Query>;
-  readonly commandFormat: Format<unknown>;
+  readonly formats: Formats<unknown, unknown, unknown>;
+  readonly initialState: InitialState;
+  readonly warnings: Warnings;
   /** Null if the node keeps no files. */
   readonly directory: NodeDirectory | null;
   readonly reports: DamageReports;
@@ -64,6 +71,7 @@ export interface IncarnationOptions<Query> extends Lasting<Query> {
 
 export class Incarnation<Query> {
   readonly ledger: LedgerMachine<Query>;
+  readonly check: StateCheck;
   readonly upkeep: Upkeep<Query>;
   readonly versions: CommandVersions;
   /** `guard` and `watch` are null for a node without a directory. */
@@ -73,31 +81,39 @@ export class Incarnation<Query> {
   /** Resolves when the replica has stopped. */
   readonly stopped: Promise<void>;
   readonly #options: IncarnationOptions<Query>;
+  #core: RaftView | null = null;
   #store: ClosableLogStore | null = null;
   #onStopped = (): void => {};
 
   constructor(options: IncarnationOptions<Query>) {
-    const { host, node, machine, directory, instruments, clock } = options;
+    const { host, node, formats, initialState, warnings, directory, instruments, clock } = options;
     const { id, machineVersion: version = 0, compareStates = true, observer } = node;
     this.#options = options;
     this.stopped = new Promise((resolve) => {
       this.#onStopped = resolve;
     });
-    this.ledger = new LedgerMachine({
+    const machine = inSessions(options.machine);
+    const check = new StateCheck({
       id,
-      machine: inSessions(machine),
+      machine,
+      formats,
       version,
+      compareStates,
       clock,
-      onVersionReported: () => this.upkeep.checkSoon(),
+      warnings,
       onDiverged(divergence) {
         instruments.onDiverged();
         observer?.onDiverged?.(divergence);
       },
     });
-    this.upkeep = new Upkeep({ id, machine: this.ledger, version, compareStates, clock });
+    const onNote = (): void => this.upkeep.checkSoon();
+    this.check = check;
+    this.ledger = new LedgerMachine({ id, machine, version, initialState, check, onNote });
+    this.upkeep = new Upkeep({ id, machine: this.ledger, version, check, clock });
     this.versions = new CommandVersions({
       version,
       machine: this.ledger,
+      core: () => this.#core,
       registration: this.upkeep,
     });
     if (directory === null) return;
@@ -126,7 +142,7 @@ export class Incarnation<Query> {
   async start(): Promise<TextReplica<Query>> {
     const { host, node, machine, directory, instruments, clock, seed, backup } = this.#options;
     const { id, nodes, storage, network, machineVersion = 0, maxOpenRequests } = node;
-    const { ledger, upkeep, versions, guard, watch } = this;
+    const { ledger, upkeep, guard, watch } = this;
     const leaseReads = hasLeaseReads(node);
     const store = createLogStore(host, node, directory?.disk, instruments.wal, (damage) =>
       watch?.noteDamage(damage),
@@ -142,9 +158,7 @@ export class Incarnation<Query> {
       settings: { ...settingsWithin(network, node.settings), leaseReads },
       machine: ledger,
       sizeOf: textBytes,
-      isInternal: isNote,
-      beforeSend: (text) => (isNote(text) ? text : versions.beforeSend(text)),
-      beforeAppend: (text) => (isNote(text) ? text : versions.beforeAppend(text)),
+      ...this.#hooks(),
       store: checkedWhenLoaded(withStartingState(store, starting), storage, (stored) =>
         ledger.checkStored(stored),
       ),
@@ -153,12 +167,7 @@ export class Incarnation<Query> {
         this.connection = connection;
       },
       onStopped: this.#onStopped,
-      observer: joinObservers(this.#options.observer, {
-        onLoaded: (core) => versions.attach(core),
-        onDrain: (effects) => ledger.expect(effects),
-        onRoleChange: () => upkeep.checkSoon(),
-        onHalted: (reason, _, cause) => this.#options.onHalted(reason, cause),
-      }),
+      observer: joinObservers(this.#options.observer, this.#observer()),
       readConsistency: leaseReads ? 'linearizableByLease' : 'linearizable',
       ...(maxOpenRequests === undefined ? {} : { maxOpenRequests }),
     });
@@ -171,8 +180,41 @@ export class Incarnation<Query> {
     return replica;
   }
 
+  #hooks() {
+    const { host, warnings } = this.#options;
+    const { versions, check } = this;
+    return {
+      isInternal: isNote,
+      beforeSend: (text: Text) => (isNote(text) ? text : versions.beforeSend(text)),
+      beforeAppend(text: Text) {
+        if (isNote(text)) return text;
+        return check.wrongState === null ? versions.beforeAppend(text) : null;
+      },
+      mayLead: () => check.wrongState === null,
+      onSnapshotError: (error: unknown) => {
+        if (this.#core === null) throw error;
+        reportSnapshotFailure(error, this.#core, host.minSnapshotInterval, warnings);
+      },
+    };
+  }
+
+  #observer(): Observer {
+    return {
+      onLoaded: (core) => {
+        this.#core = core;
+      },
+      onDrain: (effects) => this.ledger.expect(effects),
+      onRoleChange: () => this.upkeep.checkSoon(),
+      onSnapshotTaken: (bytes) => {
+        this.#options.warnings.clear('RAFTWRIGHT_SNAPSHOT_FAILED');
+        this.check.hasher.noteSize(bytes);
+      },
+      onHalted: (reason, _, cause) => this.#options.onHalted(reason, cause),
+    };
+  }
+
   #links() {
-    const { node, commandFormat, instruments, onTold } = this.#options;
+    const { node, formats, instruments, onTold } = this.#options;
     const { network, storage, relaying = true, observer } = node;
     return {
       ...(network && { network }),
@@ -181,7 +223,7 @@ export class Incarnation<Query> {
       cluster: clusterOnNetwork(node),
       relaying,
       checkCommand: (command: LoggedCommand) => {
-        if (command.kind === 'command') this.ledger.checkCommand(command.command, commandFormat);
+        if (command.kind === 'command') this.ledger.checkCommand(command.command, formats.command);
       },
       onTold,
       onMalformed(from: string, fault: string) {

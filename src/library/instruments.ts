@@ -45,22 +45,21 @@ const none: Instruments = {
   end() {},
 };
 
-export type Readiness = { readonly [Check in 'undamaged' | 'rejoined']: string | null };
+export type Readiness = {
+  readonly [Check in 'consistent' | 'undamaged' | 'rejoined']: string | null;
+};
 
-/** The state of a node's directory. */
-interface Damage {
+interface Health {
+  readonly hasDirectory: boolean;
   isDamaged(): boolean;
   readiness(): Readiness;
 }
 
-/**
- * @param damage null for a node without a directory
- * @throws Error when the registry is in use by a running node
- */
+/** @throws Error when the registry is in use by a running node */
 export function createInstruments(
   metrics: NodeMetrics | undefined,
   clock: Clock,
-  damage: Damage | null,
+  health: Health,
 ): Instruments {
   if (metrics === undefined) return none;
   const { registry } = metrics;
@@ -73,7 +72,7 @@ export function createInstruments(
   earlier?.remove();
   let instruments = none;
   const remove = registry.registerRemovable(() => {
-    instruments = register(metrics, clock, damage);
+    instruments = register(metrics, clock, health);
   });
   const shown: Shown = { remove, hasEnded: false };
   shownIn.set(registry, shown);
@@ -85,11 +84,7 @@ export function createInstruments(
   };
 }
 
-function register(
-  { registry, version }: NodeMetrics,
-  clock: Clock,
-  damage: Damage | null,
-): Instruments {
+function register({ registry, version }: NodeMetrics, clock: Clock, health: Health): Instruments {
   const { observer, onMalformedPeerMessage, attach } = registerRaftMetrics(registry, {
     version,
     clock,
@@ -98,8 +93,9 @@ function register(
     name: 'raft_divergences_total',
     help: 'How often nodes were found to have come to different states. Normally 0: their machines do not depend on the commands alone, or are not the same.',
   });
-  if (damage !== null) registerDamage(registry, damage);
-  const wal = damage === null ? {} : registerWalMetrics(registry);
+  registerReadiness(registry, health, ['consistent']);
+  if (health.hasDirectory) registerDamage(registry, health);
+  const wal = health.hasDirectory ? registerWalMetrics(registry) : {};
   return {
     observer,
     wal,
@@ -110,18 +106,26 @@ function register(
   };
 }
 
-function registerDamage(registry: Registry, damage: Damage): void {
+function registerDamage(registry: Registry, health: Health): void {
   registry.collectGauge(
     {
       name: 'raft_damaged',
       help: 'Whether this node has found a damaged file and has not healed yet, 0 or 1. Normally 0.',
     },
-    () => Number(damage.isDamaged()),
+    () => Number(health.isDamaged()),
   );
-  const readyz = (['undamaged', 'rejoined'] as const).map((name) => ({
+  registerReadiness(registry, health, ['undamaged', 'rejoined']);
+}
+
+function registerReadiness(
+  registry: Registry,
+  health: Health,
+  names: readonly (keyof Readiness)[],
+): void {
+  const readyz = names.map((name) => ({
     name,
     check(): HealthResult {
-      const reason = damage.readiness()[name];
+      const reason = health.readiness()[name];
       return reason === null ? { ok: true } : { ok: false, reason };
     },
   }));

@@ -48,22 +48,22 @@ export function withNote(ledger: Ledger, note: Note, index: number): Ledger {
       return { ...ledger, comparison: { index, voters: note.voters, states: new Map() } };
     case 'state': {
       const { comparison } = ledger;
-      const { node, version, hash } = note;
+      const { node, version, hash, state, results } = note;
       if (comparison?.index !== note.index || !comparison.voters.includes(node)) return ledger;
-      const states = new Map(comparison.states).set(node, { version, hash });
+      const states = new Map(comparison.states).set(node, { version, hash, state, results });
       return { ...ledger, comparison: { ...comparison, states } };
     }
   }
 }
 
-/** The state that a majority of the voters has, or null when there is none (yet). */
-export function majorityState({ voters, states }: Comparison): StateHash | null {
-  const all = [...states.values()];
-  const isMajority = (state: StateHash): boolean =>
-    2 * all.filter((other) => isSameState(state, other)).length > voters.length;
+/** A report whose version and `field` a majority of the voters shares, or null when there is none (yet). */
+export function majorityState(
+  { voters, states }: Comparison,
+  field: 'hash' | 'state' | 'results',
+): StateHash | null {
+  const all = [...states.values()].filter((report) => report[field]);
+  const keyOf = (report: StateHash): string => `${report.version} ${report[field]}`;
+  const isMajority = (report: StateHash): boolean =>
+    2 * all.filter((other) => keyOf(other) === keyOf(report)).length > voters.length;
   return all.find(isMajority) ?? null;
-}
-
-export function isSameState(a: StateHash, b: StateHash): boolean {
-  return a.version === b.version && a.hash === b.hash;
 }

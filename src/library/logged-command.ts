@@ -8,6 +8,7 @@ import type { SessionMachine } from '../machine/sessions.ts';
 import type { CommandFormat } from '../persistence/index.ts';
 import { isBinaryCommand, sessionFormat } from '../transport/index.ts';
 import type { BinaryFormat } from '../transport/packets.ts';
+import { isNote, type Note, parseNote } from './notes.ts';
 import { parseText, type Text, textBytes, textBytesFormat, textFormat } from './text.ts';
 import type { AnyTextMachine, Question } from './text-machine.ts';
 
@@ -41,4 +42,9 @@ export function inSessions<Query>(
     results: textFormat,
     snapshots: bytesFormat,
   });
+}
+
+/** The note in a command; null for any other command. */
+export function noteIn(command: LoggedCommand): Note | null {
+  return command.kind === 'command' && isNote(command.command) ? parseNote(command.command) : null;
 }

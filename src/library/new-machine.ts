@@ -4,6 +4,7 @@ import { isAsyncFunction } from 'node:util/types';
 import { memberNames, nearest, shown } from '../common/options.ts';
 import { EncodedSnapshots } from '../machine/encoded-snapshots.ts';
 import type { StateMachine } from '../machine/machine.ts';
+import { fingerprintOfSnapshot } from './fingerprint.ts';
 import type { Formats } from './formats.ts';
 
 /** The machines in use. They have state, so no other node may use them. */
@@ -38,16 +39,23 @@ export function newMachine<Command, Query, Result, Snapshot>(
     );
   }
   const first = formats.snapshot.encode(machine.snapshot());
-  if (!isSame(first, formats.snapshot.encode(other.snapshot()))) {
+  const fingerprint = (bytes: Uint8Array): string =>
+    String(fingerprintOfSnapshot(formats.snapshot.decode(Buffer.from(bytes))));
+  // Equal states may have different bytes, for example in an encrypted format.
+  const isFirst = (bytes: Uint8Array): boolean =>
+    isSame(first, bytes) || fingerprint(first) === fingerprint(bytes);
+  if (!isFirst(formats.snapshot.encode(other.snapshot()))) {
     throw new TypeError(
       "two new machines' snapshots differ: the first state must be the same on every node",
     );
   }
   other.restore(formats.snapshot.decode(first));
-  if (!isSame(first, formats.snapshot.encode(other.snapshot()))) {
+  if (!isFirst(formats.snapshot.encode(other.snapshot()))) {
     throw new TypeError('restore comes to another state than the one that the snapshot was of');
   }
-  checkParts(new EncodedSnapshots(other, formats.snapshot), first);
+  const encoded = new EncodedSnapshots(other, formats.snapshot);
+  const hasStableBytes = isSame(first, encoded.snapshot());
+  if (hasStableBytes) checkParts(encoded, first);
   taken.add(machine);
   return { machine, firstSnapshot: Uint8Array.from(first) };
 }

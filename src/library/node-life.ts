@@ -47,7 +47,12 @@ export class NodeLife<Query> {
     const membership = membershipOf(node.nodes.map(asNodeId));
     const blank = Raft.create({ id: asNodeId(node.id), membership, seed }).status();
     this.#options = options;
-    this.replica = new CurrentReplica({ clock, blank, observer: node.observer ?? {} });
+    this.replica = new CurrentReplica({
+      clock,
+      blank,
+      observer: node.observer ?? {},
+      isWrong: () => this.wrongState !== null,
+    });
     this.recovery = new Recovery(clock, reports);
     this.#cycle = new LifeCycle({
       clock,
@@ -104,14 +109,20 @@ export class NodeLife<Query> {
   get exclusion(): string | null {
     if (this.ending.hasBegun) return null;
     const damage = this.recovery.hasState ? undefined : this.#options.reports.current?.message;
-    return damage ?? exclusionOf(this.incarnation?.guard ?? null);
+    return damage ?? this.wrongState ?? exclusionOf(this.incarnation?.guard ?? null);
   }
 
-  /** The checks of readiness that need the node's directory. Each has its reason, or null if it passes. */
+  /** See `StateCheck`. */
+  get wrongState(): string | null {
+    return this.incarnation?.check.wrongState ?? null;
+  }
+
+  /** The readiness checks of the library, besides those of every replica. Each has its reason, or null if it passes. */
   get readiness(): Readiness {
     const guard = this.incarnation?.guard;
     const isNoWorse = this.recovery.hasState && guard?.isTroubleShared;
     return {
+      consistent: this.wrongState,
       undamaged: isNoWorse ? null : (this.#options.reports.current?.message ?? null),
       rejoined: guard?.isRejoining ? 'this node rejoins, and is not back in its role yet' : null,
     };

@@ -89,8 +89,8 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
   readonly relaying?: boolean;
   /**
    * Whether this node, while it leads, makes the nodes compare their machines' states from time to
-   * time. A node that differs from the majority of its version is reported to
-   * `observer.onDiverged`. It also stops if it has a `machineVersion`. Default: true.
+   * time, and whether it stops serving if its own state is wrong. See docs/library/checks.md.
+   * Default: true.
    */
   readonly compareStates?: boolean;
   /** Settings of the core, such as `snapshotEntries`. */
@@ -138,7 +138,7 @@ export interface NodeObserver<Command = unknown, Result = unknown> {
   onMalformedMessage?(from: string, fault: string): void;
   /** The rest of a write was cut off after a crash. That write was never acknowledged. */
   onRepair?(repair: StoreRepair): void;
-  /** Nodes that have applied the same commands have different states. */
+  /** Nodes that have applied the same commands have different snapshots or results. */
   onDiverged?(divergence: Divergence): void;
   /**
    * Says whether this node takes part, at its start and after each change. `lost` needs a person, unless

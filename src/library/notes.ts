@@ -1,14 +1,23 @@
 /**
  * Notes: log entries that nodes write about their machines, in addition to clients' commands. All
  * nodes see them in the same order, and a node that was down sees them later.
+ *
+ * Nodes of 0.5.0 stop at an unknown kind of note, but ignore unknown fields.
  */
 
 import { check, count, object } from '../raft/parsing/fields.ts';
+import type { Fingerprint } from './fingerprint.ts';
 import type { Text } from './text.ts';
 
 export type Note =
   /** The version of a node's current machine. */
-  | { readonly kind: 'version'; readonly node: string; readonly version: number }
+  | {
+      readonly kind: 'version';
+      readonly node: string;
+      readonly version: number;
+      /** The machine's initial snapshot in base64, in a new cluster: see initial-state.ts. */
+      readonly initialState: string | null;
+    }
   /** The voters must compare their states as of this entry. */
   | { readonly kind: 'compare'; readonly voters: readonly string[] }
   /** The state of a node at the comparison of this index. */
@@ -18,7 +27,11 @@ export type Note =
 export interface StateHash {
   /** The version of the node's machine; 0 for none. Only states of one version are comparable. */
   readonly version: number;
+  /** The hash of the encoded sessions and snapshot. */
   readonly hash: string;
+  /** The fingerprints of the snapshot and of the latest results. Null if unknown, as for nodes of 0.5.0. */
+  readonly state: Fingerprint | null;
+  readonly results: Fingerprint | null;
 }
 
 export function noteText(note: Note): Text {
@@ -32,17 +45,30 @@ export function isNote(text: Text): boolean {
 /** @throws Error when the note is not valid */
 export function parseNote(text: Text): Note {
   const fields = object(JSON.parse(text.slice(1)), 'a note');
-  const { kind, node, voters, hash } = fields;
+  const { kind, node, voters, hash, initialState = null, state = null, results = null } = fields;
   if (kind === 'compare') {
     check(Array.isArray(voters) && voters.every(isName), 'voters are no names');
     return { kind, voters };
   }
   check(isName(node), 'node is no name');
   const version = count(fields, 'version');
-  if (kind === 'version') return { kind, node, version };
+  if (kind === 'version') {
+    check(
+      initialState === null || typeof initialState === 'string',
+      'initialState must be a string',
+    );
+    return { kind, node, version, initialState };
+  }
   check(kind === 'state', 'a note of an unknown kind');
   check(typeof hash === 'string' && /^[0-9a-f]{1,64}$/.test(hash), 'hash is none');
-  return { kind, node, version, index: count(fields, 'index'), hash };
+  check(isFingerprint(state) && isFingerprint(results), 'a fingerprint must be two integers');
+  return { kind, node, version, index: count(fields, 'index'), hash, state, results };
+}
+
+function isFingerprint(value: unknown): value is Fingerprint | null {
+  return (
+    value === null || (Array.isArray(value) && value.length === 2 && value.every(Number.isInteger))
+  );
 }
 
 function isName(value: unknown): value is string {

@@ -48,6 +48,7 @@ interface Life<Query> {
   readonly ending: Ending;
   readonly recovery: { readonly hasState: boolean };
   readonly exclusion: string | null;
+  readonly wrongState: string | null;
   readonly commandVersion: number;
   whenReady(): Promise<boolean>;
   stop(): void;
@@ -61,6 +62,7 @@ export interface NodeParts<Command, Query, Result> {
   readonly formats: Pick<Formats<Command, Result, unknown>, 'command' | 'result'>;
   readonly backups: Pick<Backups<Query>, 'write'>;
   readonly controls: Pick<Controls, 'ask'>;
+  readonly warnings: () => readonly string[];
   readonly damage: () => DamageEvent | null;
   /** The node's option `timeoutMs`. */
   readonly timeoutMs: number | undefined;
@@ -130,12 +132,13 @@ export class RaftNode<Command, Query, Result> {
    * off from the others. After a normal stop, the copy does not change any more.
    *
    * @throws OperationError when the node has stopped after a failure, because its state is then
-   * unknown; and while it heals, because its copy is then empty or incomplete
+   * unknown; while its state is known to be wrong; and while it heals,
+   * because its copy is then empty or incomplete
    * @throws whatever the machine throws
    */
   queryStale(...[query]: Asking<Query>): Result {
     const { answer, formats, life } = this.#parts;
-    if (life.ending.reason !== null || !life.recovery.hasState) {
+    if (life.ending.reason !== null || life.wrongState !== null || !life.recovery.hasState) {
       if (life.ending.hasBegun) throw this.#error('stopped', false, refusals.stopped);
       throw this.#error('noLeader', false, life.exclusion ?? 'this node heals');
     }
@@ -233,10 +236,11 @@ export class RaftNode<Command, Query, Result> {
     return { ...this.#parts.life.replica.status(), damage: this.#parts.damage() };
   }
 
-  /** Explains in plain text what this node is waiting for, and why. */
+  /** Explains in plain text what this node is waiting for, and lists its current warnings. */
   explain(): string {
-    const { life, damage } = this.#parts;
-    return life.exclusion ?? [damage()?.message, life.replica.explain()].filter(Boolean).join('\n');
+    const { life, damage, warnings } = this.#parts;
+    const problems = [damage()?.message, ...(life.ending.hasBegun ? [] : warnings())];
+    return life.exclusion ?? [...problems, life.replica.explain()].filter(Boolean).join('\n');
   }
 
   /**

@@ -9,6 +9,7 @@ import { Controls } from './controls.ts';
 import { DamageReports } from './damage-reports.ts';
 import { type Formats, withDefaults } from './formats.ts';
 import { type Host, realHost } from './host.ts';
+import { InitialState } from './initial-state.ts';
 import { createInstruments } from './instruments.ts';
 import { newMachine } from './new-machine.ts';
 import { NodeDirectory } from './node-directory.ts';
@@ -24,6 +25,7 @@ import { checkOptions } from './option-checks.ts';
 import { RaftNode } from './raft-node.ts';
 import { bytesOf, faultOf, type Text } from './text.ts';
 import { TextMachine } from './text-machine.ts';
+import { Warnings } from './warnings.ts';
 
 /**
  * Starts a node of a cluster that replicates `machine`. Resolves when the stored data is loaded and the node takes
@@ -50,15 +52,22 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
   const seed = options.seed ?? randomInt(2 ** 32);
   const formats = withDefaults(options.formats);
   const created = newMachine(options.machine, formats);
+  const warnings = new Warnings((code, message) => host.warn(code, `node ${id}: ${message}`));
+  const initialState = new InitialState({
+    ...created,
+    node: options,
+    format: formats.snapshot,
+    warnings,
+  });
   const onApplied = commandEvents(observer, formats, () => appliedIndexOf(life));
   const machine = new TextMachine(created.machine, formats, machineVersion > 0, onApplied);
   const path = typeof storage === 'object' && 'directory' in storage ? storage.directory : null;
   const reports = new DamageReports(path ?? '', (event) => observer.onDamage?.(event));
-  const damage = {
+  const instruments = createInstruments(options.metrics, clock, {
+    hasDirectory: path !== null,
     isDamaged: () => reports.current !== null && reports.current.kind !== 'unreadable',
     readiness: () => life.readiness,
-  };
-  const instruments = createInstruments(options.metrics, clock, path === null ? null : damage);
+  });
   const directory =
     path === null ? null : new NodeDirectory(host, host.disk(path, instruments.wal), machine.files);
   let tools: OperatorTools<Query> | null = null;
@@ -66,7 +75,9 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
     host,
     node: options,
     machine,
-    commandFormat: formats.command,
+    formats,
+    initialState,
+    warnings,
     directory,
     reports,
     instruments,
@@ -93,6 +104,7 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
     life,
     formats,
     answer: (query) => machine.answer(query),
+    warnings: () => warnings.messages,
     damage: () => reports.current,
     timeoutMs: options.timeoutMs,
     maxCommandBytes: options.maxCommandBytes ?? defaultMaxCommandBytes,

@@ -1,14 +1,17 @@
 /**
  * The automatic tasks of a node for its machine. It reports the machine's version and its state at
- * the latest comparison. While it leads, it also starts comparisons. Each task is repeated until
- * the log shows its result.
+ * the latest comparison. While it leads, it also starts comparisons, or transfers leadership if its
+ * state is wrong. Each task is repeated until the log shows its result.
  */
 
+import type { NodeId, RaftStatus } from '../raft/index.ts';
 import type { Cancel, Clock, Replica } from '../replica/index.ts';
 import type { LedgerMachine } from './ledger-machine.ts';
 import { type Note, noteText } from './notes.ts';
+import type { StateCheck } from './state-check.ts';
 import type { Text } from './text.ts';
 import type { Question } from './text-machine.ts';
+import { isOutvoted } from './verdict.ts';
 
 /** How often to check for tasks, in milliseconds. */
 const intervalMs = 1000;
@@ -19,12 +22,9 @@ const startupIntervalMs = 10;
 /** How long a new cluster waits for the versions of absent members, in election timeouts. */
 const graceTimeouts = 2;
 
-/** The time between comparisons while clients change the state, in milliseconds. */
-const comparisonMs = 5000;
-
 type AnyReplica<Query> = Pick<
   Replica<Text, Question<Query>, Text>,
-  'status' | 'submit' | 'hasCaughtUp' | 'patienceMs'
+  'status' | 'submit' | 'hasCaughtUp' | 'patienceMs' | 'transferLeadership'
 >;
 
 export interface UpkeepOptions<Query> {
@@ -32,7 +32,7 @@ export interface UpkeepOptions<Query> {
   readonly machine: LedgerMachine<Query>;
   /** The version of this node's machine; 0 for none. */
   readonly version: number;
-  readonly compareStates: boolean;
+  readonly check: StateCheck;
   readonly clock: Clock;
 }
 
@@ -92,14 +92,19 @@ export class Upkeep<Query> {
   #mustReportVersion(): boolean {
     const { id, machine, version } = this.#options;
     const { versions, isNew } = machine.ledger;
+    if (machine.missingInitialState !== null) return true;
     if (versions.has(id)) return versions.get(id) !== version;
     // In a new cluster, the others cannot tell a node without a version from an absent one.
-    return version > 0 || (isNew && versions.size > 0);
+    return version > 0 || (isNew && [...versions.values()].some((other) => other > 0));
   }
 
   #look(replica: AnyReplica<Query>): void {
     this.#graceEndMs ??= this.#options.clock.now() + graceTimeouts * replica.patienceMs();
     const { leader, membership, appliedIndex } = replica.status();
+    // The leader's machine computes the results for the clients of all nodes.
+    if (leader === this.#options.id && this.#options.check.wrongState !== null) {
+      void replica.transferLeadership(this.#successor(replica.status()));
+    }
     if (appliedIndex < this.#notedIndex) return;
     const note = leader === null ? null : this.#due(leader, membership.voters);
     if (note === null) return;
@@ -110,20 +115,35 @@ export class Upkeep<Query> {
     });
   }
 
+  /** The most up-to-date voter that is not known to be wrong. */
+  #successor({ peers, membership }: RaftStatus): NodeId | null {
+    const { comparison } = this.#options.machine.ledger;
+    const candidates = peers.filter(({ peer }) => {
+      const state = comparison?.states.get(peer);
+      return (
+        membership.voters.includes(peer) && !(comparison && state && isOutvoted(comparison, state))
+      );
+    });
+    candidates.sort(
+      (a, b) => b.matchIndex - a.matchIndex || a.ticksSinceContact - b.ticksSinceContact,
+    );
+    return candidates[0]?.peer ?? null;
+  }
+
   /** The next note that the log lacks, or null. */
   #due(leader: string, voters: readonly string[]): Note | null {
-    const { id, machine, version, compareStates, clock } = this.#options;
+    const { id, machine, version, check, clock } = this.#options;
     const { comparison } = machine.ledger;
-    if (this.#mustReportVersion()) return { kind: 'version', node: id, version };
-    const hash = machine.comparedHash;
-    if (comparison !== null && hash !== null) {
+    if (this.#mustReportVersion()) {
+      return { kind: 'version', node: id, version, initialState: machine.missingInitialState };
+    }
+    if (comparison !== null && check.own !== null) {
       const { index, voters, states } = comparison;
       const isDue = voters.includes(id) && !states.has(id);
-      if (isDue) return { kind: 'state', node: id, index, version, hash };
+      if (isDue) return { kind: 'state', node: id, index, ...check.own };
     }
     const nowMs = clock.now();
-    if (!compareStates || leader !== id || !machine.isWorthComparing) return null;
-    if (nowMs - this.#comparedAtMs < comparisonMs) return null;
+    if (leader !== id || !check.isDueAfter(nowMs - this.#comparedAtMs)) return null;
     this.#comparedAtMs = nowMs;
     return { kind: 'compare', voters };
   }

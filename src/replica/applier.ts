@@ -24,6 +24,7 @@ export interface ApplierOptions<Command, Query, Result> {
   readonly clock: Clock;
   readonly observer?: Observer;
   readonly wantsSnapshot?: (index: LogIndex) => boolean;
+  readonly onSnapshotError?: (error: unknown) => void;
 }
 
 /** A snapshot that is being taken, part by part. */
@@ -42,6 +43,7 @@ export class Applier<Command, Query, Result> {
   readonly #clock: Clock;
   readonly #observer: Observer;
   readonly #wantsSnapshot: (index: LogIndex) => boolean;
+  readonly #onSnapshotError: (error: unknown) => void;
   readonly #onFailure: (error: unknown) => void;
   #taking: Taking | null = null;
   #waiting: (() => void)[] | null = null;
@@ -51,14 +53,16 @@ export class Applier<Command, Query, Result> {
 
   /** @param onFailure called when the machine has thrown: its state can no longer be trusted */
   constructor(
-    { machine, store, clock, observer = {}, wantsSnapshot }: ApplierOptions<Command, Query, Result>,
+    options: ApplierOptions<Command, Query, Result>,
     onFailure: (error: unknown) => void,
   ) {
+    const { machine, store, clock, observer = {}, wantsSnapshot, onSnapshotError } = options;
     this.#machine = machine;
     this.#store = store;
     this.#clock = clock;
     this.#observer = observer;
     this.#wantsSnapshot = wantsSnapshot ?? (() => true);
+    this.#onSnapshotError = onSnapshotError ?? onFailure;
     this.#onFailure = onFailure;
   }
 
@@ -164,17 +168,12 @@ export class Applier<Command, Query, Result> {
   takeSnapshot(meta: SnapshotMeta, done: (failure: Error | null) => void): void {
     this.#run(() => {
       if (!this.#wantsSnapshot(meta.index)) return done(new Error('the snapshot is not wanted'));
-      const machine = this.#machine;
-      const taking = {
-        parts: (machine.snapshotParts?.() ?? [machine.snapshot()])[Symbol.iterator](),
-        taken: [],
-        meta,
-        startMs: this.#clock.now(),
-        done,
-      };
+      const parts = snapshotPartsOf(this.#machine);
+      const taking = { parts, taken: [], meta, startMs: this.#clock.now(), done };
       this.#taking = taking;
-      if (this.#store.saveSnapshotParts === undefined) this.#takePart(taking);
-      else this.#saveParts(taking, taking.parts.next());
+      if (this.#store.saveSnapshotParts === undefined) return this.#takePart(taking);
+      const first = this.#nextPartOrFail(taking);
+      if (first !== null) this.#saveParts(taking, first);
     });
   }
 
@@ -205,8 +204,19 @@ export class Applier<Command, Query, Result> {
     try {
       return taking.parts.next();
     } catch (error) {
-      this.#onFailure(error);
+      this.#try(() => this.#onSnapshotError(error));
       throw error;
+    }
+  }
+
+  /** For a snapshot that the store has not begun. Returns null when the snapshot has failed. */
+  #nextPartOrFail(taking: Taking): IteratorResult<Uint8Array> | null {
+    try {
+      return this.#nextPart(taking);
+    } catch (cause) {
+      this.#taking = null;
+      taking.done(new Error('the machine cannot produce a snapshot', { cause }));
+      return null;
     }
   }
 
@@ -218,8 +228,9 @@ export class Applier<Command, Query, Result> {
   /** Takes one part, then lets other work run before the next one. Saves them when it has all. */
   #takePart(taking: Taking): void {
     if (this.#taking !== taking) return;
-    const { parts, taken, meta } = taking;
-    const part = parts.next();
+    const { taken, meta } = taking;
+    const part = this.#nextPartOrFail(taking);
+    if (part === null) return;
     if (part.done !== true) {
       taken.push(part.value);
       this.#clock.after(0, () => this.#try(() => this.#takePart(taking)));
@@ -308,6 +319,13 @@ export class Applier<Command, Query, Result> {
       this.#onFailure(error);
     }
   }
+}
+
+/** The machine is first called for the first part, so all its errors come from `next`. */
+function* snapshotPartsOf(
+  machine: SteppingMachine<never, never, unknown, Uint8Array>,
+): Iterator<Uint8Array> {
+  yield* machine.snapshotParts?.() ?? [machine.snapshot()];
 }
 
 /** Cuts entries into the parts that are prepared together. */

@@ -69,6 +69,11 @@ export interface ReplicaOptions<Command, Query, Result> {
    * the log stays complete until the next one is due. Default: yes.
    */
   readonly wantsSnapshot?: (index: LogIndex) => boolean;
+  /**
+   * Called when the machine throws while it produces a snapshot. The log stays complete until the next snapshot is due.
+   * If this function throws, the replica stops. Default: it stops.
+   */
+  readonly onSnapshotError?: (error: unknown) => void;
   /** While this returns true, the core gets no ticks, so the node cannot campaign. Default: never. */
   readonly isHeld?: (core: RaftView) => boolean;
   /** Stores the term, vote, log and snapshots. `Replica.start` loads it. */
@@ -116,6 +121,7 @@ const kinds: OptionKinds<ReplicaOptions<never, never, never>> = {
   beforeSend: 'function',
   beforeAppend: 'function',
   wantsSnapshot: 'function',
+  onSnapshotError: 'function',
   isHeld: 'function',
   store: 'object',
   transport: 'object',

@@ -41,6 +41,8 @@ export interface StartOptions<Command, Query, Result>
     ConnectOptions<SessionCommand<Command>, SessionResult<Result>>,
     'id' | 'guard' | 'clock' | 'seed' | 'receive' | 'lost' | 'alive' | 'measured'
   >;
+  /** False while the node should not get leadership for its priority. Default: true. */
+  readonly mayLead?: () => boolean;
   /** The network is open. The caller closes it, also if the start fails afterwards. */
   readonly onConnected?: (connection: ReplicaConnection<Command, Result>) => void;
   /** The replica has stopped. */
@@ -51,7 +53,16 @@ export interface StartOptions<Command, Query, Result>
 export async function startReplica<Command, Query, Result>(
   options: StartOptions<Command, Query, Result>,
 ): Promise<Replica<Command, Query, Result>> {
-  const { node, first, guard, links, onConnected, onStopped, ...rest } = options;
+  const {
+    node,
+    first,
+    guard,
+    links,
+    mayLead = () => true,
+    onConnected,
+    onStopped,
+    ...rest
+  } = options;
   const { store, clock, seed, observer = {} } = rest;
   let replica: Replica<Command, Query, Result> | null = null;
   let connection: ReplicaConnection<Command, Result> | null = null;
@@ -94,7 +105,8 @@ export async function startReplica<Command, Query, Result>(
     transport: {
       send(message) {
         // Otherwise the leader would hand leadership back to a damaged node that is preferred.
-        const isUnfit = message.kind === 'heartbeatResponse' && guard?.damageOf(node);
+        const isUnfit =
+          message.kind === 'heartbeatResponse' && (guard?.damageOf(node) || !mayLead());
         connection?.transport.send(isUnfit ? { ...message, priority: 0 } : message);
       },
       reaches: (peer) => connection?.transport.reaches(peer) ?? false,

@@ -69,7 +69,7 @@ test('a node whose state differs from a majority stops, and says what differs', 
   const [a, b, c] = cluster.nodes;
   assert.match(
     haltOf(b) ?? '',
-    /^the machines have come to different states at index \d+ of the log: b has [0-9a-f]{16}, a majority has [0-9a-f]{16}\. .*replace the node/,
+    /^the machines have diverged .* at index \d+ of the log: the values or results of b differ .*replace the node/,
   );
   assert.deepEqual([haltOf(a), haltOf(c)], [null, null]);
   assert.equal(await passing(cluster.clock, a?.query('sum') ?? Promise.reject()), 6);
@@ -81,7 +81,7 @@ test('a node whose state differs from a majority stops, and says what differs', 
   }
 });
 
-test('without a version a node that differs is reported, and goes on as ever', async () => {
+test('a wrong node without a version is reported to all observers, and keeps running', async () => {
   const { cluster, told } = await startWrong({ b: () => 1 });
   for (const node of cluster.nodes) {
     assert.equal(haltOf(node), null);
@@ -144,7 +144,7 @@ async function startChanged(version: Partial<SumOptions>): Promise<{
 
 test('a machine that was changed, and kept its version, does not rewrite what was done', async () => {
   const { node } = await startChanged({ machineVersion: 1 });
-  assert.match(haltOf(node) ?? '', /a has .*, a majority has .*changed without another machineV/);
+  assert.match(haltOf(node) ?? '', /of a differ .*changed without another machineV/);
 });
 
 test('a machine without a version may be changed, and what that does is reported', async () => {
@@ -156,23 +156,22 @@ test('a machine without a version may be changed, and what that does is reported
   );
 });
 
-// Logs have such hashes: if this one changes, each node with a machineVersion stops after an upgrade of
-// this package. What a snapshot of sessions looks like is part of it.
-test('the hash of a state is the same in every release', async () => {
+// Nodes of different releases compare these hashes. The snapshot of the sessions is part of them.
+test('the hash of a state is the same in every release', async (t) => {
   const clock = new VirtualClock();
-  const store = new MemoryStore<LoggedCommand>();
+  const write = t.mock.method(MemoryStore.prototype, 'write');
   const machine = (): Sum => new Sum();
   const node = await startNode({
     id: 'a',
     nodes: ['a'],
     machine,
-    storage: { store },
+    storage: 'memory',
     clock,
     seed: 1,
   });
   await passing(clock, node.command(5));
   await clock.advance(10_000);
   await node.stop();
-  const { entries } = await store.load();
-  assert.match(JSON.stringify(entries), /"hash\\*":\\*"032d286491c48496/);
+  const written = JSON.stringify(write.mock.calls.map((call) => call.arguments));
+  assert.match(written, /"hash\\*":\\*"032d286491c48496/);
 });

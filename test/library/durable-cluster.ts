@@ -2,13 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { type Host, realHost } from '../../src/library/host.ts';
 import {
   LocalNetwork,
   type LoggedCommand,
   type NodeOptions,
   type RaftNode,
-  startNode,
 } from '../../src/library/index.ts';
+import { startNodeOn } from '../../src/library/start-node.ts';
 import { MemoryStore } from '../../src/persistence/index.ts';
 import { passing } from './cluster.ts';
 
@@ -21,14 +22,22 @@ export class DurableCluster {
   readonly stores: Map<string, MemoryStore<LoggedCommand>> = new Map();
   readonly #nodes = new Map<string, AnyNode>();
   readonly #defaults: Pick<Options, 'machine'> & Partial<Options>;
+  readonly #host: Host;
+  readonly #warnings: { readonly id: string; readonly code: string }[] = [];
   #seed = 1;
 
-  constructor(defaults: Pick<Options, 'machine'> & Partial<Options>) {
+  constructor(defaults: Pick<Options, 'machine'> & Partial<Options>, host: Partial<Host> = {}) {
+    this.#host = { ...realHost, ...host };
     this.#defaults = defaults;
   }
 
   node(id: string): AnyNode {
     return this.#nodes.get(id) ?? assert.fail(`${id} was not started`);
+  }
+
+  /** The codes of the process warnings of a node, over all its restarts. */
+  warningsOf(id: string): string[] {
+    return this.#warnings.filter((warning) => warning.id === id).map(({ code }) => code);
   }
 
   /** Starts or restarts nodes, without advancing the clock. @param ids one letter for each node */
@@ -40,7 +49,11 @@ export class DurableCluster {
       stores.set(id, store);
       const base = { id, nodes: ['a', 'b', 'c'], storage: { store }, network, clock };
       const seed = this.#seed++;
-      this.#nodes.set(id, await startNode({ ...base, seed, ...this.#defaults, ...options }));
+      const host = { ...this.#host, warn: (code: string) => this.#warnings.push({ id, code }) };
+      this.#nodes.set(
+        id,
+        await startNodeOn(host, { ...base, seed, ...this.#defaults, ...options }),
+      );
     }
   }
 

@@ -206,3 +206,17 @@ test('a node that starts again takes its own place in the registry, also after a
   assert.equal(await probe('readyz'), 'ok\n');
   await second.stop();
 });
+
+test('a node whose state is wrong is alive but not ready, and emits a process warning', async (t) => {
+  const cluster = await startWatched(t);
+  const warn = t.mock.method(process, 'emitWarning', () => {});
+  const { leader } = await elected(cluster);
+  const machine = (): Sum => Object.assign(new Sum(), { total: 100 });
+  const learner = await cluster.start('d', { isJoining: true, machine });
+  await passing(cluster.clock, leader.changeMembership(['a', 'b', 'c'], ['d']));
+  await cluster.clock.advance(7000);
+  assert.match(await cluster.probe(learner, 'readyz'), /^consistent failed: .* state is wrong/);
+  assert.equal(await cluster.probe(learner, 'livez'), 'ok');
+  const codes = warn.mock.calls.map((call) => call.arguments[1]);
+  assert.deepEqual(codes, [{ code: 'RAFTWRIGHT_STATE_WRONG' }]);
+});

@@ -1,0 +1,110 @@
+/**
+ * Resets a machine that still holds state from an earlier run, for example in a file or a database.
+ *
+ * A node without a snapshot replays its log from the beginning, so such a machine would apply every command twice. A
+ * new cluster therefore records the initial state in its log, before the first command. A machine that differs from
+ * it at that entry is restored to it, unless it belongs to a newer program with another initial state.
+ */
+
+import { isDeepStrictEqual } from 'node:util';
+import type { StateMachine } from '../machine/machine.ts';
+import { isPlainObject } from './fingerprint.ts';
+import type { Format } from './formats.ts';
+import type { CommonOptions } from './node-options.ts';
+import type { Warnings } from './warnings.ts';
+
+/** A larger initial state is not recorded, because the first command waits for that. */
+const maxRecordedBytes = 64 * 1024;
+
+type Machine = Pick<StateMachine<never, never, never, unknown>, 'snapshot' | 'restore' | 'files'>;
+
+export interface InitialStateOptions {
+  readonly machine: Machine;
+  readonly node: CommonOptions & { readonly machine: () => Machine };
+  readonly format: Format<unknown>;
+  /** The encoded snapshot of the machine when it was created. */
+  readonly firstSnapshot: Uint8Array;
+  readonly warnings: Warnings;
+}
+
+export class InitialState {
+  /** What to record in the log of a new cluster, in base64; null for nothing. */
+  readonly record: string | null;
+  readonly #options: InitialStateOptions;
+
+  constructor(options: InitialStateOptions) {
+    const { machine, firstSnapshot, node } = options;
+    const maxMessageBytes = node.network?.maxMessageBytes ?? Number.POSITIVE_INFINITY;
+    const fits = firstSnapshot.length <= Math.min(maxRecordedBytes, maxMessageBytes / 4);
+    // A node in memory never replays its log, and `MachineFiles.open` resets declared files.
+    const isNeeded = node.storage !== 'memory' && machine.files === undefined;
+    this.record = isNeeded && fits ? Buffer.from(firstSnapshot).toString('base64') : null;
+    this.#options = options;
+  }
+
+  /**
+   * Call this before the machine has applied a command.
+   *
+   * @param recordedVersion the version of the machine that wrote the record
+   */
+  enforce(record: string, recordedVersion: number): void {
+    const { machine, format, warnings } = this.#options;
+    const recorded = (): unknown => format.decode(Buffer.from(record, 'base64'));
+    if (machine.files !== undefined || !this.#isStale(recorded, recordedVersion)) return;
+    machine.restore(recorded());
+    warnings.raise(
+      'RAFTWRIGHT_MACHINE_RESET',
+      "the machine was not in the cluster's initial state at startup, and was reset to it before " +
+        'the log was replayed. A new machine must discard the data of earlier runs: see ' +
+        'docs/library/files.md',
+    );
+  }
+
+  #isStale(recorded: () => unknown, recordedVersion: number): boolean {
+    const { machine, node } = this.#options;
+    const version = node.machineVersion ?? 0;
+    try {
+      const current = this.#stateOf(machine);
+      if (isDeepStrictEqual(current, recorded())) return false;
+      const isSameProgram =
+        version === recordedVersion && (version > 0 || hasSameLayout(recorded(), current));
+      return isSameProgram || this.#outlivesInstances(recorded(), current);
+    } catch {
+      // The program has changed so much that it cannot read the record.
+      return false;
+    }
+  }
+
+  /** Whether restoring one instance changes the state with which the next one begins. */
+  #outlivesInstances(recorded: unknown, current: unknown): boolean {
+    const create = this.#options.node.machine;
+    let next: Machine;
+    try {
+      create().restore(recorded);
+    } finally {
+      // Also after a failure, because a correct machine clears its file when it is created.
+      next = create();
+    }
+    return !isDeepStrictEqual(this.#stateOf(next), current);
+  }
+
+  #stateOf(machine: Machine): unknown {
+    const { format } = this.#options;
+    return format.decode(format.encode(machine.snapshot()));
+  }
+}
+
+/** Whether `current` has the fields and types of `initial`. What was empty or null may have been filled. */
+function hasSameLayout(initial: unknown, current: unknown): boolean {
+  if (initial === null) return true;
+  if (Array.isArray(initial) && Array.isArray(current)) {
+    if (initial.length === 0) return true;
+  } else if (!isPlainObject(initial) || !isPlainObject(current)) {
+    // The layout within strings, bytes and instances of classes is unknown.
+    const isKnown = initial === '' || ['number', 'boolean', 'bigint'].includes(typeof initial);
+    return isKnown ? typeof initial === typeof current : isDeepStrictEqual(initial, current);
+  }
+  const fields = Object.entries(initial);
+  if (fields.length > 0 && fields.length !== Object.keys(current).length) return false;
+  return fields.every(([key, value]) => hasSameLayout(value, Reflect.get(current, key)));
+}

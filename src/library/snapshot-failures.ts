@@ -1,0 +1,35 @@
+/** Keeps a node running while its machine cannot produce a snapshot, until its log has grown too long. */
+
+import { messageOf } from '../common/message-of.ts';
+import type { RaftView, Settings } from '../raft/index.ts';
+import { plainError } from './errors.ts';
+import type { Warnings } from './warnings.ts';
+
+export type SnapshotInterval = Pick<Settings, 'snapshotEntries' | 'snapshotBytes'>;
+
+/** The log is in memory, so it may grow to only this many intervals between snapshots. */
+const maxIntervals = 4;
+
+/**
+ * @param minInterval replaces a shorter configured interval, so that frequent snapshots do not lower the limit
+ * @throws Error when the node must stop
+ */
+export function reportSnapshotFailure(
+  error: unknown,
+  { log, snapshots, settings }: RaftView,
+  minInterval: SnapshotInterval,
+  warnings: Warnings,
+): void {
+  const maxEntries = maxIntervals * Math.max(settings.snapshotEntries, minInterval.snapshotEntries);
+  const maxBytes = maxIntervals * Math.max(settings.snapshotBytes, minInterval.snapshotBytes);
+  const entries = log.entries.slice(Math.max(0, (snapshots.latest?.index ?? 0) - log.baseIndex));
+  const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0);
+  const cause = `no snapshot can be taken: ${messageOf(error)}`;
+  const limit = `${maxEntries} entries or ${Math.round(maxBytes / 2 ** 20)} MiB`;
+  const remedy = 'Fix the machine and restart the node. No data is lost';
+  if (entries.length >= maxEntries || bytes >= maxBytes) {
+    throw plainError(`${cause}. The log has reached its limit of ${limit}. ${remedy}`);
+  }
+  const outlook = `The node keeps its log and retries, but stops at ${limit}`;
+  warnings.raise('RAFTWRIGHT_SNAPSHOT_FAILED', `${cause}. ${outlook}. ${remedy}`);
+}

@@ -1,0 +1,163 @@
+/**
+ * Follows the comparisons in the log, and decides whether this node's state is wrong.
+ *
+ * Different bytes only cause a warning. A node is wrong when a majority has other *values*: see
+ * fingerprint.ts and verdict.ts. It then serves no requests. With a machine version, it also stops.
+ * Without one, it keeps voting, because it may be the first node of a deployment that the others follow.
+ */
+
+import { isDeepStrictEqual } from 'node:util';
+import type { Entry } from '../raft/index.ts';
+import { type Divergence, divergenceOf } from './divergence.ts';
+import { plainError } from './errors.ts';
+import type { Comparison } from './ledger.ts';
+import { type LoggedCommand, noteIn } from './logged-command.ts';
+import type { StateHash } from './notes.ts';
+import { StateHasher, type StateHasherOptions } from './state-hasher.ts';
+import type { Text } from './text.ts';
+import { isCleared, isOutvoted } from './verdict.ts';
+
+const remedy =
+  "This node's state is wrong, so it serves no requests. Its machine was changed without another " +
+  'machineVersion, is not deterministic, or loses state in snapshots. Restart it with the program ' +
+  'that the others run, or that wrote the log. If that does not help, its snapshot is wrong: ' +
+  'replace the node by one with an empty directory and another name';
+
+export interface StateCheckOptions extends StateHasherOptions {
+  readonly id: string;
+  /** If false, differences are only reported. */
+  readonly compareStates: boolean;
+  readonly onDiverged: (divergence: Divergence) => void;
+}
+
+export class StateCheck {
+  /** Why this node must not serve, and what to do; null if it may. */
+  wrongState: string | null = null;
+  readonly hasher: StateHasher;
+  readonly #options: StateCheckOptions;
+  /** This node's state at the latest comparison; null unless this incarnation has hashed it. */
+  #own: StateHash | null = null;
+  #hasChanged = false;
+  #hasRestored = false;
+  /** What the last call of `onDiverged` has reported. */
+  #reported = '';
+  /** The last entry, and the last comparison, that were in the log at the start. */
+  #stored = { lastIndex: 0, comparisonIndex: 0 };
+
+  constructor(options: StateCheckOptions) {
+    this.#options = options;
+    this.hasher = new StateHasher(options);
+    // An earlier incarnation had another copy of the state.
+    options.warnings.clear('RAFTWRIGHT_STATE_WRONG');
+  }
+
+  get own(): StateHash | null {
+    return this.#own;
+  }
+
+  /** Whether a leader should start a comparison, this long after the last one. */
+  isDueAfter(ms: number): boolean {
+    const { isAffordable, intervalMs } = this.hasher;
+    return this.#options.compareStates && this.#hasChanged && isAffordable && ms >= intervalMs;
+  }
+
+  noteStored(entries: readonly Entry<LoggedCommand>[]): void {
+    const comparison = entries.findLast(
+      (entry) => entry.kind === 'command' && noteIn(entry.command)?.kind === 'compare',
+    );
+    this.#stored = {
+      lastIndex: entries.at(-1)?.index ?? 0,
+      comparisonIndex: comparison?.index ?? 0,
+    };
+  }
+
+  noteResult(result: Text): void {
+    this.#hasChanged = true;
+    this.hasher.noteResult(result);
+  }
+
+  /** Some node has started, and has rebuilt its state. */
+  noteRestart(): void {
+    this.#hasChanged = true;
+  }
+
+  noteRestored(bytes: number): void {
+    this.#own = null;
+    this.#hasChanged = true;
+    this.#hasRestored = true;
+    this.hasher.noteRestored(bytes);
+  }
+
+  /** A comparison begins at this index. */
+  begin(index: number): void {
+    // A replay skips most comparisons, but not the last, which may have found this node wrong.
+    const mayHash = this.hasher.isAffordable || index === this.#stored.comparisonIndex;
+    this.#hasChanged = false;
+    this.#own = mayHash ? this.hasher.hash() : null;
+  }
+
+  /**
+   * Evaluates the latest comparison.
+   *
+   * @param index of the note that may have changed the result
+   * @param isOver whether another comparison begins now
+   * @throws Error after which the node must stop
+   */
+  evaluate(comparison: Comparison, index: number, isOver: boolean): void {
+    const { id, version } = this.#options;
+    const { states, voters } = comparison;
+    const own = this.#evidenceFor(comparison);
+    const divergence = divergenceOf(comparison, own && { node: id, ...own }, isOver);
+    if (own !== null) this.#decide(comparison, own, divergence);
+    // Stop only when the report is in the log, so that the others learn of the difference.
+    const hasReported = isOver || states.has(id) || !voters.includes(id);
+    if (this.wrongState !== null && version > 0 && hasReported) throw plainError(this.wrongState);
+    const isHistory = index <= this.#stored.lastIndex && !divergence?.nodes.includes(id);
+    if (divergence !== null && !isHistory) this.#report(divergence);
+    if (divergence === null && states.size === voters.length) {
+      this.#reported = '';
+      this.#options.warnings.clear('RAFTWRIGHT_STATES_DIFFER');
+    }
+  }
+
+  /**
+   * This node's state, without the fingerprints that cannot be held against it. All nodes replay the stored comparisons
+   * after a restart, so a false alarm there would affect the whole cluster.
+   */
+  #evidenceFor({ index, states }: Comparison): StateHash | null {
+    const { id, version } = this.#options;
+    const own = this.#own;
+    if (own === null || index > this.#stored.lastIndex) return own;
+    const before = states.get(id);
+    const isUnchanged = (field: 'state' | 'results'): boolean =>
+      isDeepStrictEqual(own[field], before?.[field]);
+    // A program without a version may have changed, and `restore` may normalize a state.
+    return {
+      ...own,
+      state: isUnchanged('state') || (version > 0 && !this.#hasRestored) ? own.state : null,
+      results: isUnchanged('results') || version > 0 ? own.results : null,
+    };
+  }
+
+  #decide(comparison: Comparison, own: StateHash, divergence: Divergence | null): void {
+    const { compareStates, warnings } = this.#options;
+    if (compareStates && divergence !== null && isOutvoted(comparison, own)) {
+      this.wrongState = `${divergence.message}. ${remedy}`;
+      warnings.raise('RAFTWRIGHT_STATE_WRONG', this.wrongState);
+    } else if (isCleared(comparison, own)) {
+      this.wrongState = null;
+      warnings.clear('RAFTWRIGHT_STATE_WRONG');
+    }
+  }
+
+  #report(divergence: Divergence): void {
+    const { warnings, onDiverged } = this.#options;
+    if (this.wrongState === null) {
+      const message = `${divergence.message}. See docs/library/checks.md`;
+      warnings.raise('RAFTWRIGHT_STATES_DIFFER', message);
+    }
+    const finding = `${divergence.isConclusive} ${divergence.nodes.toSorted()}`;
+    if (finding !== this.#reported) onDiverged(divergence);
+    this.#reported = finding;
+  }
+}

@@ -1,0 +1,126 @@
+/** Hashes a node's state for comparisons, and limits what that costs. */
+
+import { createHash } from 'node:crypto';
+import { messageOf } from '../common/message-of.ts';
+import type { Clock } from '../replica/index.ts';
+import { type Fingerprint, fingerprintOf, fingerprintOfSnapshot } from './fingerprint.ts';
+import type { Formats } from './formats.ts';
+import type { StateHash } from './notes.ts';
+import { bytesOf, faultOf, type Text } from './text.ts';
+import type { Warnings } from './warnings.ts';
+
+/** Hashing a larger state would block the node for too long. */
+const maxComparedBytes = 4 * 1024 * 1024;
+
+/** Hashing may use at most 1/100 of a node's time, even while it catches up. */
+const hashingShare = 100;
+
+/** The time between comparisons while clients change the state, in milliseconds. */
+const comparisonMs = 5000;
+
+const hashLength = 16;
+
+/** How many of the latest results are compared. It must be the same on all nodes. */
+const comparedResults = 8;
+
+export interface StateHasherOptions {
+  /** Its first part contains the sessions, and the others the snapshot of the user's machine. */
+  readonly machine: { snapshotParts(): Iterable<Uint8Array> };
+  readonly formats: Formats<unknown, unknown, unknown>;
+  /** The version of the machine; 0 for none. */
+  readonly version: number;
+  readonly clock: Clock;
+  readonly warnings: Warnings;
+}
+
+export class StateHasher {
+  readonly #options: StateHasherOptions;
+  /** The latest results, oldest first. Null stands for one that a snapshot has skipped. */
+  #results: (Text | null)[] = [];
+  #mayHashAtMs = 0;
+  /** The size of the state when it was last encoded. */
+  #stateBytes = 0;
+
+  constructor(options: StateHasherOptions) {
+    this.#options = options;
+  }
+
+  /** False until the last hashing is within its share of the time. */
+  get isAffordable(): boolean {
+    return this.#options.clock.now() >= this.#mayHashAtMs;
+  }
+
+  /**
+   * The time between comparisons. Only encoding a state shows whether it has shrunk, and that blocks all nodes. So
+   * attempts become much rarer as a state grows beyond the limit.
+   */
+  get intervalMs(): number {
+    return comparisonMs * Math.max(1, this.#stateBytes / maxComparedBytes) ** 2;
+  }
+
+  noteResult(result: Text): void {
+    if (this.#results.push(result) > comparedResults) this.#results.shift();
+  }
+
+  noteSize(bytes: number): void {
+    this.#stateBytes = bytes;
+  }
+
+  noteRestored(bytes: number): void {
+    this.#results = Array(comparedResults).fill(null);
+    this.noteSize(bytes);
+  }
+
+  /** Warns and returns null if the state is too large, or cannot be encoded. */
+  hash(): StateHash | null {
+    const { clock, warnings } = this.#options;
+    const startMs = clock.now();
+    try {
+      const hash = this.#compute();
+      warnings.clear('RAFTWRIGHT_COMPARISON_SKIPPED');
+      return hash;
+    } catch (error) {
+      const message = `the state is not compared with that of other nodes: ${messageOf(error)}`;
+      warnings.raise('RAFTWRIGHT_COMPARISON_SKIPPED', message);
+      return null;
+    } finally {
+      const nowMs = clock.now();
+      this.#mayHashAtMs = nowMs + hashingShare * (nowMs - startMs);
+    }
+  }
+
+  #compute(): StateHash {
+    const { machine, formats, version } = this.#options;
+    const hash = createHash('sha256');
+    const parts: Uint8Array[] = [];
+    this.#stateBytes = 0;
+    for (const part of machine.snapshotParts()) {
+      this.#stateBytes += part.length;
+      if (this.#stateBytes > maxComparedBytes) {
+        throw new Error('it is larger than 4 MiB. If it stays so, set compareStates: false');
+      }
+      hash.update(part);
+      parts.push(part);
+    }
+    return {
+      version,
+      hash: hash.digest('hex').slice(0, hashLength),
+      state: fingerprintOfSnapshot(formats.snapshot.decode(Buffer.concat(parts.slice(1)))),
+      results: this.#fingerprintOfResults(),
+    };
+  }
+
+  #fingerprintOfResults(): Fingerprint | null {
+    const { result: format } = this.#options.formats;
+    const isComparable = (text: Text | null): text is Text =>
+      text !== null && faultOf(text) === null && text.length <= maxComparedBytes / comparedResults;
+    const results = this.#results;
+    if (!results.every(isComparable)) return null;
+    try {
+      return fingerprintOf(results.map((text) => format.decode(bytesOf(text))));
+    } catch {
+      // The caller of the command has received this error.
+      return null;
+    }
+  }
+}

@@ -1,0 +1,39 @@
+/** Problems that a program must learn of even without an observer. */
+
+import { escapeControls } from '../common/escape-controls.ts';
+
+/** The `code` of a process warning. docs/library/monitoring.md lists them. */
+export type WarningCode =
+  | 'RAFTWRIGHT_STATE_WRONG'
+  | 'RAFTWRIGHT_STATES_DIFFER'
+  | 'RAFTWRIGHT_COMPARISON_SKIPPED'
+  | 'RAFTWRIGHT_SNAPSHOT_FAILED'
+  | 'RAFTWRIGHT_MACHINE_RESET'
+  | 'RAFTWRIGHT_RECOVERED';
+
+/** Messages may quote keys of the state, which clients choose. */
+const maxMessageLength = 2000;
+
+/** Emits a process warning when a problem begins, and keeps its message for `explain()` until it ends. */
+export class Warnings {
+  readonly #active = new Map<WarningCode, string>();
+  readonly #emit: (code: WarningCode, message: string) => void;
+
+  constructor(emit: (code: WarningCode, message: string) => void) {
+    this.#emit = emit;
+  }
+
+  get messages(): string[] {
+    return [...this.#active.values()];
+  }
+
+  raise(code: WarningCode, message: string): void {
+    const line = escapeControls(message.slice(0, maxMessageLength));
+    if (!this.#active.has(code)) this.#emit(code, line);
+    this.#active.set(code, line);
+  }
+
+  clear(code: WarningCode): void {
+    this.#active.delete(code);
+  }
+}

@@ -1,0 +1,87 @@
+/** Machines whose state outlives their process, as in a file or a database. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { passing } from './cluster.ts';
+import { DurableCluster } from './durable-cluster.ts';
+
+/** Loads its state from `file`, and saves it after each command. */
+class Account {
+  state: { balance: number; deposits?: number };
+  readonly file: { text: string };
+
+  constructor(file = { text: '{"balance":0}' }) {
+    this.file = file;
+    this.state = JSON.parse(file.text);
+  }
+
+  apply(amount: number): void {
+    this.state.balance += amount;
+    if (this.state.deposits !== undefined) this.state.deposits++;
+    this.file.text = JSON.stringify(this.state);
+  }
+
+  query(): unknown {
+    return this.state;
+  }
+
+  snapshot(): unknown {
+    return this.state;
+  }
+
+  restore(state: Account['state']): void {
+    this.state = state;
+  }
+}
+
+/** Also saves a restored state. */
+class WriteThrough extends Account {
+  override restore(state: Account['state']): void {
+    super.restore(state);
+    this.file.text = JSON.stringify(state);
+  }
+}
+
+const restarts = [
+  { name: 'without a version', Machine: Account, before: {}, after: {} },
+  { name: 'with a version', Machine: Account, before: { machineVersion: 1 }, after: {} },
+  { name: 'during an upgrade', Machine: WriteThrough, before: {}, after: { machineVersion: 1 } },
+];
+
+for (const { name, Machine, before, after } of restarts) {
+  test(`a machine that kept its state is reset before the replay: ${name}`, async () => {
+    const { file } = new Account();
+    const cluster = new DurableCluster({
+      nodes: ['a'],
+      machine: () => new Machine(file),
+      ...before,
+    });
+    await cluster.start('a');
+    await cluster.command('a', 100);
+    assert.deepEqual(cluster.warningsOf('a'), []);
+    await cluster.start('a', after);
+    assert.deepEqual(await cluster.query('a'), { balance: 100 });
+    assert.deepEqual(cluster.warningsOf('a'), ['RAFTWRIGHT_MACHINE_RESET']);
+  });
+}
+
+test('a joining node is reset if its machine has the file of an earlier node', async () => {
+  const cluster = new DurableCluster({ machine: () => new Account() });
+  await cluster.start('abc');
+  await cluster.command('a', 100);
+  const file = { text: '{"balance":100}' };
+  await cluster.start('d', { isJoining: true, machine: () => new Account(file) });
+  await passing(cluster.clock, cluster.node('a').changeMembership([...'abcd']));
+  assert.deepEqual(await cluster.query('d'), { balance: 100 });
+});
+
+test('a new field in a machine without a version causes no reset and no outage', async () => {
+  const cluster = new DurableCluster({ machine: () => new Account() });
+  await cluster.start('abc');
+  await cluster.command('a', 100);
+  for (const id of 'abc') {
+    await cluster.start(id, { machine: () => new Account({ text: '{"balance":0,"deposits":0}' }) });
+    await cluster.clock.advance(7000);
+    assert.deepEqual(await cluster.query(id), { balance: 100, deposits: 1 });
+  }
+});

@@ -1,0 +1,212 @@
+/** Checks of a machine's state never stop a correct cluster, and never let a wrong node serve. */
+
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { test } from 'node:test';
+import { deserialize, serialize } from 'node:v8';
+import { fingerprintOf, fingerprintOfSnapshot } from '../../src/library/fingerprint.ts';
+import { bytesFormat } from '../../src/library/index.ts';
+import { passing, Sum } from './cluster.ts';
+import { DurableCluster, type Options } from './durable-cluster.ts';
+
+/** Stores the note of each seat. A command without a note leaves an undefined field. */
+class Bookings {
+  seats = new Map<string, { note: string | undefined }>();
+
+  apply({ seat, note, repeat = 1 }: { seat: string; note?: string; repeat?: number }): number {
+    return this.seats.set(seat, { note: note?.repeat(repeat) }).size;
+  }
+
+  query(): number {
+    return this.seats.size;
+  }
+
+  snapshot(): unknown {
+    return Object.fromEntries(this.seats);
+  }
+
+  restore(snapshot: object): void {
+    this.seats = new Map(Object.entries(snapshot).reverse());
+  }
+}
+
+class Doubling extends Sum {
+  override apply(amount: number): number {
+    return super.apply(2 * amount);
+  }
+}
+
+const machine = (): Bookings => new Bookings();
+const settings = { snapshotEntries: 10, trailingEntries: 2 };
+
+async function book(cluster: DurableCluster, count: number): Promise<void> {
+  for (let seat = 0; seat < count; seat++) {
+    await cluster.command('a', { seat: `s${seat}`, note: 'window' });
+  }
+}
+
+test('fingerprints ignore order and nesting, but not values', () => {
+  const tree = { key: 1, left: null, right: { key: 2, left: null, right: null } };
+  const rotated = { right: null, left: { key: 1, left: null, right: null }, key: 2 };
+  assert.deepEqual(fingerprintOf(tree), fingerprintOf(rotated));
+  assert.deepEqual(fingerprintOf(new Set(['a,b', 2])), fingerprintOf([2, 'b,a']));
+  assert.deepEqual(fingerprintOfSnapshot(Buffer.from('[1,2]')), fingerprintOfSnapshot('[2, 1]'));
+  const values = [12, 21, [12, 12], 'a', true, new Date(5), { a: 1, b: 2 }, { a: 2, b: 1 }];
+  assert.equal(new Set(values.map((value) => `${fingerprintOf(value)}`)).size, values.length);
+});
+
+test('binary and circular snapshots have no fingerprint', () => {
+  const circular: unknown[] = [];
+  circular.push(circular);
+  assert.equal(fingerprintOfSnapshot(circular), null);
+  assert.equal(fingerprintOfSnapshot(serialize({ a: 1 })), null);
+});
+
+// Logs contain fingerprints, so nodes of different releases compare them.
+test('the fingerprint of a value is the same in every release', () => {
+  assert.deepEqual(
+    fingerprintOf({ seats: [[1.5, 'anna']], isOpen: true }),
+    [1868348425, -1491942893],
+  );
+});
+
+const formats: { readonly [name: string]: NonNullable<Options['formats']> } = {
+  JSON: {},
+  'v8.serialize': { snapshot: { encode: serialize, decode: deserialize } },
+  'a format with a random nonce': {
+    snapshot: {
+      encode: (value) => Buffer.concat([randomBytes(8), serialize(value)]),
+      decode: (bytes) => deserialize(bytes.subarray(8)),
+    },
+  },
+};
+
+for (const [name, format] of Object.entries(formats)) {
+  test(`equal states with different bytes only cause a warning: ${name}`, async () => {
+    const cluster = new DurableCluster({ machine, settings, machineVersion: 1, formats: format });
+    await cluster.start('abc');
+    for (const ids of ['c', 'abc']) {
+      await book(cluster, 15);
+      await cluster.start(ids);
+      await cluster.clock.advance(7000);
+      for (const id of 'abc') assert.equal(await cluster.query(id), 15);
+    }
+    assert.deepEqual(new Set(cluster.warningsOf('c')), new Set(['RAFTWRIGHT_STATES_DIFFER']));
+  });
+}
+
+test('a state that cannot be encoded is reported once with its path, and is served', async () => {
+  const cluster = new DurableCluster({ machine, settings });
+  await cluster.start('abc');
+  await cluster.command('a', { seat: 'x\u001b' });
+  await book(cluster, 60);
+  await cluster.clock.advance(7000);
+  const expected = ['RAFTWRIGHT_SNAPSHOT_FAILED', 'RAFTWRIGHT_COMPARISON_SKIPPED'];
+  assert.deepEqual(cluster.warningsOf('b'), expected);
+  assert.match(
+    cluster.node('b').explain(),
+    /\.x\\u001b\.note is undefined.* 400000 entries or 256 MiB/,
+  );
+  await cluster.start('abc');
+  await cluster.ready('abc');
+  assert.equal(await cluster.query('b'), 61);
+
+  await cluster.command('a', { seat: 'x\u001b', note: 'aisle' });
+  await book(cluster, 15);
+  await cluster.clock.advance(7000);
+  assert.ok(cluster.node('b').status().snapshotIndex > 60);
+  assert.doesNotMatch(cluster.node('b').explain(), /undefined/);
+});
+
+test('a node whose snapshots fail stops at the limit, and starts with a fixed machine', async () => {
+  const minSnapshotInterval = { snapshotEntries: 10, snapshotBytes: 0 };
+  const cluster = new DurableCluster({ machine, settings, nodes: ['a'] }, { minSnapshotInterval });
+  await cluster.start('a');
+  await cluster.command('a', { seat: 'x' });
+  await assert.rejects(book(cluster, 60), { reason: 'stopped' });
+  assert.match(`${await cluster.node('a').stopped}`, /\.x\.note is undefined.*limit of 40 entries/);
+  class Fixed extends Bookings {
+    override snapshot(): unknown {
+      return JSON.parse(JSON.stringify(super.snapshot()));
+    }
+  }
+  await cluster.start('a', { machine: () => new Fixed() });
+  await book(cluster, 60);
+  assert.equal(await cluster.query('a'), 61);
+});
+
+test('comparisons resume when a state shrinks below the size limit', async () => {
+  const cluster = new DurableCluster({ machine });
+  await cluster.start('abc');
+  await cluster.command('a', { seat: 'x', note: 'n', repeat: 5 * 2 ** 20 });
+  await cluster.clock.advance(7000);
+  assert.match(cluster.node('b').explain(), /not compared .* larger than 4 MiB/);
+  await cluster.command('a', { seat: 'x', note: 'n' });
+  await cluster.clock.advance(10_000);
+  assert.doesNotMatch(cluster.node('b').explain(), /not compared/);
+});
+
+test('a wrong node without a version refuses requests and leadership, but still votes', async () => {
+  const cluster = new DurableCluster({ machine: () => new Sum() });
+  const wrong = { machine: () => new Doubling(), settings: { priority: 1 } };
+  await cluster.start('ab');
+  await cluster.start('c', wrong);
+  await cluster.clock.advance(3000);
+  assert.equal(cluster.node('a').leader, 'c');
+  await cluster.command('a', 5);
+  await cluster.clock.advance(8000);
+  const refusal = { mayHaveHappened: false, message: /This node's state is wrong/ };
+  await assert.rejects(cluster.query('c'), refusal);
+  await assert.rejects(cluster.command('c'), refusal);
+  await assert.rejects(cluster.node('c').backup('never written'), refusal);
+  assert.throws(() => cluster.node('c').queryStale(), refusal);
+  assert.match(cluster.node('c').explain(), refusal.message);
+  assert.deepEqual(cluster.warningsOf('c'), ['RAFTWRIGHT_STATE_WRONG']);
+  const { currentTerm } = cluster.node('a').status();
+  await cluster.clock.advance(5000);
+  assert.equal(cluster.node('a').status().currentTerm, currentTerm, 'its priority is ignored');
+
+  await cluster.start('c', wrong);
+  await assert.rejects(cluster.query('c'), refusal, 'a restart does not hide it');
+  await passing(cluster.clock, cluster.node('b').leave());
+  assert.equal(await cluster.command('a', 1), 6);
+  await cluster.start('c');
+  assert.equal(await cluster.query('c'), 6, 'the right program repairs it');
+});
+
+test('different results expose a wrong node whose snapshots are binary', async () => {
+  const binary = (sum: Sum) => ({
+    apply: (amount: number) => sum.apply(amount),
+    query: () => sum.total,
+    snapshot: () => serialize(sum.total),
+    restore: (bytes: Uint8Array) => sum.restore(deserialize(bytes)),
+  });
+  const options = { machineVersion: 1, formats: { snapshot: bytesFormat } };
+  const cluster = new DurableCluster({ ...options, machine: () => binary(new Sum()) });
+  await cluster.start('ab');
+  await cluster.start('c', { machine: () => binary(new Doubling()) });
+  await cluster.command('a');
+  assert.match(`${await passing(cluster.clock, cluster.node('c').stopped)}`, /state is wrong/);
+});
+
+test('a node that is outvoted during a deployment serves again when a majority follows', async () => {
+  const cluster = new DurableCluster({ machine: () => new Sum() });
+  await cluster.start('abc');
+  await cluster.command('a', 5);
+  await cluster.start('a', { machine: () => new Doubling() });
+  await cluster.clock.advance(7000);
+  await assert.rejects(cluster.query('a'), /state is wrong/);
+  await cluster.start('b', { machine: () => new Doubling() });
+  await cluster.clock.advance(7000);
+  assert.equal(await cluster.query('a'), 10);
+});
+
+test('a node with compareStates: false serves although it is outvoted', async () => {
+  const cluster = new DurableCluster({ machine: () => new Sum(), settings: { priority: 1 } });
+  await cluster.start('ab');
+  await cluster.start('c', { machine: () => new Doubling(), compareStates: false, settings: {} });
+  await cluster.command('a', 5);
+  await cluster.clock.advance(8000);
+  assert.equal(await cluster.query('c'), 10);
+  assert.deepEqual(cluster.warningsOf('c'), ['RAFTWRIGHT_STATES_DIFFER']);
+});

@@ -64,6 +64,10 @@ export function parseFailure(value: unknown): Failure {
   return failed(reason as OperationReason, flag(fields, 'mayHaveHappened'), what);
 }
 
+export const recoveryPage = 'docs/library/recovery.md';
+
+export const quorumLossAdvice: string = `If a majority of the voters is lost for good, see ${recoveryPage}`;
+
 /** Explains a refusal with what this node knows of the cluster. */
 export function whyRefused(reason: RefusedReason, { id, membership, leader }: RaftStatus): string {
   const { voters, learners }: Record<'voters' | 'learners', readonly string[]> = membership;
@@ -75,7 +79,7 @@ export function whyRefused(reason: RefusedReason, { id, membership, leader }: Ra
     );
   }
   if (leader !== null || voters.length === 1) return refusals[reason];
-  return `${refusals[reason]}, or this one was removed while it was away`;
+  return `${refusals[reason]}, or this one was removed while it was away. ${quorumLossAdvice}`;
 }
 
 export const refusals: { readonly [R in RefusedReason]: string } = {

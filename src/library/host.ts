@@ -1,8 +1,9 @@
 /** What a node uses of its process and operating system, besides the clock and the network. The simulator replaces it. */
 
 import { randomBytes } from 'node:crypto';
-import { open } from 'node:fs/promises';
+import { open, stat } from 'node:fs/promises';
 import { type Disk, type DiskObserver, nodeDisk } from '../persistence/index.ts';
+import { userOf } from '../persistence/node-disk.ts';
 import { defaultSettings } from '../raft/index.ts';
 import { type Folders, realFolders } from '../startup/folders.ts';
 import type { SnapshotInterval } from './snapshot-failures.ts';
@@ -23,6 +24,9 @@ export interface InputFile {
 export interface Host extends Folders {
   disk(folder: string, observer?: DiskObserver): Disk;
   openFile(path: string): Promise<InputFile>;
+  isFolder(path: string): Promise<boolean>;
+  /** The ID of the process that has locked a folder, or null. */
+  holderOf(folder: string): Promise<number | null>;
   /** Returns a random ID of 32 hexadecimal digits. */
   createId(): string;
   warn(code: WarningCode, message: string): void;
@@ -34,6 +38,12 @@ export const realHost: Host = {
   ...realFolders,
   disk: nodeDisk,
   openFile: (path) => open(path, 'r'),
+  isFolder: (path) =>
+    stat(path).then(
+      (stats) => stats.isDirectory(),
+      () => false,
+    ),
+  holderOf: userOf,
   createId: () => randomBytes(16).toString('hex'),
   warn: (code, message) => process.emitWarning(message, { code }),
   minSnapshotInterval: defaultSettings,

@@ -140,7 +140,7 @@ export class Incarnation<Query> {
 
   /** @throws see `startNode`. Call `close` after a failure too */
   async start(): Promise<TextReplica<Query>> {
-    const { host, node, machine, directory, instruments, clock, seed, backup } = this.#options;
+    const { host, node, directory, instruments, clock, seed } = this.#options;
     const { id, nodes, storage, network, machineVersion = 0, maxOpenRequests } = node;
     const { ledger, upkeep, guard, watch } = this;
     const leaseReads = hasLeaseReads(node);
@@ -148,7 +148,7 @@ export class Incarnation<Query> {
       watch?.noteDamage(damage),
     );
     this.#store = store;
-    const starting = { host, id, backup, nodes, machineVersion, machine, ledger };
+    const starting = { ...this.#options, id, nodes, machineVersion, ledger };
     const replica = await startReplica<Text, Question<Query>, Text>({
       node: id,
       first: nodes,

@@ -1,6 +1,7 @@
 /** The guard of a node with a directory. */
 
 import { Guard, type GuardOptions } from '../identity/index.ts';
+import { quorumLossAdvice } from './errors.ts';
 import type { CommonOptions } from './node-options.ts';
 
 export interface NodeGuardOptions
@@ -33,7 +34,7 @@ export function createGuard(
 }
 
 /** Why a node takes no part in its cluster, and what helps; null if it does. */
-export function exclusionOf(guard: Guard | null): string | null {
+export function exclusionOf(guard: Guard | null, { rejoinAs }: CommonOptions): string | null {
   const standing = guard?.isRunning ? guard.standing : null;
   switch (standing?.kind) {
     case 'founding':
@@ -41,13 +42,14 @@ export function exclusionOf(guard: Guard | null): string | null {
     case 'waiting':
       return (
         'this node waits to be admitted: it must be a member, which changeMembership makes it, and a ' +
-        'majority of the voters must run without it'
+        `majority of the voters must run without it. ${quorumLossAdvice}`
       );
-    case 'lost':
-      return (
-        `${standing.reason}. Start it on its present directory, or with the option rejoinAs, or remove ` +
-        'it and add it again'
-      );
+    case 'lost': {
+      const remedy = rejoinAs
+        ? 'It rejoins as soon as a majority of the voters runs with its data'
+        : 'Start it on its present directory, or with the option rejoinAs, or remove it and add it again';
+      return `${standing.reason}. ${remedy}. ${quorumLossAdvice}`;
+    }
     default:
       return null;
   }

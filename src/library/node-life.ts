@@ -13,6 +13,7 @@ import type { Readiness } from './instruments.ts';
 import { exclusionOf } from './node-guard.ts';
 import { petitionerOf } from './petitioner.ts';
 import { Recovery } from './recovery.ts';
+import { checkRecoveryOptions } from './survivor.ts';
 import { noted } from './text-machine.ts';
 
 export interface NodeLifeOptions<Query> extends Lasting<Query> {
@@ -109,7 +110,9 @@ export class NodeLife<Query> {
   get exclusion(): string | null {
     if (this.ending.hasBegun) return null;
     const damage = this.recovery.hasState ? undefined : this.#options.reports.current?.message;
-    return damage ?? this.wrongState ?? exclusionOf(this.incarnation?.guard ?? null);
+    return (
+      damage ?? this.wrongState ?? exclusionOf(this.incarnation?.guard ?? null, this.#options.node)
+    );
   }
 
   /** See `StateCheck`. */
@@ -158,7 +161,8 @@ export class NodeLife<Query> {
   }
 
   async #run(): Promise<void> {
-    const { directory, reports } = this.#options;
+    const { host, node, machine, directory, reports } = this.#options;
+    await checkRecoveryOptions(host, node, machine.files);
     const folder = directory && (await directory.unfinishedHealing());
     if (folder !== null) {
       this.recovery.begin(0);

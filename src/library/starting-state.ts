@@ -12,24 +12,30 @@ import { restoringOf } from '../machine/snapshot-parts.ts';
 import type { LogStore, SnapshotMeta, StoredLog, StoredState } from '../persistence/index.ts';
 import { withLoading } from '../persistence/with-loading.ts';
 import { asLogIndex, asNodeId, asTerm, type HardState, membershipOf } from '../raft/index.ts';
+import { StoreWithFiles } from '../replica/log-store-with-files.ts';
 import { BackupFault } from './backup-format.ts';
 import { type OpenBackup, readBackup } from './backup-reading.ts';
 import type { Host } from './host.ts';
-import type { LedgerMachine } from './ledger-machine.ts';
-import type { LoggedCommand } from './logged-command.ts';
+import type { InitialState } from './initial-state.ts';
+import { LedgerMachine } from './ledger-machine.ts';
+import { inSessions, type LoggedCommand } from './logged-command.ts';
+import { replaySurvivor } from './survivor.ts';
 import type { AnyTextMachine } from './text-machine.ts';
+import type { Warnings } from './warnings.ts';
 
 export interface StartingState {
   readonly host: Host;
   readonly id: string;
-  /** The path of the backup; null if the node begins with the machine's first state. */
+  /** The path of a backup file or of a survivor's directory; null if the node begins with the machine's first state. */
   readonly backup: string | null;
   /** The first nodes of the cluster. */
   readonly nodes: readonly string[];
   /** The version of this node's machine; 0 for none. */
   readonly machineVersion: number;
   /** Takes the state from the backup. */
-  readonly machine: Pick<AnyTextMachine<never>, 'restore' | 'restoreParts'>;
+  readonly machine: AnyTextMachine<never>;
+  readonly initialState: InitialState;
+  readonly warnings: Warnings;
   /** Wraps the machine, and gives the snapshots of this node. */
   readonly ledger: Pick<LedgerMachine<never>, 'beginAtVersion' | 'snapshotParts'>;
 }
@@ -68,7 +74,8 @@ async function begun(
   if (hardState.currentTerm > 0 || hardState.votedFor !== null) return log;
   if (snapshot !== null) return inTerm(store, log, snapshot.term);
   if (backup !== null) {
-    return readBackup(host, backup, (file) => beginWith(file, store, log, starting));
+    if (await host.isFolder(backup)) return beginWithSurvivor(backup, store, log, starting);
+    return readBackup(host, backup, (file) => beginWithFile(file, store, log, starting));
   }
   if (entries.length === 0) return log;
   throw new Error(
@@ -76,12 +83,36 @@ async function begun(
   );
 }
 
-async function beginWith(
+async function beginWithSurvivor(
+  path: string,
+  store: LogStore<LoggedCommand>,
+  log: Log,
+  starting: StartingState,
+): Promise<Log> {
+  const { host, id, machineVersion: version, machine, initialState, ledger, warnings } = starting;
+  const { files } = machine;
+  // The sessions and the ledger of the old cluster are needed only for the replay.
+  const old = new LedgerMachine({ id, machine: inSessions(machine), version, initialState });
+  try {
+    const { hash, report } = await replaySurvivor(host, path, old);
+    ledger.beginAtVersion(old.ledger.usedVersion);
+    const target = files ? new StoreWithFiles(store, files) : store;
+    const begun = await writeFirstSnapshot(termOf(hash), target, log, starting);
+    warnings.raise('RAFTWRIGHT_RECOVERED', report);
+    return begun;
+  } finally {
+    // The replica opens them again, at the new snapshot.
+    await files?.healable?.close();
+  }
+}
+
+async function beginWithFile(
   file: OpenBackup,
   store: LogStore<LoggedCommand>,
   log: Log,
-  { id, nodes, machineVersion, machine, ledger }: StartingState,
+  starting: StartingState,
 ): Promise<Log> {
+  const { id, machineVersion, machine, ledger } = starting;
   const { header, hash, bytes, pieces } = file;
   if (header.machineVersion > machineVersion) {
     const own = machineVersion === 0 ? 'a machine without a version' : `version ${machineVersion}`;
@@ -100,7 +131,15 @@ async function beginWith(
     throw new BackupFault(what, { cause: error });
   }
   ledger.beginAtVersion(header.machineVersion);
-  const term = termOf(hash);
+  return writeFirstSnapshot(termOf(hash), store, log, starting);
+}
+
+async function writeFirstSnapshot(
+  term: SnapshotMeta['term'],
+  store: LogStore<LoggedCommand>,
+  log: Log,
+  { nodes, ledger }: StartingState,
+): Promise<Log> {
   const entry = { kind: 'noop', index: first, term, bytes: 0 } as const;
   const truncateFrom = log.entries.length === 0 ? null : first;
   await finished((done) =>

@@ -72,7 +72,7 @@ export class Applier<Command, Query, Result> {
     onResult: (entry: CommandEntry<Command>, result: Result) => void,
     done: () => void,
   ): void {
-    const parts = this.#machine.prepare === undefined ? [entries] : partsOf(entries);
+    const parts = this.#machine.prepare === undefined ? [entries] : batchesOf(entries);
     if (parts.length <= 1) return this.#applyPrepared(entries, onResult, done);
     this.#run(() => {
       this.#restedMs = this.#clock.now();
@@ -329,7 +329,7 @@ function* snapshotPartsOf(
 }
 
 /** Cuts entries into the parts that are prepared together. */
-function partsOf<Command>(entries: readonly Entry<Command>[]): Entry<Command>[][] {
+export function batchesOf<Command>(entries: readonly Entry<Command>[]): Entry<Command>[][] {
   const parts: Entry<Command>[][] = [];
   let bytes = 0;
   for (const entry of entries) {

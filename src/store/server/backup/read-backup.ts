@@ -114,10 +114,20 @@ async function withOpen<Result>(
     if ((error as NodeJS.ErrnoException).syscall === 'read')
       throw new ReadFailure(path, error as Error);
     if (!(error instanceof BoltFault || error instanceof ProtobufFault)) throw error;
-    throw new BadBackup(`${path} cannot be restored: ${error.message}`);
+    const cause = isBackupOfLibrary(file)
+      ? 'it is a backup of startNode. Pass it as the option backup: see docs/library/snapshots.md'
+      : error.message;
+    throw new BadBackup(`${path} cannot be restored: ${cause}`);
   } finally {
     closeSync(file);
   }
+}
+
+function isBackupOfLibrary(file: number): boolean {
+  const mark = 'raftwright backup ';
+  const head = Buffer.alloc(mark.length);
+  readSync(file, head, 0, head.length, 0);
+  return head.toString() === mark;
 }
 
 class OpenFile implements BoltSource {

@@ -8,8 +8,9 @@ import { clusterOfOne } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { DataFault } from '../directory/data-fault.ts';
 import { isOfEtcd } from '../directory/etcd-files.ts';
-import { hasStore, isSameDirectory, storeFilesIn } from '../directory/files.ts';
+import { hasStore, isSameDirectory, membersFile, storeFilesIn } from '../directory/files.ts';
 import { checkNotInterrupted } from '../directory/interrupted.ts';
+import { stateDirectory } from '../directory/state-directory.ts';
 import { continuedCluster } from '../takeover/continued-cluster.ts';
 import type { EtcdFacts } from '../takeover/etcd-directory.ts';
 import { backupsIn, type Candidate, type OnSkipped, skipIfBad } from './choose-backup.ts';
@@ -57,8 +58,15 @@ export function kindOf(source: string, dataDir: string): 'file' | 'etcd' | 'memb
   // After a takeover, the files of the store are the newer ones.
   if (isOfEtcd(source) && (isSameDirectory(source, dataDir) || !hasStore(source))) return 'etcd';
   checkNotInterrupted(source);
+  const files = storeFilesIn(source);
+  if (hasStore(source) && !files.includes(membersFile) && !files.includes(stateDirectory)) {
+    throw new DataFault(
+      `${source} is not a data directory of the key-value store: it has neither ${membersFile} nor ` +
+        `${stateDirectory}/. If startNode wrote it, pass it as the option backup: see docs/library/recovery.md`,
+    );
+  }
   // A backup may have the same file extension as a member's snapshots.
-  return storeFilesIn(source).every(isSnapshotFile) ? 'backups' : 'member';
+  return files.every(isSnapshotFile) ? 'backups' : 'member';
 }
 
 /** The path itself, or the nearest directory above it that exists. */

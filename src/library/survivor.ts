@@ -1,0 +1,177 @@
+/**
+ * Reads the directory of a stopped node as a backup, to recover from the loss of a quorum. Nothing is
+ * written there, not even a lock.
+ *
+ * The whole log is applied. The survivor cannot know whether its last entries were committed, and
+ * dropping them could lose acknowledged commands.
+ */
+
+import { createHash } from 'node:crypto';
+import { join, resolve, sep } from 'node:path';
+import { messageOf } from '../common/message-of.ts';
+import { examineState } from '../identity/index.ts';
+import type { MachineFiles } from '../machine/machine.ts';
+import { damageOf } from '../persistence/file-damage.ts';
+import { type Identity, identityFile, readIdentity } from '../persistence/identity.ts';
+import { type Disk, StoreRefusal } from '../persistence/index.ts';
+import type { Replay } from '../persistence/replay.ts';
+import { SnapshotReader } from '../persistence/snapshot-file.ts';
+import { readStore, refusalOf } from '../persistence/store-reading.ts';
+import { batchesOf } from '../replica/applier.ts';
+import { partsOf } from '../replica/files-format.ts';
+import { restoreParts } from '../replica/restoring.ts';
+import { recoveryPage } from './errors.ts';
+import type { Host } from './host.ts';
+import type { LedgerMachine } from './ledger-machine.ts';
+import { type LoggedCommand, loggedCommandFormat } from './logged-command.ts';
+import { type CommonOptions, clusterOf } from './node-options.ts';
+
+export interface Recovered {
+  /** Identifies the recovered state. It is the same for all copies of the directory. */
+  readonly hash: Buffer;
+  /** Says which commands may be missing. */
+  readonly report: string;
+}
+
+const isWithin = (path: string, folder: string): boolean =>
+  join(resolve(path), sep).startsWith(join(resolve(folder), sep));
+
+/**
+ * Checks that a recovery leaves the survivor alone, and excludes the old nodes. Call it before the new directory is
+ * created, because that records the cluster's name.
+ *
+ * @throws TypeError
+ */
+export async function checkRecoveryOptions(
+  host: Host,
+  node: CommonOptions,
+  files: MachineFiles | undefined,
+): Promise<void> {
+  const { backup, storage } = node;
+  // If this is not a node's directory, the restore says so.
+  const identity = backup && (await readIdentity(host.disk(backup)).catch(() => null));
+  if (!backup || !identity) return;
+  const directory = storage !== 'memory' && 'directory' in storage ? storage.directory : null;
+  const reject = (requirement: string): never => {
+    throw new TypeError(`to recover from ${backup}, ${requirement}. See ${recoveryPage}`);
+  };
+  if (directory !== null && isWithin(directory, backup)) {
+    reject('storage.directory must be a new directory outside of it');
+  }
+  if (identity.cluster === clusterOf(node)) {
+    reject('set the option cluster to a new name on all nodes, so that old nodes cannot connect');
+  }
+  const tables = files?.healable?.directory;
+  if (files && !(tables && directory && isWithin(tables, directory) && !isWithin(tables, backup))) {
+    reject(
+      "the machine must use a copy of the survivor's tables, in a folder within storage.directory",
+    );
+  }
+}
+
+/**
+ * Brings a new machine to the state at the end of the survivor's log.
+ *
+ * @throws Error which names the directory, and says why it cannot be used
+ */
+export async function replaySurvivor(
+  host: Host,
+  path: string,
+  machine: LedgerMachine<never>,
+): Promise<Recovered> {
+  const disk = host.disk(path);
+  try {
+    const { identity, replay } = await readSurvivor(host, disk);
+    const last = await applyLog(disk, replay, machine);
+    const committed = await committedIndexOf(disk, replay);
+    return {
+      hash: createHash('sha256').update(`${identity.store} ${last.term} ${last.index}`).digest(),
+      report:
+        `recovered from ${path}, the directory of node ${identity.node}, whose log ends at index ${last.index} in ` +
+        `term ${last.term}. All commands up to index ${committed} are included. After that index, ` +
+        'acknowledged commands may be missing, and unacknowledged ones may have taken effect',
+    };
+  } catch (cause) {
+    // With corruption as the cause, this node would try to heal its own directory.
+    const options = damageOf(cause) === null ? { cause } : {};
+    throw new Error(`cannot recover from ${path}: ${describe(cause)}`, options);
+  }
+}
+
+/** Replaces the advice for damaged files, which assumes that the cluster still works. */
+function describe(error: unknown): string {
+  if (!(error instanceof StoreRefusal) || error.problem === 'newerFormat') return messageOf(error);
+  return `${error.where}: ${error.what}. Use another survivor, or run \`raftwright wal repair\` on a copy of this one`;
+}
+
+async function readSurvivor(
+  host: Host,
+  disk: Disk,
+): Promise<{ readonly identity: Identity; readonly replay: Replay<LoggedCommand> }> {
+  const names = await disk.list();
+  if (!names.includes(identityFile)) {
+    throw new Error(
+      `it has no ${identityFile}. backup must be a backup file, or the storage.directory of a node`,
+    );
+  }
+  if (names.includes('members.json')) {
+    throw new Error('it belongs to a member of the key-value store. Use `raftwright restore`');
+  }
+  const holder = await host.holderOf(disk.path);
+  if (holder !== null) throw new Error(`it is in use by process ${holder}. Stop that node first`);
+  const identity = await readIdentity(disk);
+  const reading = await readStore(disk, identity, loggedCommandFormat);
+  if (reading.kind === 'damaged') throw refusalOf(reading.damage, disk);
+  return { identity, replay: reading.replay };
+}
+
+/** Returns the position of the last entry. */
+async function applyLog(
+  disk: Disk,
+  { snapshot, entries, hardState }: Replay<LoggedCommand>,
+  machine: LedgerMachine<never>,
+): Promise<{ readonly index: number; readonly term: number }> {
+  const tail = entries.filter(({ index }) => index > (snapshot?.meta.index ?? 0));
+  const last = tail.at(-1) ?? snapshot?.meta;
+  // Term 0 with an entry is an interrupted restore.
+  if (last === undefined || hardState.currentTerm === 0) {
+    throw new Error('its log is empty. Use the directory of a node that has kept its data');
+  }
+  if (snapshot === null) await machine.files?.open(null);
+  else {
+    const reader = await SnapshotReader.open(disk, snapshot);
+    const { files } = machine;
+    const stored = { bytes: snapshot.bytes, read: reader.read.bind(reader) };
+    const { stateBytes, manifest } = files
+      ? await partsOf(stored)
+      : { stateBytes: stored.bytes, manifest: null };
+    // The files are not released, so that an interrupted recovery finds them again.
+    await files?.open(manifest);
+    await restoreParts(machine, {
+      bytes: stateBytes,
+      read: (offset, maxBytes) => stored.read(offset, Math.min(maxBytes, stateBytes - offset)),
+      close() {},
+    });
+  }
+  for (const batch of batchesOf(tail)) {
+    const commands = batch.flatMap((entry) => (entry.kind === 'command' ? entry.command : []));
+    await machine.prepare?.(commands);
+    for (const command of commands) machine.apply(command);
+  }
+  return last;
+}
+
+/** The index up to which the survivor's log is known to be the committed one. */
+async function committedIndexOf(
+  disk: Disk,
+  { snapshot, entries }: Replay<unknown>,
+): Promise<number> {
+  const state = await examineState(disk);
+  const terms = 'cluster' in state ? (state.cluster?.terms ?? []) : [];
+  const last = entries.at(-1) ?? { index: 0, term: 0 };
+  // The log is a prefix of that of the leader of `last.term`, which has all commits up to its term. (Paper 5.4)
+  const known = terms
+    .filter(({ term }) => term <= last.term)
+    .map(({ commitIndex }) => Math.min(commitIndex, last.index));
+  return Math.max(snapshot?.meta.index ?? 0, ...known);
+}

@@ -1,0 +1,148 @@
+/** Follows docs/library/recovery.md, and the advice in the messages that lead there. */
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { cpSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { repositoryFile } from '../support/process.ts';
+import { until } from '../transport/tcp-world.ts';
+import { Sum } from './cluster.ts';
+import { changeBit, patient, Site } from './damaged-site.ts';
+import { Words } from './words.ts';
+
+const sums = () => ({ machine: () => new Sum(), rejoinAs: 'voter' as const });
+
+const raftwright = (...args: string[]) =>
+  spawnSync(process.execPath, [repositoryFile('bin/raftwright'), ...args], { encoding: 'utf8' });
+
+/** Changes with any write to a directory, even one that leaves the same bytes. */
+const modificationTimes = (directory: string): string[] =>
+  ['.', ...readdirSync(directory, { recursive: true, encoding: 'utf8' })].map(
+    (name) => `${name} ${statSync(join(directory, name), { bigint: true }).mtimeNs}`,
+  );
+
+/** The options with which a node recovers from the directory of `a`. */
+const recovering = (root: string, id: string) => ({
+  cluster: 'recovered',
+  backup: join(root, 'a'),
+  storage: { directory: join(root, `new-${id}`) },
+});
+
+for (const order of ['abc', 'cba']) {
+  test(`a cluster recovers from one directory, with starts in the order ${order}`, async (t) => {
+    const site = new Site(t, sums);
+    await site.found(5);
+    await site.nodeOf('a').query('sum', patient);
+    for (const id of 'bc') await site.nodeOf(id).stop();
+    rmSync(join(site.root, 'b'), { recursive: true });
+    const wiped = await site.start('b');
+    await until('b names the page', () => /is empty.*recovery\.md/.test(wiped.explain()));
+    assert.doesNotMatch(wiped.explain(), /option rejoinAs/);
+    for (const id of 'ab') await site.nodeOf(id).stop();
+    const before = modificationTimes(join(site.root, 'a'));
+
+    const [first = '', second = '', last = ''] = order;
+    const old = last === 'c' ? await site.start('c') : null;
+    for (const id of [first, second]) await site.start(id, recovering(site.root, id));
+    assert.equal(await site.nodeOf(first).command(1000, patient), 1015);
+    if (old !== null) await assert.rejects(old.query('sum'), { reason: 'noLeader' });
+    const late = await site.start(last, recovering(site.root, last));
+    assert.equal(await late.query('sum', patient), 1015);
+    assert.match(
+      late.explain(),
+      /ends at index (\d+) .* up to index \1 are included.* may be missing/,
+    );
+    const { backup: _, ...afterwards } = recovering(site.root, first);
+    assert.equal(await (await site.start(first, afterwards)).query('sum', patient), 1015);
+    assert.deepEqual(modificationTimes(join(site.root, 'a')), before);
+  });
+}
+
+test('each mistake in a recovery is rejected with advice that works', async (t) => {
+  const site = new Site(t, sums);
+  await site.found(5, { machineVersion: 2 });
+  await site.nodeOf('a').query('sum', patient);
+  const right = { ...recovering(site.root, 'b'), nodes: ['b'], machineVersion: 2 };
+  const rejects = (changes: object, message: RegExp): Promise<void> =>
+    assert.rejects(site.start('b', { ...right, ...changes }), message);
+  await rejects({ cluster: undefined, nodes: [...'abc'] }, /set the option cluster to a new name/);
+  await rejects({}, /in use by process \d+\. Stop that node first/);
+  await site.nodeOf('a').stop();
+  await rejects({ storage: { directory: right.backup } }, /must be a new directory/);
+  await rejects({ backup: site.root }, /it has no store\.json/);
+  await rejects({ machineVersion: 1 }, /version 2 of the machine.*upgrade it/);
+  const empty = join(site.root, 'empty');
+  await (await site.start('c', { storage: { directory: empty } })).stop();
+  await rejects({ backup: empty }, /its log is empty/);
+  const node = await site.start('b', right);
+  assert.equal(node.commandVersion, 2);
+  assert.equal(await node.query('sum', patient), 15);
+});
+
+test('a corrupt survivor is rejected, and a repaired copy of it is accepted', async (t) => {
+  const site = new Site(t, sums, ['a']);
+  await site.found(5);
+  await site.nodeOf('a').stop();
+  const options = recovering(site.root, 'a');
+  await changeBit(join(options.backup, 'store.json'), 35);
+  await assert.rejects(site.start('a', options), /store\.json.*`raftwright wal repair` on a copy/);
+  const backup = join(site.root, 'copy');
+  cpSync(options.backup, backup, { recursive: true });
+  assert.equal(raftwright('wal', 'repair', backup, '--yes').status, 0);
+  assert.equal(await (await site.start('a', { ...options, backup })).query('sum', patient), 5);
+});
+
+test('a machine in the storage engine recovers from a copy of its tables', async (t) => {
+  const machines: Words[] = [];
+  const wordsIn = (directory: string) => ({
+    settings: { snapshotEntries: 40 },
+    machine() {
+      const machine = new Words(join(directory, 'tables'));
+      machines.push(machine);
+      return machine;
+    },
+  });
+  const site = new Site(t, wordsIn, ['a']);
+  const stop = async (): Promise<void> => {
+    await site.nodeOf('a').stop();
+    for (const { files } of machines.splice(0)) await files.close();
+  };
+  await site.found(['first', 'in a table']);
+  while (site.nodeOf('a').status().snapshotIndex === 0) {
+    await site.nodeOf('a').command(['filler', 'x'.repeat(200)], patient);
+  }
+  await site.nodeOf('a').command(['last', 'in the log'], patient);
+  await stop();
+  const options = recovering(site.root, 'a');
+  const { directory } = options.storage;
+  const before = modificationTimes(options.backup);
+  await assert.rejects(site.start('a', options), /must use a copy of the survivor's tables/);
+  cpSync(join(options.backup, 'tables'), join(directory, 'tables'), { recursive: true });
+  for (const _ of ['recovery', 'restart']) {
+    const node = await site.start('a', { ...options, ...wordsIn(directory) });
+    assert.equal(await node.query('first', patient), 'in a table');
+    assert.equal(await node.query('last', patient), 'in the log');
+    await stop();
+  }
+  assert.deepEqual(modificationTimes(options.backup), before);
+});
+
+test('raftwright restore points to startNode for its directories and backups', async (t) => {
+  const site = new Site(t, sums, ['a']);
+  await site.found(5);
+  await site.nodeOf('a').backup(join(site.root, 'backup'), patient);
+  await site.nodeOf('a').stop();
+  const before = modificationTimes(join(site.root, 'a'));
+  for (const source of ['a', 'backup']) {
+    const result = raftwright(
+      'restore',
+      join(site.root, source),
+      '--data-dir',
+      join(site.root, 'new'),
+    );
+    assert.equal(result.status, 1);
+    assert.match(result.stderr, /^raftwright restore: .*startNode.* the option backup: .*\n$/);
+  }
+  assert.deepEqual(modificationTimes(join(site.root, 'a')), before);
+});

@@ -19,6 +19,7 @@ import { explainFailure } from '../simulate/shrinking/explain-failure.ts';
 import type { RunPlan } from '../simulate/shrinking/shrink-plan.ts';
 import { identityCommand } from './identity-command.ts';
 import { interruptible } from './interruptible.ts';
+import { libraryCommand } from './library-command.ts';
 import { demandResultsDirectory } from './results-directory.ts';
 import { parseSeeds } from './seed-flags.ts';
 import { runWithPages, writeSoakPages } from './simulation-pages.ts';
@@ -52,6 +53,7 @@ run on every machine.
       --store DIRECTORY  where failures and pages are written; default: store
 
 \`raftwright simulate --identity\` wipes, rolls back and clones nodes instead: see its --help.
+\`raftwright simulate --library\` runs startNode through upgrades and restores: see its --help.
 \`raftwright simulate --store\`, without a directory, runs whole clusters of the store: see its --help.
 
 A single run writes its pages to STORE/simulation/seed-N/: report.html, diagram.html, and
@@ -79,6 +81,7 @@ interface SimulateFlags {
 
 export async function simulateCommand(args: readonly string[]): Promise<number> {
   if (args.includes('--identity')) return await identityCommand(args);
+  if (args.includes('--library')) return await libraryCommand(args);
   if (isOfStore(args)) return await storeSimulationCommand(args);
   const flags = parse(args);
   if (flags === null) {

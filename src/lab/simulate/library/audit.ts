@@ -1,0 +1,44 @@
+/** Checks each command that any machine of one cluster applies. */
+
+import type { State } from './machine.ts';
+import type { World } from './world.ts';
+
+export class Audit {
+  /** The most commands that any machine has applied. All of them are committed. */
+  committedCount = 0;
+  /** The log index of each acknowledged command, and its position among all commands. */
+  readonly acknowledged: { readonly id: number; readonly index: number; readonly count: number }[] =
+    [];
+  readonly #world: World;
+  /** By command ID: where and how it was first applied. */
+  readonly #applied = new Map<number, string>();
+  /** By command ID: the version that all members ran when it was sent. */
+  readonly #minVersions = new Map<number, number>();
+  /** The number of commands in the snapshot with which the cluster began. */
+  #restoredCount = Number.POSITIVE_INFINITY;
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** Whether this cluster has the command that an earlier one applied as number `count`. */
+  includes(id: number, count: number): boolean {
+    return count <= this.#restoredCount || this.#applied.has(id);
+  }
+
+  noteSent(id: number, minVersion: number): void {
+    this.#minVersions.set(id, minVersion);
+  }
+
+  noteApplied(node: string, id: number, version: number, before: State): void {
+    const position = `at position ${before.count}, after command ${before.lastId}, as version ${version}`;
+    const first = this.#applied.get(id) ?? position;
+    const minVersion = Math.max(before.lastVersion, this.#minVersions.get(id) ?? 0);
+    const what = `${node} applies command ${id} ${position}`;
+    this.#restoredCount = Math.min(this.#restoredCount, before.count);
+    this.#applied.set(id, first);
+    this.committedCount = Math.max(this.committedCount, before.count + 1);
+    this.#world.check('once', position === first, `${what}, but it was applied ${first}`);
+    this.#world.check('version', version >= minVersion, `${what} instead of ${minVersion}`);
+  }
+}

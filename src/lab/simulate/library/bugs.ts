@@ -1,0 +1,92 @@
+/** Steps in which the user's machine shows an ordinary bug. */
+
+import type { Cluster } from './cluster.ts';
+import type { Defect } from './machine.ts';
+import { crash, replace } from './operations.ts';
+import type { Server } from './server.ts';
+
+/** Runs with a longer interval take no snapshots. */
+const maxReachedSnapshotEntries = 100;
+
+const explains = ({ node }: Server, text: RegExp): boolean => text.test(node?.explain() ?? '');
+
+function setDefect(cluster: Cluster, defect: Defect | null): Promise<void> {
+  const send = () => cluster.clients.command({ kind: 'setDefect', defect });
+  return cluster.retry(`the defect is ${defect}`, (node) => node.command(send()));
+}
+
+/** All nodes must report a defect while it lasts, and not afterwards. */
+async function withDefect(cluster: Cluster, defect: Defect, text: RegExp): Promise<void> {
+  const { world, servers } = cluster;
+  await setDefect(cluster, defect);
+  const hasWarned = (server: Server): boolean =>
+    explains(server, text) && [...server.warnings.values()].some((message) => text.test(message));
+  await world.until('warned', `all report ${text}`, () => servers.every(hasWarned));
+  // A machine that kept this state would be rejected at its start, because it cannot be encoded.
+  if (!world.plan.keepsState && world.rng.chance(0.5)) await crash(cluster);
+  await cluster.start();
+  await setDefect(cluster, null);
+  await world.until(
+    'warned',
+    `none reports ${text}`,
+    () => !servers.some((server) => explains(server, text)),
+  );
+}
+
+export function undefinedField(cluster: Cluster): Promise<void> {
+  return withDefect(cluster, 'undefinedField', /\.note is undefined/);
+}
+
+export async function largeState(cluster: Cluster): Promise<void> {
+  // Frequent snapshots of such a state would make the run slow.
+  if (cluster.world.plan.snapshotEntries <= maxReachedSnapshotEntries) return;
+  await withDefect(cluster, 'largeState', /larger than 4 MiB/);
+}
+
+/** Snapshots fail until a node stops at the limit of its log. Then the program is fixed. */
+export async function snapshotLimit(cluster: Cluster): Promise<void> {
+  const { world, servers, clients } = cluster;
+  if (world.plan.snapshotEntries > maxReachedSnapshotEntries) return;
+  for (const server of servers) server.expectedFailure = /\.note is undefined.* reached its limit/;
+  await setDefect(cluster, 'undefinedField');
+  await world.until('warned', 'a node stops at the limit', () => {
+    for (const { node } of servers) if (node !== null) void clients.send('write', node, cluster);
+    return servers.some(({ process }) => process === null);
+  });
+  for (const server of servers) {
+    server.crash();
+    server.expectedFailure = null;
+    server.isFixed = true;
+  }
+  await cluster.start();
+  await setDefect(cluster, null);
+  // Later steps need the bug again, but no replay of this defect.
+  const index = Math.max(...servers.map(({ node }) => node?.status().commitIndex ?? 0));
+  await world.until('live', 'all have a new snapshot', () =>
+    servers.every(({ node }) => (node?.status().snapshotIndex ?? 0) >= index),
+  );
+  for (const server of servers) {
+    server.crash();
+    server.isFixed = false;
+  }
+}
+
+/** Code outside `apply` changes one node's state. The node must leave service, and is then replaced. */
+export async function wrongState(cluster: Cluster): Promise<void> {
+  const { world } = cluster;
+  const server = world.rng.one(cluster.servers);
+  const { id, node, process } = server;
+  if (process === null || node === null) return;
+  const isWrong = /state is wrong/;
+  server.expectedFailure = isWrong;
+  process.holder.state.checksum++;
+  await world.until('wrong', `${id} warns`, () => server.warnings.has('RAFTWRIGHT_STATE_WRONG'));
+  world.check('wrong', !server.isReady, `${id} is still ready`);
+  world.check('wrong', isWrong.test(node.explain()), `${id} does not explain its state`);
+  void node.submit({ kind: 'query', query: '' }).then(({ kind }) => {
+    world.check('wrong', kind === 'refused', `${id} answers a query`);
+  });
+  await world.until('wrong', `${id} does not lead`, () => node.leader !== id);
+  await world.sleepUpTo(2000);
+  await replace(cluster, server);
+}

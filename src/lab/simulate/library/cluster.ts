@@ -1,0 +1,74 @@
+/** The servers of one simulated cluster. A restore creates another one, at the same addresses. */
+
+import { Audit } from './audit.ts';
+import type { Clients } from './clients.ts';
+import { type ClusterConfig, Server, type SimulatedNode } from './server.ts';
+import type { Rule, World } from './world.ts';
+
+export class Cluster implements ClusterConfig {
+  readonly world: World;
+  readonly clients: Clients;
+  readonly audit: Audit;
+  readonly options: ClusterConfig['options'];
+  readonly backup: string | null;
+  /** Each node's address is its name. */
+  readonly addresses: Map<string, string>;
+  servers: readonly Server[];
+  /** The lowest machine version of all servers. An upgrade raises it when the last one is ready. */
+  version: number;
+
+  constructor(
+    world: World,
+    clients: Clients,
+    nodes: readonly string[],
+    version: number,
+    backup: string | null = null,
+  ) {
+    this.world = world;
+    this.clients = clients;
+    this.audit = new Audit(world);
+    this.options = { cluster: `c${Math.round(world.clock.now())}`, nodes };
+    this.backup = backup;
+    this.addresses = new Map(nodes.map((id) => [id, id]));
+    this.version = version;
+    this.servers = nodes.map((id) => new Server(this, id, version));
+  }
+
+  /** Most programs send their first requests without waiting for `ready`. */
+  onStarted(node: SimulatedNode): void {
+    for (const f of ['write', 'read'] as const) {
+      if (this.world.rng.chance(0.7)) void this.clients.send(f, node, this);
+    }
+  }
+
+  /** The servers in random order. */
+  shuffled(): Server[] {
+    const servers: Server[] = [];
+    for (const server of this.servers)
+      servers.splice(this.world.rng.below(servers.length + 1), 0, server);
+    return servers;
+  }
+
+  /** Starts these servers if they are down, and waits until they are ready. */
+  async start(servers: readonly Server[] = this.shuffled(), rule: Rule = 'live'): Promise<void> {
+    const maxDelayMs = this.world.rng.one([1, 50, 1500]);
+    for (const server of servers.filter(({ process }) => process === null)) {
+      server.start();
+      await this.world.sleepUpTo(maxDelayMs);
+    }
+    const what = `${servers.map(({ id }) => id)} are ready`;
+    await this.world.until(rule, what, () => servers.every(({ isReady }) => isReady));
+  }
+
+  /** Repeats an operation at random nodes until it succeeds. */
+  retry(
+    what: string,
+    operation: (node: SimulatedNode) => Promise<unknown>,
+    servers: readonly Server[] = this.servers,
+  ): Promise<void> {
+    return this.world.retry(what, () => {
+      const { node } = this.world.rng.one(servers);
+      return node === null ? Promise.reject() : operation(node);
+    });
+  }
+}

@@ -1,0 +1,119 @@
+/** The user's machine in the simulation: registers, with fields that expose a wrong replay. */
+
+import { deserialize, serialize } from 'node:v8';
+import { bytesFormat, type Formats, type StateMachine } from '../../../library/index.ts';
+import type { Plan } from './plan.ts';
+
+/** A defect that a command puts into the snapshots of all nodes. */
+export type Defect = 'undefinedField' | 'largeState';
+
+export type Action =
+  | { readonly kind: 'write'; readonly key: string; readonly value: number }
+  | { readonly kind: 'setDefect'; readonly defect: Defect | null };
+
+export type Command = Action & { readonly id: number };
+
+export interface Result {
+  /** The value of the register that was read. */
+  readonly value: number | null;
+  /** The number of applied commands. */
+  readonly count: number;
+  readonly checksum: number;
+}
+
+export interface State {
+  registers: { [key: string]: number };
+  count: number;
+  /** The sum of all command IDs. Only the library's comparison checks it, so a test can falsify it. */
+  checksum: number;
+  lastId: number;
+  lastVersion: number;
+  defect: Defect | null;
+}
+
+/** Where a machine has its state. */
+export interface StateHolder {
+  state: State;
+}
+
+export const initialState = (): StateHolder => ({
+  state: { registers: {}, count: 0, checksum: 0, lastId: 0, lastVersion: 0, defect: null },
+});
+
+export interface MachineOptions extends Pick<Plan, 'format' | 'reorders'> {
+  readonly holder: StateHolder;
+  /** Whether the program has been fixed to keep defects out of its snapshots. */
+  readonly isFixed: boolean;
+  readonly onApply: (id: number, version: number, before: State) => void;
+}
+
+/** Makes a state too large for comparisons. */
+const paddingBytes = 4 * 1024 * 1024;
+
+export class Registers implements StateMachine<Command, string, Result, unknown> {
+  readonly #options: MachineOptions;
+
+  constructor(options: MachineOptions) {
+    this.#options = options;
+  }
+
+  apply(command: Command, version = 0): Result {
+    const { state } = this.#options.holder;
+    this.#options.onApply(command.id, version, state);
+    if (command.kind === 'write') state.registers[command.key] = command.value;
+    else state.defect = command.defect;
+    state.count++;
+    state.checksum += command.id;
+    state.lastId = command.id;
+    state.lastVersion = version;
+    return this.query('');
+  }
+
+  query(key: string): Result {
+    const { registers, count, checksum } = this.#options.holder.state;
+    return { value: registers[key] ?? null, count, checksum };
+  }
+
+  snapshot(): unknown {
+    const { holder, format, isFixed } = this.#options;
+    const { state } = holder;
+    const defect = isFixed ? null : state.defect;
+    if (defect === 'undefinedField') {
+      if (format === 'json') return { state, note: undefined };
+      // Other formats accept `undefined`, so the machine itself trips over it.
+      throw new TypeError('.note is undefined');
+    }
+    const snapshot = { state, note: defect === 'largeState' ? 'x'.repeat(paddingBytes) : null };
+    return format === 'parts' ? serialize(snapshot) : snapshot;
+  }
+
+  /** Used only with the format `parts`. */
+  *snapshotParts(): Iterable<unknown> {
+    const bytes = this.snapshot() as Uint8Array;
+    yield bytes.subarray(0, 20);
+    yield bytes.subarray(20);
+  }
+
+  restore(snapshot: unknown): void {
+    const { holder, format, reorders } = this.#options;
+    const { state }: StateHolder =
+      format === 'parts' ? deserialize(snapshot as Uint8Array) : snapshot;
+    if (reorders) state.registers = Object.fromEntries(Object.entries(state.registers).reverse());
+    holder.state = state;
+  }
+}
+
+export function formatsOf(
+  format: Plan['format'],
+  randomBytes: (length: number) => Uint8Array,
+): Partial<Formats<Command, Result, unknown>> {
+  if (format === 'json') return {};
+  if (format === 'parts') return { snapshot: bytesFormat };
+  // With a nonce, equal values never have equal bytes, as in an encrypted format.
+  const nonceBytes = format === 'nonce' ? 4 : 0;
+  const binary = {
+    encode: (value: unknown) => Buffer.concat([randomBytes(nonceBytes), serialize(value)]),
+    decode: (bytes: Uint8Array) => deserialize(bytes.subarray(nonceBytes)),
+  };
+  return { command: binary, result: binary, snapshot: binary };
+}

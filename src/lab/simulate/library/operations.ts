@@ -1,0 +1,100 @@
+/** Faults and routine operations. Each begins with all servers ready. */
+
+import type { Cluster } from './cluster.ts';
+import { dataDirectory, Server } from './server.ts';
+
+/** Crashes any number of servers, and some of them again while they start. */
+export async function crash(cluster: Cluster): Promise<void> {
+  const { world } = cluster;
+  const victims = cluster.shuffled().slice(world.rng.below(cluster.servers.length));
+  for (const server of victims) server.crash();
+  await world.sleepUpTo(3000);
+  for (const server of victims) server.start();
+  await world.sleepUpTo(500);
+  for (const server of victims) if (world.rng.chance(0.3)) server.crash();
+}
+
+export async function restart(cluster: Cluster): Promise<void> {
+  for (const server of cluster.shuffled()) {
+    await stop(cluster, server);
+    await cluster.start([server]);
+  }
+}
+
+async function stop({ world }: Cluster, server: Server): Promise<void> {
+  if (server.node === null || world.rng.chance(0.3)) server.crash();
+  else void server.node.leave();
+  await world.until('live', `${server.id} has stopped`, () => server.process === null);
+}
+
+/** A server restarts during the partition, so it may meet a deposed leader. */
+export async function partition(cluster: Cluster): Promise<void> {
+  const { world, servers } = cluster;
+  const minority = cluster.shuffled().slice(0, servers.length >> 1);
+  world.hosts.partition(minority.map(({ id }) => id));
+  await world.sleepUpTo(1000);
+  const server = world.rng.one(servers);
+  server.crash();
+  server.start();
+  await world.sleepUpTo(4000);
+  world.hosts.partition([]);
+}
+
+/** A rolling upgrade, in which some servers are rolled back at first. */
+export async function upgrade(cluster: Cluster): Promise<void> {
+  const { world, servers, version: old } = cluster;
+  const deploy = async (server: Server, version: number): Promise<void> => {
+    await stop(cluster, server);
+    server.version = version;
+    server.start();
+    await world.until('live', `all are ready after ${server.id}`, () => {
+      // Follow the advice of nodes that have stopped.
+      for (const stopped of servers.filter(({ process }) => process === null)) {
+        stopped.version = old + 1;
+        stopped.start();
+      }
+      return servers.every(({ isReady }) => isReady);
+    });
+    await world.sleepUpTo(1000);
+  };
+  for (const server of servers) server.expectedFailure = /has a snapshot of version .* upgrade it/;
+  for (const server of cluster.shuffled()) {
+    await deploy(server, old + 1);
+    const isUnfinished = servers.some(({ version }) => version === old);
+    if (isUnfinished && world.rng.chance(0.3)) await deploy(server, old);
+  }
+  for (const server of servers) if (server.version === old) await deploy(server, old + 1);
+  for (const server of servers) server.expectedFailure = null;
+  cluster.version = old + 1;
+}
+
+/** A server loses its directory, but not its machine's file, and rejoins. */
+export async function wipe({ world, servers }: Cluster): Promise<void> {
+  const server = world.rng.one(servers);
+  server.crash();
+  server.volume.remove(dataDirectory);
+}
+
+/** A bit flips in the log or a snapshot, so that the node heals itself. */
+export async function corrupt(cluster: Cluster): Promise<void> {
+  const server = cluster.world.rng.one(cluster.servers);
+  await stop(cluster, server);
+  server.volume.log.rot((name) => /\.(wal|snapshot)$/.test(name));
+}
+
+/** Replaces a server by one with another name. */
+export async function replace(
+  cluster: Cluster,
+  old: Server = cluster.world.rng.one(cluster.servers),
+): Promise<void> {
+  const id = `${old.id}+`;
+  const kept = cluster.servers.filter((server) => server !== old);
+  const added = new Server(cluster, id, cluster.version);
+  old.crash();
+  cluster.addresses.set(id, id);
+  cluster.servers = [...kept, added];
+  for (const { process } of kept) process?.network.addNode(id, id);
+  added.start();
+  const voters = cluster.servers.map((server) => server.id);
+  await cluster.retry(`${id} is a voter`, (node) => node.changeMembership(voters), kept);
+}

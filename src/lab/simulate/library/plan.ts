@@ -1,0 +1,56 @@
+/** What a seed draws for one simulation of the library. */
+
+import type { Dice } from '../store/dice.ts';
+
+/** The functions of operations.ts, disasters.ts and bugs.ts. */
+export const stepNames = [
+  'crash',
+  'restart',
+  'partition',
+  'upgrade',
+  'wipe',
+  'corrupt',
+  'replace',
+  'restore',
+  'loseQuorum',
+  'undefinedField',
+  'snapshotLimit',
+  'largeState',
+  'wrongState',
+] as const;
+
+export type StepName = (typeof stepNames)[number];
+
+export interface Plan {
+  readonly nodeCount: number;
+  /** Whether one initial member starts long after the others. */
+  readonly hasLateNode: boolean;
+  /** The first machine version; 0 for none. */
+  readonly version: number;
+  /** The format of snapshots: see machine.ts. */
+  readonly format: 'json' | 'v8' | 'nonce' | 'parts';
+  /** Whether `restore` changes the order of the keys, which is correct. */
+  readonly reorders: boolean;
+  /** Whether the machine keeps its state across restarts, as in a file, which is a bug. */
+  readonly keepsState: boolean;
+  readonly snapshotEntries: number;
+  /** The mean delay of a packet, and the mean time of a sync. */
+  readonly latencyMs: number;
+  readonly diskMs: number;
+  readonly steps: readonly StepName[];
+}
+
+export function drawPlan(rng: Dice): Plan {
+  return {
+    nodeCount: rng.one([3, 3, 3, 5]),
+    hasLateNode: rng.chance(0.2),
+    version: rng.one([0, 1, 2]),
+    format: rng.one(['json', 'json', 'v8', 'nonce', 'parts']),
+    reorders: rng.chance(0.5),
+    keepsState: rng.chance(0.25),
+    snapshotEntries: rng.one([15, 60, 100_000]),
+    latencyMs: rng.one([1, 5, 20]),
+    diskMs: rng.one([0, 2, 20]),
+    steps: rng.some(4, () => rng.one(stepNames)),
+  };
+}

@@ -1,0 +1,79 @@
+/** One run of `raftwright simulate --library`: the real `startNode` on virtual time, under load, through drawn steps. */
+
+import { startNodeOn } from '../../../library/start-node.ts';
+import { Dice } from '../store/dice.ts';
+import * as bugs from './bugs.ts';
+import { Clients } from './clients.ts';
+import { Cluster } from './cluster.ts';
+import * as disasters from './disasters.ts';
+import * as operations from './operations.ts';
+import { drawPlan, type Plan } from './plan.ts';
+import { Aborted, rules, World } from './world.ts';
+
+export interface LibraryResult {
+  /** The first violation of each rule, in the order in which they occurred. */
+  readonly violations: readonly { readonly rule: string; readonly detail: string }[];
+  readonly trace: readonly string[];
+  /** The number of successful operations. */
+  readonly acknowledged: number;
+}
+
+const steps = { ...operations, ...disasters, ...bugs };
+
+/** The time between two requests, in milliseconds. */
+const requestMs = 70;
+
+/**
+ * @param overrides replace parts of the plan that the seed draws
+ * @param startNode the implementation to test
+ */
+export async function simulateLibrary(
+  seed: number,
+  overrides: Partial<Plan> = {},
+  startNode: typeof startNodeOn = startNodeOn,
+): Promise<LibraryResult> {
+  const rng = new Dice(seed);
+  const world = new World(rng, { ...drawPlan(rng), ...overrides }, startNode);
+  const clients = new Clients(world);
+  world.log(JSON.stringify(world.plan));
+  try {
+    await runSteps(world, clients);
+  } catch (error) {
+    if (!(error instanceof Aborted)) throw error;
+  }
+  clients.checkLinearizability();
+  return {
+    violations: [...world.violations].map(([rule, detail]) => ({ rule: rules[rule], detail })),
+    trace: world.trace,
+    acknowledged: clients.acknowledged,
+  };
+}
+
+async function runSteps(world: World, clients: Clients): Promise<void> {
+  const { plan, rng } = world;
+  const nodes = Array.from({ length: plan.nodeCount }, (_, at) => `n${at + 1}`);
+  let cluster = new Cluster(world, clients, nodes, plan.version);
+  world.clock.every(requestMs, () => {
+    const { node } = rng.one(cluster.servers);
+    if (node !== null) void clients.send(rng.one(['read', 'write']), node, cluster);
+  });
+  if (plan.hasLateNode) {
+    await cluster.start(cluster.shuffled().slice(1));
+    await world.until('live', 'a quorum commits a command', () => cluster.audit.committedCount > 0);
+  }
+  await cluster.start();
+  for (const name of plan.steps) {
+    await world.sleepUpTo(3000);
+    world.log(`step: ${name}`);
+    cluster = (await steps[name](cluster)) ?? cluster;
+    await cluster.start();
+  }
+  // Leaves time for a last comparison.
+  await world.clock.advance(7000);
+  for (const server of cluster.servers) {
+    const write = () => clients.command({ kind: 'write', key: 'last', value: 0 });
+    await cluster.retry(`${server.id} accepts a command`, (node) => node.command(write()), [
+      server,
+    ]);
+  }
+}

@@ -1,0 +1,90 @@
+/** What all parts of one simulation share: time, randomness, the network, the trace and the violations. */
+
+import type { startNodeOn } from '../../../library/start-node.ts';
+import { Hosts } from '../../ground/network/hosts.ts';
+import { VirtualClock } from '../../ground/time/virtual-clock.ts';
+import type { Dice } from '../store/dice.ts';
+import type { Plan } from './plan.ts';
+
+export const rules = {
+  version: "a command's version never decreases",
+  ready: 'a ready node has caught up',
+  running: 'a check never stops a correct node',
+  warned: 'a skipped check or snapshot is reported',
+  wrong: 'a wrong node does not serve',
+  once: 'all nodes apply each command once, in the same order',
+  recovery: 'a restore keeps the data and excludes the old nodes',
+  linearizable: 'the history is linearizable',
+  live: 'the cluster serves when the faults have ended',
+} as const;
+
+export type Rule = keyof typeof rules;
+
+/** Ends a run that cannot continue. Its violation is already recorded. */
+export class Aborted extends Error {}
+
+const pollMs = 100;
+const timeoutMs = 60_000;
+
+export class World {
+  readonly clock: VirtualClock = new VirtualClock();
+  readonly hosts: Hosts;
+  readonly rng: Dice;
+  readonly plan: Plan;
+  readonly startNode: typeof startNodeOn;
+  readonly trace: string[] = [];
+  /** The first violation of each rule. */
+  readonly violations: Map<Rule, string> = new Map();
+
+  constructor(rng: Dice, plan: Plan, startNode: typeof startNodeOn) {
+    this.rng = rng;
+    this.plan = plan;
+    this.startNode = startNode;
+    this.hosts = new Hosts(this.clock, rng.random, plan.latencyMs);
+  }
+
+  log(line: string): void {
+    this.trace.push(`${this.clock.now().toFixed(0).padStart(6)} ms  ${line}`);
+  }
+
+  check(rule: Rule, holds: boolean, detail: string): void {
+    if (holds || this.violations.has(rule)) return;
+    this.violations.set(rule, detail);
+    this.log(`VIOLATION: ${detail}`);
+  }
+
+  /** Advances the clock by a random time. */
+  sleepUpTo(ms: number): Promise<void> {
+    return this.clock.advance(this.rng.below(ms));
+  }
+
+  /** Advances the clock until a condition holds. @throws Aborted after a minute */
+  async until(rule: Rule, what: string, condition: () => boolean): Promise<void> {
+    const endMs = this.clock.now() + timeoutMs;
+    while (!condition()) {
+      if (this.clock.now() >= endMs) {
+        this.check(rule, false, `timed out waiting until ${what}`);
+        throw new Aborted();
+      }
+      await this.clock.advance(pollMs);
+    }
+  }
+
+  /** Repeats an operation until it succeeds. */
+  async retry(what: string, operation: () => Promise<unknown>): Promise<void> {
+    let state: 'due' | 'pending' | 'done' = 'due';
+    await this.until('live', what, () => {
+      if (state !== 'due') return state === 'done';
+      state = 'pending';
+      operation().then(
+        () => {
+          state = 'done';
+        },
+        () => {
+          state = 'due';
+        },
+      );
+      return false;
+    });
+  }
+}

@@ -26,6 +26,11 @@ type OptionsOf<C, Q, R, S> = (
 export class Site<C, Q, R, S> {
   readonly root: string = mkdtempSync(join(tmpdir(), 'raftwright-test-'));
   addresses: { readonly [node: string]: string } = {};
+  /** The release with which nodes start. */
+  library: { startNode: typeof startNode; TcpNetwork: typeof TcpNetwork } = {
+    startNode,
+    TcpNetwork,
+  };
   readonly #optionsOf: OptionsOf<C, Q, R, S>;
   readonly #nodes: readonly string[];
   readonly #started = new Map<string, { events: DamageEvent[]; registry: Registry }>();
@@ -56,12 +61,12 @@ export class Site<C, Q, R, S> {
     const events: DamageEvent[] = [];
     const registry = new Registry();
     this.#started.set(id, { events, registry });
-    const node = await startNode({
+    const node = await this.library.startNode({
       id,
       nodes: this.#nodes,
       clock: turningClock,
       storage: { directory: join(this.root, id) },
-      network: new TcpNetwork({ addresses: this.addresses }),
+      network: new this.library.TcpNetwork({ addresses: this.addresses }),
       metrics: { registry, version: '1' },
       ...this.#optionsOf(join(this.root, id)),
       ...more,

@@ -40,7 +40,11 @@ export class DurableCluster {
     return this.#warnings.filter((warning) => warning.id === id).map(({ code }) => code);
   }
 
-  /** Starts or restarts nodes, without advancing the clock. @param ids one letter for each node */
+  /**
+   * Starts or restarts nodes, without advancing the clock.
+   *
+   * @param ids one letter for each node
+   */
   async start(ids: string, options: Partial<Options> = {}): Promise<void> {
     const { clock, network, stores } = this;
     for (const id of ids) {

@@ -5,7 +5,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
+import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
+import type * as library from '../../../src/library/index.ts';
 import { repositoryFile } from '../../support/process.ts';
 
 /** The commits of the releases that tests run beside this version. Add each new one. */
@@ -13,6 +15,7 @@ export const releases = {
   '0.2.0': '17dfbf5cee97d69f67fd17069ca7d0252be91ac5',
   '0.3.0': '421ad34d9bab901d00cbfadd6de141ab6c6132fa',
   '0.4.0': '8dd90042dc024f04de4f9fb634125c2ce662385e',
+  '0.5.0': 'd91ecdf177c7593a1730721f43e9518e9accdf12',
 } as const;
 
 /** `ownLevel` of 0.2.0, which is lower than that of this version. */
@@ -27,6 +30,16 @@ const advice = 'the clone lacks the commits of earlier releases: run `git fetch 
 
 /** Resolves to the program `raftwright` of the earlier version. It is deleted after the tests. */
 export async function earlierVersion(commit: string = releases['0.2.0']): Promise<string> {
+  return join(await buildRelease(commit, { raftwright: 'src/main.ts' }), 'bin/raftwright');
+}
+
+/** Imports the entry `raftwright` of an earlier version. */
+export async function earlierLibrary(commit: string): Promise<typeof library> {
+  const directory = await buildRelease(commit, { library: 'src/library/index.ts' });
+  return import(pathToFileURL(join(directory, 'dist/programs/library.js')).href);
+}
+
+async function buildRelease(commit: string, entryPoints: Record<string, string>): Promise<string> {
   if (!isKnown) throw new Error(advice);
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-earlier-'));
   after(() => rmSync(directory, { recursive: true }));
@@ -37,7 +50,7 @@ export async function earlierVersion(commit: string = releases['0.2.0']): Promis
   // As build/bundle.js does it, but without the compiler's checks and the pages.
   await build({
     absWorkingDir: directory,
-    entryPoints: { raftwright: 'src/main.ts' },
+    entryPoints,
     bundle: true,
     splitting: true,
     format: 'esm',
@@ -45,5 +58,5 @@ export async function earlierVersion(commit: string = releases['0.2.0']): Promis
     outdir: 'dist/programs',
     logLevel: 'error',
   });
-  return join(directory, 'bin/raftwright');
+  return directory;
 }

@@ -1,0 +1,85 @@
+/** The simulation of `startNode`: every step passes, and its checks notice a broken node. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Plan, stepNames } from '../../../../src/lab/simulate/library/plan.ts';
+import { simulateLibrary } from '../../../../src/lab/simulate/library/run.ts';
+import { type Rule, rules } from '../../../../src/lab/simulate/library/world.ts';
+import { startNodeOn } from '../../../../src/library/start-node.ts';
+import { repositoryFile, run } from '../../../support/process.ts';
+import { isDeep } from '../../../support/tiers.ts';
+
+for (const [seed, step] of stepNames.entries()) {
+  test(`the library keeps all rules in the step ${step}`, async () => {
+    const snapshotEntries = step === 'largeState' ? 100_000 : 15;
+    const { violations, acknowledged } = await simulateLibrary(seed, {
+      steps: [step],
+      snapshotEntries,
+    });
+    assert.deepEqual(violations, []);
+    assert.ok(acknowledged > 50);
+  });
+}
+
+test('raftwright simulate --library finds no violation in drawn plans', async () => {
+  const count = isDeep ? 200 : 15;
+  const args = ['simulate', '--library', '--seeds', `${count}`, '--json'];
+  const { stdout, status } = await run(process.execPath, [
+    repositoryFile('bin/raftwright'),
+    ...args,
+  ]);
+  const { runs, failures } = JSON.parse(stdout);
+  assert.deepEqual([failures, runs, status], [[], count, 0]);
+});
+
+test('a seed of the library simulation repeats exactly', async () => {
+  assert.deepEqual(await simulateLibrary(9), await simulateLibrary(9));
+});
+
+const broken: readonly [Rule, string, Partial<Plan>, typeof startNodeOn][] = [
+  [
+    'version',
+    'ignores its version',
+    { version: 2, steps: [] },
+    (host, { machineVersion: _, ...options }) => startNodeOn(host, options),
+  ],
+  [
+    'ready',
+    'is ready at once',
+    { steps: ['restart'] },
+    async (...args) =>
+      Object.defineProperty(await startNodeOn(...args), 'ready', { value: Promise.resolve() }),
+  ],
+  [
+    'running',
+    'stops after few failed snapshots',
+    { steps: ['undefinedField'] },
+    (host, options) =>
+      startNodeOn(
+        { ...host, minSnapshotInterval: { snapshotEntries: 0, snapshotBytes: 0 } },
+        { ...options, settings: { snapshotEntries: 1, snapshotBytes: 1 } },
+      ),
+  ],
+  [
+    'wrong',
+    'compares nothing',
+    { steps: ['wrongState'] },
+    (host, options) => startNodeOn(host, { ...options, compareStates: false }),
+  ],
+  [
+    'recovery',
+    'ignores the survivor',
+    { steps: ['loseQuorum'] },
+    (host, { backup: _, ...options }) => startNodeOn(host, options),
+  ],
+];
+
+for (const [rule, defect, plan, startNode] of broken) {
+  test(`the simulation notices a node that ${defect}`, async () => {
+    const { violations } = await simulateLibrary(1, { keepsState: false, ...plan }, startNode);
+    assert.ok(
+      violations.some((violation) => violation.rule === rules[rule]),
+      JSON.stringify(violations),
+    );
+  });
+}

@@ -1,0 +1,108 @@
+/** Nodes, directories and backups of 0.5.0 together with this version. */
+
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import * as current from '../../src/library/index.ts';
+import { earlierLibrary, releases } from '../store/server/earlier-version.ts';
+import { turningClock, until } from '../transport/tcp-world.ts';
+import { patient, Site } from './damaged-site.ts';
+
+const earlier = await earlierLibrary(releases['0.5.0']);
+
+/** Keeps a note for each command, and returns the command's version. */
+class Notes {
+  notes: { text: string | undefined }[] = [];
+
+  apply({ text }: { text?: string }, version = 0): number {
+    this.notes.push({ text });
+    return version;
+  }
+
+  query(): number {
+    return this.notes.length;
+  }
+
+  snapshot(): Notes['notes'] {
+    return this.notes;
+  }
+
+  restore(notes: Notes['notes']): void {
+    this.notes = notes;
+  }
+}
+
+const options = () => ({ machine: () => new Notes(), machineVersion: 2 });
+const note = { text: 'a' };
+
+test('nodes of 0.5.0 can be upgraded one at a time, and downgraded again', async (t) => {
+  const divergences: current.Divergence[] = [];
+  const more = {
+    settings: { snapshotEntries: 12 },
+    observer: { onDiverged: (divergence: current.Divergence) => divergences.push(divergence) },
+  };
+  const site = new Site(t, options);
+  site.library = earlier;
+  await site.found(note, more);
+  await until('all have reported', () => site.nodeOf('a').commandVersion === 2);
+  site.library = current;
+  for (const id of 'abc') {
+    const node = await site.start(id, more);
+    assert.equal(await node.command(note, patient), 2);
+    // Leaves time for a comparison between the releases.
+    await new Promise<void>((resolve) => turningClock.after(7000, resolve));
+  }
+  site.library = earlier;
+  const downgraded = await site.start('a', more);
+  assert.equal(await downgraded.query(null, patient), 6);
+  assert.deepEqual(divergences, []);
+});
+
+test('a cluster that 0.5.0 has stopped for an undefined field starts again', async (t) => {
+  const site = new Site(t, options, ['a']);
+  site.library = earlier;
+  await site.found({});
+  assert.match(`${await site.nodeOf('a').stopped}`, /text is undefined/);
+  site.library = current;
+  const versions: number[] = [];
+  class Logging extends Notes {
+    override apply(command: { text?: string }, version = 0): number {
+      versions.push(version);
+      return super.apply(command, version);
+    }
+  }
+  const node = await site.start('a', { machine: () => new Logging() });
+  await node.command(note, patient);
+  assert.deepEqual(versions, [0, 2], 'the logged command keeps the version that 0.5.0 gave it');
+});
+
+test('a node that 0.5.0 has stopped for the order of its snapshot starts again', async (t) => {
+  class Reversed extends Notes {
+    override snapshot(): Notes['notes'] {
+      return this.notes.toReversed();
+    }
+  }
+  const reversed = { machine: () => new Reversed() };
+  const site = new Site(t, options);
+  site.library = earlier;
+  await site.found(note);
+  const stopping = await site.start('c', reversed);
+  await site.nodeOf('a').command({ text: 'b' }, patient);
+  assert.match(`${await stopping.stopped}`, /different states/);
+  site.library = current;
+  assert.equal(await (await site.start('c', reversed)).query(null, patient), 4);
+});
+
+test('a backup and a directory of 0.5.0 are restored with their machine version', async (t) => {
+  const site = new Site(t, options, ['a']);
+  site.library = earlier;
+  await site.found(note);
+  await site.nodeOf('a').backup(join(site.root, 'backup'), patient);
+  site.library = current;
+  for (const source of ['backup', 'a']) {
+    const backup = join(site.root, source);
+    const node = await site.start('a', { backup, cluster: 'new', storage: 'memory' });
+    assert.equal(await node.command(note, patient), 2);
+    assert.equal(await node.query(null, patient), 2);
+  }
+});

@@ -21,7 +21,7 @@ export function remedyOf(prospect: Prospect, directory: string): string {
     case 'noMajority':
       return 'A node heals itself only among three voters or more: see docs/library/damage.md#when-a-node-cannot-heal';
     case 'dispensable':
-      return `Delete ${stateFile}, and start this node again. It loses no command by that`;
+      return `Delete ${stateFile}, and start this node again. It loses no command by that, if the other nodes have their data`;
     case 'unsupported':
       return 'Replace this node. It could heal itself only with TcpNetwork, and if the files of its machine support that';
     case 'unknown':

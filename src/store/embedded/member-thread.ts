@@ -15,8 +15,11 @@ export interface MemberThreadOptions extends ThreadData {
 }
 
 /** An error for the program. docs/store/in-your-program.md lists the codes. */
-export const codedError = (code: string, message: string, options?: ErrorOptions): Error =>
-  Object.assign(new Error(message, options), { code });
+export const codedError = (
+  code: string,
+  message: string,
+  options?: { readonly cause: unknown },
+): Error => Object.assign(new Error(message, options), { code });
 
 /** How long to wait for the thread of a closed member. A thread cannot exit while one of its calls hangs. */
 const exitMs = 1000;

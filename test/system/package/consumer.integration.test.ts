@@ -47,10 +47,11 @@ interface Project {
   readonly files: readonly string[];
   readonly types: readonly string[];
   readonly module: 'nodenext' | 'bundler';
+  readonly target?: 'es2021' | 'es2023';
 }
 
 /** Compiles as strictly as one can: the package's own declarations are checked, too. */
-function compile({ name, files, types, module }: Project): void {
+function compile({ name, files, types, module, target = 'es2023' }: Project): void {
   const compilerOptions = {
     strict: true,
     skipLibCheck: false,
@@ -63,8 +64,8 @@ function compile({ name, files, types, module }: Project): void {
     isolatedModules: true,
     rewriteRelativeImportExtensions: true,
     declaration: true,
-    target: 'es2023',
-    lib: ['es2023'],
+    target,
+    lib: [target],
     types,
     outDir: `built-${name}`,
     module: module === 'nodenext' ? 'nodenext' : 'esnext',
@@ -96,6 +97,17 @@ for (const module of ['nodenext', 'bundler'] as const) {
     compile({ name: `program-${module}`, files, types: ['node'], module });
   });
 }
+
+test('the types of every entry compile for ES2021', () => {
+  for (const [name, imported, types] of [
+    ['es2021-all', entries, ['node']],
+    ['es2021-pure', pureEntries, []],
+  ] as const) {
+    const text = imported.map((entry, at) => `export * as entry${at} from '${entry}';\n`).join('');
+    writeFileSync(join(directory, `${name}.ts`), text);
+    compile({ name, files: [`${name}.ts`], types, module: 'nodenext', target: 'es2021' });
+  }
+});
 
 const isReferenceWritten = existsSync(repositoryFile('docs/api'));
 const reference = { skip: isReferenceWritten ? false : '`make api` has not been run' };

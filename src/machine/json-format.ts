@@ -50,12 +50,15 @@ function tooLong(cause?: unknown): RangeError {
   return new RangeError(what, { cause });
 }
 
+/** The `slice` of a Buffer returns a view. This one copies, and the copy of a Buffer is a Buffer. */
+const copyOf = (bytes: Uint8Array): Uint8Array => Uint8Array.prototype.slice.call(bytes);
+
 /** A format for values that are bytes. They are copied, so that no machine shares them. */
 export const bytesFormat: SnapshotFormat<Uint8Array> = {
   encode(value) {
-    if (value instanceof Uint8Array) return value.slice();
+    if (value instanceof Uint8Array) return copyOf(value);
     throw new TypeError('this is no Uint8Array, which is all that bytesFormat carries');
   },
-  decode: (data) => data.slice(),
+  decode: copyOf,
   isDivisible: true,
 };

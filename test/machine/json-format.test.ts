@@ -92,3 +92,12 @@ test('what is longer than any text can be is refused by that name, and with what
   });
   assert.throws(() => anything.encode('x'), tooLong);
 });
+
+test('bytesFormat copies a Buffer, and the copy is a Buffer', () => {
+  for (const convert of [bytesFormat.encode, bytesFormat.decode]) {
+    const original = Buffer.from('abc');
+    const copy = convert(original);
+    original.fill(0);
+    assert.deepEqual(copy, Buffer.from('abc'));
+  }
+});

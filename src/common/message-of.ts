@@ -1,12 +1,18 @@
 /** Converts errors to text. */
 
+import { isError } from './realm.ts';
+
 /**
  * The message of anything that was thrown. An AggregateError often has no message of its own, for
  * example when all addresses of a host have failed. It then gets the messages of its causes.
  */
 export function messageOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  if (!(error instanceof AggregateError)) return error.message || error.name;
+  if (!isError(error)) return String(error);
+  if (!isAggregate(error)) return error.message || error.name;
   const causes = [...new Set(error.errors.map(messageOf))].join('; ');
   return [error.message, causes].filter((text) => text !== '').join(': ') || error.name;
 }
+
+const isAggregate = (error: Error): error is AggregateError =>
+  error instanceof AggregateError ||
+  (error.name === 'AggregateError' && 'errors' in error && Array.isArray(error.errors));

@@ -6,6 +6,8 @@
  * type for it.
  */
 
+import { isObjectPrototype } from './realm.ts';
+
 const kinds = {
   text: 'a text',
   number: 'a number',
@@ -83,7 +85,7 @@ export function memberNames(value: object): readonly string[] {
   const names = new Set<string>();
   for (
     let part = value;
-    part !== null && part !== Object.prototype;
+    part !== null && !isObjectPrototype(part);
     part = Object.getPrototypeOf(part)
   ) {
     for (const name of Object.getOwnPropertyNames(part)) names.add(name);

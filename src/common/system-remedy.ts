@@ -2,6 +2,7 @@
 
 import { constants } from 'node:os';
 import { phrase, type Text } from './phrase.ts';
+import { isError } from './realm.ts';
 
 const ofName = 'correct the host name, or its entry in DNS or /etc/hosts';
 const ofAccess =
@@ -34,7 +35,7 @@ const remedies: { readonly [code: string]: string } = {
 
 /** Finds the error of a system call in `error` or its causes. */
 export function systemErrorOf(error: unknown): NodeJS.ErrnoException | null {
-  if (!(error instanceof Error)) return null;
+  if (!isError(error)) return null;
   const { code = '', syscall } = error as NodeJS.ErrnoException;
   return syscall !== undefined || /^E[A-Z\d]+$/.test(code) ? error : systemErrorOf(error.cause);
 }

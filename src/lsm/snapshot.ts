@@ -3,6 +3,7 @@
  * that the engine uses itself, so nothing is copied. They stay until `release`.
  */
 
+import { isError } from '../common/realm.ts';
 import type { Disk } from '../persistence/disk.ts';
 import { readOrRefuse } from '../persistence/refusal.ts';
 import { faultOf } from './checking.ts';
@@ -43,13 +44,13 @@ export class StoredSnapshot implements Snapshot {
     const data = await readOrRefuse(this.#disk, name, offset, length).catch(
       (error: unknown) => error as Error,
     );
-    const isWhole = !(data instanceof Error) && data.length >= Math.min(length, bytes - offset);
+    const isWhole = !isError(data) && data.length >= Math.min(length, bytes - offset);
     // The check before the first part saves a useless transfer. The one before the last part finds damage that occurred
     // during the transfer.
     if (isWhole && offset > 0 && offset + length < bytes) return data;
     const fault = await faultOf(this.#disk, table.info);
     if (fault !== null) table.onFault(fault);
-    if (fault !== null || data instanceof Error) throw fault ?? data;
+    if (fault !== null || isError(data)) throw fault ?? data;
     return data;
   }
 

@@ -3,6 +3,7 @@
  * bytes. So a key costs at most one read of the disk, of a single block.
  */
 
+import { isError } from '../common/realm.ts';
 import { crc32c } from '../persistence/crc32c.ts';
 import { type Disk, openToRead, type ReadableFile } from '../persistence/disk.ts';
 import { readingOrDamage } from '../persistence/file-damage.ts';
@@ -79,7 +80,7 @@ export class Table {
       return new Table(where, file, info, parts, cache);
     } catch (error) {
       await file.close();
-      if (!(error instanceof RangeError)) throw error;
+      if (!isError(error) || error.name !== 'RangeError') throw error;
       throw new EngineFault('damaged', where, error.message);
     }
   }

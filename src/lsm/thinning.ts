@@ -9,6 +9,7 @@
  * The oldest tables come first, because a tombstone must stay until the entries that it hides are gone.
  */
 
+import { isNativePromise } from '../common/realm.ts';
 import { compareKeys } from './bytes.ts';
 import { readWhole } from './compaction.ts';
 import { everything } from './cursor.ts';
@@ -112,7 +113,7 @@ export async function survey(
     const isUseless = cursor.isDeletion && !levels.mayHaveFrom(key, place + 1);
     const isGarbage = isUseless || levels.hasBefore(key, place);
     allBytes += length;
-    if (isGarbage instanceof Promise ? await isGarbage : isGarbage) {
+    if (isNativePromise(isGarbage) ? await isGarbage : isGarbage) {
       dropped[at] = 1;
       droppedBytes += length;
     }

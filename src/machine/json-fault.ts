@@ -1,5 +1,6 @@
 /** Finds values that JSON would silently change, before they are written. */
 
+import { isObjectPrototype } from '../common/realm.ts';
 import { ExactNumber, maxJsonDepth } from './json.ts';
 
 /**
@@ -42,8 +43,8 @@ function faultOf(value: object, path: string, depth: number): string | null {
     }
     return null;
   }
-  const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype !== Object.prototype && prototype !== null) return said(path, ...instance(value));
+  const prototype: object | null = Object.getPrototypeOf(value);
+  if (prototype !== null && !isObjectPrototype(prototype)) return said(path, ...instance(value));
   if (typeof (value as { toJSON?: unknown }).toJSON === 'function') {
     return said(path, 'an object with a toJSON', 'give what it returns instead');
   }

@@ -1,5 +1,6 @@
 /** Formats for values: as JSON in UTF-8, or as plain bytes. */
 
+import { isUint8Array } from '../common/realm.ts';
 import { encodeUtf8 } from '../common/utf8.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
 import { type Json, parseJson, stringifyJson } from './json.ts';
@@ -56,7 +57,7 @@ const copyOf = (bytes: Uint8Array): Uint8Array => Uint8Array.prototype.slice.cal
 /** A format for values that are bytes. They are copied, so that no machine shares them. */
 export const bytesFormat: SnapshotFormat<Uint8Array> = {
   encode(value) {
-    if (value instanceof Uint8Array) return copyOf(value);
+    if (isUint8Array(value)) return copyOf(value);
     throw new TypeError('this is no Uint8Array, which is all that bytesFormat carries');
   },
   decode: copyOf,

@@ -21,6 +21,7 @@
  */
 
 import { checkOptionalsOf, checkOptionsOf, kindsLike } from '../common/options.ts';
+import { isNativePromise } from '../common/realm.ts';
 import { TransientMap } from '../common/transient-map.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
 import type { Assembler, MachineFiles, SteppingMachine } from './machine.ts';
@@ -137,7 +138,7 @@ export class SessionMachine<Command, Query, Result>
     const known = this.#known(command);
     if (known !== null) return known;
     const result = carryOut(command.command);
-    if (!(result instanceof Promise)) return this.#remember(command, result);
+    if (!isNativePromise(result)) return this.#remember(command, result);
     return result.then((late) => this.#remember(command, late));
   }
 

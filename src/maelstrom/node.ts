@@ -5,6 +5,7 @@ import type { Readable, Writable } from 'node:stream';
 import { escapeControls } from '../common/escape-controls.ts';
 import { onAbort } from '../common/on-abort.ts';
 import { checkOptionalsOf, checkOptionsOf, type OptionKinds } from '../common/options.ts';
+import { isError, isNativePromise } from '../common/realm.ts';
 import { type Cancel, type Clock, realClock } from '../replica/index.ts';
 import { errorCodes, malformed, RpcError } from './errors.ts';
 import { beginning, FaultLog } from './fault-log.ts';
@@ -336,7 +337,7 @@ export class MaelstromNode {
     try {
       const result = handler(body, { src, wantsReply: replyTo !== null, isOlderThanInit });
       // Most messages between servers are answered at once, or not at all.
-      if (!(result instanceof Promise)) return this.#reply(replyTo, result);
+      if (!isNativePromise(result)) return this.#reply(replyTo, result);
       void this.#replyLater(replyTo, result);
     } catch (error) {
       this.#replyError(replyTo, this.#asRpcError(error));
@@ -366,10 +367,10 @@ export class MaelstromNode {
 
   #asRpcError(error: unknown): RpcError {
     if (error instanceof RpcError) return error;
-    const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    const text = isError(error) ? (error.stack ?? error.message) : String(error);
     // Each frame of the stack gets a line.
     for (const line of `a handler failed: ${text}`.split(/\n(?= {4}at )/)) this.#log(line);
-    return new RpcError(errorCodes.crash, error instanceof Error ? error.message : text);
+    return new RpcError(errorCodes.crash, isError(error) ? error.message : text);
   }
 
   #takeReply({ src, body }: MaelstromMessage, inReplyTo: number): void {

@@ -1,5 +1,6 @@
 /** Damage of a file, whichever part of the program has found it. */
 
+import { isError } from '../common/realm.ts';
 import { systemCodeOf } from '../common/system-remedy.ts';
 import { isOfDisk, ReadFailure } from './read-failure.ts';
 
@@ -18,7 +19,7 @@ const isDamage = (problem?: string): boolean => problem === 'damaged' || problem
  * same fields for it.
  */
 export function damageOf(error: unknown): FileDamage | null {
-  if (!(error instanceof Error)) return null;
+  if (!isError(error)) return null;
   const { problem, where, what } = error as Partial<FileDamage> & { readonly problem?: string };
   if (isDamage(problem) && where !== undefined && what !== undefined) return { where, what };
   return damageOf(error.cause);

@@ -1,5 +1,6 @@
 /** A failed read call. No data was returned, so the file may be intact, and a retry may work. */
 
+import { isError } from '../common/realm.ts';
 import { systemCodeOf } from '../common/system-remedy.ts';
 
 /** Error codes for limits, permissions and wrong paths. They say nothing about the file or its disk. */
@@ -35,7 +36,7 @@ export class ReadFailure extends Error {
 /** Finds a failed read in `error` or its causes. */
 export function readFailureOf(error: unknown): ReadFailure | null {
   if (error instanceof ReadFailure) return error;
-  if (!(error instanceof Error)) return null;
+  if (!isError(error)) return null;
   // The error of a listing names its directory, so no caller needs to wrap it.
   const { syscall, path } = error as NodeJS.ErrnoException;
   if (syscall === 'scandir' && path !== undefined && isOfDisk(error))

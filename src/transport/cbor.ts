@@ -4,6 +4,7 @@
  */
 
 import { interned } from '../common/interned.ts';
+import { isUint8Array } from '../common/realm.ts';
 
 /**
  * Only ever add names at the end: nodes of two neighbouring versions talk to each other. A name that
@@ -130,7 +131,7 @@ class CborWriter {
     if (value === null) return this.#head(major.other, simple.null);
     if (typeof value === 'boolean')
       return this.#head(major.other, value ? simple.true : simple.false);
-    if (value instanceof Uint8Array) {
+    if (isUint8Array(value)) {
       this.#head(major.bytes, value.length);
       return this.#add(value);
     }

@@ -1,5 +1,6 @@
 /** The messages between nodes as CBOR. Commands and results travel in the form that logs have. */
 
+import { isUint8Array } from '../common/realm.ts';
 import { Slabs } from '../common/slabs.ts';
 import type { Entry } from '../raft/index.ts';
 import { check, FieldFault } from '../raft/parsing/fields.ts';
@@ -125,6 +126,6 @@ export function parseMessageFields<Command, Result>(
 }
 
 export function bytesOf(value: unknown, what: string): Uint8Array {
-  if (!(value instanceof Uint8Array)) throw new FieldFault(`${what} has no bytes`);
+  if (!isUint8Array(value)) throw new FieldFault(`${what} has no bytes`);
   return value;
 }

@@ -8,6 +8,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { checkOptionsOf } from '../common/options.ts';
+import { isMap } from '../common/realm.ts';
 import { LinkMeter } from './link-meter.ts';
 import { isBorrowing, type Links, type Network, type NetworkPlace } from './network.ts';
 import { Callers } from './tcp/callers.ts';
@@ -54,7 +55,7 @@ export class TcpNetwork implements Network {
         "TcpNetwork needs addresses, which say where each node listens: { a: '10.0.0.1:7000' }",
       );
     }
-    if (addresses instanceof Map) {
+    if (isMap(addresses)) {
       throw new TypeError(
         'addresses must be an object, and not a Map: use Object.fromEntries(map)',
       );

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import type { Server } from 'node:net';
 import { messageOf } from '../../common/message-of.ts';
+import { isError } from '../../common/realm.ts';
 
 /** The desired address of a node's server. */
 export interface Place {
@@ -46,6 +47,6 @@ async function bind(server: Server, port: number, host: string): Promise<number 
     const address = server.address();
     return typeof address === 'object' && address !== null ? address.port : new Error('closed');
   } catch (error) {
-    return error instanceof Error ? error : new Error(String(error));
+    return isError(error) ? error : new Error(String(error));
   }
 }

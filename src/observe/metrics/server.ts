@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { checkOptionsOf, kindsLike, type OptionKinds } from '../../common/options.ts';
+import { isNativePromise } from '../../common/realm.ts';
 import { Connections } from './connections.ts';
 import { defineProbe, type HealthCheck, type Probe } from './health.ts';
 import { openMetricsFormat } from './openmetrics-format.ts';
@@ -127,7 +128,7 @@ export async function serveWithRoutes(
       connections.hold(socket, response, respond(reply, request, response));
     const reply = answerOr500(site, log, request);
     // Most replies are counted at once, before the next request of a pipeline is admitted.
-    if (reply instanceof Promise) void reply.then(send);
+    if (isNativePromise(reply)) void reply.then(send);
     else send(reply);
   };
   server.on('request', onRequest);
@@ -212,7 +213,7 @@ function answerOr500(
   };
   try {
     const reply = answer(site, method, url, headers);
-    return reply instanceof Promise ? reply.catch(fail) : reply;
+    return isNativePromise(reply) ? reply.catch(fail) : reply;
   } catch (error) {
     return fail(error);
   }

@@ -3,6 +3,7 @@
  * decimals.
  */
 
+import { isMap, isSet, isUint8Array } from '../../common/realm.ts';
 import type { TraceEvent, TraceHeader } from './format.ts';
 
 /** A microsecond is precise enough, and short. */
@@ -34,7 +35,7 @@ export function jsonOf(value: unknown): string {
 function bytesAsBase64(this: unknown, name: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   const original = (this as { readonly [name: string]: unknown })[name];
-  return original instanceof Uint8Array ? base64(original) : value;
+  return isUint8Array(original) ? base64(original) : value;
 }
 
 function base64({ buffer, byteOffset, byteLength }: Uint8Array): string {
@@ -46,9 +47,9 @@ const maxDepth = 600;
 function asPlain(value: unknown, depth: number): unknown {
   if (typeof value === 'bigint') return String(value);
   if (typeof value !== 'object' || value === null) return value;
-  if (value instanceof Uint8Array) return base64(value);
+  if (isUint8Array(value)) return base64(value);
   if (depth > maxDepth) return '…';
-  if (Array.isArray(value) || value instanceof Set || value instanceof Map) {
+  if (Array.isArray(value) || isSet(value) || isMap(value)) {
     return Array.from(value as Iterable<unknown>, (item) => asPlain(item, depth + 1));
   }
   const members = Object.entries(value).map(([name, member]) => [name, asPlain(member, depth + 1)]);

@@ -1,3 +1,4 @@
+import { isError } from '../../common/realm.ts';
 import { type StoreHarness, Trial } from './trial.ts';
 
 /** A rule of the contract of stores, in a form that any test runner can run. */
@@ -24,7 +25,7 @@ export function storeRule<Harness extends StoreHarness = StoreHarness>(
         await story(trial);
         trial.assertNoFault();
       } catch (cause) {
-        const problem = cause instanceof Error ? cause.message : String(cause);
+        const problem = isError(cause) ? cause.message : String(cause);
         throw new Error(`${rule}: ${problem}`, { cause });
       } finally {
         await harness.destroy();

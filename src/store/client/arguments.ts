@@ -2,6 +2,7 @@
 
 import { isUint8Array } from 'node:util/types';
 import { isPromise, nearest, shown } from '../../common/options.ts';
+import { isMap, isSet } from '../../common/realm.ts';
 
 /** What to write instead of a name. With the option `unless`, the name is meant for another call. */
 export type Hint = readonly [names: readonly string[], advice: string, unless?: string];
@@ -56,7 +57,7 @@ export function lastArgument(form: Form, given: ArrayLike<unknown>, at: number):
 function isFromLoop({ length, 0: item, 1: at, 2: all }: ArrayLike<unknown>): boolean {
   if (length !== 3) return false;
   if (Array.isArray(all)) return typeof at === 'number' && all[at] === item;
-  return (all instanceof Set || all instanceof Map) && all.has(at);
+  return (isSet(all) || isMap(all)) && all.has(at);
 }
 
 /** The options at a position, which must be the last argument. */

@@ -3,6 +3,7 @@
 import { type ConnectionOptions, createSecureContext, DEFAULT_CIPHERS } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
 import { isPromise } from '../../common/options.ts';
+import { isUint8Array } from '../../common/realm.ts';
 import type { Certificate } from '../x509/certificate.ts';
 import {
   certificateBlocksIn,
@@ -45,7 +46,7 @@ const optionNames: TlsNames = { ca: 'tls.ca', cert: 'tls.cert', key: 'tls.key' }
 type File = string | Uint8Array;
 
 const isFile = (value: unknown): value is File =>
-  (typeof value === 'string' && value !== '') || value instanceof Uint8Array;
+  (typeof value === 'string' && value !== '') || isUint8Array(value);
 
 const textOf = (file: File): string => Buffer.from(file).toString();
 

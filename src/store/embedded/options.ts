@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { memoryLimit } from '../../common/memory-limit.ts';
 import { checkOptionsOf, nearest, type OptionKinds, shown } from '../../common/options.ts';
+import { isMap } from '../../common/realm.ts';
 import type { Codec, Credentials } from '../client/index.ts';
 import type { Embedding, LogLevel } from './messages.ts';
 
@@ -262,11 +263,7 @@ export function membersIn(peers: unknown): (readonly [name: string, address: str
   const pairs: readonly (readonly unknown[])[] =
     typeof peers === 'string'
       ? peers.split(',').map((pair) => pair.split('=').map((part) => part.trim()))
-      : [
-          ...(peers instanceof Map
-            ? peers
-            : Object.entries(Array.isArray(peers) ? {} : (peers as object))),
-        ];
+      : [...(isMap(peers) ? peers : Object.entries(Array.isArray(peers) ? {} : (peers as object)))];
   const isMember = (pair: readonly unknown[]): pair is readonly [string, string] =>
     pair.length === 2 && pair.every((part) => typeof part === 'string' && /^[^,=]+$/.test(part));
   const members = pairs.filter(isMember);

@@ -1,6 +1,7 @@
 /** A member of the store inside this program. */
 
 import { onAbort } from '../../common/on-abort.ts';
+import { isError } from '../../common/realm.ts';
 import { signalOf } from '../client/arguments.ts';
 import type { StoreClient } from '../client/index.ts';
 import { createPrivate, createTemporary, isOfLoneStore, removeTemporary } from './directories.ts';
@@ -60,7 +61,8 @@ export async function startStore<Value = string>(
   try {
     return await start(options);
   } catch (error) {
-    throw error instanceof TypeError ? Object.assign(error, { code: 'INVALID_OPTION' }) : error;
+    const isInvalid = isError(error) && error.name === 'TypeError';
+    throw isInvalid ? Object.assign(error, { code: 'INVALID_OPTION' }) : error;
   }
 }
 

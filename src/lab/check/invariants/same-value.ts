@@ -1,3 +1,5 @@
+import { isDate, isMap, isSet } from '../../../common/realm.ts';
+
 /** Whether two plain values are equal: numbers, texts, arrays, objects, bytes, dates, maps and sets. */
 export function isSameValue(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
@@ -8,8 +10,8 @@ export function isSameValue(a: unknown, b: unknown): boolean {
     return isCollection(a) && isCollection(b) && isSameValue([...a], [...b]);
   }
   // A date has no fields.
-  if (a instanceof Date || b instanceof Date) {
-    return a instanceof Date && b instanceof Date && Object.is(a.getTime(), b.getTime());
+  if (isDate(a) || isDate(b)) {
+    return isDate(a) && isDate(b) && Object.is(a.getTime(), b.getTime());
   }
   return hasSameFields(a, b);
 }
@@ -30,5 +32,5 @@ function hasSameFields(a: object, b: object): boolean {
 type Fields = { readonly [name: string]: unknown };
 
 function isCollection(value: object): value is Map<unknown, unknown> | Set<unknown> {
-  return value instanceof Map || value instanceof Set;
+  return isMap(value) || isSet(value);
 }

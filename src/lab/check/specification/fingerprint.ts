@@ -64,7 +64,7 @@ class Mixer {
       this.#mix(3);
     } else if (typeof value === 'boolean') {
       this.#mix(value ? 4 : 5);
-    } else if (value instanceof Uint8Array) {
+    } else if (isUint8Array(value)) {
       this.bytes(value);
     } else if (Array.isArray(value)) {
       this.#mix(6);
@@ -228,3 +228,7 @@ function mixContent(mixer: Mixer, message: MessageView): void {
       return;
   }
 }
+
+/** Unlike `instanceof`, this also accepts the arrays of another realm. */
+const isUint8Array = (value: unknown): value is Uint8Array =>
+  ArrayBuffer.isView(value) && (value as Uint8Array)[Symbol.toStringTag] === 'Uint8Array';

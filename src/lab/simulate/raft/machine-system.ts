@@ -4,6 +4,7 @@
  */
 
 import { deserialize, serialize } from 'node:v8';
+import { isUint8Array } from '../../../common/realm.ts';
 import { EncodedSnapshots, type SnapshotFormat } from '../../../machine/encoded-snapshots.ts';
 import type { StateMachine } from '../../../machine/machine.ts';
 import type { SessionCommand } from '../../../machine/session-command.ts';
@@ -230,7 +231,7 @@ function defaultResultFormat<Result>(): SnapshotFormat<Result> {
 function defaultSnapshotFormat<Snapshot>(): SnapshotFormat<Snapshot> {
   return {
     encode(snapshot) {
-      if (snapshot instanceof Uint8Array) return Uint8Array.of(asBytes, ...snapshot);
+      if (isUint8Array(snapshot)) return Uint8Array.of(asBytes, ...snapshot);
       const text = JSON.stringify(snapshot);
       if (text === undefined || !isSameValue(JSON.parse(text), snapshot)) {
         throw new TypeError(

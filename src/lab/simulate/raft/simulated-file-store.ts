@@ -4,6 +4,7 @@
  * loads after a crash. Both must agree with what was written.
  */
 
+import { isError } from '../../../common/realm.ts';
 import { FileStore } from '../../../persistence/file-store.ts';
 import type { SnapshotPart, StoredState, StoreWrite } from '../../../persistence/log-store.ts';
 import type { FileStoreOptions } from '../../../persistence/opening.ts';
@@ -76,7 +77,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
     onTurn();
     // Callbacks of an earlier life are never resolved.
     if (crashes !== disk.crashes) return await new Promise(() => {});
-    if (loaded instanceof Error) return await this.#refuse(loaded);
+    if (isError(loaded)) return await this.#refuse(loaded);
     this.#judge(loaded);
     this.#store = store;
     return loaded;

@@ -67,8 +67,14 @@ function withClassNames(text) {
   return text.replace(/\b_([A-Z]\w*)/g, (word, name) => (renamed.has(name) ? name : word));
 }
 
+/**
+ * webpack copies the member's worker into its output, without the chunks that it imports. With `.mjs`, the copy still
+ * parses as a module, so it fails on a missing import, which `startStore` reports as BUNDLED.
+ */
+const withExtension = (path) => path.replace(/member-thread\.js$/, 'member-thread.mjs');
+
 mkdirSync(programs);
-for (const { path, text } of outputFiles) writeFileSync(path, withClassNames(text));
+for (const { path, text } of outputFiles) writeFileSync(withExtension(path), withClassNames(text));
 
 /**
  * Writes the start of a program. It prefers the file of bytecode.js, which only a clone has.

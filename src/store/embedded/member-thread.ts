@@ -3,6 +3,7 @@
  * member's, and ending the thread is like a crash.
  */
 
+import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { messageOf } from '../../common/message-of.ts';
 import { sharedBudget, sideWork } from '../../common/side-work.ts';
@@ -125,11 +126,12 @@ export class MemberThread {
 
 const bundled = 'the code of the member is missing. A bundler must treat raftwright as external';
 
-function memberCode(): URL {
+function memberCode(): string {
   try {
-    return new URL('../../../programs/member-thread.js', import.meta.url);
-  } catch {
-    throw codedError('BUNDLED', `${bundled} (a CommonJS bundle has no import.meta.url)`);
+    return fileURLToPath(new URL('../../../programs/member-thread.mjs', import.meta.url));
+  } catch (cause) {
+    // A CommonJS bundle has no import.meta.url, and webpack's publicPath may be an HTTP URL.
+    throw codedError('BUNDLED', `${bundled} (${messageOf(cause)})`, { cause });
   }
 }
 

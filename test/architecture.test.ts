@@ -293,8 +293,8 @@ test('time and chance come in at one place each', () => {
     sources
       .filter(({ file, text }) => !isForBrowsers.test(file) && pattern.test(text))
       .map(({ file }) => file);
-  // The library for calls stands alone, and no simulation uses the files of Windows.
-  const timers = ['common/timers.ts', 'persistence/windows-files.ts', 'replica/clock.ts'];
+  // No simulation uses the files of Windows.
+  const timers = ['common/timers.ts', 'persistence/windows-files.ts'];
   assert.deepEqual(where(/\bsetTimeout\(|\bsetInterval\(/), timers);
   // Only signed tokens, certificates, metrics and the first revision after a restore need the time of day.
   const timeOfDay = ['common/time-of-day.ts', 'observe/metrics/wall-clock.ts'];

@@ -10,7 +10,7 @@ import { readFileSync } from 'node:fs';
 import { isIP, type LookupFunction } from 'node:net';
 import { promisify } from 'node:util';
 import { namesLane, type SideWork, sideWork } from './side-work.ts';
-import { systemTimers, type Timers } from './timers.ts';
+import { systemTimers, type Timers } from './system-timers.ts';
 
 type Ask = () => Promise<readonly string[]>;
 

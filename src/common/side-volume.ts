@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { type Lane, type SideWork, sideWork, volumeLane } from './side-work.ts';
-import { systemTimers, type Timers } from './timers.ts';
+import { systemTimers, type Timers } from './system-timers.ts';
 
 /** A call of the file system has not returned in time. */
 export class Hanging extends Error {

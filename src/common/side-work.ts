@@ -15,7 +15,7 @@
  */
 
 import { threadId, workerData } from 'node:worker_threads';
-import { systemTimers, type Timers } from './timers.ts';
+import { systemTimers, type Timers } from './system-timers.ts';
 
 export interface Lane {
   readonly slots: readonly number[];

@@ -1,15 +1,23 @@
-/** Time for calls and connections. */
+/** Monotonic time, timers and deferred calls, which also work under the fake timers of a test. */
+
+import { fakeTimers, scheduleOnce } from './fake-timers.ts';
 
 /** The longest time of a timer: some 25 days. Node.js ends longer ones at once. */
-const longestMs = 2 ** 31 - 1;
+export const longestMs: number = 2 ** 31 - 1;
+
+export const delayOf = (ms: number): number => Math.min(Math.max(0, ms), longestMs);
 
 /**
  * Calls `action` once, after `ms` milliseconds or the longest time of a timer. Returns a function that
  * cancels it.
  */
 export function after(ms: number, action: () => void): () => void {
-  const timer = setTimeout(action, Math.min(Math.max(0, ms), longestMs));
-  return () => clearTimeout(timer);
+  const fake = fakeTimers();
+  if (fake !== null) return fake.after(delayOf(ms), action);
+  const timer = setTimeout(action, delayOf(ms));
+  // A test may replace the global before the timer is cancelled.
+  const clear = clearTimeout;
+  return () => clear(timer);
 }
 
 /** Calls `action` after `ms` milliseconds, if the process still runs then. It does not wait for that. */
@@ -17,19 +25,27 @@ export function ifStillRunning(ms: number, action: () => void): void {
   setTimeout(action, ms).unref();
 }
 
-export interface Timers {
-  now(): number;
-  /** Returns a function that cancels the timer. */
-  after(ms: number, action: () => void): () => void;
+const reading = { source: performance as { now(): number }, offsetMs: 0, lastMs: 0 };
+
+/** `performance.now()`, except that it does not jump when fake timers are installed or removed. */
+export function monotonicMs(): number {
+  const fake = fakeTimers();
+  const source = fake?.fakesPerformance ? fake : performance;
+  const sourceMs = source.now();
+  if (source !== reading.source) {
+    reading.source = source;
+    // Whole milliseconds keep the differences of fake times exact.
+    reading.offsetMs = Math.ceil(reading.lastMs - sourceMs);
+  }
+  reading.lastMs = sourceMs + reading.offsetMs;
+  return reading.lastMs;
 }
 
-const { setTimeout: set, clearTimeout: clear } = process.getBuiltinModule('node:timers');
+export const inMicrotask = (action: () => void): void =>
+  scheduleOnce(queueMicrotask, '_queueMicrotask', action);
 
-/** Real timers for process-wide state, which the fake timers of one test must not stop. */
-export const systemTimers: Timers = {
-  now: () => performance.now(),
-  after(ms, action) {
-    const timer = set(action, ms);
-    return () => clear(timer);
-  },
-};
+export const inNextTick = (action: () => void): void =>
+  scheduleOnce(process.nextTick, '_nextTick', action);
+
+export const inNextTurn = (action: () => void): void =>
+  scheduleOnce(setImmediate, '_setImmediate', action);

@@ -1,6 +1,7 @@
 /** The options of an engine, and its limits. */
 
 import { checkOptionalsOf, shown } from '../common/options.ts';
+import { inNextTurn } from '../common/timers.ts';
 import type { FileDamage } from '../persistence/file-damage.ts';
 import type { Shape } from './picking.ts';
 import { type EngineSpace, endlessSpace } from './space.ts';
@@ -37,7 +38,7 @@ export function checkSize(bytes: number): void {
   if (bytes > maxEntryBytes) throw new RangeError(`an entry of ${bytes} bytes is too large`);
 }
 
-const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const nextTurn = (): Promise<void> => new Promise((resolve) => inNextTurn(resolve));
 
 /** @throws TypeError when an option is misspelt, or cannot be used */
 export function withDefaults(options: EngineOptions): Required<EngineOptions> {

@@ -6,6 +6,7 @@ import { escapeControls } from '../common/escape-controls.ts';
 import { onAbort } from '../common/on-abort.ts';
 import { checkOptionalsOf, checkOptionsOf, type OptionKinds } from '../common/options.ts';
 import { isError, isNativePromise } from '../common/realm.ts';
+import { inNextTurn } from '../common/timers.ts';
 import { type Cancel, type Clock, realClock } from '../replica/index.ts';
 import { errorCodes, malformed, RpcError } from './errors.ts';
 import { beginning, FaultLog } from './fault-log.ts';
@@ -272,7 +273,7 @@ export class MaelstromNode {
       stream.on('end', () => {
         reader.end();
         // The effects of the last lines are visible only after this turn.
-        setImmediate(() => void this.#inTime((idle) => this.#noteIdle(idle)).then(resolve));
+        inNextTurn(() => void this.#inTime((idle) => this.#noteIdle(idle)).then(resolve));
       });
       stream.on('error', () => resolve());
       // EPIPE: the reader of our lines is gone.

@@ -7,6 +7,7 @@
  */
 
 import type { Writable } from 'node:stream';
+import { inNextTurn } from '../common/timers.ts';
 import { type MaelstromMessage, membersOf } from './message.ts';
 
 /** Receives a node's messages, one by one. */
@@ -52,7 +53,7 @@ export class LineWriter implements MessageSink {
     if (this.#lines.length >= writeLength) return this.#writeLines();
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
-    setImmediate(() => this.flush());
+    inNextTurn(() => this.flush());
   }
 
   flush(taken?: () => void): void {

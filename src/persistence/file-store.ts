@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { withOtherWrites } from '../common/end-of-turn.ts';
 import { checkOptionsOf, type OptionKinds } from '../common/options.ts';
+import { inMicrotask } from '../common/timers.ts';
 import type { LogIndex, SnapshotChunk, SnapshotMeta } from '../raft/index.ts';
 import { failStopDisk } from './fail-stop-disk.ts';
 import { damageOf, type ScrubStep } from './file-damage.ts';
@@ -236,7 +237,7 @@ export class FileStore<Command> implements LogStore<Command> {
 
   #workSoon(): void {
     if (this.#options.disk.neverSyncs === true) this.#work();
-    else withOtherWrites(() => this.#work(), queueMicrotask);
+    else withOtherWrites(() => this.#work(), inMicrotask);
   }
 
   #work(): void {

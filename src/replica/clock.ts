@@ -1,5 +1,8 @@
 /** The clock of a replica. A simulation passes its own; `realClock` is the real one. */
 
+import { fakeTimers } from '../common/fake-timers.ts';
+import { after, delayOf, inMicrotask, longestMs, monotonicMs } from '../common/timers.ts';
+
 /** Cancels a timer. Does nothing if the timer has already run. */
 export type Cancel = () => void;
 
@@ -18,34 +21,43 @@ export interface Clock {
   defer(action: () => void): void;
 }
 
-/** The longest time of a timer: some 25 days. Node.js ends longer ones at once. */
-const longestMs = 2 ** 31 - 1;
-
 /** The clock of this process: monotonic time, timers, microtasks. */
-export const realClock: Clock = {
-  now: () => performance.now(),
-  after(ms, action) {
-    const timer = setTimeout(action, Math.min(Math.max(0, ms), longestMs));
-    return () => clearTimeout(timer);
-  },
-  every(ms, action) {
-    // `setInterval` starts each interval when the last call ran, so delays of half a millisecond on
-    // average would add up.
-    let dueMs = performance.now() + ms;
-    let timer: NodeJS.Timeout;
-    const run = (): void => {
-      const nowMs = performance.now();
-      if (ms > longestMs && nowMs < dueMs) return wait(dueMs - nowMs);
-      dueMs += ms;
-      if (dueMs <= nowMs) dueMs = nowMs + ms;
-      wait(dueMs - nowMs);
-      action();
-    };
-    const wait = (waitMs: number): void => {
-      timer = setTimeout(run, Math.min(waitMs, longestMs));
-    };
-    wait(ms);
-    return () => clearTimeout(timer);
-  },
-  defer: (action) => queueMicrotask(action),
-};
+export const realClock: Clock = createClock(monotonicMs, after);
+
+/**
+ * The clock of a node that starts now. Under fake timers it stays bound to them, so a node that a test never stops
+ * neither keeps the process alive nor sets timers on the fake clock of a later test.
+ */
+export function defaultClock(): Clock {
+  const fake = fakeTimers();
+  if (fake === null) return realClock;
+  const now = fake.fakesPerformance ? () => fake.now() : monotonicMs;
+  return createClock(now, (ms, action) => fake.after(delayOf(ms), action));
+}
+
+function createClock(now: Clock['now'], after: Clock['after']): Clock {
+  return {
+    now,
+    after,
+    every(ms, action) {
+      // `setInterval` starts each interval when the last call ran, so delays of half a millisecond on
+      // average would add up.
+      let dueMs = now() + ms;
+      let cancel: Cancel;
+      const run = (): void => {
+        const nowMs = now();
+        if (ms > longestMs && nowMs < dueMs) return wait(dueMs - nowMs);
+        dueMs += ms;
+        if (dueMs <= nowMs) dueMs = nowMs + ms;
+        wait(dueMs - nowMs);
+        action();
+      };
+      const wait = (waitMs: number): void => {
+        cancel = after(waitMs, run);
+      };
+      wait(ms);
+      return () => cancel();
+    },
+    defer: inMicrotask,
+  };
+}

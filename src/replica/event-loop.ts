@@ -1,6 +1,7 @@
 /** The event loop, as used by long tasks that yield to other work. A simulation passes its own. */
 
 import { grouping } from '../common/end-of-turn.ts';
+import { inNextTurn } from '../common/timers.ts';
 import { type Clock, realClock } from './clock.ts';
 
 /** `now` only measures how long work has taken. */
@@ -14,6 +15,6 @@ export interface EventLoop extends Pick<Clock, 'now' | 'after'> {
 export const realLoop: EventLoop = {
   now: realClock.now,
   after: realClock.after,
-  nextTurn: (action) => void setImmediate(action),
+  nextTurn: inNextTurn,
   afterRequests: grouping.add,
 };

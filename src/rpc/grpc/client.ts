@@ -1,7 +1,7 @@
 /** The client side of gRPC calls, on one connection. */
 
 import { connect, type Socket } from 'node:net';
-import { after } from '../../common/timers.ts';
+import { after, inMicrotask, monotonicMs } from '../../common/timers.ts';
 import { Connection } from '../http2/connection.ts';
 import type { Headers } from '../http2/header-table.ts';
 import { errors } from '../http2/protocol.ts';
@@ -55,7 +55,7 @@ export class GrpcClient {
       isServer: false,
       onGoAway: () => this.retire(),
       onCredit: () => {
-        this.#creditMs = performance.now();
+        this.#creditMs = monotonicMs();
       },
     });
   }
@@ -117,7 +117,7 @@ export class GrpcClient {
     const { timeoutMs = Number.POSITIVE_INFINITY, metadata = [] } = options;
     if (!this.isOpen) {
       const text = `the connection to ${this.#authority} is closed`;
-      queueMicrotask(() => receiver.onEnd(new CallNotBegun(codes.unavailable, text)));
+      inMicrotask(() => receiver.onEnd(new CallNotBegun(codes.unavailable, text)));
       return { send() {}, end() {}, cancel() {}, movedMs: () => never };
     }
     const isLimited = timeoutMs < 2 ** 31;
@@ -164,7 +164,7 @@ export class GrpcClient {
         onData: (bytes, from, to) => {
           messages?.push(bytes.subarray(from, to));
           if (!messages?.isInMessage) return;
-          this.#partMs = performance.now();
+          this.#partMs = monotonicMs();
           receiver.onPart?.();
         },
         onEnd() {

@@ -7,7 +7,7 @@
  */
 
 import { onAbort } from '../../common/on-abort.ts';
-import { after } from '../../common/timers.ts';
+import { after, monotonicMs } from '../../common/timers.ts';
 import type { ClientStream, GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import type { Headers } from '../../rpc/http2/header-table.ts';
@@ -116,7 +116,7 @@ export class Call {
     this.#options = options;
     this.#route = route;
     this.#isChange = options.isChange ?? !options.isRepeatable;
-    this.#untilMs = performance.now() + route.timeoutMs;
+    this.#untilMs = monotonicMs() + route.timeoutMs;
     this.#patienceMs = options.firstAttemptMs ?? firstAttemptMs;
   }
 
@@ -168,7 +168,7 @@ export class Call {
   #send(sending: Sending, client: GrpcClient): void {
     const timeoutMs = this.#route.isStrict ? this.#leftMs : Number.POSITIVE_INFINITY;
     let bytes: Buffer | null = null;
-    sending.sentMs = performance.now();
+    sending.sentMs = monotonicMs();
     sending.stream = client.stream(
       this.#path,
       { timeoutMs, metadata: sending.metadata },
@@ -190,7 +190,7 @@ export class Call {
 
   #repeatIfLate(sending: Sending, afterMs: number): void {
     this.#cancelRepetition = after(afterMs, () => {
-      const leftMs = sending.sentMs + movingMsOf(sending) + this.#patienceMs - performance.now();
+      const leftMs = sending.sentMs + movingMsOf(sending) + this.#patienceMs - monotonicMs();
       if (leftMs > 0) return this.#repeatIfLate(sending, leftMs);
       this.#patienceMs *= 2;
       void this.#attempt();
@@ -252,7 +252,7 @@ export class Call {
 
   get #leftMs(): number {
     const { isStrict, channel } = this.#route;
-    return this.#untilMs + (isStrict ? 0 : channel.distanceMs) - performance.now();
+    return this.#untilMs + (isStrict ? 0 : channel.distanceMs) - monotonicMs();
   }
 
   /** The part of an attempt's time that does not count towards the time limit. */

@@ -5,7 +5,7 @@ import { addAbortSignal } from 'node:stream';
 import { lookup } from '../../common/host-names.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { addressText } from '../../common/socket-address.ts';
-import { after } from '../../common/timers.ts';
+import { after, monotonicMs } from '../../common/timers.ts';
 import { GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import { frames } from '../../rpc/http2/protocol.ts';
@@ -49,10 +49,10 @@ export function connectToAny(
       const endpoint = waiting.shift();
       if (endpoint === undefined || isDone) return;
       cancelTimer = after(headStartMsOf(endpoint), tryNext);
-      const startMs = performance.now();
+      const startMs = monotonicMs();
       connectTo(endpoint, closed).then(
         (client) => {
-          connectedAfterMs.set(endpoint, performance.now() - startMs);
+          connectedAfterMs.set(endpoint, monotonicMs() - startMs);
           if (isDone) return client.close();
           isDone = true;
           cancelTimer();

@@ -12,6 +12,7 @@
  */
 
 import { timeOfDayMs } from '../../common/time-of-day.ts';
+import { monotonicMs } from '../../common/timers.ts';
 import { isApiError } from '../api/errors.ts';
 import { type Compare, type RequestOp, txnRequest } from '../api/kv.ts';
 import { leaseGrantRequest, leaseGrantResponse } from '../api/lease.ts';
@@ -91,7 +92,7 @@ export class Expiry {
     const leaseSeconds = (Math.ceil(ttlSeconds / stepSeconds) + 1) * stepSeconds;
     let lease = this.#leases.get(leaseSeconds);
     if (!lease || lease.keys >= maxKeysPerLease || ageMsOf(lease) > 500 * stepSeconds) {
-      const asked = { askedMs: performance.now(), askedDateMs: timeOfDayMs() };
+      const asked = { askedMs: monotonicMs(), askedDateMs: timeOfDayMs() };
       lease = { ...asked, id: this.#grant(leaseSeconds), keys: 0 };
       this.#leases.set(leaseSeconds, lease);
     }
@@ -114,7 +115,7 @@ export class Expiry {
 }
 
 const ageMsOf = ({ askedMs, askedDateMs }: SharedLease): number =>
-  Math.max(performance.now() - askedMs, timeOfDayMs() - askedDateMs);
+  Math.max(monotonicMs() - askedMs, timeOfDayMs() - askedDateMs);
 
 const isLeaseMissing = (error: unknown): boolean =>
   error instanceof StoreError && !error.mayHaveHappened && isApiError(error, 'leaseNotFound');

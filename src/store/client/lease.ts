@@ -1,7 +1,7 @@
 /** Leases that renew themselves. */
 
 import { onAbort } from '../../common/on-abort.ts';
-import { after } from '../../common/timers.ts';
+import { after, monotonicMs } from '../../common/timers.ts';
 import { codes } from '../../rpc/grpc/status.ts';
 import {
   leaseGrantRequest,
@@ -57,13 +57,13 @@ export class Lease {
   /** Aborted when the lease is lost or released. Its reason says which. */
   get signal(): AbortSignal {
     // After a pause, the program may read the signal before the timer has fired.
-    if (performance.now() >= this.#lostAtMs) this.#end(notRenewed);
+    if (monotonicMs() >= this.#lostAtMs) this.#end(notRenewed);
     return this.#controller.signal;
   }
 
   /** A lease counts from the time at which the request was sent. */
   #extend(sentMs: number, ttlSeconds: number): void {
-    const nowMs = performance.now();
+    const nowMs = monotonicMs();
     this.#quickestMs = Math.min(this.#quickestMs, nowMs - sentMs);
     this.#lostAtMs = Math.max(this.#lostAtMs, sentMs + 1000 * ttlSeconds);
     this.#cancelLoss();
@@ -72,12 +72,12 @@ export class Lease {
 
   /** A renewal does not wait for the answer to the one before. So an answer may take two thirds of the time to live. */
   #renewAfter(sentMs: number): void {
-    const waitMs = sentMs + (1000 * this.ttlSeconds) / 3 - performance.now();
+    const waitMs = sentMs + (1000 * this.ttlSeconds) / 3 - monotonicMs();
     this.#cancelRenewal = after(waitMs, () => void this.#renew());
   }
 
   async #renew(): Promise<void> {
-    const nowMs = performance.now();
+    const nowMs = monotonicMs();
     if (nowMs >= this.#lostAtMs) return this.#end(notRenewed);
     this.#renewAfter(nowMs);
     const path = '/etcdserverpb.Lease/LeaseKeepAlive';
@@ -122,11 +122,11 @@ export class Lease {
     const request = leaseRequest.encode({ ID: this.id });
     const revoking = channel.call('/etcdserverpb.Lease/LeaseRevoke', request, urgent);
     // A program that releases several leases in a row waits only once.
-    channel.oldestRelease ??= { askedMs: performance.now() };
+    channel.oldestRelease ??= { askedMs: monotonicMs() };
     const oldest = channel.oldestRelease;
     return new Promise((resolve) => {
       const cancel = after(
-        oldest.askedMs + releaseMs + channel.distanceMs - performance.now(),
+        oldest.askedMs + releaseMs + channel.distanceMs - monotonicMs(),
         resolve,
       );
       const end = (): void => {

@@ -1,5 +1,6 @@
 /** Reads the health of a store, and changes its members. */
 
+import { monotonicMs } from '../../common/timers.ts';
 import { codes } from '../../rpc/grpc/status.ts';
 import { isApiError } from '../api/errors.ts';
 import {
@@ -55,10 +56,10 @@ export async function healthOf(channel: Channel, given: ArrayLike<unknown>): Pro
   const timeoutMs = numberOf(stated);
   if (!(timeoutMs > 0 && Number.isFinite(timeoutMs)))
     throw notA(forms.health, 'timeoutMs', 'a number above 0', stated);
-  const untilMs = performance.now() + timeoutMs;
+  const untilMs = monotonicMs() + timeoutMs;
   const inTime = (): CallOptions => ({
     isRepeatable: true,
-    timeoutMs: Math.max(1, untilMs - performance.now()),
+    timeoutMs: Math.max(1, untilMs - monotonicMs()),
     // One silent server must not make the store look unhealthy.
     firstAttemptMs: timeoutMs / 2,
   });

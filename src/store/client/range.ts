@@ -1,5 +1,6 @@
 /** Reads ranges of keys page by page. */
 
+import { monotonicMs } from '../../common/timers.ts';
 import type { KeyValue, RangeRequest, RangeResponse } from '../api/kv.ts';
 import { onlyAsync } from './arguments.ts';
 import type { Channel } from './channel.ts';
@@ -40,9 +41,9 @@ export async function* pagesOf(
 ): AsyncGenerator<readonly KeyValue[], void> {
   let limit = Math.min(expected, pageEntries.first);
   for (let from = key; ; ) {
-    const askedMs = performance.now();
+    const askedMs = monotonicMs();
     const { kvs, more } = await read({ key: from, rangeEnd, limit });
-    const isQuick = performance.now() - askedMs < timeoutMs / 4;
+    const isQuick = monotonicMs() - askedMs < timeoutMs / 4;
     const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
     if (isQuick && bytes < pageBytes) limit = Math.min(2 * limit, expected, pageEntries.most);
     yield kvs;

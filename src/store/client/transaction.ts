@@ -2,6 +2,7 @@
 
 // biome-ignore-all lint/complexity/noArguments: it shows extra arguments, which the types do not allow
 
+import { monotonicMs } from '../../common/timers.ts';
 import { codes } from '../../rpc/grpc/status.ts';
 import { type Form, keyOf, lastArgument, misuse, onlyAsync, optionsAt } from './arguments.ts';
 import { Attempt } from './attempt.ts';
@@ -93,9 +94,9 @@ export async function transact<Value, Result>(
   codec: Codec<Value>,
   work: (transaction: Transaction<Value>) => Promise<Result> | Result,
 ): Promise<Result> {
-  const untilMs = performance.now() + channel.timeoutMs;
+  const untilMs = monotonicMs() + channel.timeoutMs;
   for (let waitMs = 2; ; waitMs = Math.min(2 * waitMs, 200)) {
-    const leftMs = untilMs - performance.now();
+    const leftMs = untilMs - monotonicMs();
     if (leftMs <= 0) {
       throw new StoreError(codes.aborted, 'others have changed the same keys each time', false);
     }

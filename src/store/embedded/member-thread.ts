@@ -8,7 +8,7 @@ import { Worker } from 'node:worker_threads';
 import { messageOf } from '../../common/message-of.ts';
 import { sharedBudget, sideWork } from '../../common/side-work.ts';
 import { systemCodeOf } from '../../common/system-remedy.ts';
-import { systemTimers } from '../../common/timers.ts';
+import { systemTimers } from '../../common/system-timers.ts';
 import type { Access, LogLevel, Report, Request, ThreadData } from './messages.ts';
 
 export interface MemberThreadOptions extends ThreadData {

@@ -2,6 +2,7 @@
 
 import type { Socket } from 'node:net';
 import { withOtherWrites } from '../../common/end-of-turn.ts';
+import { inNextTick } from '../../common/timers.ts';
 import type { SendingMeter } from '../lane-meter.ts';
 import { type FrameKind, frame, frameHeader, frames, headerBytes } from './frames.ts';
 
@@ -31,7 +32,7 @@ export class OutgoingLane {
 
   /** Sends a message at the end of this turn, together with the others. */
   send(message: Uint8Array): void {
-    if (this.#unsent.length === 0) withOtherWrites(() => this.flush(), process.nextTick);
+    if (this.#unsent.length === 0) withOtherWrites(() => this.flush(), inNextTick);
     this.#unsent.push(message);
     this.#unsentBytes += headerBytes + message.length;
   }

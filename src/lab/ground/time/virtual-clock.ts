@@ -3,6 +3,7 @@
  * at the same moment run in the order in which they were set.
  */
 
+import { inNextTurn } from '../../../common/timers.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 
 interface Timer {
@@ -128,5 +129,5 @@ function isBefore(a: Timer, b: Timer): boolean {
 
 /** Resolves when promises that are settled now have run their reactions. */
 export function settled(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve));
+  return new Promise((resolve) => inNextTurn(resolve));
 }

@@ -9,6 +9,7 @@ export npm_config_cache ?= $(CURDIR)/.npm
 SOURCES := $(shell find src/ test/ course/ examples/ -name node_modules -prune -o \( -name '*.ts' -o -type d \) -print)
 BIN := node_modules/.bin
 API_TOOLS := test/docs/api-reference/node_modules/.package-lock.json
+JS_TOOLS := test/system/tools/node_modules/.package-lock.json
 ETCD_TOOLS := test/support/etcd/bin/.built
 DEEP_TOOLS := test/support/etcd/bin/.others-built .tools/kubernetes/.installed .tools/windows/.installed
 NEWEST_NODE := 26
@@ -35,7 +36,7 @@ test: $(if $(ONLY),,check) unit ## build, lint, and run the quick tests, in thre
 unit: dist/.built ## the quick tests without the linter
 	node dist/test/run.js test $(ONLY)
 
-integration: build $(ETCD_TOOLS) ## the slower tests, and those with etcd, Chromium or Prometheus, in about half an hour; ONLY=store
+integration: build $(JS_TOOLS) $(ETCD_TOOLS) ## the slower tests, and those with etcd, Chromium or Prometheus, in about half an hour; ONLY=store
 	@sh test/support/tools.sh check
 	node dist/test/run.js integration $(ONLY)
 
@@ -45,7 +46,7 @@ newest: build $(ETCD_TOOLS) .tools/node-$(NEWEST_NODE)/.installed ## the quick t
 	$(ON_NEWEST) dist/test/run.js test
 	$(ON_NEWEST) dist/test/run.js integration $(NETWORK_TESTS)
 
-deep: build api $(ETCD_TOOLS) $(DEEP_TOOLS) ## all tests, with more inputs, all small worlds, Kubernetes and Wine, in about four hours; PART=store or ONLY=lsm
+deep: build api $(JS_TOOLS) $(ETCD_TOOLS) $(DEEP_TOOLS) ## all tests, with more inputs, all small worlds, Kubernetes and Wine, in about four hours; PART=store or ONLY=lsm
 	@sh test/support/tools.sh check deep
 	node dist/test/run.js deep $(ONLY)
 
@@ -62,6 +63,10 @@ $(ETCD_TOOLS): test/support/etcd/build.sh test/support/etcd/go.mod test/support/
 
 test/support/etcd/bin/.others-built: test/support/etcd/build-others.sh
 	sh test/support/etcd/build-others.sh
+	@touch $@
+
+$(JS_TOOLS): test/system/tools/package.json test/system/tools/package-lock.json
+	cd test/system/tools && npm ci --no-audit --no-fund --ignore-scripts
 	@touch $@
 
 .tools/node-%/.installed:
@@ -157,4 +162,4 @@ torture: build ## minutes of kills and failing system calls on real processes: m
 	TORTURE=$(or $(SECONDS),120) node --test --test-concurrency=1 dist/test/persistence/torture/*.test.js
 
 clean: ## remove what was built, installed and stored
-	rm -rf dist node_modules .npm .tools store test/docs/api-reference/node_modules test/support/etcd/bin
+	rm -rf dist node_modules .npm .tools store test/docs/api-reference/node_modules test/system/tools/node_modules test/support/etcd/bin

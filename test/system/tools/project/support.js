@@ -1,0 +1,23 @@
+import { mkdtempSync } from 'node:fs';
+import { resolve } from 'node:path';
+
+/** `vi` or `jest`. */
+export const runner = globalThis.vi ?? import.meta.jest;
+
+export const newDirectory = () => mkdtempSync(resolve('data-'));
+
+const running = [];
+
+/** Stops a node, an array of nodes or a store after the test. */
+export async function managed(starting) {
+  const started = await starting;
+  running.push(...[started].flat());
+  return started;
+}
+
+afterEach(async () => {
+  // In the other order, restoring a spy would reinstall a fake timer.
+  runner.restoreAllMocks();
+  runner.useRealTimers();
+  await Promise.all(running.splice(0).map((each) => each.stop()));
+});

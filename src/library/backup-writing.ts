@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { basename, dirname } from 'node:path';
 import { messageOf } from '../common/message-of.ts';
+import { isError } from '../common/realm.ts';
 import { type BackupHeader, encodeHead, encodeLength } from './backup-format.ts';
 import type { Host } from './host.ts';
 
@@ -52,5 +53,5 @@ export async function writeBackup(
 }
 
 function isOfFiles(error: unknown): boolean {
-  return error instanceof Error && 'syscall' in error;
+  return isError(error) && 'syscall' in error;
 }

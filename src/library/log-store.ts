@@ -1,6 +1,7 @@
 /** The store of a node, and what happens when it is loaded. */
 
 import { messageOf } from '../common/message-of.ts';
+import { isError } from '../common/realm.ts';
 import {
   type Disk,
   type FileDamage,
@@ -93,7 +94,7 @@ async function beginningOf(store: LogStore<LoggedCommand>, index: LogIndex): Pro
 
 /** Adds the option's name to an error of the file system, which names only a file and a call. */
 function withDirectory(error: unknown, storage: Storage): unknown {
-  const isOfFiles = error instanceof Error && 'syscall' in error;
+  const isOfFiles = isError(error) && 'syscall' in error;
   if (!isOfFiles || storage === 'memory' || !('directory' in storage)) return error;
   const what = `storage.directory ${storage.directory} cannot be used: ${messageOf(error)}`;
   return new Error(what, { cause: error });

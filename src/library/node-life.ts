@@ -2,6 +2,7 @@
 
 import { Ending } from '../common/ending.ts';
 import { messageOf } from '../common/message-of.ts';
+import { isError } from '../common/realm.ts';
 import { nodeHealth } from '../observe/instruments/health.ts';
 import { damageOf } from '../persistence/file-damage.ts';
 import { asNodeId, membershipOf, Raft, type RoleChange } from '../raft/index.ts';
@@ -70,7 +71,7 @@ export class NodeLife<Query> {
       onUnreadable: (failure) => reports.unreadable(failure),
       refusal(damage, prospect, error) {
         const description = reports.damaged({ damage, prospect, petition: null });
-        if (!(error instanceof Error)) return new Error(description);
+        if (!isError(error)) return new Error(description);
         const verify = `\`raftwright wal verify ${directory?.disk.path}\` says what can be read`;
         return withMessage(error, `${description}. Nothing was changed, and ${verify}`);
       },

@@ -3,7 +3,7 @@
 import { randomInt } from 'node:crypto';
 import { asNodeId, createRandom } from '../raft/index.ts';
 import { drawLife } from '../raft/life.ts';
-import { type Clock, realClock } from '../replica/index.ts';
+import { type Clock, defaultClock } from '../replica/clock.ts';
 import { Backups } from './backups.ts';
 import { Controls } from './controls.ts';
 import { DamageReports } from './damage-reports.ts';
@@ -48,7 +48,7 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
   options: NodeOptions<Command, Query, Result, Snapshot>,
 ): Promise<RaftNode<Command, Query, Result>> {
   checkOptions(options);
-  const { id, clock = realClock, observer = {}, storage, machineVersion = 0 } = options;
+  const { id, clock = defaultClock(), observer = {}, storage, machineVersion = 0 } = options;
   const seed = options.seed ?? randomInt(2 ** 32);
   const formats = withDefaults(options.formats);
   const created = newMachine(options.machine, formats);

@@ -4,6 +4,7 @@
  */
 
 import { messageOf } from '../common/message-of.ts';
+import { isError } from '../common/realm.ts';
 import { EncodedSnapshots } from '../machine/encoded-snapshots.ts';
 import type { Assembler, MachineFiles, StateMachine } from '../machine/machine.ts';
 import type { Formats } from './formats.ts';
@@ -94,7 +95,7 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
         { cause: error },
       );
       // The place where the machine threw is more useful than the place of the call.
-      if (error instanceof Error) failure.stack = `${failure.message}\n${error.stack}`;
+      if (isError(error)) failure.stack = `${failure.message}\n${error.stack}`;
       throw failure;
     }
     const written = this.#written(result);

@@ -3,6 +3,7 @@
  * received snapshot is read from the store, all later effects wait.
  */
 
+import { isError, isNativePromise } from '../common/realm.ts';
 import type { SteppingMachine } from '../machine/machine.ts';
 import type { LogStore, SnapshotPart } from '../persistence/log-store.ts';
 import type { CommandEntry, Entry, LogIndex, SnapshotMeta } from '../raft/index.ts';
@@ -141,7 +142,7 @@ export class Applier<Command, Query, Result> {
         machine.applyInSteps === undefined
           ? machine.apply(entry.command)
           : machine.applyInSteps(entry.command);
-      if (result instanceof Promise) {
+      if (isNativePromise(result)) {
         return this.#continueAfter(result, (late) => {
           const next = position + 1;
           onResult(entry, late);
@@ -345,5 +346,5 @@ export function batchesOf<Command>(entries: readonly Entry<Command>[]): Entry<Co
 
 /** The reason why a replica stops, with a stack trace if there is one. */
 export function reasonOf(error: unknown): string {
-  return error instanceof Error ? (error.stack ?? error.message) : String(error);
+  return isError(error) ? (error.stack ?? error.message) : String(error);
 }

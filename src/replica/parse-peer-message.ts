@@ -1,5 +1,6 @@
 /** Parses messages between replicas, so that no malformed message reaches a replica. */
 
+import { isUint8Array } from '../common/realm.ts';
 import { asLogIndex, asNodeId, type NodeId } from '../raft/index.ts';
 import { check, count, FieldFault, type Fields, object, shown } from '../raft/parsing/fields.ts';
 import { parseOrThrow } from '../raft/parsing/parse-message.ts';
@@ -15,7 +16,7 @@ export interface WireFormat<Command, Result> {
 }
 
 function parseSnapshotData(value: unknown): Uint8Array {
-  if (value instanceof Uint8Array) return value;
+  if (isUint8Array(value)) return value;
   check(typeof value === 'string', 'snapshot data is no text');
   const data = Buffer.from(value, 'base64');
   check(data.toString('base64') === value, 'snapshot data is not in base64');

@@ -9,6 +9,7 @@
  * ```
  */
 
+import { isUint8Array } from '../../common/realm.ts';
 import { asNodeId, type NodeId } from '../../raft/index.ts';
 import { count, FieldFault, type Fields } from '../../raft/parsing/fields.ts';
 import type { Packet } from './packet.ts';
@@ -67,10 +68,7 @@ export function typedFields(value: unknown, what: string): TypedFields {
 
 function plainObject(value: unknown, what: string): Fields {
   const isPlain =
-    typeof value === 'object' &&
-    value !== null &&
-    !Array.isArray(value) &&
-    !(value instanceof Uint8Array);
+    typeof value === 'object' && value !== null && !Array.isArray(value) && !isUint8Array(value);
   if (!isPlain) throw new FieldFault(`${what} is not an object`);
   return value as Fields;
 }

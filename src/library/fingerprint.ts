@@ -9,7 +9,7 @@
  * Logs contain fingerprints. A change of this algorithm needs new fields in notes.ts.
  */
 
-import { isDate, isMap, isSet, isUint8Array } from 'node:util/types';
+import { isDate, isMap, isObjectPrototype, isSet, isUint8Array } from '../common/realm.ts';
 import { maxJsonDepth } from '../machine/json.ts';
 
 /** The hash of the set of property names, and the hash of the scalars. */
@@ -59,8 +59,8 @@ export function fingerprintOf(root: unknown): Fingerprint | null {
 /** Also true for the plain objects of another realm. */
 export function isPlainObject(value: unknown): value is { readonly [key: string]: unknown } {
   if (typeof value !== 'object' || value === null) return false;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
+  const prototype: object | null = Object.getPrototypeOf(value);
+  return prototype === null || isObjectPrototype(prototype);
 }
 
 function hashOfScalar(value: unknown): number | null {

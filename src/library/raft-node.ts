@@ -5,7 +5,6 @@ import { messageOf } from '../common/message-of.ts';
 import { checkOptionalsOf, checkOptionsOf, nearest, shown } from '../common/options.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import type { Operation, Outcome } from '../replica/index.ts';
-import type { Backups } from './backups.ts';
 import type { ControlRequest } from './control-request.ts';
 import type { Controls } from './controls.ts';
 import type { CurrentReplica } from './current-replica.ts';
@@ -60,7 +59,7 @@ export interface NodeParts<Command, Query, Result> {
   /** Queries this node's copy of the machine. */
   readonly answer: (query: Query) => Text;
   readonly formats: Pick<Formats<Command, Result, unknown>, 'command' | 'result'>;
-  readonly backups: Pick<Backups<Query>, 'write'>;
+  readonly backups: { write(path: string, limits: TimeLimits): Promise<Outcome<unknown>> };
   readonly controls: Pick<Controls, 'ask'>;
   readonly warnings: () => readonly string[];
   readonly damage: () => DamageEvent | null;

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { startNodeOn } from '../../src/library/assemble-node.ts';
 import { type Host, realHost } from '../../src/library/host.ts';
 import {
   LocalNetwork,
@@ -9,7 +10,6 @@ import {
   type NodeOptions,
   type RaftNode,
 } from '../../src/library/index.ts';
-import { startNodeOn } from '../../src/library/start-node.ts';
 import { MemoryStore } from '../../src/persistence/index.ts';
 import { passing } from './cluster.ts';
 

@@ -2,10 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { cpSync } from 'node:fs';
 import { test } from 'node:test';
 import { deserialize, serialize } from 'node:v8';
 import { fingerprintOf, fingerprintOfSnapshot } from '../../src/library/fingerprint.ts';
-import { bytesFormat } from '../../src/library/index.ts';
+import { bytesFormat, startNode } from '../../src/library/index.ts';
+import { hangMs, repositoryFile } from '../support/process.ts';
+import { temporaryDirectory } from '../system/package/packed.ts';
 import { passing, Sum } from './cluster.ts';
 import { DurableCluster, type Options } from './durable-cluster.ts';
 
@@ -209,4 +212,22 @@ test('a node with compareStates: false serves although it is outvoted', async ()
   await cluster.clock.advance(8000);
   assert.equal(await cluster.query('c'), 10);
   assert.deepEqual(cluster.warningsOf('c'), ['RAFTWRIGHT_STATES_DIFFER']);
+});
+
+test('a log of 0.6.0 opens, and its initial state and fingerprints are understood', async (t) => {
+  const warn = t.mock.method(process, 'emitWarning', () => {});
+  const open = async (create: () => Sum) => {
+    const directory = temporaryDirectory();
+    cpSync(repositoryFile('test/library/compared-store'), directory, { recursive: true });
+    const options = { id: 'a', nodes: ['a'], machineVersion: 1, timeoutMs: hangMs };
+    const node = await startNode({ ...options, machine: create, storage: { directory } });
+    return node.query('sum').finally(() => node.stop());
+  };
+  assert.equal(await open(() => new Sum()), 5);
+  assert.equal(warn.mock.callCount(), 0);
+  assert.equal(await open(() => Object.assign(new Sum(), { total: 5 })), 5);
+  await assert.rejects(
+    open(() => new Doubling()),
+    /state is wrong/,
+  );
 });

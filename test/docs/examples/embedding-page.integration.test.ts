@@ -65,7 +65,7 @@ for (const name of ended) {
     const { status, stderr } = await run(process.execPath, [
       join(directory, name.replace('.ts', '.js')),
     ]);
-    assert.equal(stderr, '');
+    assert.match(stderr, name === 'recovery.ts' ? /RAFTWRIGHT_RECOVERED/ : /^$/);
     assert.equal(status, 0);
   });
 }

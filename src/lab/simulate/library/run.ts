@@ -1,6 +1,6 @@
 /** One run of `raftwright simulate --library`: the real `startNode` on virtual time, under load, through drawn steps. */
 
-import { startNodeOn } from '../../../library/start-node.ts';
+import { startNodeOn } from '../../../library/assemble-node.ts';
 import { Dice } from '../store/dice.ts';
 import * as bugs from './bugs.ts';
 import { Clients } from './clients.ts';

@@ -1,6 +1,6 @@
 /** What all parts of one simulation share: time, randomness, the network, the trace and the violations. */
 
-import type { startNodeOn } from '../../../library/start-node.ts';
+import type { startNodeOn } from '../../../library/assemble-node.ts';
 import { Hosts } from '../../ground/network/hosts.ts';
 import { VirtualClock } from '../../ground/time/virtual-clock.ts';
 import type { Dice } from '../store/dice.ts';

@@ -1,0 +1,179 @@
+/** Starts a node: connects a machine, a store and a network with a replica. */
+
+import { randomInt } from 'node:crypto';
+import { asNodeId, createRandom } from '../raft/index.ts';
+import { drawLife } from '../raft/life.ts';
+import { type Clock, defaultClock } from '../replica/clock.ts';
+import { Backups } from './backups.ts';
+import { Controls } from './controls.ts';
+import { DamageReports } from './damage-reports.ts';
+import { type Formats, withDefaults } from './formats.ts';
+import type { Host } from './host.ts';
+import { InitialState } from './initial-state.ts';
+import { createInstruments } from './instruments.ts';
+import { newMachine } from './new-machine.ts';
+import { NodeDirectory } from './node-directory.ts';
+import { NodeLife } from './node-life.ts';
+import {
+  type CommonOptions,
+  clusterOf,
+  defaultMaxCommandBytes,
+  type NodeObserver,
+  type NodeOptions,
+} from './node-options.ts';
+import { checkOptions } from './option-checks.ts';
+import { RaftNode } from './raft-node.ts';
+import { bytesOf, faultOf, type Text } from './text.ts';
+import { TextMachine } from './text-machine.ts';
+import { Warnings } from './warnings.ts';
+
+/** Like `startNode`, on a real or simulated host. */
+export async function startNodeOn<Command, Query, Result, Snapshot>(
+  host: Host,
+  options: NodeOptions<Command, Query, Result, Snapshot>,
+): Promise<RaftNode<Command, Query, Result>> {
+  checkOptions(options);
+  const { id, clock = defaultClock(), observer = {}, storage, machineVersion = 0 } = options;
+  const seed = options.seed ?? randomInt(2 ** 32);
+  const formats = withDefaults(options.formats);
+  const created = newMachine(options.machine, formats);
+  const warnings = new Warnings((code, message) => host.warn(code, `node ${id}: ${message}`));
+  const initialState = new InitialState({
+    ...created,
+    node: options,
+    format: formats.snapshot,
+    warnings,
+  });
+  const onApplied = commandEvents(observer, formats, () => appliedIndexOf(life));
+  const machine = new TextMachine(created.machine, formats, machineVersion > 0, onApplied);
+  const path = typeof storage === 'object' && 'directory' in storage ? storage.directory : null;
+  const reports = new DamageReports(path ?? '', (event) => observer.onDamage?.(event));
+  const instruments = createInstruments(options.metrics, clock, {
+    hasDirectory: path !== null,
+    isDamaged: () => reports.current !== null && reports.current.kind !== 'unreadable',
+    readiness: () => life.readiness,
+  });
+  const directory =
+    path === null ? null : new NodeDirectory(host, host.disk(path, instruments.wal), machine.files);
+  let tools: OperatorTools<Query> | null = null;
+  const life: NodeLife<Query> = new NodeLife({
+    host,
+    node: options,
+    machine,
+    formats,
+    initialState,
+    warnings,
+    directory,
+    reports,
+    instruments,
+    clock,
+    seed,
+    resetMachine: () => machine.restore(Uint8Array.from(created.firstSnapshot)),
+    onTold: (from, bytes) => tools?.controls.receive(from, bytes),
+    onEnding() {
+      tools?.controls.stop();
+      return tools?.backups.stop();
+    },
+  });
+  await life.start();
+  instruments.attach({
+    status: () => life.replica.status(),
+    measures: (node) => life.replica.measures(node),
+    get hasCaughtUp() {
+      return life.hasCaughtUp;
+    },
+  });
+  tools = createTools(host, options, life, clock, seed);
+  return new RaftNode<Command, Query, Result>(id, {
+    ...tools,
+    life,
+    formats,
+    answer: (query) => machine.answer(query),
+    warnings: () => warnings.messages,
+    damage: () => reports.current,
+    timeoutMs: options.timeoutMs,
+    maxCommandBytes: options.maxCommandBytes ?? defaultMaxCommandBytes,
+  });
+}
+
+/** What operators use besides operations. */
+interface OperatorTools<Query> {
+  readonly controls: Controls;
+  readonly backups: Backups<Query>;
+}
+
+function createTools<Query>(
+  host: Host,
+  options: CommonOptions,
+  life: NodeLife<Query>,
+  clock: Clock,
+  seed: number,
+): OperatorTools<Query> {
+  const { id, timeoutMs, machineVersion = 0 } = options;
+  const { replica, ending } = life;
+  const connection = () => life.incarnation?.connection;
+  return {
+    controls: new Controls({
+      id,
+      replica,
+      clock,
+      timeoutMs,
+      life: drawLife(createRandom(seed)),
+      isStopped: () => ending.hasBegun,
+      haltReason: () => ending.reason,
+      knows: (node) => connection()?.knows(node) ?? false,
+      reaches: (node) => connection()?.transport.reaches(asNodeId(node)) ?? false,
+      tell: (to, bytes) => connection()?.tell(to, bytes),
+    }),
+    backups: new Backups({
+      host,
+      replica,
+      machineVersion,
+      cluster: clusterOf(options),
+      appliedIndex: () => appliedIndexOf(life),
+    }),
+  };
+}
+
+/** The index of the command that was applied last, or is being applied. */
+const appliedIndexOf = <Query>(life: NodeLife<Query>): number =>
+  life.incarnation?.ledger.appliedIndex ?? 0;
+
+/**
+ * Returns what to call after each command, or null if the observer does not want to know.
+ *
+ * @param indexOf returns the index of that command in the log
+ */
+function commandEvents<Command, Result>(
+  observer: NodeObserver<Command, Result>,
+  formats: Pick<Formats<Command, Result, unknown>, 'command' | 'result'>,
+  indexOf: () => number,
+): ((command: Text, result: Text) => void) | null {
+  if (observer.onCommand === undefined) return null;
+  let lastIndex = 0;
+  return (command, result) => {
+    // A node that heals applies the log again.
+    if (indexOf() <= lastIndex) return;
+    lastIndex = indexOf();
+    // Both are decoded again, because the machine may keep the command and a part of its result.
+    observer.onCommand?.(
+      formats.command.decode(bytesOf(command)),
+      resultIn(result, formats),
+      lastIndex,
+    );
+  };
+}
+
+/** Undefined if the result cannot be written or read. That is no reason to stop the node. */
+function resultIn<Result>(
+  text: Text,
+  { result }: Pick<Formats<unknown, Result, unknown>, 'result'>,
+): Result {
+  const none = undefined as Result;
+  if (faultOf(text) !== null) return none;
+  try {
+    return result.decode(bytesOf(text));
+  } catch {
+    return none;
+  }
+}

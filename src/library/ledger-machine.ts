@@ -173,7 +173,7 @@ export class LedgerMachine<Query>
         break;
       case 'compare':
         if (before !== null) check?.evaluate(before, index, true);
-        check?.begin(index);
+        check?.begin(index, before);
         break;
       case 'state':
         if (comparison !== null) check?.evaluate(comparison, index, false);

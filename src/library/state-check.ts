@@ -37,7 +37,9 @@ export class StateCheck {
   readonly #options: StateCheckOptions;
   /** This node's state at the latest comparison; null unless this incarnation has hashed it. */
   #own: StateHash | null = null;
-  #hasChanged = false;
+  #needsComparison = false;
+  /** Whether the comparison before the latest has found different hashes. */
+  #isFollowUp = false;
   #hasRestored = false;
   /** What the last call of `onDiverged` has reported. */
   #reported = '';
@@ -58,7 +60,7 @@ export class StateCheck {
   /** Whether a leader should start a comparison, this long after the last one. */
   isDueAfter(ms: number): boolean {
     const { isAffordable, intervalMs } = this.hasher;
-    return this.#options.compareStates && this.#hasChanged && isAffordable && ms >= intervalMs;
+    return this.#options.compareStates && this.#needsComparison && isAffordable && ms >= intervalMs;
   }
 
   noteStored(entries: readonly Entry<LoggedCommand>[]): void {
@@ -72,28 +74,29 @@ export class StateCheck {
   }
 
   noteResult(result: Text): void {
-    this.#hasChanged = true;
+    this.#needsComparison = true;
     this.hasher.noteResult(result);
   }
 
   /** Some node has started, and has rebuilt its state. */
   noteRestart(): void {
-    this.#hasChanged = true;
+    this.#needsComparison = true;
   }
 
   noteRestored(bytes: number): void {
     this.#own = null;
-    this.#hasChanged = true;
+    this.#needsComparison = true;
     this.#hasRestored = true;
     this.hasher.noteRestored(bytes);
   }
 
   /** A comparison begins at this index. */
-  begin(index: number): void {
+  begin(index: number, previous: Comparison | null): void {
     // A replay skips most comparisons, but not the last, which may have found this node wrong.
     const mayHash = this.hasher.isAffordable || index === this.#stored.comparisonIndex;
-    this.#hasChanged = false;
-    this.#own = mayHash ? this.hasher.hash() : null;
+    this.#needsComparison = false;
+    this.#isFollowUp = previous !== null && hasDifferentHashes(previous);
+    this.#own = mayHash ? this.hasher.hash(this.#isFollowUp) : null;
   }
 
   /**
@@ -108,6 +111,8 @@ export class StateCheck {
     const { states, voters } = comparison;
     const own = this.#evidenceFor(comparison);
     const divergence = divergenceOf(comparison, own && { node: id, ...own }, isOver);
+    // A follow-up also compares the values of large states.
+    if (!this.#isFollowUp && hasDifferentHashes(comparison)) this.#needsComparison = true;
     if (own !== null) this.#decide(comparison, own, divergence);
     // Stop only when the report is in the log, so that the others learn of the difference.
     const hasReported = isOver || states.has(id) || !voters.includes(id);
@@ -160,4 +165,8 @@ export class StateCheck {
     if (finding !== this.#reported) onDiverged(divergence);
     this.#reported = finding;
   }
+}
+
+function hasDifferentHashes({ states }: Comparison): boolean {
+  return new Set([...states.values()].map(({ hash }) => hash)).size > 1;
 }

@@ -12,6 +12,9 @@ import type { Warnings } from './warnings.ts';
 /** Hashing a larger state would block the node for too long. */
 const maxComparedBytes = 4 * 1024 * 1024;
 
+/** A fingerprint triples the time of hashing. So a larger state gets one only after hashes have differed. */
+const maxRoutinelyDecodedBytes = 512 * 1024;
+
 /** Hashing may use at most 1/100 of a node's time, even while it catches up. */
 const hashingShare = 100;
 
@@ -71,12 +74,16 @@ export class StateHasher {
     this.noteSize(bytes);
   }
 
-  /** Warns and returns null if the state is too large, or cannot be encoded. */
-  hash(): StateHash | null {
+  /**
+   * Warns and returns null if the state is too large, or cannot be encoded.
+   *
+   * @param isFollowUp whether the previous comparison has found different hashes
+   */
+  hash(isFollowUp: boolean): StateHash | null {
     const { clock, warnings } = this.#options;
     const startMs = clock.now();
     try {
-      const hash = this.#compute();
+      const hash = this.#compute(isFollowUp);
       warnings.clear('RAFTWRIGHT_COMPARISON_SKIPPED');
       return hash;
     } catch (error) {
@@ -89,7 +96,7 @@ export class StateHasher {
     }
   }
 
-  #compute(): StateHash {
+  #compute(isFollowUp: boolean): StateHash {
     const { machine, formats, version } = this.#options;
     const hash = createHash('sha256');
     const parts: Uint8Array[] = [];
@@ -102,10 +109,12 @@ export class StateHasher {
       hash.update(part);
       parts.push(part);
     }
+    const decode = (): unknown => formats.snapshot.decode(Buffer.concat(parts.slice(1)));
+    const isDecoded = isFollowUp || this.#stateBytes <= maxRoutinelyDecodedBytes;
     return {
       version,
       hash: hash.digest('hex').slice(0, hashLength),
-      state: fingerprintOfSnapshot(formats.snapshot.decode(Buffer.concat(parts.slice(1)))),
+      state: isDecoded ? fingerprintOfSnapshot(decode()) : null,
       results: this.#fingerprintOfResults(),
     };
   }

@@ -231,3 +231,18 @@ test('a log of 0.6.0 opens, and its initial state and fingerprints are understoo
     /state is wrong/,
   );
 });
+
+test('a wrong state above 512 KiB is found by a follow-up comparison, without more commands', async () => {
+  const cluster = new DurableCluster({ machine });
+  const instances: Bookings[] = [];
+  await cluster.start('ab');
+  await cluster.start('c', { machine: () => instances[instances.push(machine()) - 1] as Bookings });
+  await cluster.command('a', { seat: 'x', note: 'n', repeat: 2 ** 20 });
+  await cluster.query('c');
+  instances[0]?.seats.set('x', { note: 'n '.repeat(2 ** 19) });
+  await cluster.clock.advance(15_000);
+  assert.deepEqual(cluster.warningsOf('c'), ['RAFTWRIGHT_STATES_DIFFER', 'RAFTWRIGHT_STATE_WRONG']);
+  const { lastIndex } = cluster.node('a').status();
+  await cluster.clock.advance(15_000);
+  assert.equal(cluster.node('a').status().lastIndex, lastIndex);
+});

@@ -36,6 +36,8 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
   const { id, clock = defaultClock(), observer = {}, storage, machineVersion = 0 } = options;
   const seed = options.seed ?? randomInt(2 ** 32);
   const formats = withDefaults(options.formats);
+  const path = typeof storage === 'object' && 'directory' in storage ? storage.directory : null;
+  if (path !== null) await checkNotInUse(host, path);
   const created = newMachine(options.machine, formats);
   const warnings = new Warnings((code, message) => host.warn(code, `node ${id}: ${message}`));
   const initialState = new InitialState({
@@ -46,7 +48,6 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
   });
   const onApplied = commandEvents(observer, formats, () => appliedIndexOf(life));
   const machine = new TextMachine(created.machine, formats, machineVersion > 0, onApplied);
-  const path = typeof storage === 'object' && 'directory' in storage ? storage.directory : null;
   const reports = new DamageReports(path ?? '', (event) => observer.onDamage?.(event));
   const instruments = createInstruments(options.metrics, clock, {
     hasDirectory: path !== null,
@@ -94,6 +95,18 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
     timeoutMs: options.timeoutMs,
     maxCommandBytes: options.maxCommandBytes ?? defaultMaxCommandBytes,
   });
+}
+
+/**
+ * Call this before a machine is created: it may clear a file that a running node still uses.
+ *
+ * @throws StoreRefusal
+ */
+async function checkNotInUse(host: Host, path: string): Promise<void> {
+  if ((await host.holderOf(path)) === null) return;
+  const disk = host.disk(path);
+  await disk.acquire();
+  await disk.release();
 }
 
 /** What operators use besides operations. */

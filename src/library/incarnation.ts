@@ -141,14 +141,22 @@ export class Incarnation<Query> {
   /** @throws see `startNode`. Call `close` after a failure too */
   async start(): Promise<TextReplica<Query>> {
     const { host, node, directory, instruments, clock, seed } = this.#options;
-    const { id, nodes, storage, network, machineVersion = 0, maxOpenRequests } = node;
+    const {
+      id,
+      nodes,
+      storage,
+      network,
+      machineVersion = 0,
+      compareStates = true,
+      maxOpenRequests,
+    } = node;
     const { ledger, upkeep, guard, watch } = this;
     const leaseReads = hasLeaseReads(node);
     const store = createLogStore(host, node, directory?.disk, instruments.wal, (damage) =>
       watch?.noteDamage(damage),
     );
     this.#store = store;
-    const starting = { ...this.#options, id, nodes, machineVersion, ledger };
+    const starting = { ...this.#options, id, nodes, machineVersion, compareStates, ledger };
     const replica = await startReplica<Text, Question<Query>, Text>({
       node: id,
       first: nodes,

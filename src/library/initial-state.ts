@@ -1,14 +1,15 @@
 /**
  * Resets a machine that still holds state from an earlier run, for example in a file or a database.
  *
- * A node without a snapshot replays its log from the beginning, so such a machine would apply every command twice. A
- * new cluster therefore records the initial state in its log, before the first command. A machine that differs from
- * it at that entry is restored to it, unless it belongs to a newer program with another initial state.
+ * A node without a snapshot replays its log from the beginning, so such a machine would apply every command twice. The
+ * nodes of a new cluster therefore record their initial states in the log, before the first command. A machine that differs
+ * from the majority's is restored to it, unless it belongs to a newer program with another initial state.
  */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { StateMachine } from '../machine/machine.ts';
-import { isPlainObject } from './fingerprint.ts';
+import { plainError } from './errors.ts';
+import { fingerprintOfSnapshot, isPlainObject } from './fingerprint.ts';
 import type { Format } from './formats.ts';
 import type { CommonOptions } from './node-options.ts';
 import type { Warnings } from './warnings.ts';
@@ -27,6 +28,12 @@ export interface InitialStateOptions {
   readonly warnings: Warnings;
 }
 
+/** The initial state that a node has recorded, in base64, and the version of its machine. */
+export interface InitialRecord {
+  readonly state: string;
+  readonly version: number;
+}
+
 export class InitialState {
   /** What to record in the log of a new cluster, in base64; null for nothing. */
   readonly record: string | null;
@@ -42,16 +49,32 @@ export class InitialState {
     this.#options = options;
   }
 
+  /** The record of a majority of the first nodes. A single one is not enough, because its own machine may be stale. */
+  majorityOf(records: readonly InitialRecord[]): InitialRecord | undefined {
+    const { length } = this.#options.node.nodes;
+    return records.find(
+      ({ state }) => 2 * records.filter((other) => other.state === state).length > length,
+    );
+  }
+
   /**
    * Call this before the machine has applied a command.
    *
-   * @param recordedVersion the version of the machine that wrote the record
+   * @throws Error when the machine cannot be reset
    */
-  enforce(record: string, recordedVersion: number): void {
-    const { machine, format, warnings } = this.#options;
-    const recorded = (): unknown => format.decode(Buffer.from(record, 'base64'));
-    if (machine.files !== undefined || !this.#isStale(recorded, recordedVersion)) return;
+  enforce({ state, version }: InitialRecord): void {
+    const { machine, node, format, warnings } = this.#options;
+    const recorded = (): unknown => format.decode(Buffer.from(state, 'base64'));
+    if (machine.files !== undefined || !this.#isStale(recorded, version)) return;
     machine.restore(recorded());
+    const [actual, expected] = [this.#stateOf(machine), recorded()].map(fingerprintOfSnapshot);
+    // A newer version may migrate the record.
+    if (version === (node.machineVersion ?? 0) && !isDeepStrictEqual(actual, expected)) {
+      throw plainError(
+        "the machine was not in the cluster's initial state at startup, and restore does not reset it. A new " +
+          'machine must be empty, and restore must replace all data: see docs/library/files.md',
+      );
+    }
     warnings.raise(
       'RAFTWRIGHT_MACHINE_RESET',
       "the machine was not in the cluster's initial state at startup, and was reset to it before " +

@@ -9,7 +9,7 @@ import type { StoredState } from '../persistence/index.ts';
 import type { Effect } from '../raft/index.ts';
 import { plainError } from './errors.ts';
 import type { Format } from './formats.ts';
-import type { InitialState } from './initial-state.ts';
+import type { InitialRecord, InitialState } from './initial-state.ts';
 import { emptyLedger, type Ledger, withCommand, withNote } from './ledger.ts';
 import { decodeLedger, encodeLedger, hasLedger } from './ledger-snapshot.ts';
 import { LogPosition } from './log-position.ts';
@@ -39,6 +39,7 @@ export class LedgerMachine<Query>
   readonly #position = new LogPosition();
   /** Whether a snapshot or the record of the initial state has determined the machine's state. */
   #isInitialized = false;
+  readonly #initialRecords = new Map<string, InitialRecord>();
   readonly prepare?: (commands: readonly LoggedCommand[]) => Promise<void> | null;
   readonly prepareQuery?: (query: Question<Query>) => Promise<void> | null;
   readonly files?: MachineFiles;
@@ -60,9 +61,21 @@ export class LedgerMachine<Query>
     this.#ledger = { ...emptyLedger, usedVersion };
   }
 
-  /** The initial state that the log still lacks, or null. */
+  /** This node's initial state, if the log still lacks it; otherwise null. */
   get missingInitialState(): string | null {
-    return this.#isUntouched ? this.#options.initialState.record : null;
+    const { id, initialState } = this.#options;
+    return this.#isUntouched && !this.#initialRecords.has(id) ? initialState.record : null;
+  }
+
+  /** Whether this node records an initial state, and no majority has agreed on one yet. */
+  get awaitsInitialState(): boolean {
+    return this.#isUntouched && this.#options.initialState.record !== null;
+  }
+
+  #initialize(record: InitialRecord | undefined): void {
+    if (record === undefined) return;
+    this.#isInitialized = true;
+    this.#options.initialState.enforce(record);
   }
 
   get #isUntouched(): boolean {
@@ -108,9 +121,13 @@ export class LedgerMachine<Query>
   apply(command: LoggedCommand): LoggedResult {
     const index = this.#position.advance();
     this.#checkVersion(versionIn(command), 'commands');
-    const { machine, check } = this.#options;
-    const result = machine.apply(command);
+    const { id, machine, check } = this.#options;
     const note = noteIn(command);
+    if (this.#isUntouched && command.kind === 'command' && note === null) {
+      // No majority has agreed before the first command.
+      this.#initialize(this.#initialRecords.get(id) ?? [...this.#initialRecords.values()][0]);
+    }
+    const result = machine.apply(command);
     if (note !== null) this.#take(note, index);
     else if (command.kind === 'command') {
       this.#ledger = withCommand(this.#ledger, command.command, index);
@@ -168,8 +185,8 @@ export class LedgerMachine<Query>
     switch (note.kind) {
       case 'version':
         if (note.initialState === null || !this.#isUntouched) break;
-        this.#isInitialized = true;
-        initialState.enforce(note.initialState, note.version);
+        this.#initialRecords.set(note.node, { state: note.initialState, version: note.version });
+        this.#initialize(initialState.majorityOf([...this.#initialRecords.values()]));
         break;
       case 'compare':
         if (before !== null) check?.evaluate(before, index, true);

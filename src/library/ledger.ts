@@ -48,15 +48,21 @@ export function withNote(ledger: Ledger, note: Note, index: number): Ledger {
       return { ...ledger, comparison: { index, voters: note.voters, states: new Map() } };
     case 'state': {
       const { comparison } = ledger;
-      const { node, version, hash, state, results } = note;
+      const { node, version, hash, state, results, isRestored } = note;
       if (comparison?.index !== note.index || !comparison.voters.includes(node)) return ledger;
-      const states = new Map(comparison.states).set(node, { version, hash, state, results });
+      const states = new Map(comparison.states).set(node, {
+        version,
+        hash,
+        state,
+        results,
+        isRestored,
+      });
       return { ...ledger, comparison: { ...comparison, states } };
     }
   }
 }
 
-/** A report whose version and `field` a majority of the voters shares, or null when there is none (yet). */
+/** A report whose version and `field` a majority of the voters shares, or null when there is none (yet). It prefers one that is not restored. */
 export function majorityState(
   { voters, states }: Comparison,
   field: 'hash' | 'state' | 'results',
@@ -65,5 +71,6 @@ export function majorityState(
   const keyOf = (report: StateHash): string => `${report.version} ${report[field]}`;
   const isMajority = (report: StateHash): boolean =>
     2 * all.filter((other) => keyOf(other) === keyOf(report)).length > voters.length;
-  return all.find(isMajority) ?? null;
+  const majority = all.filter(isMajority);
+  return majority.find(({ isRestored }) => !isRestored) ?? majority[0] ?? null;
 }

@@ -47,7 +47,7 @@ export function exclusionOf(guard: Guard | null, { rejoinAs }: CommonOptions): s
     case 'lost': {
       const remedy = rejoinAs
         ? 'It rejoins as soon as a majority of the voters runs with its data'
-        : 'Start it on its present directory, or with the option rejoinAs, or remove it and add it again';
+        : 'Start it on its up-to-date directory, or with the option rejoinAs, or remove it and add it again';
       return `${standing.reason}. ${remedy}. ${quorumLossAdvice}`;
     }
     default:

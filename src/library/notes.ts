@@ -32,6 +32,8 @@ export interface StateHash {
   /** The fingerprints of the snapshot and of the latest results. Null if unknown, as for nodes of 0.5.0. */
   readonly state: Fingerprint | null;
   readonly results: Fingerprint | null;
+  /** Whether a restore may have changed how the state is represented, since all voters last had the same bytes. */
+  readonly isRestored: boolean;
 }
 
 export function noteText(note: Note): Text {
@@ -62,7 +64,8 @@ export function parseNote(text: Text): Note {
   check(kind === 'state', 'a note of an unknown kind');
   check(typeof hash === 'string' && /^[0-9a-f]{1,64}$/.test(hash), 'hash is none');
   check(isFingerprint(state) && isFingerprint(results), 'a fingerprint must be two integers');
-  return { kind, node, version, index: count(fields, 'index'), hash, state, results };
+  const isRestored = fields['isRestored'] === true;
+  return { kind, node, version, index: count(fields, 'index'), hash, state, results, isRestored };
 }
 
 function isFingerprint(value: unknown): value is Fingerprint | null {

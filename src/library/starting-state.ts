@@ -16,14 +16,13 @@ import { StoreWithFiles } from '../replica/log-store-with-files.ts';
 import { BackupFault } from './backup-format.ts';
 import { type OpenBackup, readBackup } from './backup-reading.ts';
 import type { Host } from './host.ts';
-import type { InitialState } from './initial-state.ts';
-import { LedgerMachine } from './ledger-machine.ts';
+import type { LedgerMachine } from './ledger-machine.ts';
 import { inSessions, type LoggedCommand } from './logged-command.ts';
-import { replaySurvivor } from './survivor.ts';
+import { type Replayer, replaySurvivor } from './survivor.ts';
 import type { AnyTextMachine } from './text-machine.ts';
 import type { Warnings } from './warnings.ts';
 
-export interface StartingState {
+export interface StartingState extends Omit<Replayer, 'machine' | 'version'> {
   readonly host: Host;
   readonly id: string;
   /** The path of a backup file or of a survivor's directory; null if the node begins with the machine's first state. */
@@ -34,7 +33,6 @@ export interface StartingState {
   readonly machineVersion: number;
   /** Takes the state from the backup. */
   readonly machine: AnyTextMachine<never>;
-  readonly initialState: InitialState;
   readonly warnings: Warnings;
   /** Wraps the machine, and gives the snapshots of this node. */
   readonly ledger: Pick<LedgerMachine<never>, 'beginAtVersion' | 'snapshotParts'>;
@@ -89,13 +87,12 @@ async function beginWithSurvivor(
   log: Log,
   starting: StartingState,
 ): Promise<Log> {
-  const { host, id, machineVersion: version, machine, initialState, ledger, warnings } = starting;
+  const { host, machineVersion: version, machine, ledger, warnings } = starting;
   const { files } = machine;
-  // The sessions and the ledger of the old cluster are needed only for the replay.
-  const old = new LedgerMachine({ id, machine: inSessions(machine), version, initialState });
+  const replayer = { ...starting, version, machine: inSessions(machine) };
   try {
-    const { hash, report } = await replaySurvivor(host, path, old);
-    ledger.beginAtVersion(old.ledger.usedVersion);
+    const { usedVersion, hash, report } = await replaySurvivor(host, path, replayer);
+    ledger.beginAtVersion(usedVersion);
     const target = files ? new StoreWithFiles(store, files) : store;
     const begun = await writeFirstSnapshot(termOf(hash), target, log, starting);
     warnings.raise('RAFTWRIGHT_RECOVERED', report);

@@ -6,7 +6,6 @@
  * Without one, it keeps voting, because it may be the first node of a deployment that the others follow.
  */
 
-import { isDeepStrictEqual } from 'node:util';
 import type { Entry } from '../raft/index.ts';
 import { type Divergence, divergenceOf } from './divergence.ts';
 import { plainError } from './errors.ts';
@@ -40,7 +39,6 @@ export class StateCheck {
   #needsComparison = false;
   /** Whether the comparison before the latest has found different hashes. */
   #isFollowUp = false;
-  #hasRestored = false;
   /** What the last call of `onDiverged` has reported. */
   #reported = '';
   /** The last entry, and the last comparison, that were in the log at the start. */
@@ -86,14 +84,15 @@ export class StateCheck {
   noteRestored(bytes: number): void {
     this.#own = null;
     this.#needsComparison = true;
-    this.#hasRestored = true;
     this.hasher.noteRestored(bytes);
   }
 
   /** A comparison begins at this index. */
   begin(index: number, previous: Comparison | null): void {
     // A replay skips most comparisons, but not the last, which may have found this node wrong.
-    const mayHash = this.hasher.isAffordable || index === this.#stored.comparisonIndex;
+    const isDue = this.hasher.isAffordable || index === this.#stored.comparisonIndex;
+    const mayHash = isDue && (this.#options.compareStates || index > this.#stored.lastIndex);
+    this.hasher.noteComparison();
     this.#needsComparison = false;
     this.#isFollowUp = previous !== null && hasDifferentHashes(previous);
     this.#own = mayHash ? this.hasher.hash(this.#isFollowUp) : null;
@@ -116,32 +115,32 @@ export class StateCheck {
     if (own !== null) this.#decide(comparison, own, divergence);
     // Stop only when the report is in the log, so that the others learn of the difference.
     const hasReported = isOver || states.has(id) || !voters.includes(id);
-    if (this.wrongState !== null && version > 0 && hasReported) throw plainError(this.wrongState);
+    // If only an earlier run is known to be wrong, the node waits for the next comparison.
+    const isProven = this.#own !== null && own !== null && isOutvoted(comparison, own);
+    if (this.wrongState !== null && version > 0 && isProven && hasReported)
+      throw plainError(this.wrongState);
     const isHistory = index <= this.#stored.lastIndex && !divergence?.nodes.includes(id);
     if (divergence !== null && !isHistory) this.#report(divergence);
     if (divergence === null && states.size === voters.length) {
+      if (this.#own !== null && !hasDifferentHashes(comparison)) this.hasher.isRestored = false;
       this.#reported = '';
       this.#options.warnings.clear('RAFTWRIGHT_STATES_DIFFER');
     }
   }
 
-  /**
-   * This node's state, without the fingerprints that cannot be held against it. All nodes replay the stored comparisons
-   * after a restart, so a false alarm there would affect the whole cluster.
-   */
-  #evidenceFor({ index, states }: Comparison): StateHash | null {
+  /** What is known of this node's state at a comparison. For a stored one, that includes its earlier report. */
+  #evidenceFor(comparison: Comparison): StateHash | null {
     const { id, version } = this.#options;
     const own = this.#own;
-    if (own === null || index > this.#stored.lastIndex) return own;
-    const before = states.get(id);
-    const isUnchanged = (field: 'state' | 'results'): boolean =>
-      isDeepStrictEqual(own[field], before?.[field]);
-    // A program without a version may have changed, and `restore` may normalize a state.
-    return {
-      ...own,
-      state: isUnchanged('state') || (version > 0 && !this.#hasRestored) ? own.state : null,
-      results: isUnchanged('results') || version > 0 ? own.results : null,
-    };
+    if (comparison.index > this.#stored.lastIndex) return own;
+    const before = comparison.states.get(id) ?? null;
+    if (own === null) return before;
+    const wasWrong = before?.version === version && isOutvoted(comparison, before);
+    if (wasWrong && !isCleared(comparison, own)) return before;
+    // A program without a version may have changed. All nodes would then contradict their logs.
+    return version === 0 && isOutvoted(comparison, own)
+      ? { ...own, state: null, results: null }
+      : own;
   }
 
   #decide(comparison: Comparison, own: StateHash, divergence: Divergence | null): void {

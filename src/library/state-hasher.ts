@@ -40,6 +40,10 @@ export class StateHasher {
   readonly #options: StateHasherOptions;
   /** The latest results, oldest first. Null stands for one that a snapshot has skipped. */
   #results: (Text | null)[] = [];
+  /** Whether the next result is the first after a comparison. */
+  #startsWindow = false;
+  /** See `StateHash`. */
+  isRestored = false;
   #mayHashAtMs = 0;
   /** The size of the state when it was last encoded. */
   #stateBytes = 0;
@@ -61,7 +65,14 @@ export class StateHasher {
     return comparisonMs * Math.max(1, this.#stateBytes / maxComparedBytes) ** 2;
   }
 
+  /** Later results replace the present ones, so that a node's results are complete again soon after a restore. */
+  noteComparison(): void {
+    this.#startsWindow = true;
+  }
+
   noteResult(result: Text): void {
+    if (this.#startsWindow) this.#results = [];
+    this.#startsWindow = false;
     if (this.#results.push(result) > comparedResults) this.#results.shift();
   }
 
@@ -71,6 +82,8 @@ export class StateHasher {
 
   noteRestored(bytes: number): void {
     this.#results = Array(comparedResults).fill(null);
+    this.#startsWindow = false;
+    this.isRestored = true;
     this.noteSize(bytes);
   }
 
@@ -109,13 +122,15 @@ export class StateHasher {
       hash.update(part);
       parts.push(part);
     }
-    const decode = (): unknown => formats.snapshot.decode(Buffer.concat(parts.slice(1)));
     const isDecoded = isFollowUp || this.#stateBytes <= maxRoutinelyDecodedBytes;
+    const snapshot = isDecoded ? formats.snapshot.decode(Buffer.concat(parts.slice(1))) : null;
     return {
       version,
       hash: hash.digest('hex').slice(0, hashLength),
-      state: isDecoded ? fingerprintOfSnapshot(decode()) : null,
+      state: isDecoded ? fingerprintOfSnapshot(snapshot) : null,
       results: this.#fingerprintOfResults(),
+      // A number has only one representation.
+      isRestored: this.isRestored && typeof snapshot !== 'number',
     };
   }
 

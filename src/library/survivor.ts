@@ -22,16 +22,28 @@ import { partsOf } from '../replica/files-format.ts';
 import { restoreParts } from '../replica/restoring.ts';
 import { recoveryPage } from './errors.ts';
 import type { Host } from './host.ts';
-import type { LedgerMachine } from './ledger-machine.ts';
+import { LedgerMachine, type LedgerMachineOptions } from './ledger-machine.ts';
 import { type LoggedCommand, loggedCommandFormat } from './logged-command.ts';
 import { type CommonOptions, clusterOf } from './node-options.ts';
+import { StateCheck, type StateCheckOptions } from './state-check.ts';
+import { Warnings } from './warnings.ts';
+
+/** The machine that replays the log, with sessions of its own. */
+export type Replayer = Pick<LedgerMachineOptions<never>, 'machine' | 'initialState'> &
+  Pick<StateCheckOptions, 'machine' | 'version' | 'formats' | 'clock' | 'compareStates'>;
 
 export interface Recovered {
+  /** The highest version of any command. */
+  readonly usedVersion: number;
   /** Identifies the recovered state. It is the same for all copies of the directory. */
   readonly hash: Buffer;
   /** Says which commands may be missing. */
   readonly report: string;
 }
+
+const wrongSurvivor =
+  'its state differs from that of a majority in a comparison in its log. Use the program that wrote the log, ' +
+  'another survivor or a backup. To accept the state as it is, set compareStates: false';
 
 const isWithin = (path: string, folder: string): boolean =>
   join(resolve(path), sep).startsWith(join(resolve(folder), sep));
@@ -77,14 +89,21 @@ export async function checkRecoveryOptions(
 export async function replaySurvivor(
   host: Host,
   path: string,
-  machine: LedgerMachine<never>,
+  replayer: Replayer,
 ): Promise<Recovered> {
   const disk = host.disk(path);
   try {
     const { identity, replay } = await readSurvivor(host, disk);
-    const last = await applyLog(disk, replay, machine);
+    const old = { ...replayer, id: identity.node };
+    const check = new StateCheck({ ...old, warnings: new Warnings(() => {}), onDiverged() {} });
+    const machine = new LedgerMachine({ ...old, check });
+    check.noteStored(replay.entries);
+    const last = await applyLog(disk, replay, machine).finally(() => {
+      if (check.wrongState !== null) throw new Error(wrongSurvivor);
+    });
     const committed = await committedIndexOf(disk, replay);
     return {
+      usedVersion: machine.ledger.usedVersion,
       hash: createHash('sha256').update(`${identity.store} ${last.term} ${last.index}`).digest(),
       report:
         `recovered from ${path}, the directory of node ${identity.node}, whose log ends at index ${last.index} in ` +
@@ -154,6 +173,7 @@ async function applyLog(
     });
   }
   for (const batch of batchesOf(tail)) {
+    machine.expect([{ kind: 'apply', entries: batch, requestIds: [] }]);
     const commands = batch.flatMap((entry) => (entry.kind === 'command' ? entry.command : []));
     await machine.prepare?.(commands);
     for (const command of commands) machine.apply(command);

@@ -79,8 +79,9 @@ export class Upkeep<Query> {
     this.#stopLooking();
   }
 
-  /** Whether this node has caught up since its start, and the log has the version that it runs. */
+  /** Whether this node has caught up since its start, and the log has its version and the initial state. */
   get isRegistered(): boolean {
+    if (this.#options.machine.awaitsInitialState && !this.isGracePeriodOver) return false;
     return this.#replica?.hasCaughtUp === true && !this.#mustReportVersion();
   }
 

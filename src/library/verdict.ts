@@ -9,6 +9,8 @@ export function isOutvoted(comparison: Comparison, node: StateHash): boolean {
     const majority = majorityState(comparison, field);
     const [theirs, own] = [majority?.[field], node[field]];
     if (!theirs || !own || majority?.version !== node.version) return false;
+    // A correct `restore` may change derived values, such as a checksum or the indices of a string table.
+    if (field === 'state' && (node.isRestored || majority.isRestored)) return false;
     const [[theirNames, theirValues], [ownNames, ownValues]] = [theirs, own];
     // Without a version, other property names may come from a newer program that is just as correct.
     return ownValues !== theirValues && (node.version > 0 || ownNames === theirNames);

@@ -103,7 +103,7 @@ test('a node moves to another address after moveNode on its peer', async (t) => 
 test('a node that was started on an empty directory votes again on its original one', async (t) => {
   const site = await startSite(t, 'abc');
   await site.start('c', { storage: { directory: join(site.root, 'empty') } });
-  await untilExplained(site, 'c', /Start it on its present directory/);
+  await untilExplained(site, 'c', /Start it on its up-to-date directory/);
   await (await site.start('c')).ready;
   await stop(site, 'b');
   assert.equal(await site.nodeOf('c').command(1, patient), 6);

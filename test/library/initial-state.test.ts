@@ -2,6 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { startNode } from '../../src/library/index.ts';
+import { temporaryDirectory } from '../system/package/packed.ts';
 import { passing } from './cluster.ts';
 import { DurableCluster } from './durable-cluster.ts';
 
@@ -84,4 +86,34 @@ test('a new field in a machine without a version causes no reset and no outage',
     await cluster.clock.advance(7000);
     assert.deepEqual(await cluster.query(id), { balance: 100, deposits: 1 });
   }
+});
+
+for (const stale of 'abc') {
+  test(`a leftover file at node ${stale} does not become the state of a new cluster`, async () => {
+    const cluster = new DurableCluster({ machine: () => new Account() });
+    await cluster.start(stale, { machine: () => new Account({ text: '{"balance":500}' }) });
+    await cluster.start('abc'.replace(stale, ''));
+    await cluster.command(stale, 1);
+    for (const id of 'abc') assert.deepEqual(await cluster.query(id), { balance: 1 });
+  });
+}
+
+test('a node stops if restore does not remove the state that its machine has kept', async () => {
+  const { file } = new Account();
+  const machine = () => Object.assign(new Account(file), { restore() {} });
+  const cluster = new DurableCluster({ nodes: ['a'], machine });
+  await cluster.start('a');
+  await cluster.command('a', 100);
+  await cluster.start('a');
+  await assert.rejects(cluster.query('a'), /restore does not reset it/);
+});
+
+test('a second start on a directory in use creates no machine, which could clear its file', async (t) => {
+  const options = { id: 'a', nodes: ['a'], storage: { directory: temporaryDirectory() } };
+  const running = await startNode({ ...options, machine: () => new Account() });
+  const machine = t.mock.fn(() => new Account());
+  await assert
+    .rejects(startNode({ ...options, machine }), { problem: 'inUse' })
+    .finally(() => running.stop());
+  assert.equal(machine.mock.callCount(), 0);
 });

@@ -146,3 +146,17 @@ test('raftwright restore points to startNode for its directories and backups', a
   }
   assert.deepEqual(modificationTimes(join(site.root, 'a')), before);
 });
+
+test('a recovery that contradicts the comparisons in the log needs compareStates: false', async (t) => {
+  const site = new Site(t, sums, ['a']);
+  await site.found(5);
+  const changed = {
+    ...recovering(site.root, 'a'),
+    backup: repositoryFile('test/library/compared-store'),
+    machineVersion: 1,
+    machine: () => Object.assign(new Sum(), { apply: () => 0 }),
+  };
+  await assert.rejects(site.start('a', changed), /its state differs .* compareStates: false/);
+  const node = await site.start('a', { ...changed, compareStates: false });
+  assert.equal(await node.query('sum', patient), 0);
+});

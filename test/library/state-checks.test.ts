@@ -246,3 +246,38 @@ test('a wrong state above 512 KiB is found by a follow-up comparison, without mo
   await cluster.clock.advance(15_000);
   assert.equal(cluster.node('a').status().lastIndex, lastIndex);
 });
+
+test('values that depend on the order of a restored state only cause a warning', async () => {
+  class Indexed extends Bookings {
+    override snapshot(): unknown {
+      return { seats: super.snapshot(), position: [...this.seats.keys()].indexOf('s0') };
+    }
+    override restore({ seats }: { seats: object }): void {
+      super.restore(seats);
+    }
+  }
+  const cluster = new DurableCluster({ machine: () => new Indexed(), settings, machineVersion: 1 });
+  await cluster.start('abc');
+  for (const ids of ['bc', '', 'c', 'abc']) {
+    await book(cluster, 15);
+    await cluster.start(ids);
+    await cluster.clock.advance(12_000);
+    for (const id of 'abc') assert.equal(await cluster.query(id), 15);
+  }
+  assert.deepEqual(new Set(cluster.warningsOf('c')), new Set(['RAFTWRIGHT_STATES_DIFFER']));
+});
+
+test('a wrong node does not serve after a restart from its wrong snapshot, wherever that lies', async () => {
+  for (let commands = 10; commands < 20; commands++) {
+    const cluster = new DurableCluster({ machine: () => new Sum(), settings });
+    await cluster.start('ab');
+    await cluster.ready('ab');
+    await cluster.start('c', { machine: () => new Doubling() });
+    await cluster.ready('c');
+    for (let sent = 0; sent < commands; sent++) await cluster.command('a');
+    await cluster.clock.advance(7000);
+    await cluster.start('c');
+    const answer = await cluster.query('c').catch((error: Error) => error.message);
+    if (answer !== commands) assert.match(`${answer}`, /state is wrong/, `${commands} commands`);
+  }
+});

@@ -9,7 +9,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { StateMachine } from '../machine/machine.ts';
 import { plainError } from './errors.ts';
-import { fingerprintOfSnapshot, isPlainObject } from './fingerprint.ts';
+import { isPlainObject } from './fingerprint.ts';
 import type { Format } from './formats.ts';
 import type { CommonOptions } from './node-options.ts';
 import type { Warnings } from './warnings.ts';
@@ -67,9 +67,11 @@ export class InitialState {
     const recorded = (): unknown => format.decode(Buffer.from(state, 'base64'));
     if (machine.files !== undefined || !this.#isStale(recorded, version)) return;
     machine.restore(recorded());
-    const [actual, expected] = [this.#stateOf(machine), recorded()].map(fingerprintOfSnapshot);
     // A newer version may migrate the record.
-    if (version === (node.machineVersion ?? 0) && !isDeepStrictEqual(actual, expected)) {
+    if (
+      version === (node.machineVersion ?? 0) &&
+      hasLeftovers(recorded(), this.#stateOf(machine))
+    ) {
       throw plainError(
         "the machine was not in the cluster's initial state at startup, and restore does not reset it. A new " +
           'machine must be empty, and restore must replace all data: see docs/library/files.md',
@@ -77,7 +79,7 @@ export class InitialState {
     }
     warnings.raise(
       'RAFTWRIGHT_MACHINE_RESET',
-      "the machine was not in the cluster's initial state at startup, and was reset to it before " +
+      "the machine was not in the cluster's initial state at startup, so that state was restored before " +
         'the log was replayed. A new machine must discard the data of earlier runs: see ' +
         'docs/library/files.md',
     );
@@ -130,4 +132,16 @@ function hasSameLayout(initial: unknown, current: unknown): boolean {
   const fields = Object.entries(initial);
   if (fields.length > 0 && fields.length !== Object.keys(current).length) return false;
   return fields.every(([key, value]) => hasSameLayout(value, Reflect.get(current, key)));
+}
+
+/**
+ * Whether a collection has kept items through a restore. A different scalar proves nothing, because it may be local to
+ * the node, as a timestamp is.
+ */
+function hasLeftovers(restored: unknown, actual: unknown): boolean {
+  if (Array.isArray(restored) && Array.isArray(actual)) return actual.length > restored.length;
+  if (!isPlainObject(restored) || !isPlainObject(actual)) return false;
+  const keys = Object.keys(restored);
+  if (keys.length === 0) return Object.keys(actual).length > 0;
+  return keys.some((key) => hasLeftovers(restored[key], actual[key]));
 }

@@ -99,8 +99,15 @@ for (const stale of 'abc') {
 }
 
 test('a node stops if restore does not remove the state that its machine has kept', async () => {
-  const { file } = new Account();
-  const machine = () => Object.assign(new Account(file), { restore() {} });
+  const rows = new Set<unknown>();
+  const machine = () => ({
+    apply: (row: unknown) => rows.add(row).size,
+    query: () => rows.size,
+    snapshot: () => ({ rows: [...rows] }),
+    restore(snapshot: { rows: unknown[] }) {
+      for (const row of snapshot.rows) rows.add(row);
+    },
+  });
   const cluster = new DurableCluster({ nodes: ['a'], machine });
   await cluster.start('a');
   await cluster.command('a', 100);

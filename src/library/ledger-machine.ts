@@ -25,8 +25,7 @@ export interface LedgerMachineOptions<Query> {
   /** The version of the machine; 0 for none. */
   readonly version: number;
   readonly initialState: InitialState;
-  /** Left out for a replay outside a cluster. */
-  readonly check?: StateCheck;
+  readonly check: StateCheck;
   /** Called after a note, to which this node may have to respond. */
   readonly onNote?: () => void;
 }
@@ -92,7 +91,7 @@ export class LedgerMachine<Query>
     for (const entry of entries) {
       if (entry.kind === 'command') this.#checkVersion(versionIn(entry.command), 'commands');
     }
-    this.#options.check?.noteStored(entries);
+    this.#options.check.noteStored(entries);
   }
 
   /**
@@ -131,8 +130,8 @@ export class LedgerMachine<Query>
     if (note !== null) this.#take(note, index);
     else if (command.kind === 'command') {
       this.#ledger = withCommand(this.#ledger, command.command, index);
-      if (result.kind === 'applied') check?.noteResult(result.result);
-    } else if (!this.#ledger.isNew) check?.noteRestart();
+      if (result.kind === 'applied') check.noteResult(result.result);
+    } else if (!this.#ledger.isNew) check.noteRestart();
     return result;
   }
 
@@ -147,7 +146,7 @@ export class LedgerMachine<Query>
   snapshotParts(): Iterable<Uint8Array> {
     const { version, machine, check } = this.#options;
     // A snapshot would make a wrong state permanent, and could be sent to other nodes.
-    if (check?.wrongState) throw new Error("this node's state is wrong");
+    if (check.wrongState) throw new Error("this node's state is wrong");
     return snapshotPartsAfter(encodeLedger({ version, ledger: this.#ledger }), machine);
   }
 
@@ -174,7 +173,7 @@ export class LedgerMachine<Query>
   #begin(ledger: Ledger, snapshotBytes: number): void {
     this.#ledger = ledger;
     this.#isInitialized = true;
-    this.#options.check?.noteRestored(snapshotBytes);
+    this.#options.check.noteRestored(snapshotBytes);
   }
 
   #take(note: Note, index: number): void {
@@ -189,11 +188,11 @@ export class LedgerMachine<Query>
         this.#initialize(initialState.majorityOf([...this.#initialRecords.values()]));
         break;
       case 'compare':
-        if (before !== null) check?.evaluate(before, index, true);
-        check?.begin(index, before);
+        if (before !== null) check.evaluate(before, index, true);
+        check.begin(index, before);
         break;
       case 'state':
-        if (comparison !== null) check?.evaluate(comparison, index, false);
+        if (comparison !== null) check.evaluate(comparison, index, false);
     }
     onNote?.();
   }

@@ -73,8 +73,13 @@ export async function snapshotLimit(cluster: Cluster): Promise<void> {
 
 /** Code outside `apply` changes one node's state. The node must leave service, and is then replaced. */
 export async function wrongState(cluster: Cluster): Promise<void> {
-  const { world } = cluster;
-  const server = world.rng.one(cluster.servers);
+  const { world, servers } = cluster;
+  const { committedCount } = cluster.audit;
+  // A lagging node gets the leader's snapshot, which would undo the change, or spread it to a majority.
+  await world.until('live', 'all nodes apply a new command', () =>
+    servers.every(({ process }) => (process?.holder.state.count ?? 0) > committedCount),
+  );
+  const server = world.rng.one(servers);
   const { id, node, process } = server;
   if (process === null || node === null) return;
   const isWrong = /state is wrong/;

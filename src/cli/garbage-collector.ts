@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm';
 import { ifStillRunning } from '../common/timers.ts';
 
 /**
- * Sets V8's garbage collector up for a busy node.
+ * Sets V8's garbage collector up for a busy member of the store.
  *
  * - V8 puts new objects among the long-lived ones if earlier objects from the same line of code have
  *   lived long. A node keeps most commands, but no reads. So ended requests would stay until the

@@ -72,12 +72,7 @@ start by hand keeps them in memory.
       --snapshot-entries N  take a snapshot every N applied entries and keep the last N/10 entries
                             before it; followers that need older entries get the snapshot. Default
                             100000, which short runs do not reach; for tests with many snapshots, use 50
-      --warm-up MS          before \`init\` is answered, run a small cluster inside this process, so that
-                            V8 has compiled the code when clients come. It takes a second of
-                            processor time, and ends at the latest MS after the start of the
-                            process. Default: 4000 for up to seven nodes under Maelstrom; otherwise 0,
-                            which is none. A restarted node skips the warm-up.
-                            Also: the environment variable RAFTWRIGHT_WARM_UP
+      --warm-up MS          has no effect; accepted for compatibility, like RAFTWRIGHT_WARM_UP
       --version
 `;
 
@@ -97,8 +92,6 @@ export interface NodeFlags {
   /** Null: the default. */
   readonly snapshotEntries: number | null;
   readonly trace: TraceWish | null;
-  /** How long after the start of the process the node may warm up, in ms. Null: the default. */
-  readonly warmUpMs: number | null;
 }
 
 /**
@@ -147,7 +140,6 @@ export function parseNodeFlags(
   }
   const { seed, 'request-timeout': timeout, 'snapshot-entries': entries } = values;
   const dataDir = values['data-dir'] ?? env['RAFTWRIGHT_DATA_DIR'] ?? '';
-  const warmUp = values['warm-up'] ?? env['RAFTWRIGHT_WARM_UP'] ?? '';
   if (values['data-dir'] === '') throw new UsageError('--data-dir must name a directory');
   const isInMemory = values['in-memory'];
   if (isInMemory && values['data-dir'] !== undefined) {
@@ -169,7 +161,6 @@ export function parseNodeFlags(
     snapshotEntries:
       entries === undefined ? null : integerFlag('snapshot-entries', entries, 1, 1_000_000_000),
     trace: parseTrace(values.trace, values['trace-level'], env),
-    warmUpMs: warmUp === '' ? null : integerFlag('warm-up', warmUp, 0, 9000),
   };
 }
 

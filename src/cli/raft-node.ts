@@ -1,23 +1,17 @@
 /** `bin/raft-node` and `bin/lin-kv`: Maelstrom nodes that serve a replicated state machine. */
 
 import { randomInt } from 'node:crypto';
-import { existsSync } from 'node:fs';
 import { findLauncher } from '../maelstrom/launcher.ts';
-import { Sampler } from '../maelstrom/metrics/sampler.ts';
 import { MaelstromNode } from '../maelstrom/node.ts';
-import { rehearse } from '../maelstrom/rehearsal.ts';
 import {
   type ServeOptions,
   serveWorkload,
   type WorkloadObserver,
 } from '../maelstrom/serve-workload.ts';
-import { linKv } from '../maelstrom/workloads/lin-kv.ts';
 import type { WalObserver } from '../observe/instruments/wal.ts';
 import { MemoryStore } from '../persistence/memory.ts';
-import { realClock } from '../replica/index.ts';
 import { dataDirectory, fileStoreIn } from './data-directory.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
-import { tuneGarbageCollector } from './garbage-collector.ts';
 import { joinHooks } from './join-hooks.ts';
 import { type NodeFlags, type NodeProgram, parseNodeFlags } from './node-flags.ts';
 import { withTrace } from './node-trace.ts';
@@ -50,11 +44,8 @@ async function serve(flags: NodeFlags): Promise<void> {
   serveReplica(node, flags, {
     ...storeOf(node, flags, watching.wal),
     observer: trace === null ? logging : withTrace(node, trace, logging, log),
-    warmUp: () => warmUp(node, flags),
   });
   node.onInit(() => watching.start(node));
-  // Last, because Node.js must compile each of its own modules that it loads after V8's flags have changed.
-  node.onInit(tuneGarbageCollector);
   await node.run();
 }
 
@@ -69,11 +60,10 @@ function storeOf(
   return { createStore: () => fileStoreIn(directoryOf(node, dataDir), node, workload, wal) };
 }
 
-/** Also for the rehearsal: V8 compiles code for the kinds of objects that it has seen. */
 function serveReplica(
   node: MaelstromNode,
   { workload, dataDir, seed, requestTimeoutMs, leaseReads, snapshotEntries }: NodeFlags,
-  options: Pick<AnyServeOptions, 'createStore' | 'observer' | 'warmUp'>,
+  options: Pick<AnyServeOptions, 'createStore' | 'observer'>,
 ): void {
   serveWorkload(node, workload, {
     ...options,
@@ -84,37 +74,6 @@ function serveReplica(
     leaseReads,
     snapshotEntries,
   });
-}
-
-/** How long after its start a node may warm up under Maelstrom, which waits 10 s for `init_ok`. */
-const maelstromWarmUpMs = 4000;
-
-/** The nodes share the processors. More than this many need those seconds just to start. */
-const maxWarmingNodes = 7;
-
-/** Warms up with a rehearsal. A restarted node skips it, because its clients are already waiting. */
-async function warmUp(node: MaelstromNode, flags: NodeFlags): Promise<void> {
-  const { dataDir, warmUpMs } = flags;
-  const isRestarted = dataDir !== null && existsSync(directoryOf(node, dataDir));
-  const isWanted = node.nodeIds.length <= maxWarmingNodes && isUnderMaelstrom();
-  const defaultMs = isWanted ? maelstromWarmUpMs : 0;
-  const leftMs = (warmUpMs ?? defaultMs) - realClock.now(); // measured from the process's start
-  if (isRestarted || leftMs <= 0) return;
-  const startMs = realClock.now();
-  tuneGarbageCollector();
-  await rehearse(leftMs, (practising) => {
-    const sampler = new Sampler({ clock: realClock, startedMs: 0, onSample: () => {} });
-    practising.onEnd(() => sampler.stop());
-    serveReplica(
-      practising,
-      { ...flags, workload: linKv },
-      {
-        createStore: () => new MemoryStore(),
-        observer: withLog(sampler.workload, () => {}),
-      },
-    );
-  });
-  node.log(`warmed up in ${Math.round(realClock.now() - startMs)} ms`);
 }
 
 const isUnderMaelstrom = (): boolean => findLauncher()?.kind === 'maelstrom';

@@ -89,7 +89,7 @@ function earlierData(node: MaelstromNode, run: Run): string | null {
   throw new Error(`there is no data of a run of process ${run.launcherPid}`);
 }
 
-/** Creates the store at once, so that a kill during the warm-up leaves one. */
+/** Creates the store at once, so that the node can fall back to memory if that fails. */
 async function created<Command>(
   store: FileStore<Command>,
   path: string,

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -41,41 +41,9 @@ test('the end of stdin ends the process quietly, after what was asked is answere
   assert.equal(JSON.parse(lines[1] ?? '').body.type, 'write_ok');
 });
 
-test('a new node warms up before it answers, and a restarted one does not', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'raftwright-warm-up-'));
-  try {
-    for (const isWarmingUp of [true, false]) {
-      const child = await start(['--warm-up', '9000', '--data-dir', directory]);
-      child.process.stdin.end();
-      const { stderr } = await child.ended;
-      assert.equal(/warmed up in \d+ ms/.test(stderr), isWarmingUp, stderr);
-    }
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
-});
-
-test('under Maelstrom, seven nodes warm up by themselves, and more do not', {
-  skip: existsSync('/proc/self/stat') ? false : 'only /proc tells what a process is',
-}, (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'raftwright-warm-up-'));
-  t.after(() => rmSync(directory, { recursive: true }));
-  const java = join(directory, 'java');
-  symlinkSync(process.execPath, java);
-  const startsNode = `process.title = 'java -jar maelstrom.jar'; require('node:child_process').spawnSync(process.argv[1], ['--request-timeout=60000'], { stdio: 'inherit' })`;
-  for (const size of [7, 8]) {
-    const node_ids = Array.from({ length: size }, (_, position) => `n${position}`);
-    const input = message({ type: 'init', msg_id: 1, node_id: 'n0', node_ids }, 'c0');
-    const startMs = performance.now();
-    const { stdout, stderr } = spawnSync(java, ['-e', startsNode, bin], {
-      input,
-      encoding: 'utf8',
-    });
-    assert.match(stdout, /init_ok/);
-    // On a very slow machine, the start itself may use up the time of the warm-up.
-    const isLate = performance.now() - startMs > 4000;
-    if (size === 8 || !isLate) assert.equal(/warmed up/.test(stderr), size === 7, stderr);
-  }
+test('--warm-up and RAFTWRIGHT_WARM_UP are still accepted', async () => {
+  const child = await start(['--warm-up', '4000'], { RAFTWRIGHT_WARM_UP: '4000' });
+  assert.match(child.stdout, /init_ok/);
 });
 
 test('only a node with --metrics-port loads HTTP', () => {

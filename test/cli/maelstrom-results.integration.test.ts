@@ -31,7 +31,7 @@ test('under Maelstrom, a node without flags leaves samples beside the logs, also
   t.after(() => jvm.process.stdin.end());
   const send = (body: object): void =>
     jvm.write(`${JSON.stringify({ src: 'c0', dest: 'n0', body })}\n`);
-  jvm.write(`${JSON.stringify([repositoryFile('bin/lin-kv'), '--warm-up', '0'])}\n`);
+  jvm.write(`${JSON.stringify([repositoryFile('bin/lin-kv')])}\n`);
   send({ type: 'init', msg_id: 1, node_id: 'n0', node_ids: ['n0'] });
   await jvm.until(({ stderr }) => /samples in/.test(stderr) && /leader in term/.test(stderr));
   jvm.write('kill\n');

@@ -105,15 +105,13 @@ class Jvm {
   }
 }
 
-const cold = { RAFTWRIGHT_WARM_UP: '0' };
-
 async function withValue(
   t: TestContext,
   value: number,
   env: Record<string, string>,
   command?: readonly string[],
 ): Promise<Jvm> {
-  const jvm = new Jvm(t, { ...cold, ...env }, command);
+  const jvm = new Jvm(t, env, command);
   await jvm.start();
   assert.equal((await jvm.ask(write(value))).type, 'write_ok');
   return jvm;
@@ -146,7 +144,7 @@ test('two runs at the same time have their own data, and only that of an ended o
 });
 
 test('a Maelstrom with the process id of an earlier one starts empty', async (t) => {
-  const env = { ...cold, TMPDIR: temporary(t) };
+  const env = { TMPDIR: temporary(t) };
   const earlier = await withValue(t, 1, env);
   await earlier.kill();
   await earlier.end();
@@ -217,7 +215,7 @@ test('a machine of your own keeps its data too', async (t) => {
 test('kills in the middle of writes and snapshots repeat no id', async (t) => {
   const flags = ['--machine', 'unique-ids', '--snapshot-entries', '5', '--seed', '1', ...patience];
   const command = [repositoryFile('bin/raft-node'), ...flags];
-  const jvm = new Jvm(t, { ...cold, TMPDIR: temporary(t) }, command);
+  const jvm = new Jvm(t, { TMPDIR: temporary(t) }, command);
   await jvm.start();
   for (let life = 0; life < 8; life++) {
     for (let request = 0; request < 30 * life; request++) jvm.send({ type: 'generate' });
@@ -229,15 +227,6 @@ test('kills in the middle of writes and snapshots repeat no id', async (t) => {
   const ids = jvm.child.stdout.match(/"id":\d+\}/g) ?? [];
   assert.ok(ids.length > 800);
   assert.equal(new Set(ids).size, ids.length);
-});
-
-test('a node that is killed during its warm-up has data, and does not warm up again', async (t) => {
-  const jvm = new Jvm(t, { TMPDIR: temporary(t), RAFTWRIGHT_WARM_UP: '9000' });
-  jvm.child.write(`${JSON.stringify(linKv)}\n`);
-  jvm.send(init, 'c0');
-  await jvm.data();
-  assert.equal(await jvm.valueAfterKill(), 'error 20');
-  assert.doesNotMatch((await jvm.end()).split('data in')[2] ?? 'warmed up', /warmed up/);
 });
 
 test('a restarted node whose data is gone stays out of the cluster, and says so', async (t) => {
@@ -302,7 +291,7 @@ for (const [system, envOf] of Object.entries(systems)) {
         node.process.stdin.end();
         const { stdout, stderr } = await node.ended;
         assert.match(stdout, /init_ok.*"code":20.*write_ok/s, src);
-        assert.doesNotMatch(stderr, /WARNING|warmed up/);
+        assert.doesNotMatch(stderr, /WARNING/);
       }
     }
   });

@@ -96,7 +96,7 @@ export class Feed {
   }
 }
 
-/** A test begins when its nodes have warmed up, and so have taken their first samples. */
+/** A test begins when its nodes have answered `init`, and so have taken their first samples. */
 function startOf(samples: readonly NodeSample[]): number {
   const first = samples.reduce((a, b) => (a.atMs <= b.atMs ? a : b));
   return first.sequence === 0 ? first.atMs : first.startedMs;

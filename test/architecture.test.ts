@@ -307,8 +307,8 @@ test('a clock that is set while members run changes nothing: its time is only sh
   const inProduct = readers.map(({ file }) => file).filter((file) => !file.startsWith('lab/'));
   assert.deepEqual(inProduct.sort(), [
     'cli/node-trace.ts',
+    'cli/watching/create-metrics.ts',
     'cli/watching/node-watch.ts',
-    'cli/watching/watch-node.ts',
     'maelstrom/log-line.ts',
     'observe/metrics/process-families.ts',
     'store/server/log/logger.ts',

@@ -2,7 +2,7 @@
 
 import { randomInt } from 'node:crypto';
 import { version } from '../common/version.ts';
-import { defaultRequestTimeoutMs } from '../maelstrom/client-timeout.ts';
+import { defaultRequestTimeoutMs } from '../maelstrom/quirks/client-timeout.ts';
 import type { AnyWorkload } from '../maelstrom/workload.ts';
 import { workloads } from '../maelstrom/workloads/index.ts';
 import { UsageError } from './exit-status.ts';

@@ -2,14 +2,14 @@
 
 import { dirname, extname, join } from 'node:path';
 import { fileName } from '../common/file-name.ts';
-import { findLauncher } from '../maelstrom/launcher.ts';
 import type { MaelstromNode } from '../maelstrom/node.ts';
+import { findLauncher } from '../maelstrom/quirks/launcher.ts';
 import type { WorkloadObserver } from '../maelstrom/serve-workload.ts';
 import { NodeTrace, type TraceLevel } from '../observe/trace/index.ts';
 import { makeDirectories } from '../persistence/make-directories.ts';
 import { type Observer, realClock } from '../replica/index.ts';
-import { runOf } from './data-directory.ts';
 import { joinHooks } from './join-hooks.ts';
+import { runOf } from './node-store.ts';
 
 /** What a node's trace contains, and where it is written. */
 export interface TraceWish {

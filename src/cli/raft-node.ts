@@ -1,8 +1,8 @@
 /** `bin/raft-node` and `bin/lin-kv`: Maelstrom nodes that serve a replicated state machine. */
 
 import { randomInt } from 'node:crypto';
-import { findLauncher } from '../maelstrom/launcher.ts';
 import { MaelstromNode } from '../maelstrom/node.ts';
+import { findLauncher } from '../maelstrom/quirks/launcher.ts';
 import {
   type ServeOptions,
   serveWorkload,
@@ -10,12 +10,12 @@ import {
 } from '../maelstrom/serve-workload.ts';
 import type { WalObserver } from '../observe/instruments/wal.ts';
 import { MemoryStore } from '../persistence/memory.ts';
-import { dataDirectory, fileStoreIn } from './data-directory.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { joinHooks } from './join-hooks.ts';
 import { type NodeFlags, type NodeProgram, parseNodeFlags } from './node-flags.ts';
+import { dataDirectory, fileStoreIn } from './node-store.ts';
 import { withTrace } from './node-trace.ts';
-import { watchNode } from './watching/watch-node.ts';
+import { watchNode } from './watching/create-metrics.ts';
 
 type AnyServeOptions = ServeOptions<unknown, unknown, unknown, unknown>;
 

@@ -32,16 +32,24 @@ import {
   realClock,
   type WireFormat,
 } from '../replica/index.ts';
-import { defaultRequestTimeoutMs, hasLeavingClients, lastAnswerMs } from './client-timeout.ts';
+import { measureCpuLoad } from './cpu-load.ts';
 import { errorCodes, malformed, RpcError } from './errors.ts';
-import { findLauncher } from './launcher.ts';
 import type { Body } from './message.ts';
 import type { MaelstromNode, Reply } from './node.ts';
 import { outcomeReply } from './outcome-reply.ts';
-import { PauseWatch } from './pause-watch.ts';
-import { createPeerTransport, type PeerTransport, receivePeers } from './peer-transport.ts';
-import { measureProcessorLoad } from './processor-load.ts';
-import { isRestartedByTest, storeForRun } from './run-store.ts';
+import {
+  defaultRequestTimeoutMs,
+  hasLeavingClients,
+  lastAnswerMs,
+} from './quirks/client-timeout.ts';
+import { findLauncher } from './quirks/launcher.ts';
+import { PauseWatch } from './quirks/pause-watch.ts';
+import { isRestartedByTest, storeForRun } from './quirks/run-store.ts';
+import {
+  createPeerTransport,
+  type PeerTransport,
+  receivePeers,
+} from './transport/peer-transport.ts';
 import type { RequestType, Workload } from './workload.ts';
 import { createAdviser } from './wrong-workload.ts';
 
@@ -169,14 +177,14 @@ export function serveWorkload<
   const { clock = realClock, observer = {} } = options;
   const { requestTimeoutMs = defaultRequestTimeoutMs(workload.name) } = options;
   // A node with its own clock is simulated, so the real load does not matter.
-  const processorLoad = options.clock === undefined ? measureProcessorLoad(clock) : () => 0;
+  const cpuLoad = options.clock === undefined ? measureCpuLoad(clock) : () => 0;
   // If the time limit is longer than Maelstrom's, the clients are not Maelstrom's.
   const doClientsLeave = requestTimeoutMs < lastAnswerMs(workload.name);
   let isUnderMaelstrom = false;
   /** Null unless a late answer would silence the node. */
   let pauses: PauseWatch | null = null;
   const isTooLate = (tookMs: number): boolean =>
-    doClientsLeave && tookMs > lastAnswerMs(workload.name, isUnderMaelstrom ? processorLoad() : 0);
+    doClientsLeave && tookMs > lastAnswerMs(workload.name, isUnderMaelstrom ? cpuLoad() : 0);
   let running: {
     readonly replica: Replica<Command, Query, Result>;
     readonly transport: PeerTransport<SessionCommand<Command>, SessionResult<Result>>;
@@ -198,7 +206,7 @@ export function serveWorkload<
     // After a restart, a node must not use the same random numbers: see ReplicaOptions.
     const seed = kept?.isFound ? randomInt(2 ** 32) : options.seed + node.nodeIds.indexOf(node.id);
     const transport = createPeerTransport({
-      processorLoad,
+      cpuLoad,
       roundTripMs: () => medianRoundTrip(running?.replica) * (options.tickMs ?? defaultTickMs),
       node,
       clock,

@@ -5,7 +5,7 @@
 
 import type { Envelope, NetworkEvent } from '../../src/lab/ground/network/maelstrom-network.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
-import { parsePackets } from '../../src/maelstrom/peer-packets.ts';
+import { parsePackets } from '../../src/maelstrom/transport/peer-packets.ts';
 import { LiveCluster } from '../maelstrom/live-cluster.ts';
 import { type Benchmark, excerpt, figure, median, table } from './benchmark.ts';
 

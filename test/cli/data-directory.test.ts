@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { dataDirectory } from '../../src/cli/data-directory.ts';
+import { dataDirectory } from '../../src/cli/node-store.ts';
 
 const byItself = { env: {}, launcher: null };
 const under = (pid = 0) => ({ env: {}, launcher: { pid, kind: 'maelstrom' } }) as const;

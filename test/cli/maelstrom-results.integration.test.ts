@@ -3,8 +3,8 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, realpathSync, rmSync } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { resultsByLsof, resultsByProc } from '../../src/cli/maelstrom-results.ts';
 import { readSamples } from '../../src/lab/show/runs/read-samples.ts';
+import { resultsByLsof, resultsByProc } from '../../src/maelstrom/quirks/results-directory.ts';
 import { Child, repositoryFile } from '../support/process.ts';
 
 test('lsof and /proc both find the newest test that has an open log', async (t) => {

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
-import { lastAnswerMs } from '../../src/maelstrom/client-timeout.ts';
 import type { Body, MaelstromMessage } from '../../src/maelstrom/message.ts';
 import { MaelstromNode } from '../../src/maelstrom/node.ts';
+import { lastAnswerMs } from '../../src/maelstrom/quirks/client-timeout.ts';
 import { serveWorkload } from '../../src/maelstrom/serve-workload.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
 import type { Clock } from '../../src/replica/index.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Launcher, launcherOf, type Origin } from '../../src/maelstrom/launcher.ts';
+import { type Launcher, launcherOf, type Origin } from '../../src/maelstrom/quirks/launcher.ts';
 
 /** The parent comes first, and has the id 100; its parent has 99. */
 function launcherAmong(commands: readonly string[], more: Partial<Origin> = {}): Launcher | null {

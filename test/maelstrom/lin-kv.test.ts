@@ -5,7 +5,7 @@ import { parseJson } from '../../src/machine/json.ts';
 import { serveLinKv } from '../../src/maelstrom/lin-kv.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
 import type { MaelstromNode } from '../../src/maelstrom/node.ts';
-import { parsePackets } from '../../src/maelstrom/peer-packets.ts';
+import { parsePackets } from '../../src/maelstrom/transport/peer-packets.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
 import { type Clock, realClock } from '../../src/replica/index.ts';
 import { hangMs } from '../support/process.ts';

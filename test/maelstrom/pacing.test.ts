@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
-import { Pacing } from '../../src/maelstrom/pacing.ts';
+import { Pacing } from '../../src/maelstrom/transport/pacing.ts';
 import { asNodeId, type NodeId, type PeerMessage } from '../../src/replica/index.ts';
 
 const [n1, n2, n3, n4, n5] = ['n1', 'n2', 'n3', 'n4', 'n5'].map((name) => asNodeId(name)) as [
@@ -34,7 +34,7 @@ class Paced {
       peers,
       reaches: (peer) => peer !== this.unreachable,
       send: ({ to, kind }) => this.sent.push({ to, kind, atMs: this.clock.now() }),
-      processorLoad: () => this.load,
+      cpuLoad: () => this.load,
       roundTripMs: () => this.roundTripMs,
     });
   }

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
-import { PeerLinks } from '../../src/maelstrom/peer-links.ts';
-import { bundleBody, parsePackets } from '../../src/maelstrom/peer-packets.ts';
+import { PeerLinks } from '../../src/maelstrom/transport/peer-links.ts';
+import { bundleBody, parsePackets } from '../../src/maelstrom/transport/peer-packets.ts';
 
 const word: Body = { type: 'word' };
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isOutdated } from '../../src/maelstrom/pacing.ts';
+import { isOutdated } from '../../src/maelstrom/transport/pacing.ts';
 import type { PeerMessage } from '../../src/replica/transport.ts';
 
 type Fields = { readonly kind: string; readonly [field: string]: unknown };

@@ -3,7 +3,7 @@
 import { version } from '../../common/version.ts';
 import type { MaelstromNode, NodeObserver } from '../../maelstrom/node.ts';
 import { registerNodeMetrics } from '../../maelstrom/node-metrics.ts';
-import type { Run } from '../../maelstrom/run-data.ts';
+import type { Run } from '../../maelstrom/quirks/run-data.ts';
 import type { WorkloadObserver } from '../../maelstrom/serve-workload.ts';
 import { registerWalMetrics, type WalObserver } from '../../observe/instruments/wal.ts';
 import { rationed } from '../../observe/metrics/rationed.ts';

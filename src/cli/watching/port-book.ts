@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { fileName } from '../../common/file-name.ts';
 import { messageOf } from '../../common/message-of.ts';
 import type { MaelstromNode } from '../../maelstrom/node.ts';
-import { type Run, removeEndedRuns, runDirectory } from '../../maelstrom/run-data.ts';
+import { type Run, removeEndedRuns, runDirectory } from '../../maelstrom/quirks/run-data.ts';
 
 export class PortBook {
   readonly #node: Pick<MaelstromNode, 'id' | 'nodeIds' | 'log'>;

@@ -6,7 +6,7 @@ import type { Registry } from '../../observe/metrics/registry.ts';
 import { peerMessageKinds } from '../../replica/index.ts';
 import { errorCodes } from '../errors.ts';
 import type { NodeObserver } from '../node.ts';
-import { packetTypes } from '../peer-packets.ts';
+import { packetTypes } from '../transport/peer-packets.ts';
 
 const betweenNodes = [...peerMessageKinds, ...packetTypes];
 

@@ -10,7 +10,7 @@ import { runInNewContext } from 'node:vm';
 import { parseJson, stringifyJson } from '../../../src/machine/json.ts';
 import { linKvWireFormat } from '../../../src/maelstrom/lin-kv.ts';
 import type { Body } from '../../../src/maelstrom/message.ts';
-import { parsePackets } from '../../../src/maelstrom/peer-packets.ts';
+import { parsePackets } from '../../../src/maelstrom/transport/peer-packets.ts';
 import { createRandom, type Fields, nextInteger, type Random } from '../../../src/raft/index.ts';
 import {
   type PeerMessageKind,

@@ -1,7 +1,7 @@
 /** The options of a run of the bench, and its result. */
 
 import type { Json } from '../../../machine/json.ts';
-import { clientTimeoutMs } from '../../../maelstrom/client-timeout.ts';
+import { clientTimeoutMs } from '../../../maelstrom/quirks/client-timeout.ts';
 import type { BenchWorkload, WorkloadOptions } from '../../check/workloads/bench-workload.ts';
 import type { FaultKind } from '../../ground/faults/nemesis.ts';
 import type { AvailabilityBound } from '../../ground/history/availability-bound.ts';

@@ -6,8 +6,8 @@
 
 import { type Json, stringifyJson } from '../../../machine/json.ts';
 import type { Body } from '../../../maelstrom/message.ts';
-import { exchangeQuotes } from '../../../maelstrom/peer-packets.ts';
 import { quoteName } from '../../../maelstrom/quoted-names.ts';
+import { exchangeQuotes } from '../../../maelstrom/transport/peer-packets.ts';
 import { encodeHeader, jsonOf, roundMs } from '../../../observe/trace/encode.ts';
 import {
   type Happening,

@@ -8,7 +8,7 @@
 import { resolve } from 'node:path';
 import { type Json, stringifyJson } from '../../../machine/json.ts';
 import type { Body } from '../../../maelstrom/message.ts';
-import { removeRun } from '../../../maelstrom/run-data.ts';
+import { removeRun } from '../../../maelstrom/quirks/run-data.ts';
 import { samplesFolder } from '../../../observe/samples/sample.ts';
 import {
   benchTraceName,

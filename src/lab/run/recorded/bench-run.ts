@@ -1,6 +1,6 @@
 /** Reads a run of the bench from its directory. */
 
-import { clientTimeoutMs } from '../../../maelstrom/client-timeout.ts';
+import { clientTimeoutMs } from '../../../maelstrom/quirks/client-timeout.ts';
 import { benchTraceName, nodeTracesName, TraceFault } from '../../../observe/trace/index.ts';
 import { MalformedHistory } from '../../check/checker/index.ts';
 import type { BenchWorkload, Judgement } from '../../check/workloads/bench-workload.ts';

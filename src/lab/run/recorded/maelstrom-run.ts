@@ -2,7 +2,7 @@
 
 import { realpathSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { clientTimeoutMs } from '../../../maelstrom/client-timeout.ts';
+import { clientTimeoutMs } from '../../../maelstrom/quirks/client-timeout.ts';
 import { MalformedHistory } from '../../check/checker/index.ts';
 import type { BenchWorkload, Judgement } from '../../check/workloads/bench-workload.ts';
 import { findWorkload } from '../../check/workloads/index.ts';

@@ -1,6 +1,6 @@
 /** Turns a run into trace events, in the format of src/observe/trace. */
 
-import { BundledBodies } from '../../../maelstrom/peer-packets.ts';
+import { BundledBodies } from '../../../maelstrom/transport/peer-packets.ts';
 import { coreStartOf } from '../../../observe/trace/core-start.ts';
 import {
   type FaultTraceEvent,

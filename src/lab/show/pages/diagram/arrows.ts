@@ -1,7 +1,7 @@
 /**
  * Turns network events into arrows: each message is sent once, and received or lost. A `bundle`
  * is split into its messages, and a `relay` is shown as the message that it carries. Their
- * formats are in src/maelstrom/peer-packets.ts.
+ * formats are in src/maelstrom/transport/peer-packets.ts.
  */
 
 import type { Body } from './bodies.ts';

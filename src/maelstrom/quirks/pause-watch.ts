@@ -3,7 +3,7 @@
  * then arrive at once. Their clients may have left.
  */
 
-import type { Cancel, Clock } from '../replica/index.ts';
+import type { Cancel, Clock } from '../../replica/index.ts';
 
 /** The interval at which the process records that it is running. */
 const periodMs = 250;

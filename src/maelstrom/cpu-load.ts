@@ -13,9 +13,9 @@ import type { Clock } from '../replica/index.ts';
 const periodMs = 500;
 
 /** Returns a function that gives the load of the last half second, from 0 to 1. */
-export function measureProcessorLoad(
+export function measureCpuLoad(
   clock: Pick<Clock, 'now'>,
-  readTimes: () => ProcessorTimes = processorTimes,
+  readTimes: () => CpuTimes = cpuTimes,
 ): () => number {
   let measuredAtMs = clock.now();
   let before = readTimes();
@@ -33,13 +33,13 @@ export function measureProcessorLoad(
   };
 }
 
-interface ProcessorTimes {
+interface CpuTimes {
   readonly idle: number;
   readonly total: number;
 }
 
 /** The times of all processors since the machine was started, in milliseconds. */
-function processorTimes(): ProcessorTimes {
+function cpuTimes(): CpuTimes {
   let idle = 0;
   let total = 0;
   for (const { times } of cpus()) {

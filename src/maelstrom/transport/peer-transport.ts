@@ -1,7 +1,7 @@
 /** The transport between replicas on Maelstrom nodes. */
 
-import { asNodeId, type NodeId } from '../raft/index.ts';
-import { DirectTransport, type Wiring } from '../replica/direct-transport.ts';
+import { asNodeId, type NodeId } from '../../raft/index.ts';
+import { DirectTransport, type Wiring } from '../../replica/direct-transport.ts';
 import {
   type Addressed,
   type Clock,
@@ -12,12 +12,12 @@ import {
   RelayingTransport,
   type Transport,
   type WireFormat,
-} from '../replica/index.ts';
-import { jsonFieldsOf } from '../replica/message-fields.ts';
-import { packetFields } from '../replica/relaying/packet-fields.ts';
-import { malformed } from './errors.ts';
-import type { Body } from './message.ts';
-import type { MaelstromNode } from './node.ts';
+} from '../../replica/index.ts';
+import { jsonFieldsOf } from '../../replica/message-fields.ts';
+import { packetFields } from '../../replica/relaying/packet-fields.ts';
+import { malformed } from '../errors.ts';
+import type { Body } from '../message.ts';
+import type { MaelstromNode } from '../node.ts';
 import { Pacing } from './pacing.ts';
 import { PeerLinks } from './peer-links.ts';
 import { packetTypes, parsePackets, partsOf } from './peer-packets.ts';
@@ -35,7 +35,7 @@ export interface PeerTransportOptions<Command, Result> {
   /** A malformed message was dropped. */
   readonly onMalformed: (from: string, fault: string) => void;
   /** See `PacingOptions`. */
-  readonly processorLoad: () => number;
+  readonly cpuLoad: () => number;
   /** See `PacingOptions`. */
   readonly roundTripMs: () => number;
 }
@@ -49,7 +49,7 @@ export type PeerTransport<Command, Result> = Required<
 export function createPeerTransport<Command, Result>(
   options: PeerTransportOptions<Command, Result>,
 ): PeerTransport<Command, Result> {
-  const { node, clock, life, format, deliver, onLost, onMalformed, processorLoad } = options;
+  const { node, clock, life, format, deliver, onLost, onMalformed, cpuLoad } = options;
   const links = new PeerLinks({ clock, send: (to, body) => node.send(to, body) });
   const wiring: Wiring<PeerMessage<Command, Result>, Body> = {
     sendOver(to, packet) {
@@ -77,7 +77,7 @@ export function createPeerTransport<Command, Result>(
     peers: nodes.filter((other) => other !== id),
     reaches: (peer) => transport.reaches(peer),
     send: (message) => transport.send(message),
-    processorLoad,
+    cpuLoad,
     roundTripMs: options.roundTripMs,
   });
   return {

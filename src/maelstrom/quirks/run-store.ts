@@ -8,17 +8,17 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { SessionCommand } from '../machine/session-command.ts';
-import type { FileStore } from '../persistence/file-store.ts';
-import { identityFile } from '../persistence/identity.ts';
-import type { LogStore } from '../persistence/log-store.ts';
-import { unsyncedDisk } from '../persistence/unsynced-disk.ts';
-import { withLoading } from '../persistence/with-loading.ts';
-import { errorCodes, RpcError } from './errors.ts';
+import type { SessionCommand } from '../../machine/session-command.ts';
+import type { FileStore } from '../../persistence/file-store.ts';
+import { identityFile } from '../../persistence/identity.ts';
+import type { LogStore } from '../../persistence/log-store.ts';
+import { unsyncedDisk } from '../../persistence/unsynced-disk.ts';
+import { withLoading } from '../../persistence/with-loading.ts';
+import { errorCodes, RpcError } from '../errors.ts';
+import type { MaelstromNode } from '../node.ts';
+import { type StoredWorkload, workloadStore } from '../workload-store.ts';
 import { findLauncher, type Launcher } from './launcher.ts';
-import type { MaelstromNode } from './node.ts';
 import { createNodeData, findNodeData, type Run, removeData, removeEndedRuns } from './run-data.ts';
-import { type StoredWorkload, workloadStore } from './workload-store.ts';
 
 interface RunStore<Command> {
   readonly store: LogStore<SessionCommand<Command>>;

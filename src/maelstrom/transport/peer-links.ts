@@ -3,9 +3,9 @@
  * message.
  */
 
-import type { Fields } from '../raft/parsing/fields.ts';
-import type { Clock } from '../replica/index.ts';
-import type { Body } from './message.ts';
+import type { Fields } from '../../raft/parsing/fields.ts';
+import type { Clock } from '../../replica/index.ts';
+import type { Body } from '../message.ts';
 import { bundleBody } from './peer-packets.ts';
 
 export interface PeerLinksOptions {

@@ -2,15 +2,15 @@
 
 import { basename, join } from 'node:path';
 import { messageOf } from '../../common/message-of.ts';
-import { findLauncher } from '../../maelstrom/launcher.ts';
 import { Sampler } from '../../maelstrom/metrics/sampler.ts';
 import type { MaelstromNode, NodeObserver } from '../../maelstrom/node.ts';
+import { findLauncher } from '../../maelstrom/quirks/launcher.ts';
+import { resultsByLsof, resultsByProc } from '../../maelstrom/quirks/results-directory.ts';
 import type { WorkloadObserver } from '../../maelstrom/serve-workload.ts';
 import type { WalObserver } from '../../observe/instruments/wal.ts';
 import { samplesFolder } from '../../observe/samples/sample.ts';
 import { realClock } from '../../replica/index.ts';
 import { joinHooks } from '../join-hooks.ts';
-import { resultsByLsof, resultsByProc } from '../maelstrom-results.ts';
 import type { NodeFlags } from '../node-flags.ts';
 import type { TestRun } from './node-site.ts';
 import { SampleFile } from './sample-file.ts';

@@ -4,13 +4,13 @@ import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileName } from '../common/file-name.ts';
 import type { SessionCommand } from '../machine/session-command.ts';
-import type { Launcher } from '../maelstrom/launcher.ts';
 import type { MaelstromNode } from '../maelstrom/node.ts';
+import type { Launcher } from '../maelstrom/quirks/launcher.ts';
+import { resultsByProc } from '../maelstrom/quirks/results-directory.ts';
 import { type StoredWorkload, workloadStore } from '../maelstrom/workload-store.ts';
 import type { WalObserver } from '../observe/instruments/wal.ts';
 import type { FileStore } from '../persistence/file-store.ts';
 import { nodeDisk } from '../persistence/node-disk.ts';
-import { resultsByProc } from './maelstrom-results.ts';
 
 /** What a node knows about the test run that it belongs to. */
 export interface Surroundings {

@@ -5,12 +5,12 @@ import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
-import { measureProcessorLoad } from '../../src/maelstrom/processor-load.ts';
+import { measureCpuLoad } from '../../src/maelstrom/cpu-load.ts';
 
 test('the load is that of the last half second', async () => {
   const clock = new VirtualClock();
   const times = { idle: 5000, total: 90_000 };
-  const load = measureProcessorLoad(clock, () => ({ ...times }));
+  const load = measureCpuLoad(clock, () => ({ ...times }));
   const pass = async (ms: number, idle: number): Promise<void> => {
     times.idle += idle;
     times.total += 2 * ms;
@@ -27,7 +27,7 @@ test('the load is that of the last half second', async () => {
 
 test('processors that tell nothing count as idle', async () => {
   const clock = new VirtualClock();
-  const load = measureProcessorLoad(clock, () => ({ idle: 0, total: 0 }));
+  const load = measureCpuLoad(clock, () => ({ idle: 0, total: 0 }));
   await clock.advance(1000);
   assert.equal(load(), 0);
 });
@@ -42,7 +42,7 @@ test('the load counts all processors, and every kind of work', async (t) => {
     syncBuiltinESMExports();
   });
   const clock = new VirtualClock();
-  const load = measureProcessorLoad(clock);
+  const load = measureCpuLoad(clock);
   processors = [
     { user: 400, nice: 200, sys: 100, irq: 50, idle: 250 },
     { ...none, idle: 1000 },

@@ -43,11 +43,11 @@ export function defaultRequestTimeoutMs(workload: string): number {
  * A node should send no answer after this time, in milliseconds. The client may have left, and
  * Maelstrom stops reading from a node that answers a client which no longer exists.
  *
- * @param processorLoad of Maelstrom's machine, from 0 to 1. If it is starved, request and answer
+ * @param cpuLoad of Maelstrom's machine, from 0 to 1. If it is starved, request and answer
  * may wait in Maelstrom for seconds, which the node cannot see.
  */
-export function lastAnswerMs(workload: string, processorLoad = 0): number {
+export function lastAnswerMs(workload: string, cpuLoad = 0): number {
   // Clients of lin-kv wait for a time that depends on the latency, but they never leave.
   if (!patient.has(workload)) return Number.POSITIVE_INFINITY;
-  return processorLoad > starvedLoad ? 2500 : 4900;
+  return cpuLoad > starvedLoad ? 2500 : 4900;
 }

@@ -10,8 +10,8 @@
 import { lstatSync, mkdirSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { fileName } from '../common/file-name.ts';
-import { isProcess } from '../persistence/directory-lock.ts';
+import { fileName } from '../../common/file-name.ts';
+import { isProcess } from '../../persistence/directory-lock.ts';
 
 export interface Run {
   readonly launcherPid: number;

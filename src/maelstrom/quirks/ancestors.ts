@@ -1,7 +1,7 @@
 /** Lists the ancestors of this process. */
 
 import { existsSync, readFileSync } from 'node:fs';
-import { isWindows } from '../common/is-windows.ts';
+import { isWindows } from '../../common/is-windows.ts';
 
 export interface Ancestor {
   readonly pid: number;

@@ -15,8 +15,8 @@
  * others get their entries with the next answer to them, or one spacing later.
  */
 
-import { smallClusterSize } from '../raft/settings.ts';
-import type { Cancel, Clock, NodeId, PeerMessage, PeerMessageKind } from '../replica/index.ts';
+import { smallClusterSize } from '../../raft/settings.ts';
+import type { Cancel, Clock, NodeId, PeerMessage, PeerMessageKind } from '../../replica/index.ts';
 
 export interface PacingOptions<Command, Result> {
   readonly clock: Clock;
@@ -26,7 +26,7 @@ export interface PacingOptions<Command, Result> {
   readonly reaches: (peer: NodeId) => boolean;
   readonly send: (message: PeerMessage<Command, Result>) => void;
   /** The recent load of the processors, from 0 to 1. */
-  readonly processorLoad: () => number;
+  readonly cpuLoad: () => number;
   /** The time in which this node's followers answer, in milliseconds; 0 if it does not lead. */
   readonly roundTripMs: () => number;
 }
@@ -164,7 +164,7 @@ export class Pacing<Command, Result> {
     const gained = (nowMs - this.#countedAtMs) / this.#spacingMs;
     this.#inHand = Math.min(burst, this.#inHand + gained);
     this.#countedAtMs = nowMs;
-    const busyness = (this.#options.processorLoad() - loads.idle) / (loads.busy - loads.idle);
+    const busyness = (this.#options.cpuLoad() - loads.idle) / (loads.busy - loads.idle);
     const longer = (spacingsMs.busy - spacingsMs.idle) * Math.min(1, Math.max(0, busyness));
     this.#spacingMs = spacingsMs.idle + longer + this.#crowdingMs;
   }

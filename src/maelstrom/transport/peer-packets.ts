@@ -11,12 +11,12 @@
  * escape.
  */
 
-import { type Json, parseJson, stringifyJson } from '../machine/json.ts';
-import { FieldFault } from '../raft/parsing/fields.ts';
-import type { Packet } from '../replica/index.ts';
-import { parsePacket, typedFields } from '../replica/relaying/packet-fields.ts';
-import { malformed } from './errors.ts';
-import type { Body } from './message.ts';
+import { type Json, parseJson, stringifyJson } from '../../machine/json.ts';
+import { FieldFault } from '../../raft/parsing/fields.ts';
+import type { Packet } from '../../replica/index.ts';
+import { parsePacket, typedFields } from '../../replica/relaying/packet-fields.ts';
+import { malformed } from '../errors.ts';
+import type { Body } from '../message.ts';
 
 /** The types of messages that carry packets, apart from those of the messages themselves. */
 export const packetTypes = ['relay', 'survey', 'bundle'] as const;

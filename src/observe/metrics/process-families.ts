@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import type { Registry } from './registry.ts';
 
@@ -6,9 +6,10 @@ import type { Registry } from './registry.ts';
  * Registers the standard families of a process, named as all Prometheus clients name them ("Writing
  * client libraries: Process metrics"). What the system does not tell is left out.
  *
- * @param procPath where Linux describes this process.
+ * @param procPath where Linux describes this process. Without /proc, as on macOS, the default uses /dev/fd and `ulimit`.
  */
 export function registerProcessFamilies(registry: Registry, procPath = '/proc/self'): void {
+  const lacksProc = procPath === '/proc/self' && !existsSync(procPath);
   registry.collectCounter(
     {
       name: 'process_cpu_seconds_total',
@@ -38,11 +39,11 @@ export function registerProcessFamilies(registry: Registry, procPath = '/proc/se
   );
   registry.collectGauge(
     { name: 'process_open_fds', help: 'Number of open file descriptors.' },
-    () => countOpenFiles(procPath),
+    () => countOpenFiles(lacksProc ? '/dev' : procPath),
   );
   registry.collectGauge(
     { name: 'process_max_fds', help: 'Most file descriptors that the process may have open.' },
-    () => readOpenFilesLimit(procPath),
+    () => (lacksProc ? openFilesLimitByShell() : readOpenFilesLimit(procPath)),
   );
 }
 
@@ -64,4 +65,17 @@ function readOpenFilesLimit(procPath: string): number | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Cached, because it takes a process to read it. */
+let ulimitOutput: string | undefined;
+
+function openFilesLimitByShell(): number | undefined {
+  const { spawnSync } = process.getBuiltinModule('node:child_process');
+  try {
+    ulimitOutput ??= spawnSync('/bin/sh', ['-c', 'ulimit -n'], { encoding: 'utf8' }).stdout ?? '';
+  } catch {
+    // The permission model of Node.js may forbid child processes.
+  }
+  return Number(ulimitOutput) || undefined;
 }

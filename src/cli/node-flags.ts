@@ -2,10 +2,9 @@
 
 import { randomInt } from 'node:crypto';
 import { version } from '../common/version.ts';
-import { defaultRequestTimeoutMs } from '../maelstrom/quirks/client-timeout.ts';
 import type { AnyWorkload } from '../maelstrom/workload.ts';
 import { workloads } from '../maelstrom/workloads/index.ts';
-import { UsageError } from './exit-status.ts';
+import { exitStatus, UsageError } from './exit-status.ts';
 import { choiceFlag, integerFlag, parseFlags } from './flags.ts';
 import type { TraceWish } from './node-trace.ts';
 
@@ -37,8 +36,8 @@ finds them when it is killed and restarted within a run. A later run removes the
 start by hand keeps them in memory.
 
       --data-dir DIR        keep them in DIR/NODE instead, sync every write, and remove nothing.
-                            Under \`raftwright test\`, and under Maelstrom on Linux, it is
-                            DIR/RUN/NODE, so that runs do not mix.
+                            Under \`raftwright test\` and Maelstrom, it is DIR/RUN/NODE,
+                            so that runs do not mix.
                             Also: the environment variable RAFTWRIGHT_DATA_DIR
       --in-memory           keep them in memory only. Then a kill can lose acknowledged writes
       --lease-reads         let the leader answer reads under its lease, without asking the others.
@@ -59,9 +58,9 @@ start by hand keeps them in memory.
                             file. A node deletes it only when it exits by itself, so that Prometheus
                             reports a killed node as down.
                             Also: the environment variable RAFTWRIGHT_METRICS_TARGETS
-      --request-timeout MS  answer every request within this time. Default: 950 for lin-kv, whose
-                            clients wait 1000 ms in Maelstrom (more when --latency is above 100),
-                            and 4500 for all other workloads, whose clients wait 5000 ms
+      --request-timeout MS  answer every request within this time. Default: a little less than
+                            Maelstrom's clients wait. For lin-kv that is 950, or more on a network
+                            with high latency; for all other workloads it is 4500
       --trace FILE          write a trace of the inputs and effects of the node's core. The node's
                             name goes before the extension: trace.jsonl becomes trace.n1.jsonl. See
                             docs/testing/reports.md. Also: the environment variable RAFTWRIGHT_TRACE
@@ -87,11 +86,29 @@ export interface NodeFlags {
   readonly metricsSamples: string | null;
   /** The directory for the file_sd target of Prometheus; null: none is written. */
   readonly metricsTargets: string | null;
-  readonly requestTimeoutMs: number;
+  /** Null: the default. */
+  readonly requestTimeoutMs: number | null;
   readonly seed: number;
   /** Null: the default. */
   readonly snapshotEntries: number | null;
   readonly trace: TraceWish | null;
+}
+
+/** Calls `serve` with the parsed flags, or prints the help, the version or a usage error. */
+export async function runWithFlags(
+  program: NodeProgram,
+  args: readonly string[],
+  serve: (flags: NodeFlags) => Promise<void>,
+): Promise<void> {
+  try {
+    const flags = parseNodeFlags(program, args, process.env);
+    if (typeof flags === 'string') process.stdout.write(flags);
+    else await serve(flags);
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    process.stderr.write(`${program}: ${error.message}\n`);
+    process.exitCode = exitStatus.usage;
+  }
 }
 
 /**
@@ -154,9 +171,7 @@ export function parseNodeFlags(
     metricsSamples: samples === '' ? null : samples,
     metricsTargets: targets === '' ? null : targets,
     requestTimeoutMs:
-      timeout === undefined
-        ? defaultRequestTimeoutMs(workload.name)
-        : integerFlag('request-timeout', timeout, 1, 3_600_000),
+      timeout === undefined ? null : integerFlag('request-timeout', timeout, 1, 3_600_000),
     seed: seed === undefined ? randomInt(2 ** 32) : integerFlag('seed', seed, 0, 2 ** 32 - 1),
     snapshotEntries:
       entries === undefined ? null : integerFlag('snapshot-entries', entries, 1, 1_000_000_000),

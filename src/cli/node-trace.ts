@@ -3,13 +3,11 @@
 import { dirname, extname, join } from 'node:path';
 import { fileName } from '../common/file-name.ts';
 import type { MaelstromNode } from '../maelstrom/node.ts';
-import { findLauncher } from '../maelstrom/quirks/launcher.ts';
-import type { WorkloadObserver } from '../maelstrom/serve-workload.ts';
+import type { WorkloadObserver } from '../maelstrom/observer.ts';
 import { NodeTrace, type TraceLevel } from '../observe/trace/index.ts';
 import { makeDirectories } from '../persistence/make-directories.ts';
 import { type Observer, realClock } from '../replica/index.ts';
 import { joinHooks } from './join-hooks.ts';
-import { runOf } from './node-store.ts';
 
 /** What a node's trace contains, and where it is written. */
 export interface TraceWish {
@@ -35,12 +33,12 @@ export function withTrace<Machine>(
   node: MaelstromNode,
   wish: TraceWish,
   observer: WorkloadObserver<Machine>,
-  log: (line: string) => void,
+  run: string,
 ): WorkloadObserver<Machine> {
   // Opened only once the node knows its name.
   let trace: NodeTrace | null | undefined;
   const opened = (): NodeTrace | null => {
-    if (trace === undefined) trace = open(node, wish, log);
+    if (trace === undefined) trace = open(node, wish, run);
     return trace;
   };
   const always: Observer = {
@@ -60,13 +58,10 @@ export function withTrace<Machine>(
   return joinHooks(observer, tracing);
 }
 
-function open(
-  node: MaelstromNode,
-  { path, level }: TraceWish,
-  log: (line: string) => void,
-): NodeTrace | null {
+function open(node: MaelstromNode, { path, level }: TraceWish, run: string): NodeTrace | null {
   const file = traceFile(path, node.id);
-  const onFailed = (reason: string): void => log(`${file} cannot be written, no trace: ${reason}`);
+  const onFailed = (reason: string): void =>
+    node.log(`${file} cannot be written, no trace: ${reason}`);
   try {
     makeDirectories(dirname(file));
     const trace = new NodeTrace({
@@ -74,7 +69,7 @@ function open(
       level,
       node: node.id,
       nodes: node.nodeIds,
-      run: runOf({ env: process.env, launcher: findLauncher() }),
+      run,
       nowMs: () => performance.timeOrigin + realClock.now(),
       later: setImmediate,
       onFailed,

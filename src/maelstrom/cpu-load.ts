@@ -1,16 +1,21 @@
 /**
- * Measures how busy this machine's processors are. Under Maelstrom all nodes, the network and the
+ * Measures how busy this machine's CPUs are. Under Maelstrom all nodes, the network and the
  * clients share them, so fewer messages leave more time for requests.
  *
  * Round-trip times are less useful for this. They include deliberate delays of other nodes, and
- * timers are late on an idle machine too, because its processors must wake up.
+ * timers are late on an idle machine too, because its CPUs must wake up.
  */
 
 import { cpus } from 'node:os';
-import type { Clock } from '../replica/index.ts';
+import { type Clock, realClock } from '../replica/index.ts';
 
 /** How long a measurement is used, in milliseconds. */
 const periodMs = 500;
+
+/** A node with its own clock is simulated, so its load is always 0. */
+export function cpuLoadFor(clock: Clock): () => number {
+  return clock === realClock ? measureCpuLoad(clock) : () => 0;
+}
 
 /** Returns a function that gives the load of the last half second, from 0 to 1. */
 export function measureCpuLoad(
@@ -38,7 +43,7 @@ interface CpuTimes {
   readonly total: number;
 }
 
-/** The times of all processors since the machine was started, in milliseconds. */
+/** The times of all CPUs since the machine was started, in milliseconds. */
 function cpuTimes(): CpuTimes {
   let idle = 0;
   let total = 0;

@@ -32,15 +32,11 @@ export {
   type RequestContext,
   type RpcOptions,
 } from './node.ts';
+export type { ServingReplica, ServingSessions, WorkloadObserver } from './observer.ts';
 export { errorReply } from './outcome-reply.ts';
 export type { MessageSink } from './output.ts';
 export { field, integerField, textField } from './request-fields.ts';
-export {
-  type ServeOptions,
-  type ServingReplica,
-  type ServingSessions,
-  serveWorkload,
-  type WorkloadObserver,
-} from './serve-workload.ts';
+export type { ServeOptions } from './serve-options.ts';
+export { serveWorkload } from './serve-workload.ts';
 export { KeyValueService, TimestampService } from './services.ts';
 export type { Asked, MachineGauge, RequestType, Workload } from './workload.ts';

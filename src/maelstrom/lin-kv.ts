@@ -10,7 +10,9 @@ import type {
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
 import type { WireFormat } from '../replica/index.ts';
 import type { MaelstromNode } from './node.ts';
-import { type ServeOptions, serveWorkload, workloadWireFormat } from './serve-workload.ts';
+import type { ServeOptions } from './serve-options.ts';
+import { serveWorkload } from './serve-workload.ts';
+import { sessionWireFormat } from './transport/peer-transport.ts';
 import { workloadLogFormat } from './workload-store.ts';
 import { linKv } from './workloads/lin-kv.ts';
 
@@ -28,7 +30,7 @@ export type LoggedCommand = SessionCommand<KeyValueCommand>;
 export const linKvWireFormat: WireFormat<
   LoggedCommand,
   SessionResult<KeyValueResult>
-> = workloadWireFormat(linKv.machine);
+> = sessionWireFormat(linKv.machine);
 
 /** The format of commands in a store. */
 export const loggedCommandFormat: SnapshotFormat<LoggedCommand> = workloadLogFormat(linKv.machine);

@@ -12,7 +12,7 @@ import { registerLines } from './metrics/lines.ts';
 import { registerLinkTraffic } from './metrics/link-traffic.ts';
 import { type CountedWorkload, registerRequests } from './metrics/requests.ts';
 import type { NodeObserver } from './node.ts';
-import type { WorkloadObserver } from './serve-workload.ts';
+import type { WorkloadObserver } from './observer.ts';
 
 /** The instruments of one node, as the observers that feed them. */
 export interface NodeMetrics<Machine> {

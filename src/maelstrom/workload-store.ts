@@ -6,10 +6,17 @@ import type { SessionCommand } from '../machine/session-command.ts';
 import { parseSessionCommand } from '../machine/session-wire.ts';
 import type { Disk } from '../persistence/disk.ts';
 import { FileStore } from '../persistence/file-store.ts';
+import type { LogStore } from '../persistence/log-store.ts';
 import type { FileStoreOptions } from '../persistence/opening.ts';
 import { StoreRefusal } from '../persistence/refusal.ts';
 import { type Clock, realClock } from '../replica/index.ts';
 import type { MaelstromNode } from './node.ts';
+
+export interface OpenedStore<Command> {
+  readonly store: LogStore<SessionCommand<Command>>;
+  /** Whether an earlier process with the same seed may have written to the store. */
+  readonly mayHaveData: boolean;
+}
 
 /** The parts of a workload that determine its files. */
 export interface StoredWorkload<Command> {

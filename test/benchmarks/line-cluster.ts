@@ -7,7 +7,7 @@ import { parseJson, stringifyJson } from '../../src/machine/json.ts';
 import { serveLinKv } from '../../src/maelstrom/lin-kv.ts';
 import { type Body, checkMessage } from '../../src/maelstrom/message.ts';
 import { MaelstromNode } from '../../src/maelstrom/node.ts';
-import type { ServingReplica } from '../../src/maelstrom/serve-workload.ts';
+import type { ServingReplica } from '../../src/maelstrom/observer.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
 
 export class LineCluster {

@@ -8,9 +8,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { dataDirectory } from '../../src/cli/node-store.ts';
+import { findTestRun } from '../../src/maelstrom/quirks/test-run.ts';
 
-const byItself = { env: {}, launcher: null };
-const under = (pid = 0) => ({ env: {}, launcher: { pid, kind: 'maelstrom' } }) as const;
+const underMaelstrom = (node: string, pid = 0): string =>
+  dataDirectory('/data', findTestRun({ pid, kind: 'maelstrom' }).id, node);
 
 function directory(t: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), 'raftwright-data-'));
@@ -19,13 +20,12 @@ function directory(t: TestContext): string {
 }
 
 test('a node that is started by hand finds its data again', () => {
-  const path = dataDirectory('/data', 'n1', byItself);
+  const path = dataDirectory('/data', findTestRun(null).id, 'n1');
   assert.equal(path, '/data/n1');
 });
 
 test('a run that names itself keeps its nodes apart from those of other runs', () => {
-  const inRun = (run: string): string =>
-    dataDirectory('/data', 'n1', { ...byItself, env: { RAFTWRIGHT_RUN: run } });
+  const inRun = (run: string): string => dataDirectory('/data', run, 'n1');
   assert.equal(inRun('2026-11-21-17'), '/data/2026-11-21-17/n1');
   assert.notEqual(inRun('a'), inRun('b'));
   assert.equal(inRun(''), '/data/n1');
@@ -33,7 +33,7 @@ test('a run that names itself keeps its nodes apart from those of other runs', (
 
 test('no name leads out of the directory, and different names to different ones', () => {
   const names = ['n1', '.', '..', '...', '../n1', 'a/b', 'a%2Fb', '/etc', '%2E', 'ž', 'N1'];
-  const paths = names.map((name) => dataDirectory('/data', name, byItself));
+  const paths = names.map((name) => dataDirectory('/data', '', name));
   assert.equal(new Set(paths).size, names.length);
   for (const path of paths) assert.match(path, /^\/data\/[^/]+$/);
   for (const path of paths) assert.doesNotMatch(path, /\/\.+$/);
@@ -50,9 +50,9 @@ test('under Maelstrom, a Java virtual machine, each of its processes is a run', 
     t.after(() => maelstrom.kill('SIGKILL'));
     await once(maelstrom.stdout, 'data');
     const parentPid = maelstrom.pid ?? 0;
-    const path = dataDirectory('/data', 'n1', under(parentPid));
+    const path = underMaelstrom('n1', parentPid);
     assert.match(path, new RegExp(`^/data/maelstrom-${parentPid}-[0-9]+/n1$`));
-    assert.equal(dataDirectory('/data', 'n1', under(parentPid)), path);
+    assert.equal(underMaelstrom('n1', parentPid), path);
     return path;
   };
   assert.notEqual(await start(), await start());
@@ -83,7 +83,7 @@ test('a Maelstrom that runs several tests keeps their data apart, and a killed n
     maelstrom.stdin.write(`${path}\n`);
     await once(maelstrom.stdout, 'data');
   };
-  const found = (node: string): string => dataDirectory('/data', node, under(maelstrom.pid));
+  const found = (node: string): string => underMaelstrom(node, maelstrom.pid);
 
   const [one, two] = ['20261221T100000.000Z', '20261221T100130.500Z'];
   await toggle(log(one, 'n1'));

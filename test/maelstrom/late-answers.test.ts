@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import type { LinKvOptions } from '../../src/maelstrom/lin-kv.ts';
 import type { Body, MaelstromMessage } from '../../src/maelstrom/message.ts';
 import { MaelstromNode } from '../../src/maelstrom/node.ts';
 import { lastAnswerMs } from '../../src/maelstrom/quirks/client-timeout.ts';
@@ -22,7 +23,7 @@ interface Stalling {
 async function start(
   workload: string,
   nodeIds: readonly string[],
-  options: { readonly requestTimeoutMs?: number; readonly isUnderMaelstrom?: boolean },
+  options: Pick<LinKvOptions, 'requestTimeoutMs' | 'isUnderMaelstrom' | 'warmUp'>,
 ): Promise<Stalling> {
   const virtual = new VirtualClock();
   let lostMs = 0;
@@ -108,4 +109,17 @@ test('a request that Maelstrom kept while the node was down is not answered', as
     assert.equal(node.answerTo(2)?.type, isUnderMaelstrom ? undefined : 'read_ok');
     assert.equal(node.answerTo(3)?.type, 'read_ok');
   }
+});
+
+test('the option warmUp delays the reply to init until it resolves', async () => {
+  let finish = (): void => {};
+  const warmUp = () =>
+    new Promise<void>((resolve) => {
+      finish = resolve;
+    });
+  const node = await start('g-set', ['n0'], { warmUp });
+  assert.equal(node.answerTo(1), undefined);
+  finish();
+  await node.wait(100);
+  assert.equal(node.answerTo(1)?.type, 'init_ok');
 });

@@ -1,8 +1,13 @@
-/** Only a test program is a launcher. */
+/** How a node classifies the process that has started it. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Launcher, launcherOf, type Origin } from '../../src/maelstrom/quirks/launcher.ts';
+import {
+  isTestHarness,
+  type Launcher,
+  launcherOf,
+  type Origin,
+} from '../../src/maelstrom/quirks/launcher.ts';
 
 /** The parent comes first, and has the id 100; its parent has 99. */
 function launcherAmong(commands: readonly string[], more: Partial<Origin> = {}): Launcher | null {
@@ -11,7 +16,6 @@ function launcherAmong(commands: readonly string[], more: Partial<Origin> = {}):
     ancestors,
     parentPid: 100,
     hasRunName: false,
-    isInTemporaryDirectory: () => true,
     ...more,
   });
 }
@@ -43,7 +47,7 @@ test('any program that names its run is a launcher, unless it is a shell script'
   assert.deepEqual(launcherAmong([], { hasRunName: true }), { pid: 100, kind: 'bench' });
 });
 
-test('a shell, a script and an IDE are not launchers, even if they mention one', () => {
+test('a shell, a script and an IDE are not test harnesses, even if they mention one', () => {
   const ide = '/opt/idea/jbr/bin/java -cp lib/app.jar com.intellij.idea.Main /home/ada/maelstrom';
   for (const commands of [
     ['-bash', 'tmux'],
@@ -54,11 +58,31 @@ test('a shell, a script and an IDE are not launchers, even if they mention one',
     [`bash -c ${maelstrom}; bin/lin-kv < lines`],
     ['sh -c /usr/bin/node bin/raftwright test --bin bin/lin-kv; bin/lin-kv < lines'],
   ]) {
-    assert.equal(launcherAmong(commands), null, commands.join());
+    assert.equal(isTestHarness(launcherAmong(commands)), false, commands.join());
   }
 });
 
-test('a hidden parent may be Maelstrom only in the temporary directory', () => {
+test('a node that is started from an interactive shell has no launcher', () => {
+  for (const command of [
+    'bash',
+    '-zsh',
+    '-/bin/zsh',
+    '/bin/zsh -il',
+    '/opt/homebrew/bin/fish --login',
+    '/bin/bash --init-file /Applications/Visual Studio Code.app/integration.sh',
+    '/bin/bash --rcfile /opt/idea/integration.bash -i',
+  ]) {
+    assert.equal(launcherAmong([command, 'tmux']), null, command);
+  }
+});
+
+test('any other program is a launcher, also behind shell scripts', () => {
+  assert.deepEqual(launcherAmong(['python3 test.py', '-zsh']), { pid: 100, kind: 'program' });
+  for (const script of ['sh ./wrap', 'bash -eu wrap', 'sh -c lin-kv', 'bash -lc lin-kv']) {
+    assert.deepEqual(launcherAmong([script, 'python3 test.py']), { pid: 99, kind: 'script' });
+  }
+});
+
+test('if the system hides its processes, the parent is the launcher', () => {
   assert.deepEqual(launcherAmong([]), { pid: 100, kind: 'unknown' });
-  assert.equal(launcherAmong([], { isInTemporaryDirectory: () => false }), null);
 });

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
-import { Pacing } from '../../src/maelstrom/transport/pacing.ts';
+import { PacingTransport } from '../../src/maelstrom/transport/pacing.ts';
 import { asNodeId, type NodeId, type PeerMessage } from '../../src/replica/index.ts';
 
 const [n1, n2, n3, n4, n5] = ['n1', 'n2', 'n3', 'n4', 'n5'].map((name) => asNodeId(name)) as [
@@ -26,17 +26,22 @@ class Paced {
   unreachable: NodeId | null = null;
   load = 0;
   roundTripMs = 0;
-  readonly pacing: Pacing<string, string>;
+  readonly pacing: PacingTransport<string, string>;
 
   constructor(peers: readonly NodeId[] = [n2, n3, n4, n5]) {
-    this.pacing = new Pacing({
-      clock: this.clock,
-      peers,
-      reaches: (peer) => peer !== this.unreachable,
-      send: ({ to, kind }) => this.sent.push({ to, kind, atMs: this.clock.now() }),
-      cpuLoad: () => this.load,
-      roundTripMs: () => this.roundTripMs,
-    });
+    this.pacing = new PacingTransport(
+      {
+        reaches: (peer) => peer !== this.unreachable,
+        send: ({ to, kind }) => this.sent.push({ to, kind, atMs: this.clock.now() }),
+        stop() {},
+      },
+      {
+        clock: this.clock,
+        peers,
+        cpuLoad: () => this.load,
+        roundTripMs: () => this.roundTripMs,
+      },
+    );
   }
 
   send(kind: string, to: NodeId): void {

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Body } from '../../src/maelstrom/message.ts';
-import { bundleBody } from '../../src/maelstrom/transport/peer-packets.ts';
-import { mayArriveTwice } from '../../src/maelstrom/transport/peer-transport.ts';
+import { bundleBody, mayArriveTwice } from '../../src/maelstrom/transport/peer-packets.ts';
 
 test('a forwarded command is never doubled, by itself, in a bundle or on its way round', () => {
   const command = { type: 'forwardRequest', id: 1 };

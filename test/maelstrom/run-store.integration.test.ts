@@ -8,6 +8,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   statSync,
@@ -15,13 +16,14 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { Body } from '../../src/maelstrom/message.ts';
 import { Child, patience, repositoryFile } from '../support/process.ts';
 
 const linKv = [process.execPath, repositoryFile('bin/lin-kv'), ...patience];
+const wrapperScript = ['/bin/sh', '-c', '"$@"; true', 'wrapper', ...linKv];
 const fakeJvm = fileURLToPath(new URL('fake-jvm.js', import.meta.url));
 const init = { type: 'init', node_id: 'n0', node_ids: ['n0'] };
 const write = (value: number) => ({ type: 'write', key: 1, value });
@@ -190,9 +192,8 @@ test('a node finds its data without ps and /proc', async (t) => {
 test('a wrapper script need not use exec', {
   skip: existsSync('/bin/ps') ? false : 'only ps tells the parent of another process',
 }, async (t) => {
-  const wrapped = ['/bin/sh', '-c', '"$@"; true', 'wrapper', ...linKv];
   for (const env of [{ TMPDIR: temporary(t) }, withoutProc(temporary(t))]) {
-    const jvm = await withValue(t, 7, env, wrapped);
+    const jvm = await withValue(t, 7, env, wrapperScript);
     assert.equal(await jvm.valueAfterKill(), 7);
   }
 });
@@ -274,25 +275,78 @@ const systems: { readonly [name: string]: (tmp: string) => Record<string, string
   'without /proc and ps': (tmp) => ({ ...withoutProc(tmp), PATH: tmp }),
 };
 
+/** Starts a node as a child of this process, reads and then writes the key, and stops it. Returns what it has read. */
+async function readInNewProcess(
+  [program = '', ...args]: readonly string[],
+  env: Record<string, string>,
+  src: string,
+  end: 'kill' | 'endOfInput',
+): Promise<unknown> {
+  const node = new Child(program, args, env);
+  for (const [msg_id, body] of [init, read, write(7)].entries()) {
+    node.write(`${JSON.stringify({ src, dest: 'n0', body: { ...body, msg_id } })}\n`);
+    await node.until(({ lines }) => lines.length > msg_id);
+  }
+  if (end === 'kill') node.process.kill('SIGKILL');
+  else node.process.stdin.end();
+  assert.match((await node.ended).stdout, /init_ok.*write_ok/s);
+  const { value, code } = JSON.parse(node.lines[1] ?? '').body;
+  return value ?? `error ${code}`;
+}
+
 for (const [system, envOf] of Object.entries(systems)) {
-  test(`${system}, each node that a person starts is empty, whichever client sends init`, async (t) => {
+  test(`${system}, each node that a script pipes lines into starts empty, whichever client sends init`, async (t) => {
     const env = envOf(temporary(t));
-    for (const directory of ['/', '$TMPDIR']) {
-      for (const src of ['c0', 'c1', 'c2', 'c2', 'me']) {
-        const node = new Child(
-          '/bin/sh',
-          ['-c', `cd "${directory}"; exec "$@"`, 'sh', ...linKv],
-          env,
-        );
-        for (const [msg_id, body] of [init, read, write(1)].entries()) {
-          node.write(`${JSON.stringify({ src, dest: 'n0', body: { ...body, msg_id } })}\n`);
-          await node.until(({ lines }) => lines.length > msg_id);
-        }
-        node.process.stdin.end();
-        const { stdout, stderr } = await node.ended;
-        assert.match(stdout, /init_ok.*"code":20.*write_ok/s, src);
-        assert.doesNotMatch(stderr, /WARNING/);
-      }
+    for (const src of ['c0', 'c2', 'c1', 'c2', 'c2', 'me']) {
+      assert.equal(await readInNewProcess(wrapperScript, env, src, 'endOfInput'), 'error 20', src);
     }
   });
+
+  test(`${system}, a custom harness without RAFTWRIGHT_RUN loses no write when it kills a node`, async (t) => {
+    const env = envOf(temporary(t));
+    assert.equal(await readInNewProcess(linKv, env, 'c0', 'kill'), 'error 20');
+    assert.equal(await readInNewProcess(linKv, env, 'c9', 'kill'), 7);
+    assert.equal(await readInNewProcess(linKv, env, 'c0', 'kill'), 'error 20', 'the next test');
+  });
 }
+
+for (const [how, command, end] of [
+  ["closes a node's input", linKv, 'endOfInput'],
+  ["kills a node's wrapper script", wrapperScript, 'kill'],
+] as const) {
+  test(`a custom harness without RAFTWRIGHT_RUN loses no write when it ${how}`, async (t) => {
+    const env = { TMPDIR: temporary(t) };
+    await readInNewProcess(command, env, 'c0', end);
+    assert.equal(await readInNewProcess(command, env, 'c9', end), 7);
+  });
+}
+
+test('without /proc, --data-dir and --trace keep the tests of Maelstrom apart, as on Linux', async (t) => {
+  const tmp = temporary(t);
+  const command = [...linKv, '--data-dir', join(tmp, 'data'), '--trace', join(tmp, 'trace.jsonl')];
+  const earlier = await withValue(t, 7, withoutProc(tmp), command);
+  assert.equal(await earlier.valueAfterKill(), 7);
+  await earlier.kill();
+  const run = basename(dirname(await earlier.data()));
+  assert.match(run, /^maelstrom-\d+-\d+$/);
+  assert.ok(readFileSync(join(tmp, 'trace.n0.jsonl'), 'utf8').includes(run));
+  const later = new Jvm(t, withoutProc(tmp), command);
+  await later.start();
+  assert.equal(await later.valueAfterKill(), 'error 20');
+  await later.kill();
+});
+
+test('a restarted node whose --data-dir is gone stays out of the cluster', async (t) => {
+  const jvm = await withValue(t, 7, {}, [...linKv, '--data-dir', temporary(t)]);
+  await jvm.kill();
+  rmSync(await jvm.data(), { recursive: true });
+  assert.equal((await jvm.restart())['code'], 13);
+});
+
+test('without /proc, /metrics has the number of open files and their limit', async (t) => {
+  const jvm = await withValue(t, 7, withoutProc(temporary(t)), [...linKv, '--metrics-port', '0']);
+  const metrics = await (await fetch(await jvm.logs(/metrics on (\S+) /))).text();
+  await jvm.kill();
+  assert.match(metrics, /^process_open_fds [1-9]/m);
+  assert.match(metrics, /^process_max_fds [1-9]/m);
+});

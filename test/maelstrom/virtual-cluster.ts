@@ -8,7 +8,8 @@ import { Client } from '../../src/lab/ground/workload/client.ts';
 import type { LinKvOptions } from '../../src/maelstrom/lin-kv.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
 import { MaelstromNode, type Reply } from '../../src/maelstrom/node.ts';
-import { type ServingReplica, serveWorkload } from '../../src/maelstrom/serve-workload.ts';
+import type { ServingReplica } from '../../src/maelstrom/observer.ts';
+import { serveWorkload } from '../../src/maelstrom/serve-workload.ts';
 import type { AnyWorkload } from '../../src/maelstrom/workload.ts';
 import { linKv } from '../../src/maelstrom/workloads/lin-kv.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
@@ -23,7 +24,7 @@ export interface Answer {
 
 /** What a test wants of a node that is not as usual. */
 export type NodeExtras = Partial<
-  Pick<LinKvOptions, 'createStore' | 'observer' | 'settings' | 'leaseReads'>
+  Pick<LinKvOptions, 'createStore' | 'observer' | 'settings' | 'leaseReads' | 'requestTimeoutMs'>
 >;
 
 export class VirtualCluster {

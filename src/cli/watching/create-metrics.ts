@@ -4,30 +4,30 @@ import { basename, join } from 'node:path';
 import { messageOf } from '../../common/message-of.ts';
 import { Sampler } from '../../maelstrom/metrics/sampler.ts';
 import type { MaelstromNode, NodeObserver } from '../../maelstrom/node.ts';
-import { findLauncher } from '../../maelstrom/quirks/launcher.ts';
-import { resultsByLsof, resultsByProc } from '../../maelstrom/quirks/results-directory.ts';
-import type { WorkloadObserver } from '../../maelstrom/serve-workload.ts';
+import type { WorkloadObserver } from '../../maelstrom/observer.ts';
+import { isTestHarness } from '../../maelstrom/quirks/launcher.ts';
+import type { TestRun } from '../../maelstrom/quirks/test-run.ts';
 import type { WalObserver } from '../../observe/instruments/wal.ts';
 import { samplesFolder } from '../../observe/samples/sample.ts';
 import { realClock } from '../../replica/index.ts';
 import { joinHooks } from '../join-hooks.ts';
 import type { NodeFlags } from '../node-flags.ts';
-import type { TestRun } from './node-site.ts';
+import type { SampledRun } from './node-site.ts';
 import { SampleFile } from './sample-file.ts';
 
 /** The observers to create a node with. */
-export interface Watching {
+export interface Metrics {
   readonly node: NodeObserver;
   readonly workload: WorkloadObserver;
   readonly wal: WalObserver;
-  /** Call this when the replica has started. Returns at once, and logs failures. */
-  start(node: MaelstromNode): void;
+  /** Starts the HTTP server and the samples, after the replica has started. Returns at once, and logs failures. */
+  serve(node: MaelstromNode): void;
 }
 
-export async function watchNode(flags: NodeFlags): Promise<Watching> {
+export async function createMetrics(flags: NodeFlags, testRun: TestRun): Promise<Metrics> {
   const { metricsPort, metricsSamples } = flags;
   if (metricsPort === null && metricsSamples === 'off') {
-    return { node: {}, workload: {}, wal: {}, start: () => {} };
+    return { node: {}, workload: {}, wal: {}, serve: () => {} };
   }
   const site =
     metricsPort === null ? null : new (await import('./node-site.ts')).NodeSite(flags, metricsPort);
@@ -41,9 +41,9 @@ export async function watchNode(flags: NodeFlags): Promise<Watching> {
       site?.keepSample(sample.atMs, line);
     },
   });
-  const start = async (node: MaelstromNode): Promise<void> => {
+  const serve = async (node: MaelstromNode): Promise<void> => {
     node.onEnd(() => sampler.stop());
-    const run = await findRun(node, metricsSamples);
+    const run = sampledRun(node, testRun, metricsSamples);
     if (run.samples === null) file.discard();
     else file.open(run.samples, node);
     if (site !== null) await site.listen(node, run);
@@ -53,8 +53,8 @@ export async function watchNode(flags: NodeFlags): Promise<Watching> {
     node: joinHooks(sampler.node, site?.node ?? {}),
     workload: joinHooks(sampler.workload, site?.workload ?? {}),
     wal: site?.wal ?? {},
-    start(node) {
-      start(node).catch((error) => {
+    serve(node) {
+      serve(node).catch((error) => {
         file.discard();
         node.log(`no metrics: ${messageOf(error)}`);
       });
@@ -62,16 +62,19 @@ export async function watchNode(flags: NodeFlags): Promise<Watching> {
   };
 }
 
-async function findRun(node: MaelstromNode, wish: NodeFlags['metricsSamples']): Promise<TestRun> {
-  const { pid, kind } = findLauncher() ?? { pid: process.ppid, kind: null };
-  const named = wish === 'off' ? null : wish;
-  const results = kind === 'maelstrom' ? (resultsByProc(pid) ?? (await resultsByLsof(pid))) : null;
+function sampledRun(
+  node: MaelstromNode,
+  { launcher, results }: TestRun,
+  flag: NodeFlags['metricsSamples'],
+): SampledRun {
+  const launcherPid = launcher !== null && isTestHarness(launcher) ? launcher.pid : process.ppid;
+  const named = flag === 'off' ? null : flag;
   if (results !== null) {
-    const samples = wish === null ? join(results, samplesFolder) : named;
-    return { launcherPid: pid, name: basename(results), samples };
+    const samples = flag === null ? join(results, samplesFolder) : named;
+    return { launcherPid, name: basename(results), samples };
   }
-  if (kind === 'maelstrom' && wish === null) {
+  if (launcher?.kind === 'maelstrom' && flag === null) {
     node.log("no samples: Maelstrom's results were not found. Use --metrics-samples DIR");
   }
-  return { launcherPid: pid, name: process.env['RAFTWRIGHT_RUN'] ?? '', samples: named };
+  return { launcherPid, name: process.env['RAFTWRIGHT_RUN'] ?? '', samples: named };
 }

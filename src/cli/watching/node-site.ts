@@ -3,8 +3,8 @@
 import { version } from '../../common/version.ts';
 import type { MaelstromNode, NodeObserver } from '../../maelstrom/node.ts';
 import { registerNodeMetrics } from '../../maelstrom/node-metrics.ts';
+import type { WorkloadObserver } from '../../maelstrom/observer.ts';
 import type { Run } from '../../maelstrom/quirks/run-data.ts';
-import type { WorkloadObserver } from '../../maelstrom/serve-workload.ts';
 import { registerWalMetrics, type WalObserver } from '../../observe/instruments/wal.ts';
 import { rationed } from '../../observe/metrics/rationed.ts';
 import { Registry } from '../../observe/metrics/registry.ts';
@@ -24,7 +24,7 @@ import { PortBook } from './port-book.ts';
 import { RecentLines } from './recent-lines.ts';
 
 /** The run that a node belongs to. Its name is empty outside a test. */
-export interface TestRun extends Run {
+export interface SampledRun extends Run {
   /** The folder for samples, or null. */
   readonly samples: string | null;
 }
@@ -62,7 +62,7 @@ export class NodeSite {
   }
 
   /** If no port is free, this logs the reason and resolves. */
-  async listen(node: MaelstromNode, run: TestRun): Promise<void> {
+  async listen(node: MaelstromNode, run: SampledRun): Promise<void> {
     this.#served = node;
     const { id, nodeIds } = node;
     const log = (line: string): void => node.log(line);
@@ -92,7 +92,7 @@ export class NodeSite {
     log(`metrics on ${base}/metrics and a live page on ${base}/`);
   }
 
-  #writeTarget(node: MaelstromNode, run: TestRun, port: number): void {
+  #writeTarget(node: MaelstromNode, run: SampledRun, port: number): void {
     if (this.#targets === null) return;
     const { id } = node;
     const log = (line: string): void => node.log(line);

@@ -1,7 +1,7 @@
 /** The state of a node for `/status`. */
 
 import { version } from '../../common/version.ts';
-import type { ServingReplica, WorkloadObserver } from '../../maelstrom/serve-workload.ts';
+import type { ServingReplica, WorkloadObserver } from '../../maelstrom/observer.ts';
 import type { LiveMember, LiveRoleChange, LiveStatus } from '../../observe/pages/live-status.ts';
 import { defaultTickMs } from '../../replica/index.ts';
 import { joinHooks } from '../join-hooks.ts';

@@ -3,7 +3,7 @@
 import { exponentialBuckets } from '../../observe/metrics/histogram.ts';
 import type { Registry } from '../../observe/metrics/registry.ts';
 import { errorCodes } from '../errors.ts';
-import type { ServingSessions, WorkloadObserver } from '../serve-workload.ts';
+import type { ServingSessions, WorkloadObserver } from '../observer.ts';
 import type { MachineGauge, RequestType } from '../workload.ts';
 
 const { timeout, temporarilyUnavailable, malformedRequest, crash } = errorCodes;

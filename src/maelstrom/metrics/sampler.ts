@@ -7,7 +7,7 @@ import { type NodeSample, sampleIntervalMs, type TermRun } from '../../observe/s
 import { type Effect, membersOf, type RaftView, type RoleChange } from '../../raft/index.ts';
 import { type Cancel, type Clock, defaultTickMs } from '../../replica/index.ts';
 import type { NodeObserver } from '../node.ts';
-import type { WorkloadObserver } from '../serve-workload.ts';
+import type { WorkloadObserver } from '../observer.ts';
 import { DurationTally, Tally } from './tally.ts';
 
 /** The number of terms whose entries a sample describes. */

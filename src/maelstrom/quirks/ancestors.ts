@@ -1,7 +1,8 @@
-/** Lists the ancestors of this process. */
+/** Node.js knows only the ID of its parent. This reads more about its ancestors, from /proc or `ps`. */
 
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { isWindows } from '../../common/is-windows.ts';
+import { hasProc, outputOf } from './system-command.ts';
 
 export interface Ancestor {
   readonly pid: number;
@@ -14,11 +15,11 @@ type Description = readonly [parentPid: number, command: string];
 /** Yields the parent first, and stops at a process that the system hides. */
 export function* ancestors(): Iterable<Ancestor> {
   if (isWindows()) return;
-  const describe = existsSync('/proc/self/stat') ? fromProc : fromPs;
+  const describe = hasProc() ? fromProc : fromPs;
   try {
     for (let pid = process.ppid; pid > 0; ) {
       const [parentPid, command] = describe(pid);
-      yield { pid, command };
+      yield { pid, command: command.trim() };
       pid = parentPid;
     }
   } catch {
@@ -31,19 +32,22 @@ function fromProc(pid: number): Description {
   return [Number(parent), readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ')];
 }
 
-/** Maelstrom waits 10 s for the answer to `init`. */
-const maxWaitMs = 3000;
-
-/** Describes a process with `ps`, using only POSIX flags. */
+/** Uses only POSIX flags. */
 function fromPs(pid: number): Description {
-  const { execFileSync } = process.getBuiltinModule('node:child_process');
-  const line = execFileSync('ps', ['-o', 'ppid=', '-o', 'args=', '-p', `${pid}`], {
-    // Other variables, such as COLUMNS, change the output.
-    env: { PATH: process.env['PATH'] },
-    stdio: 'pipe',
-    encoding: 'utf8',
-    timeout: maxWaitMs,
-  });
-  const [, parent, command = ''] = /(\d+) +(.*)/.exec(line) ?? [];
+  const line = outputOf('ps', ['-o', 'ppid=', '-o', 'args=', '-p', `${pid}`]);
+  const [, parent, command] = /(\d+) +(.*)/.exec(line) ?? [];
+  if (command === undefined) throw new Error(`ps does not list process ${pid}`);
   return [Number(parent), command];
+}
+
+/** The digits of a process's start time, which distinguish it from others with its ID; empty if it has ended. */
+export function startTimeOf(pid: number): string {
+  if (!hasProc()) return outputOf('ps', ['-o', 'lstart=', '-p', `${pid}`]).replace(/\D/g, '');
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
+    // Field 22 in proc(5). Field 2 is in parentheses, and may contain spaces.
+    return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? '';
+  } catch {
+    return '';
+  }
 }

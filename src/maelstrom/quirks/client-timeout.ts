@@ -21,7 +21,19 @@ const patient: ReadonlySet<string> = new Set([
   'unique-ids',
 ]);
 
-/** Above this load, the processors are never idle. */
+/**
+ * A write at a follower takes four latencies, and a lin-kv client waits for ten. The timeout stays
+ * below ten, because the node overestimates the latency.
+ */
+const timeoutLatencies = 9;
+
+/**
+ * The estimate of the latency saturates with the election timeout. From there on, the node assumes
+ * the latency at which a round trip takes that whole timeout.
+ */
+const saturation = { estimateMs: 360, assumedMs: 1000 };
+
+/** Above this load, the CPUs are never idle. */
 const starvedLoad = 0.98;
 
 /** Whether an answer after a timeout goes to a client that no longer exists. */
@@ -35,8 +47,10 @@ export function clientTimeoutMs(workload: string, meanLatencyMs = 0): number {
 }
 
 /** The time limit for an answer, in milliseconds. It leaves enough time to reach the client. */
-export function defaultRequestTimeoutMs(workload: string): number {
-  return patient.has(workload) ? 4500 : 950;
+export function defaultRequestTimeoutMs(workload: string, meanLatencyMs: number): number {
+  if (patient.has(workload)) return 4500;
+  const latencyMs = meanLatencyMs < saturation.estimateMs ? meanLatencyMs : saturation.assumedMs;
+  return Math.max(950, timeoutLatencies * latencyMs);
 }
 
 /**

@@ -1,20 +1,21 @@
 /**
- * Finds the *launcher* of a node: the test program that starts and restarts all nodes of a run.
- * Wrapper scripts may stand between the two. A node that a person or any other program starts has
- * no launcher.
+ * A test harness does not identify itself to its nodes. So a node searches its ancestors for the
+ * *launcher*: the process that starts and restarts all nodes of a run. Wrapper scripts may stand
+ * between the two. A node that is started from an interactive shell has no launcher.
  */
 
-import { realpathSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { isWindows } from '../../common/is-windows.ts';
 import { type Ancestor, ancestors } from './ancestors.ts';
 
 export interface Launcher {
   readonly pid: number;
   /**
-   * `bench` is also any other program that sets RAFTWRIGHT_RUN. `unknown` may be Maelstrom, on a
-   * system that does not show its processes.
+   * - `bench`: `raftwright test`, or any program that sets RAFTWRIGHT_RUN.
+   * - `program`: any other program, which is the node's parent. It may be a harness.
+   * - `script`: the node's parent is a shell script, which may be a harness, a wrapper or a manual experiment.
+   * - `unknown`: the system does not show its processes.
    */
-  readonly kind: 'maelstrom' | 'bench' | 'unknown';
+  readonly kind: 'maelstrom' | 'bench' | 'program' | 'script' | 'unknown';
 }
 
 /** The facts from which a process infers its launcher. */
@@ -23,14 +24,17 @@ export interface Origin {
   readonly ancestors: Iterable<Ancestor>;
   readonly parentPid: number;
   readonly hasRunName: boolean;
-  /** Maelstrom starts its nodes in the temporary directory. */
-  readonly isInTemporaryDirectory: () => boolean;
 }
 
 /** The path of a program may have spaces, but a flag ends it: `sh -c /bin/java …` is a shell. */
 const java = /^(((?! -).)*\/)?java /;
 const bench = /^(((?! -).)*\/)?node(js)? (.*[/ ])?raftwright test /;
-const shell = /^(\S*\/)?(a|ba|da|fi|k|z)?sh /;
+const shell = /^-?(\S*\/)?(a|ba|da|fi|k|t?c|z)?sh( |$)/;
+
+/** A shell's command line without a script or `-c`. The terminals of IDEs pass a startup file. */
+const onlyFlags = /^\S+( -[a-bd-z]+| --[a-z-]+)*( --(rcfile|init-file|init-command) .*)?$/;
+
+const isScript = (command: string): boolean => shell.test(command) && !onlyFlags.test(command);
 
 /** Any test has `--bin`. Leiningen hides the arguments, but names the project. */
 const maelstromArguments =
@@ -45,7 +49,6 @@ export function findLauncher(): Launcher | null {
     ancestors: ancestors(),
     parentPid: process.ppid,
     hasRunName: Boolean(process.env['RAFTWRIGHT_RUN']),
-    isInTemporaryDirectory,
   });
   return found;
 }
@@ -58,17 +61,15 @@ export function launcherOf(origin: Origin): Launcher | null {
     others.push({ pid, command });
   }
   // A wrapper script is a new process at each start.
-  const pid = others.find(({ command }) => !shell.test(command))?.pid ?? origin.parentPid;
+  const pid = others.find(({ command }) => !isScript(command))?.pid ?? origin.parentPid;
   if (origin.hasRunName) return { pid, kind: 'bench' };
-  return others.length === 0 && origin.isInTemporaryDirectory() ? { pid, kind: 'unknown' } : null;
+  const parent = others[0]?.command;
+  if (parent === undefined) return isWindows() ? null : { pid, kind: 'unknown' };
+  if (isScript(parent)) return { pid, kind: 'script' };
+  return shell.test(parent) ? null : { pid, kind: 'program' };
 }
 
-/** Java on Linux ignores TMPDIR. */
-function isInTemporaryDirectory(): boolean {
-  try {
-    const directory = realpathSync.native('.');
-    return directory === '/tmp' || directory === realpathSync.native(tmpdir());
-  } catch {
-    return false;
-  }
+/** Whether the launcher is known to follow Maelstrom's conventions. */
+export function isTestHarness(launcher: Launcher | null): boolean {
+  return launcher?.kind === 'maelstrom' || launcher?.kind === 'bench';
 }

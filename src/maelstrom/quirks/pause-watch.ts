@@ -1,6 +1,6 @@
 /**
- * Notices that the process was paused. Requests wait in its pipe and in Maelstrom meanwhile, and
- * then arrive at once. Their clients may have left.
+ * While a node is paused, requests wait in its pipe and in Maelstrom. They look new when they arrive,
+ * although their clients may have left. So this detects pauses, to date such requests.
  */
 
 import type { Cancel, Clock } from '../../replica/index.ts';

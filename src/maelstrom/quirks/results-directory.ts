@@ -1,5 +1,5 @@
 /**
- * Finds the directory of the test that a Maelstrom process is running. Maelstrom does not pass it to nodes.
+ * Maelstrom does not pass the directory of a test to its nodes, so they find it among Maelstrom's open files.
  *
  * With `--test-count`, one process runs several tests, one after the other. The directory of each test is named after
  * its start time. Maelstrom opens the node's log there before it starts or restarts the node, and closes it when the
@@ -9,8 +9,12 @@
 
 import { readdirSync, readlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { hasProc, outputOf } from './system-command.ts';
 
-const lsofWaitMs = 20_000;
+/** The directory of the test that this Maelstrom process is running, or null. */
+export function resultsDirectory(pid: number): string | null {
+  return hasProc() ? resultsByProc(pid) : resultsByLsof(pid);
+}
 
 /** Finds the test's directory through /proc. Null if /proc is unreadable, or the process has no node log open. */
 export function resultsByProc(pid: number): string | null {
@@ -30,14 +34,9 @@ export function resultsByProc(pid: number): string | null {
 }
 
 /** Finds the test's directory with lsof, on systems without /proc such as macOS. */
-export async function resultsByLsof(pid: number): Promise<string | null> {
-  const { execFile } = await import('node:child_process');
-  const flags = ['-n', '-P', '-p', String(pid), '-Fn'];
-  // lsof may exit with an error even after listing most files. In the C locale, it escapes non-ASCII characters.
-  const options = { env: { PATH: process.env['PATH'] }, timeout: lsofWaitMs };
-  const listing = await new Promise<string>((resolve) => {
-    execFile('lsof', flags, options, (_error, stdout) => resolve(stdout));
-  });
+export function resultsByLsof(pid: number): string | null {
+  // In the C locale, lsof escapes non-ASCII characters.
+  const listing = outputOf('lsof', ['-n', '-P', '-p', String(pid), '-Fn']);
   return resultsAmong([...listing.matchAll(/^n(.*)$/gm)].map(([, path = '']) => unescaped(path)));
 }
 

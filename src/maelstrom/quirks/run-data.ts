@@ -1,5 +1,6 @@
 /**
- * The directories in which nodes keep their data for the time of a run:
+ * Maelstrom neither provides nor removes data directories. So nodes create their own, and remove
+ * those of runs that have ended:
  *
  *     TMPDIR/raftwright-UID/LAUNCHER[-RUN]/NODE/TEST-PID
  *

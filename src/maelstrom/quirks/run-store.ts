@@ -1,9 +1,9 @@
 /**
- * The default store of a node. It survives a kill of the node, and ends with the run.
+ * Maelstrom may kill and restart a node, but gives it no directory for its term, vote and log. So by
+ * default, a node keeps them in temporary files that belong to its launcher.
  *
- * Maelstrom gives a node neither a directory nor a name of the run. So the run is identified by its
- * launcher. One launcher may run several tests, and process ids are reused, so a first start always
- * gets an empty directory, and only a restart looks for data. `init` tells which of the two it is.
+ * One launcher may run several tests, and process IDs are reused, so a first start always gets an
+ * empty directory, and only a restart looks for data. `init` shows which of the two it is.
  */
 
 import { existsSync } from 'node:fs';
@@ -12,65 +12,71 @@ import type { SessionCommand } from '../../machine/session-command.ts';
 import type { FileStore } from '../../persistence/file-store.ts';
 import { identityFile } from '../../persistence/identity.ts';
 import type { LogStore } from '../../persistence/log-store.ts';
+import { MemoryStore } from '../../persistence/memory.ts';
 import { unsyncedDisk } from '../../persistence/unsynced-disk.ts';
 import { withLoading } from '../../persistence/with-loading.ts';
 import { errorCodes, RpcError } from '../errors.ts';
 import type { MaelstromNode } from '../node.ts';
-import { type StoredWorkload, workloadStore } from '../workload-store.ts';
-import { findLauncher, type Launcher } from './launcher.ts';
+import { type OpenedStore, type StoredWorkload, workloadStore } from '../workload-store.ts';
+import { isTestHarness, type Launcher } from './launcher.ts';
 import { createNodeData, findNodeData, type Run, removeData, removeEndedRuns } from './run-data.ts';
-
-interface RunStore<Command> {
-  readonly store: LogStore<SessionCommand<Command>>;
-  /** Whether an earlier start of the node has created the store. */
-  readonly isFound: boolean;
-}
 
 /** Small, because segments are preallocated and most runs write little. */
 const segmentBytes = 1024 * 1024;
 
-/** Whether a test has killed the node earlier. A person may send a first `init` from any client. */
-export function isRestartedByTest(node: MaelstromNode): boolean {
-  return node.isRestarted && launcherFor(node) !== null;
-}
-
-/** An unknown launcher is not Maelstrom if it does not number its messages. */
-function launcherFor(node: MaelstromNode): Launcher | null {
-  const launcher = findLauncher();
-  return launcher?.kind === 'unknown' && node.isRestarted && node.initId === 0 ? null : launcher;
-}
-
 /**
- * The store for the run. Null outside a test, or if the data cannot be kept. Memory is enough until the node is killed.
+ * The store for the run. It is in memory without a launcher, or if files cannot be used.
  *
- * @throws RpcError when a restarted node has lost its data, because it could break its promises
+ * @throws RpcError when a restarted node has lost its data, because it could then vote twice or lose commits
  */
 export async function storeForRun<Command>(
   node: MaelstromNode,
   workload: StoredWorkload<Command>,
-): Promise<RunStore<Command> | null> {
-  const launcher = launcherFor(node);
-  if (launcher === null) {
-    node.log('data in memory, because no test has started this node');
-    return null;
-  }
-  // Maelstrom may have inherited the variable, which is then the same in all its tests.
-  const name = launcher.kind === 'maelstrom' ? '' : (process.env['RAFTWRIGHT_RUN'] ?? '');
+  launcher: Launcher | null,
+): Promise<OpenedStore<Command>> {
   try {
-    return await storeInFiles(node, workload, { launcherPid: launcher.pid, name });
+    if (launcher !== null) return await storeInFiles(node, workload, launcher);
+    node.log('data in memory, because no test has started this node');
   } catch (error) {
     const { message } = error as Error;
-    if (node.isRestarted) throw refusal(node, message);
+    if (isKnownRestart(node, launcher)) {
+      const remedy =
+        'Its temporary directory (TMPDIR) must be writable, and a wrapper script should use exec';
+      throw dataLost(node, `${message}. ${remedy}`);
+    }
     node.log(`WARNING: data in memory only, so the node cannot survive a kill: ${message}`);
-    return null;
   }
+  return { store: new MemoryStore(), mayHaveData: false };
+}
+
+/** Uses a store that the user has chosen, and warns if a restart has emptied it. */
+export function givenStore<Command>(
+  node: MaelstromNode,
+  store: LogStore<SessionCommand<Command>>,
+  launcher: Launcher | null,
+): OpenedStore<Command> {
+  if (store instanceof MemoryStore && isKnownRestart(node, launcher)) {
+    node.log(
+      'WARNING: restarted with a store in memory, so term, vote and log are lost, and answers may be wrong',
+    );
+  }
+  return { store, mayHaveData: false };
+}
+
+/** Only a harness gives meaning to the sender of `init`. A hidden launcher that numbers its messages counts as one. */
+export function isKnownRestart(node: MaelstromNode, launcher: Launcher | null): boolean {
+  const isHiddenHarness = launcher?.kind === 'unknown' && node.initId > 0;
+  return node.isRestarted && (isTestHarness(launcher) || isHiddenHarness);
 }
 
 async function storeInFiles<Command>(
   node: MaelstromNode,
   workload: StoredWorkload<Command>,
-  run: Run,
-): Promise<RunStore<Command>> {
+  { kind, pid }: Launcher,
+): Promise<OpenedStore<Command>> {
+  // Maelstrom may have inherited the variable, which is then the same in all its tests.
+  const name = kind === 'maelstrom' ? '' : (process.env['RAFTWRIGHT_RUN'] ?? '');
+  const run = { launcherPid: pid, name };
   const found = earlierData(node, run);
   if (found === null) removeEndedRuns();
   const path = found ?? createNodeData(run, node.id);
@@ -78,7 +84,17 @@ async function storeInFiles<Command>(
   const store = found === null ? await created(files, path) : files;
   node.log(`data in ${path}`);
   node.onEnd(() => void files.close().catch(() => {}));
-  return { store, isFound: found !== null };
+  if (kind === 'script' || kind === 'unknown') removeAtEndOfInput(node, path);
+  return { store, mayHaveData: found !== null };
+}
+
+/** In a script, each `… | lin-kv` is an experiment of its own, so only a kill leaves data behind. */
+function removeAtEndOfInput(node: MaelstromNode, path: string): void {
+  const parentPid = process.ppid;
+  node.onEnd(() => {
+    // The input also ends when a harness kills the node's wrapper script.
+    if (process.ppid === parentPid) removeData(path);
+  });
 }
 
 /** The node's earlier data, or null at a first start. A named run has only one test, so `init` does not matter. */
@@ -103,8 +119,9 @@ async function created<Command>(
   }
 }
 
-function refusal(node: MaelstromNode, why: string): RpcError {
-  const text = `this node was restarted, and stays out of the cluster without its term, vote and log: ${why}. Its temporary directory (TMPDIR) must be writable, and a wrapper script should use exec`;
+/** Logs and returns the reply to `init` of a restarted node whose data is gone. */
+export function dataLost(node: MaelstromNode, why: string): RpcError {
+  const text = `this node was restarted, and stays out of the cluster without its term, vote and log: ${why}`;
   node.log(text);
   return new RpcError(errorCodes.crash, text);
 }

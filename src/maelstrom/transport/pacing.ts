@@ -1,40 +1,45 @@
 /**
- * Decides when messages to the other nodes are sent.
+ * Under Maelstrom, a message between nodes costs about as much CPU time as a client's request, and
+ * all processes share the same CPUs. So the number of messages limits throughput.
  *
- * A message costs the sender, Maelstrom and the receiver about as much processor time as a client's
- * request. So a busy node sends few, full messages, and an idle one sends each at once. A node may
- * send a few waves of requests immediately. After that, its requests leave in waves at a fixed
- * spacing, and its answers wait up to a quarter of that time for other messages to the same node.
- * On busy processors, the spacing is longer.
+ * This transport sends each message at once while the node is idle, and batches them while it is
+ * busy. It is a token bucket: a batch of requests takes a token, and a new token arrives after each
+ * *spacing*. Responses linger for up to a quarter of the spacing, to share a line with other
+ * messages. The spacing grows with the CPU load.
  *
- * A leader's wave costs two messages for each follower. So beyond seven nodes, the spacing also
- * grows with the cluster and with the round trip: a slow or overloaded network gets fewer waves.
- * Smaller clusters slow down only for a long round trip.
+ * A leader's batch costs two messages for each follower. So beyond seven nodes, the spacing also
+ * grows with the cluster and with the round trip. Smaller clusters slow down only for a long round trip.
  *
- * In a wave that had to wait, a leader asks only as many followers as it needs for a majority. The
- * others get their entries with the next answer to them, or one spacing later.
+ * A busy leader sends a batch only to as many followers as it needs for a majority. The others get
+ * their entries with the next response to them, or one spacing later.
  */
 
 import { smallClusterSize } from '../../raft/settings.ts';
-import type { Cancel, Clock, NodeId, PeerMessage, PeerMessageKind } from '../../replica/index.ts';
+import type {
+  Cancel,
+  Clock,
+  NodeId,
+  PeerMessage,
+  PeerMessageKind,
+  Transport,
+} from '../../replica/index.ts';
 
-export interface PacingOptions<Command, Result> {
+type InnerTransport<Command, Result> = Required<Omit<Transport<Command, Result>, 'measures'>>;
+
+export interface PacingOptions {
   readonly clock: Clock;
   /** The other nodes. */
   readonly peers: readonly NodeId[];
-  /** Whether messages can reach a node, as far as is known. */
-  readonly reaches: (peer: NodeId) => boolean;
-  readonly send: (message: PeerMessage<Command, Result>) => void;
-  /** The recent load of the processors, from 0 to 1. */
+  /** The recent CPU load, from 0 to 1. */
   readonly cpuLoad: () => number;
   /** The time in which this node's followers answer, in milliseconds; 0 if it does not lead. */
   readonly roundTripMs: () => number;
 }
 
-/** The number of waves that may be sent immediately. */
+/** The number of batches that may be sent immediately. */
 const burst = 8;
 
-/** The time between later waves on idle and on busy processors, in milliseconds. */
+/** The time between later batches on idle and on busy CPUs, in milliseconds. */
 const spacingsMs = { idle: 10, busy: 35 };
 
 /** Each node beyond seven adds this time to the spacing, or this share of the round trip if more. */
@@ -44,7 +49,7 @@ const perNode = { ms: 4, share: 0.04 };
 const longRoundTripMs = 350;
 
 /** The most that the round trip adds to the spacing. */
-const mostByRoundTrip = { ms: 300, share: 0.3 };
+const maxByRoundTrip = { ms: 300, share: 0.3 };
 
 /** Between these loads, the spacing grows from the idle to the busy value. */
 const loads = { idle: 0.6, busy: 0.8 };
@@ -53,15 +58,15 @@ const loads = { idle: 0.6, busy: 0.8 };
 const lingerShare = 1 / 4;
 
 /** What a message waits for when the node is busy. */
-type Patience =
+type Delay =
   /** Nothing, because elections and snapshots are rare. */
   | 'none'
   /** Other messages to the same node, for a short time. */
-  | 'company'
-  /** The next wave. */
-  | 'wave';
+  | 'linger'
+  /** The next batch. */
+  | 'batch';
 
-const patienceOf: { readonly [K in PeerMessageKind]: Patience } = {
+const delayOf: { readonly [K in PeerMessageKind]: Delay } = {
   preVoteRequest: 'none',
   preVoteResponse: 'none',
   voteRequest: 'none',
@@ -70,16 +75,16 @@ const patienceOf: { readonly [K in PeerMessageKind]: Patience } = {
   timeoutNow: 'none',
   snapshotRequest: 'none',
   snapshotResponse: 'none',
-  appendResponse: 'company',
-  heartbeatResponse: 'company',
-  readIndexResponse: 'company',
-  forwardResponse: 'company',
-  forwardQuestion: 'company',
-  commitHint: 'company',
-  appendRequest: 'wave',
-  heartbeatRequest: 'wave',
-  readIndexRequest: 'wave',
-  forwardRequest: 'wave',
+  appendResponse: 'linger',
+  heartbeatResponse: 'linger',
+  readIndexResponse: 'linger',
+  forwardResponse: 'linger',
+  forwardQuestion: 'linger',
+  commitHint: 'linger',
+  appendRequest: 'batch',
+  heartbeatRequest: 'batch',
+  readIndexRequest: 'batch',
+  forwardRequest: 'batch',
 };
 
 const doNothing = (): void => {};
@@ -87,28 +92,30 @@ const doNothing = (): void => {};
 /** The messages that wait for one node. */
 interface Queue<Command, Result> {
   messages: PeerMessage<Command, Result>[];
-  /** Whether the next wave sends it. */
-  isInWave: boolean;
-  /** When it is sent if no wave comes before. */
+  /** Whether the next batch sends it. */
+  isInBatch: boolean;
+  /** When it is sent if no batch comes before. */
   dueMs: number;
   cancel: Cancel;
-  readonly leave: () => void;
+  readonly flush: () => void;
 }
 
-export class Pacing<Command, Result> {
-  readonly #options: PacingOptions<Command, Result>;
+export class PacingTransport<Command, Result> implements Transport<Command, Result> {
+  readonly #inner: InnerTransport<Command, Result>;
+  readonly #options: PacingOptions;
   readonly #queues = new Map<NodeId, Queue<Command, Result>>();
-  /** The number of waves that could be sent immediately at `#countedAtMs`. */
-  #inHand = burst;
-  #countedAtMs: number;
-  #isWaveDue = false;
+  /** The number of batches that could be sent immediately at `#refilledAtMs`. */
+  #tokens = burst;
+  #refilledAtMs: number;
+  #isBatchDue = false;
   #spacingMs = spacingsMs.idle;
   /** The part of the spacing that a large cluster or a long round trip adds. */
   #crowdingMs = 0;
 
-  constructor(options: PacingOptions<Command, Result>) {
+  constructor(inner: InnerTransport<Command, Result>, options: PacingOptions) {
+    this.#inner = inner;
     this.#options = options;
-    this.#countedAtMs = options.clock.now();
+    this.#refilledAtMs = options.clock.now();
   }
 
   /** Sends a message at once, or when it is efficient. */
@@ -118,26 +125,34 @@ export class Pacing<Command, Result> {
     // Most queues get one message, and `push` would allocate room for many.
     if (queue.messages.length === 0) queue.messages = [message];
     else add(queue.messages, message);
-    const patience = patienceOf[kind];
-    this.#count();
-    const hasMuchToSay = this.#inHand < burst / 2;
-    const companyMs = hasMuchToSay ? lingerShare * this.#spacingMs : 0;
-    if (patience === 'none') this.#sendWithin(queue, 0);
-    else if (patience === 'company') this.#sendWithin(queue, companyMs);
-    else if (hasMuchToSay && this.#isSpare(kind, to)) this.#sendWithin(queue, this.#spacingMs);
+    const delay = delayOf[kind];
+    this.#refill();
+    const isBusy = this.#tokens < burst / 2;
+    const lingerMs = isBusy ? lingerShare * this.#spacingMs : 0;
+    if (delay === 'none') this.#sendWithin(queue, 0);
+    else if (delay === 'linger') this.#sendWithin(queue, lingerMs);
+    else if (isBusy && this.#isSpare(kind, to)) this.#sendWithin(queue, this.#spacingMs);
     else {
-      queue.isInWave = true;
-      this.#scheduleWave(companyMs);
+      queue.isInBatch = true;
+      this.#scheduleBatch(lingerMs);
     }
+  }
+
+  reaches(peer: NodeId): boolean {
+    return this.#inner.reaches(peer);
+  }
+
+  stop(): void {
+    this.#inner.stop();
   }
 
   /** Whether the leader can expect a majority without this follower. */
   #isSpare(kind: PeerMessageKind, to: NodeId): boolean {
     if (kind !== 'appendRequest' && kind !== 'heartbeatRequest') return false;
-    const { peers, reaches } = this.#options;
+    const { peers } = this.#options;
     let needed = Math.ceil(peers.length / 2);
     for (const peer of peers) {
-      if (!reaches(peer)) continue;
+      if (!this.reaches(peer)) continue;
       if (peer === to) return false;
       if (--needed === 0) break;
     }
@@ -149,21 +164,21 @@ export class Pacing<Command, Result> {
     if (known !== undefined) return known;
     const queue: Queue<Command, Result> = {
       messages: [],
-      isInWave: false,
+      isInBatch: false,
       dueMs: Number.POSITIVE_INFINITY,
       cancel: doNothing,
-      leave: () => this.#leave(queue),
+      flush: () => this.#flush(queue),
     };
     this.#queues.set(node, queue);
     return queue;
   }
 
-  /** Updates the number of waves that may be sent immediately. */
-  #count(): void {
+  /** Updates the number of batches that may be sent immediately. */
+  #refill(): void {
     const nowMs = this.#options.clock.now();
-    const gained = (nowMs - this.#countedAtMs) / this.#spacingMs;
-    this.#inHand = Math.min(burst, this.#inHand + gained);
-    this.#countedAtMs = nowMs;
+    const gained = (nowMs - this.#refilledAtMs) / this.#spacingMs;
+    this.#tokens = Math.min(burst, this.#tokens + gained);
+    this.#refilledAtMs = nowMs;
     const busyness = (this.#options.cpuLoad() - loads.idle) / (loads.busy - loads.idle);
     const longer = (spacingsMs.busy - spacingsMs.idle) * Math.min(1, Math.max(0, busyness));
     this.#spacingMs = spacingsMs.idle + longer + this.#crowdingMs;
@@ -173,22 +188,22 @@ export class Pacing<Command, Result> {
     const roundTripMs = this.#options.roundTripMs();
     const beyond = Math.max(0, this.#options.peers.length + 1 - smallClusterSize);
     const wantedMs = Math.max(beyond * perNode.share * roundTripMs, roundTripMs - longRoundTripMs);
-    const mostMs = Math.min(mostByRoundTrip.share * roundTripMs, mostByRoundTrip.ms);
-    return Math.max(beyond * perNode.ms, Math.min(wantedMs, mostMs));
+    const maxMs = Math.min(maxByRoundTrip.share * roundTripMs, maxByRoundTrip.ms);
+    return Math.max(beyond * perNode.ms, Math.min(wantedMs, maxMs));
   }
 
-  #scheduleWave(leastMs: number): void {
-    if (this.#isWaveDue) return;
-    this.#isWaveDue = true;
-    this.#soon(Math.max(leastMs, (1 - this.#inHand) * this.#spacingMs), this.#sendWave);
+  #scheduleBatch(minMs: number): void {
+    if (this.#isBatchDue) return;
+    this.#isBatchDue = true;
+    this.#soon(Math.max(minMs, (1 - this.#tokens) * this.#spacingMs), this.#sendBatch);
   }
 
-  readonly #sendWave = (): void => {
-    this.#isWaveDue = false;
+  readonly #sendBatch = (): void => {
+    this.#isBatchDue = false;
     this.#crowdingMs = this.#chooseCrowdingMs();
-    this.#count();
-    this.#inHand = Math.max(0, this.#inHand - 1);
-    for (const queue of this.#queues.values()) if (queue.isInWave) this.#leave(queue);
+    this.#refill();
+    this.#tokens = Math.max(0, this.#tokens - 1);
+    for (const queue of this.#queues.values()) if (queue.isInBatch) this.#flush(queue);
   };
 
   #sendWithin(queue: Queue<Command, Result>, waitMs: number): void {
@@ -196,7 +211,7 @@ export class Pacing<Command, Result> {
     if (dueMs >= queue.dueMs) return;
     queue.cancel();
     queue.dueMs = dueMs;
-    queue.cancel = this.#soon(waitMs, queue.leave);
+    queue.cancel = this.#soon(waitMs, queue.flush);
   }
 
   /** Calls `action` after `waitMs`, but never before the current work is done. */
@@ -207,13 +222,13 @@ export class Pacing<Command, Result> {
     return doNothing;
   }
 
-  #leave(queue: Queue<Command, Result>): void {
+  #flush(queue: Queue<Command, Result>): void {
     queue.cancel();
     queue.dueMs = Number.POSITIVE_INFINITY;
-    queue.isInWave = false;
+    queue.isInBatch = false;
     const { messages } = queue;
     queue.messages = [];
-    for (const message of messages) this.#options.send(message);
+    for (const message of messages) this.#inner.send(message);
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * The links from one node to the others. Packets for the same node in one turn are sent as one
- * message.
+ * Maelstrom spends CPU time on each line, almost regardless of its length. So packets for the same
+ * peer in one turn of the event loop are bundled into one line.
  */
 
 import type { Fields } from '../../raft/parsing/fields.ts';

@@ -107,3 +107,20 @@ export function partsOf({ parts: text }: Body): readonly Json[] {
   if (!Array.isArray(parts)) throw malformed('parts is not an array');
   return parts;
 }
+
+/**
+ * Whether a network that duplicates messages may duplicate this one. It must not contain a
+ * `forwardRequest`, which Transport never delivers twice.
+ */
+export function mayArriveTwice(body: Body): boolean {
+  switch (body.type) {
+    case 'forwardRequest':
+      return false;
+    case 'relay':
+      return mayArriveTwice(body['message'] as unknown as Body);
+    case 'bundle':
+      return partsOf(body).every((part) => mayArriveTwice(part as unknown as Body));
+    default:
+      return true;
+  }
+}

@@ -1,135 +1,149 @@
-/** The transport between replicas on Maelstrom nodes. */
+/**
+ * The transport between Maelstrom nodes. An outgoing message passes three layers, and each wraps the next:
+ *
+ *     PacingTransport      delays and merges messages while the node is busy    pacing.ts
+ *       RelayingTransport  routes around broken links                           replica/relaying
+ *         PeerLinks        writes one line for each peer and turn               peer-links.ts
+ *
+ * An incoming message is unpacked, and passes only the relaying layer. None of this is part of
+ * Raft, to which these layers are only a network with delays.
+ */
 
-import { asNodeId, type NodeId } from '../../raft/index.ts';
+import type { SessionCommand, SessionResult } from '../../machine/session-command.ts';
+import { parseSessionCommand, parseSessionResult } from '../../machine/session-wire.ts';
+import { asNodeId, createRandom } from '../../raft/index.ts';
+import { drawLife } from '../../raft/life.ts';
 import { DirectTransport, type Wiring } from '../../replica/direct-transport.ts';
 import {
   type Addressed,
-  type Clock,
-  type PeerMessage,
-  type PeerMessageKind,
+  defaultTickMs,
   parsePeerMessage,
   peerMessageKinds,
   RelayingTransport,
+  type Replica,
+  realClock,
   type Transport,
   type WireFormat,
 } from '../../replica/index.ts';
 import { jsonFieldsOf } from '../../replica/message-fields.ts';
 import { packetFields } from '../../replica/relaying/packet-fields.ts';
+import type { ReplicaMessage } from '../../replica/replica-options.ts';
+import { cpuLoadFor } from '../cpu-load.ts';
 import { malformed } from '../errors.ts';
 import type { Body } from '../message.ts';
 import type { MaelstromNode } from '../node.ts';
-import { Pacing } from './pacing.ts';
+import type { ServingReplica } from '../observer.ts';
+import type { ServeOptions } from '../serve-options.ts';
+import { PacingTransport } from './pacing.ts';
 import { PeerLinks } from './peer-links.ts';
-import { packetTypes, parsePackets, partsOf } from './peer-packets.ts';
+import { packetTypes, parsePackets } from './peer-packets.ts';
 
-export interface PeerTransportOptions<Command, Result> {
-  readonly node: MaelstromNode;
-  readonly clock: Clock;
-  /** Identifies this run of the node: see raft/life.ts. */
-  readonly life: number;
-  /** Whether messages are sent around broken links. */
-  readonly relaying: boolean;
-  readonly format: WireFormat<Command, Result>;
-  readonly deliver: (message: PeerMessage<Command, Result>) => void;
-  readonly onLost: (peer: NodeId) => void;
-  /** A malformed message was dropped. */
-  readonly onMalformed: (from: string, fault: string) => void;
-  /** See `PacingOptions`. */
-  readonly cpuLoad: () => number;
-  /** See `PacingOptions`. */
-  readonly roundTripMs: () => number;
-}
+type PeerOptions = Pick<
+  ServeOptions<never, never, never, unknown>,
+  'clock' | 'observer' | 'relaying' | 'tickMs'
+>;
 
-export type PeerTransport<Command, Result> = Required<
-  Omit<Transport<Command, Result>, 'measures'>
-> &
-  Pick<RelayingTransport<PeerMessage<Command, Result>, Body>, 'receive'>;
+/** A node's connection with the other nodes. */
+export class Peers<Command, Result> {
+  readonly #node: MaelstromNode;
+  readonly #format: WireFormat<SessionCommand<Command>, SessionResult<Result>>;
+  readonly #options: PeerOptions;
+  #routing: Pick<RelayingTransport<Addressed, Body>, 'receive'> | null = null;
 
-/** Creates the transport. The node must be initialized. */
-export function createPeerTransport<Command, Result>(
-  options: PeerTransportOptions<Command, Result>,
-): PeerTransport<Command, Result> {
-  const { node, clock, life, format, deliver, onLost, onMalformed, cpuLoad } = options;
-  const links = new PeerLinks({ clock, send: (to, body) => node.send(to, body) });
-  const wiring: Wiring<PeerMessage<Command, Result>, Body> = {
-    sendOver(to, packet) {
-      // Maelstrom stops reading from a node that writes to an unknown name.
-      if (node.nodeIds.includes(to)) links.send(to, packetFields(packet) as Body);
-    },
-    encode: (message) => jsonFieldsOf(message) as Body,
-    decode(from, body) {
-      try {
-        return parsePeerMessage(asKind(body.type), from, node.id, body, format);
-      } catch (error) {
-        onMalformed(from, (error as Error).message);
-        return null;
-      }
-    },
-    deliver,
-  };
-  const id = asNodeId(node.id);
-  const nodes = node.nodeIds.map(asNodeId);
-  const transport = options.relaying
-    ? new RelayingTransport({ id, nodes, clock, life, onLost, ...wiring })
-    : new DirectTransport(wiring);
-  const pacing = new Pacing<Command, Result>({
-    clock,
-    peers: nodes.filter((other) => other !== id),
-    reaches: (peer) => transport.reaches(peer),
-    send: (message) => transport.send(message),
-    cpuLoad,
-    roundTripMs: options.roundTripMs,
-  });
-  return {
-    send: (message) => pacing.send(message),
-    receive: (from, packet) => transport.receive(from, packet),
-    reaches: (peer) => transport.reaches(peer),
-    stop: () => transport.stop(),
-  };
-}
+  constructor(node: MaelstromNode, format: WireFormat<Command, Result>, options: PeerOptions) {
+    this.#node = node;
+    this.#format = sessionWireFormat(format);
+    this.#options = options;
+    for (const type of [...peerMessageKinds, ...packetTypes]) {
+      node.handle(type, (body, { src }) => this.#receive(src, body));
+    }
+  }
 
-/** Passes messages from peers to the transport, once it exists. */
-export function receivePeers(
-  node: MaelstromNode,
-  transport: () => Pick<RelayingTransport<Addressed, Body>, 'receive'> | null,
-  onMalformed: (from: string, fault: string) => void,
-): void {
-  for (const type of [...peerMessageKinds, ...packetTypes]) {
-    node.handle(type, (body, { src }) => {
-      try {
-        if (src === node.id || !node.nodeIds.includes(src)) {
-          throw malformed('the sender is no peer');
-        }
-        for (const packet of parsePackets(body)) transport()?.receive(asNodeId(src), packet);
-      } catch (error) {
-        onMalformed(src, (error as Error).message);
-        // Peers never set `msg_id`. If another sender does, it gets the error.
-        throw error;
-      }
-      return undefined;
+  /**
+   * Stacks the layers. The node must be initialized.
+   *
+   * @param replica returns the receiver of incoming messages, once it has started
+   */
+  connect<Query>(
+    seed: number,
+    replica: () => Replica<Command, Query, Result> | undefined,
+  ): Transport<SessionCommand<Command>, SessionResult<Result>> {
+    const { clock = realClock, relaying = true, tickMs = defaultTickMs } = this.#options;
+    const id = asNodeId(this.#node.id);
+    const nodes = this.#node.nodeIds.map(asNodeId);
+    const links = this.#openLinks((message) => replica()?.receive(message));
+    const routing = relaying
+      ? new RelayingTransport({
+          ...links,
+          id,
+          nodes,
+          clock,
+          life: drawLife(createRandom(seed)),
+          onLost: (peer) => replica()?.notePeerLost(peer),
+        })
+      : new DirectTransport(links);
+    this.#routing = routing;
+    return new PacingTransport(routing, {
+      clock,
+      peers: nodes.filter((other) => other !== id),
+      cpuLoad: cpuLoadFor(clock),
+      roundTripMs: () => medianRoundTripTicks(replica()) * tickMs,
     });
   }
-}
 
-function asKind(type: string): PeerMessageKind {
-  const kind = peerMessageKinds.find((known) => known === type);
-  if (kind === undefined) throw malformed(`no message between nodes: ${type}`);
-  return kind;
-}
-
-/**
- * Whether a network that duplicates messages may duplicate this one. It must not contain a
- * `forwardRequest`, which Transport never delivers twice.
- */
-export function mayArriveTwice(body: Body): boolean {
-  switch (body.type) {
-    case 'forwardRequest':
-      return false;
-    case 'relay':
-      return mayArriveTwice(body['message'] as unknown as Body);
-    case 'bundle':
-      return partsOf(body).every((part) => mayArriveTwice(part as unknown as Body));
-    default:
-      return true;
+  #openLinks(
+    deliver: (message: ReplicaMessage<Command, Result>) => void,
+  ): Wiring<ReplicaMessage<Command, Result>, Body> {
+    const node = this.#node;
+    const { clock = realClock } = this.#options;
+    const links = new PeerLinks({ clock, send: (to, body) => node.send(to, body) });
+    return {
+      sendOver(to, packet) {
+        // Maelstrom stops reading from a node that writes to an unknown name.
+        if (node.nodeIds.includes(to)) links.send(to, packetFields(packet) as Body);
+      },
+      encode: (message) => jsonFieldsOf(message) as Body,
+      decode: (from, body) => this.#decode(from, body),
+      deliver,
+    };
   }
+
+  #receive(src: string, body: Body): undefined {
+    const { id, nodeIds } = this.#node;
+    try {
+      if (src === id || !nodeIds.includes(src)) throw malformed('the sender is no peer');
+      for (const packet of parsePackets(body)) this.#routing?.receive(asNodeId(src), packet);
+    } catch (error) {
+      this.#options.observer?.onMalformedPeerMessage?.(src, (error as Error).message);
+      // Peers never set `msg_id`. If another sender does, it gets the error.
+      throw error;
+    }
+  }
+
+  #decode(from: string, body: Body): ReplicaMessage<Command, Result> | null {
+    try {
+      const kind = peerMessageKinds.find((known) => known === body.type);
+      if (kind === undefined) throw malformed(`no message between nodes: ${body.type}`);
+      return parsePeerMessage(kind, from, this.#node.id, body, this.#format);
+    } catch (error) {
+      this.#options.observer?.onMalformedPeerMessage?.(from, (error as Error).message);
+      return null;
+    }
+  }
+}
+
+/** Between nodes, a machine's commands and results are wrapped in those of a session. */
+export function sessionWireFormat<Command, Result>(
+  machine: WireFormat<Command, Result>,
+): WireFormat<SessionCommand<Command>, SessionResult<Result>> {
+  return {
+    parseCommand: (value) => parseSessionCommand(value, (inner) => machine.parseCommand(inner)),
+    parseResult: (value) => parseSessionResult(value, (inner) => machine.parseResult(inner)),
+  };
+}
+
+/** The median round trip to a leader's followers, in ticks; 0 for other nodes. */
+function medianRoundTripTicks(replica: ServingReplica | undefined): number {
+  const ticks = (replica?.status().peers ?? []).flatMap((peer) => peer.roundTripTicks ?? []);
+  return ticks.sort((a, b) => a - b)[ticks.length >> 1] ?? 0;
 }

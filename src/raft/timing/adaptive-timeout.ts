@@ -23,7 +23,7 @@
 
 import type { PreVoteRequest } from '../messages.ts';
 import { progressOf } from '../progress.ts';
-import { defaultSettings } from '../settings.ts';
+import { crowding, defaultSettings } from '../settings.ts';
 import type { Leader, RaftState } from '../state.ts';
 import type { NodeId } from '../types.ts';
 import { crowdingOf } from './backoff.ts';
@@ -106,6 +106,11 @@ export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void 
   const quietBefore = quietTime(state);
   state.electionTicks = clampElectionTicks(state, Math.min(wanted, most));
   if (quietTime(state) < quietBefore) excuseUnasked(state, leader);
+}
+
+/** The longest round trip for which a cluster of this size chooses this T, in the unit of T. */
+export function roundTripAllowedBy(timeout: number, size: number): number {
+  return timeout / (roundTripsPerTimeout * Math.sqrt(crowding(size)));
 }
 
 /**

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeWatch } from '../../../src/cli/watching/node-watch.ts';
-import type { WorkloadObserver } from '../../../src/maelstrom/serve-workload.ts';
+import type { WorkloadObserver } from '../../../src/maelstrom/observer.ts';
 import type { RaftStatus, RoleChange } from '../../../src/raft/index.ts';
 
 const follower = {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Json } from '../../../src/machine/json.ts';
 import type { Body } from '../../../src/maelstrom/message.ts';
-import type { ServingSessions } from '../../../src/maelstrom/serve-workload.ts';
+import type { ServingSessions } from '../../../src/maelstrom/observer.ts';
 import type { VirtualCluster } from '../virtual-cluster.ts';
 import { startWorkload } from './workload-cluster.ts';
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { VirtualClock } from '../../../src/lab/ground/time/virtual-clock.ts';
 import { parseJson } from '../../../src/machine/json.ts';
 import { serveLinKv } from '../../../src/maelstrom/lin-kv.ts';
-import type { ServingReplica } from '../../../src/maelstrom/serve-workload.ts';
+import type { ServingReplica } from '../../../src/maelstrom/observer.ts';
 import { MemoryStore } from '../../../src/persistence/memory.ts';
 import type { RoleKind } from '../../../src/raft/index.ts';
 import { type SentMessage, StreamedNode } from '../../maelstrom/streams.ts';

@@ -164,7 +164,10 @@ fuzz<string[]>({
     const within = (value: number, min: number, max: number): boolean =>
       Number.isInteger(value) && value >= min && value <= max;
     assert.ok(metricsPort === null || within(metricsPort, 0, 65_535), 'metrics-port');
-    assert.ok(within(requestTimeoutMs, 1, 3_600_000), 'request-timeout');
+    assert.ok(
+      requestTimeoutMs === null || within(requestTimeoutMs, 1, 3_600_000),
+      'request-timeout',
+    );
     assert.ok(within(seed, 0, 2 ** 32 - 1), 'seed');
   },
 });

@@ -1,0 +1,27 @@
+/** The log of a Maelstrom node. */
+
+import type { MaelstromNode } from '../maelstrom/node.ts';
+import type { WorkloadObserver } from '../maelstrom/observer.ts';
+import type { TestRun } from '../maelstrom/quirks/test-run.ts';
+import { joinHooks } from './join-hooks.ts';
+import type { NodeFlags } from './node-flags.ts';
+import { withTrace } from './node-trace.ts';
+
+/** Extends `observer` to log role changes and failures to stderr, and to write the file of `--trace`. */
+export function withLogging(
+  observer: WorkloadObserver,
+  node: MaelstromNode,
+  { trace }: NodeFlags,
+  run: TestRun,
+): WorkloadObserver {
+  const logging = joinHooks(observer, {
+    onRoleChange({ role, term, leader, reason }) {
+      const known = leader === null ? 'no leader' : `leader ${leader}`;
+      node.log(`${role} in term ${term}, ${known} (${reason})`);
+    },
+    onHalted: (reason) => node.log(`stopped for good: ${reason}`),
+    onMalformedPeerMessage: (from, fault) =>
+      node.log(`a message from ${from} was dropped: ${fault}`),
+  });
+  return trace === null ? logging : withTrace(node, trace, logging, run.id);
+}

@@ -1,0 +1,26 @@
+/** Measures commands, and rejects those that the other nodes could not parse, before they get into the log. */
+
+import { isDeeperThan, type Json, maxJsonDepth, stringifyJson } from '../machine/json.ts';
+import { malformed } from './errors.ts';
+
+/** The largest command as JSON, in bytes. It must fit into one line between nodes. */
+const maxCommandBytes = 8 * 1024 * 1024;
+
+/** The deepest nesting of a command. A message between nodes adds a few levels. */
+const maxCommandDepth = maxJsonDepth - 15;
+
+/** @throws RpcError when the command is too large, or nested too deeply */
+export function checkedSizeOf(command: unknown): number {
+  const bytes = sizeOf(command);
+  if (bytes > maxCommandBytes) throw malformed(`${bytes} bytes are more than ${maxCommandBytes}`);
+  // Each level needs two bytes.
+  if (bytes > 2 * maxCommandDepth && isDeeperThan(maxCommandDepth, command as Json)) {
+    throw malformed(`what is to be stored is nested more than ${maxCommandDepth} levels deep`);
+  }
+  return bytes;
+}
+
+/** The size of a command as JSON, in bytes. */
+export function sizeOf(command: unknown): number {
+  return Buffer.byteLength(stringifyJson(command));
+}

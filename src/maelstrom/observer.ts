@@ -1,0 +1,34 @@
+/** The events of a node that serves a workload, for metrics, logs and traces. */
+
+import type { SessionMachine } from '../machine/sessions.ts';
+import type { Observer, Replica } from '../replica/index.ts';
+
+/** What observers may read from a replica and do with it, for any workload. */
+export type ServingReplica = Pick<
+  Replica<unknown, unknown, unknown>,
+  | 'status'
+  | 'hasCaughtUp'
+  | 'explain'
+  | 'openRequests'
+  | 'changeMembership'
+  | 'transferLeadership'
+  | 'stop'
+>;
+
+/** What observers may read from the sessions of a machine. */
+export type ServingSessions = Pick<
+  SessionMachine<unknown, unknown, unknown>,
+  'sessionCount' | 'repeatedCommands' | 'snapshot'
+>;
+
+/** The observer of a replica, with the additional events of this layer. */
+export interface WorkloadObserver<Machine = unknown> extends Observer {
+  /** The replica and its machine now exist. `sessions` wraps the machine. */
+  onStart?(replica: ServingReplica, machine: Machine, sessions: ServingSessions): void;
+  /** A malformed message from a peer was dropped. */
+  onMalformedPeerMessage?(from: string, fault: string): void;
+  /** A client's request has arrived. */
+  onRequest?(type: string): void;
+  /** The request was answered, with an error code, or null for success. */
+  onReply?(type: string, code: number | null, durationMs: number): void;
+}

@@ -1,0 +1,18 @@
+/** Systems without /proc, such as macOS, describe processes only through commands. */
+
+import { existsSync } from 'node:fs';
+
+/** Maelstrom waits 10 s for the reply to `init`. */
+const timeoutMs = 5000;
+
+export function hasProc(): boolean {
+  return existsSync('/proc/self/stat');
+}
+
+/** What a command prints, whatever its exit status; empty if it is missing. */
+export function outputOf(command: string, args: readonly string[]): string {
+  const { spawnSync } = process.getBuiltinModule('node:child_process');
+  // Other variables, such as COLUMNS, change the output. On macOS, lsof is in /usr/sbin.
+  const env = { PATH: `${process.env['PATH'] ?? '/bin:/usr/bin'}:/usr/sbin` };
+  return spawnSync(command, args, { env, encoding: 'utf8', timeout: timeoutMs }).stdout ?? '';
+}

@@ -1,0 +1,27 @@
+/**
+ * Maelstrom gives a node neither a name for the test nor a directory. But data, traces and metric
+ * samples of different tests must not mix, so the node infers both from its launcher at startup.
+ */
+
+import { basename } from 'node:path';
+import { startTimeOf } from './ancestors.ts';
+import { findLauncher, type Launcher } from './launcher.ts';
+import { resultsDirectory } from './results-directory.ts';
+
+export interface TestRun {
+  readonly launcher: Launcher | null;
+  /** The same for all nodes and restarts of one test; empty outside a test. */
+  readonly id: string;
+  /** Maelstrom's directory for the results of this test, or null. */
+  readonly results: string | null;
+}
+
+export function findTestRun(launcher: Launcher | null = findLauncher()): TestRun {
+  const name = process.env['RAFTWRIGHT_RUN'];
+  if (launcher?.kind !== 'maelstrom') return { launcher, id: name ?? '', results: null };
+  const { pid } = launcher;
+  const results = resultsDirectory(pid);
+  // Process IDs are reused, and one process may run several tests.
+  const test = results === null ? '' : `-${basename(results)}`;
+  return { launcher, id: name ?? `maelstrom-${pid}-${startTimeOf(pid)}${test}`, results };
+}

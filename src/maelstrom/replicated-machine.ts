@@ -1,0 +1,141 @@
+/**
+ * Runs Raft on a Maelstrom node. When `init` has named the cluster, this starts a `Replica`, which
+ * drives the core, and injects its state machine, log store and transport.
+ */
+
+import { randomInt } from 'node:crypto';
+import { EncodedSnapshots } from '../machine/encoded-snapshots.ts';
+import { jsonFormat } from '../machine/json-format.ts';
+import type { StateMachine } from '../machine/machine.ts';
+import type { MachineKit } from '../machine/machine-kit.ts';
+import { SessionMachine } from '../machine/sessions.ts';
+import { asNodeId, membershipOf } from '../raft/index.ts';
+import { roundTripAllowedBy } from '../raft/timing/adaptive-timeout.ts';
+import {
+  defaultTickMs,
+  type Operation,
+  type Outcome,
+  Replica,
+  realClock,
+} from '../replica/index.ts';
+import { checkedSizeOf, sizeOf } from './command-size.ts';
+import { errorCodes, RpcError } from './errors.ts';
+import type { MaelstromNode } from './node.ts';
+import { type ServeOptions, settingsOf } from './serve-options.ts';
+import { Peers } from './transport/peer-transport.ts';
+import type { OpenedStore } from './workload-store.ts';
+
+/** What request handlers need from Raft. */
+export interface RaftService<Command, Query, Result> {
+  /** Commits a command or runs a linearizable query, wherever the leader is. */
+  submit(operation: Operation<Command, Query>, timeoutMs: number): Promise<Outcome<Result>>;
+  /** Queries this node's copy of the machine, which may be stale. */
+  queryLocally(query: Query): Result;
+  /** An upper estimate of the round-trip time between nodes, in milliseconds. */
+  readonly roundTripMs: number;
+}
+
+export interface ReplicationOptions<Command, Query, Result, Machine>
+  extends Omit<
+    ServeOptions<Command, Query, Result, Machine>,
+    'createStore' | 'requestTimeoutMs' | 'isUnderMaelstrom' | 'warmUp'
+  > {
+  readonly openStore: () => Promise<OpenedStore<Command>>;
+}
+
+interface Running<Command, Query, Result, Machine> {
+  readonly replica: Replica<Command, Query, Result>;
+  readonly machine: Machine;
+}
+
+export class ReplicatedMachine<
+  Command,
+  Query,
+  Result,
+  Snapshot,
+  Machine extends StateMachine<Command, Query, Result, Snapshot>,
+> implements RaftService<Command, Query, Result>
+{
+  readonly #node: MaelstromNode;
+  readonly #kit: MachineKit<Command, Query, Result, Snapshot, Machine>;
+  readonly #options: ReplicationOptions<Command, Query, Result, Machine>;
+  readonly #peers: Peers<Command, Result>;
+  #running: Running<Command, Query, Result, Machine> | null = null;
+
+  /** @param kit creates the state machine, and parses its commands, results and snapshots */
+  constructor(
+    node: MaelstromNode,
+    kit: MachineKit<Command, Query, Result, Snapshot, Machine>,
+    options: ReplicationOptions<Command, Query, Result, Machine>,
+  ) {
+    this.#node = node;
+    this.#kit = kit;
+    this.#options = options;
+    this.#peers = new Peers(node, kit, options);
+    node.onInit(() => this.#start());
+    node.onEnd(() => this.#running?.replica.stop());
+  }
+
+  submit(operation: Operation<Command, Query>, timeoutMs: number): Promise<Outcome<Result>> {
+    const bytes = operation.kind === 'command' ? checkedSizeOf(operation.command) : 0;
+    return this.#requireRunning().replica.submit(operation, timeoutMs, bytes);
+  }
+
+  queryLocally(query: Query): Result {
+    return this.#requireRunning().machine.query(query);
+  }
+
+  /** Only the leader measures round trips, but it sends its followers the resulting election timeout. */
+  get roundTripMs(): number {
+    const electionTimeoutMs = this.#requireRunning().replica.patienceMs();
+    return roundTripAllowedBy(electionTimeoutMs, this.#node.nodeIds.length);
+  }
+
+  async #start(): Promise<void> {
+    const { id, nodeIds } = this.#node;
+    const { openStore, clock = realClock, observer = {}, tickMs = defaultTickMs } = this.#options;
+    const { store, mayHaveData } = await openStore();
+    // A restarted node must not repeat its random numbers: see ReplicaOptions.
+    const seed = mayHaveData ? randomInt(2 ** 32) : this.#options.seed + nodeIds.indexOf(id);
+    const settings = settingsOf(nodeIds.length, this.#options);
+    const machine = this.#kit.create();
+    const sessions = this.#withSessions(machine);
+    const replica = await Replica.start<Command, Query, Result>({
+      id: asNodeId(id),
+      membership: membershipOf(nodeIds.map(asNodeId)),
+      machine: sessions,
+      store,
+      transport: this.#peers.connect(seed, () => this.#running?.replica),
+      readConsistency: settings.leaseReads ? 'linearizableByLease' : 'linearizable',
+      seed,
+      settings,
+      sizeOf,
+      clock,
+      tickMs,
+      observer,
+    }).catch((error: Error) => {
+      // The store is corrupt or unreadable.
+      observer.onHalted?.(error.message, null);
+      throw new RpcError(errorCodes.crash, error.message);
+    });
+    this.#running = { replica, machine };
+    observer.onStart?.(replica, machine, sessions);
+  }
+
+  /** Sessions deduplicate commands, so that the replica can retry them. (Dissertation 6.3) */
+  #withSessions(machine: Machine): SessionMachine<Command, Query, Result> {
+    const kit = this.#kit;
+    const { wrapMachine = (inner) => inner, sessionLimits = {} } = this.#options;
+    const encoded = new EncodedSnapshots<Command, Query, Result, Snapshot>(machine, kit.snapshots);
+    return new SessionMachine(wrapMachine(encoded), {
+      sizeOf: (result) => kit.sizeOfResult(result),
+      results: jsonFormat((value) => kit.parseResult(value)),
+      limits: sessionLimits,
+    });
+  }
+
+  #requireRunning(): Running<Command, Query, Result, Machine> {
+    if (this.#running === null) throw new RpcError(errorCodes.temporarilyUnavailable, 'starting');
+    return this.#running;
+  }
+}

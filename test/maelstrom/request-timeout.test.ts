@@ -1,0 +1,52 @@
+/** The default request timeout of lin-kv grows with the network's latency, as that of Maelstrom's clients does. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Answer, type NodeExtras, VirtualCluster } from './virtual-cluster.ts';
+
+async function clusterWith(meanMs: number, extras: NodeExtras = {}): Promise<VirtualCluster> {
+  const cluster = await VirtualCluster.start(
+    3,
+    { meanMs, distribution: 'constant' },
+    5,
+    () => extras,
+  );
+  await cluster.clock.advance(20_000);
+  return cluster;
+}
+
+async function writeAt(cluster: VirtualCluster, node = ''): Promise<Answer> {
+  const answer = cluster.write(node, 1, 1);
+  await cluster.clock.advance(5000);
+  return await answer;
+}
+
+for (const latencyMs of [250, 300, 500, 900]) {
+  test(`with a latency of ${latencyMs} ms, writes succeed at every node`, async () => {
+    const cluster = await clusterWith(latencyMs);
+    for (const node of cluster.names)
+      assert.equal((await writeAt(cluster, node)).body?.type, 'write_ok');
+  });
+}
+
+for (const [latencyMs, clientTimeoutMs] of [
+  [1, 1000],
+  [100, 1000],
+  [300, 3000],
+] as const) {
+  test(`with a latency of ${latencyMs} ms, an isolated node refuses before its client times out`, async () => {
+    const cluster = await clusterWith(latencyMs);
+    const [follower = ''] = cluster.followers;
+    cluster.cutOff(follower);
+    await cluster.clock.advance(10_000);
+    const { body, tookMs } = await writeAt(cluster, follower);
+    assert.equal(body?.['code'], 11);
+    assert.ok(tookMs < clientTimeoutMs, `${tookMs} ms`);
+  });
+}
+
+test('an explicit request timeout does not grow with the latency', async () => {
+  const cluster = await clusterWith(300, { requestTimeoutMs: 950 });
+  const { body } = await writeAt(cluster, cluster.followers[0]);
+  assert.equal(body?.['code'], 0);
+});

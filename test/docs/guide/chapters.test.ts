@@ -1,4 +1,4 @@
-/** Each page of docs/learn/guide has the form of a chapter, and its references exist. */
+/** The numbered chapters of docs/learn/guide have a common form, and the references of all its pages exist. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -6,12 +6,16 @@ import { readGuide } from './chapter.ts';
 import { faultsOfForm } from './form.ts';
 import { brokenReferences } from './references.ts';
 
-const guide = readGuide();
+const pages = readGuide();
+const guide = pages.filter(({ path }) => /\/(README|\d\d-)/.test(path));
 
 for (const chapter of guide) {
   test(`${chapter.path}: its form`, () => {
     assert.deepEqual(faultsOfForm(chapter, guide), []);
   });
+}
+
+for (const chapter of pages) {
   test(`${chapter.path}: links, files and names`, () => {
     assert.deepEqual(brokenReferences(chapter), []);
   });

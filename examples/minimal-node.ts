@@ -6,7 +6,8 @@
  *
  * - A disk. A restarted node has forgotten its vote and log, so do not use `--nemesis kill`.
  * - Snapshots. The log grows without limit.
- * - Retries, sessions and deadlines. If a message is lost, the client times out.
+ * - Retries, sessions and deadlines. If a message is lost, the client times out. A duplicated
+ *   request would be applied twice, but Maelstrom duplicates nothing.
  * - Validation. A malformed line crashes the node.
  * - Pacing and relaying, which are not part of Raft.
  */
@@ -44,8 +45,6 @@ class Driver<Command, Query, Result> {
   readonly #send: (message: Message<Command>) => void;
   readonly #pending = new Map<RequestId, (outcome: Outcome<Result>) => void>();
   readonly #queries = new Map<RequestId, Query>();
-  /** Reads that wait until the machine has applied their read index. */
-  readonly #readIndexes = new Map<RequestId, number>();
   #nextRequestId = 1;
 
   constructor(
@@ -82,10 +81,6 @@ class Driver<Command, Query, Result> {
     for (let effects = this.core.drain(); effects.length > 0; effects = this.core.drain()) {
       for (const effect of effects) this.#execute(effect);
     }
-    for (const [id, index] of this.#readIndexes) {
-      if (index > this.core.view.appliedIndex) continue;
-      this.#settle(id, { result: this.#machine.query(this.#queries.get(id) as Query) });
-    }
   }
 
   #execute(effect: Effect<Command>): void {
@@ -107,12 +102,15 @@ class Driver<Command, Query, Result> {
           this.core.step({ kind: 'applied', index: entry.index });
         }
         return;
-      case 'readReady':
-        this.#readIndexes.set(effect.requestId, effect.index);
-        return;
+      case 'readReady': {
+        // Earlier effects have applied everything up to the read index.
+        const query = this.#queries.get(effect.requestId) as Query;
+        return this.#settle(effect.requestId, { result: this.#machine.query(query) });
+      }
       case 'refuse':
         return this.#settle(effect.requestId, { refusal: effect.refusal });
       case 'takeSnapshot':
+        // The core then keeps its whole log, so the other snapshot effects never occur.
         return this.core.step({ kind: 'snapshotFailed', index: effect.snapshot.index });
       case 'roleChange':
         return console.error(`${effect.role} in term ${effect.term}`);
@@ -121,7 +119,8 @@ class Driver<Command, Query, Result> {
 
   #settle(id: RequestId, outcome: Outcome<Result>): void {
     this.#pending.get(id)?.(outcome);
-    for (const map of [this.#pending, this.#queries, this.#readIndexes]) map.delete(id);
+    this.#pending.delete(id);
+    this.#queries.delete(id);
   }
 }
 

@@ -155,7 +155,7 @@ export type Effect<Command> =
     }
   /** The transfer succeeded: this node has stepped down for a later term. */
   | { readonly kind: 'transferred'; readonly requestId: RequestId }
-  /** The read may be answered from any state that has applied `index`. */
+  /** The read may be answered from any state that has applied `index`, which earlier effects cover. */
   | { readonly kind: 'readReady'; readonly requestId: RequestId; readonly index: LogIndex }
   | { readonly kind: 'refuse'; readonly requestId: RequestId; readonly refusal: Refusal }
   | RoleChange

@@ -58,9 +58,9 @@ start by hand keeps them in memory.
                             file. A node deletes it only when it exits by itself, so that Prometheus
                             reports a killed node as down.
                             Also: the environment variable RAFTWRIGHT_METRICS_TARGETS
-      --request-timeout MS  answer every request within this time. Default: a little less than
-                            Maelstrom's clients wait. For lin-kv that is 950, or more on a network
-                            with high latency; for all other workloads it is 4500
+      --request-timeout MS  answer every request within this time. Default: 950 for lin-kv, whose
+                            clients wait 1000 ms in Maelstrom, and up to 9000 as the latency grows;
+                            4500 for all other workloads, whose clients wait 5000 ms
       --trace FILE          write a trace of the inputs and effects of the node's core. The node's
                             name goes before the extension: trace.jsonl becomes trace.n1.jsonl. See
                             docs/testing/reports.md. Also: the environment variable RAFTWRIGHT_TRACE

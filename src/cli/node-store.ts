@@ -1,11 +1,10 @@
 /** Chooses the log store of a Maelstrom node. */
 
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileName } from '../common/file-name.ts';
 import type { SessionCommand } from '../machine/session-command.ts';
 import type { MaelstromNode } from '../maelstrom/node.ts';
-import { dataLost, givenStore, storeForRun } from '../maelstrom/quirks/run-store.ts';
+import { checkDataDirectory, givenStore, storeForRun } from '../maelstrom/quirks/run-store.ts';
 import type { TestRun } from '../maelstrom/quirks/test-run.ts';
 import {
   type OpenedStore,
@@ -22,15 +21,13 @@ import type { NodeFlags } from './node-flags.ts';
 export async function openStore(
   node: MaelstromNode,
   { workload, dataDir, isInMemory }: NodeFlags,
-  { launcher, id }: TestRun,
+  run: TestRun,
   observer: WalObserver,
 ): Promise<OpenedStore<unknown>> {
-  if (isInMemory) return givenStore(node, new MemoryStore(), launcher);
-  if (dataDir === null) return await storeForRun(node, workload, launcher);
-  const path = dataDirectory(dataDir, id, node.id);
-  if (launcher?.kind === 'maelstrom' && node.isRestarted && !existsSync(path)) {
-    throw dataLost(node, `${path} does not exist`);
-  }
+  if (isInMemory) return givenStore(node, new MemoryStore(), run.launcher);
+  if (dataDir === null) return await storeForRun(node, workload, run.launcher);
+  const path = dataDirectory(dataDir, run.id, node.id);
+  checkDataDirectory(node, run, path);
   return { store: fileStoreIn(path, node, workload, observer), mayHaveData: true };
 }
 

@@ -20,7 +20,7 @@ export function main(program: NodeProgram, args: readonly string[]): Promise<voi
 async function serve(flags: NodeFlags): Promise<void> {
   const { workload, seed, leaseReads, snapshotEntries, requestTimeoutMs } = flags;
   const run = findTestRun();
-  const isUnderMaelstrom = run.launcher?.kind === 'maelstrom';
+  const { isUnderMaelstrom } = run;
   const deadlines = new Deadlines(workload.name, { requestTimeoutMs, isUnderMaelstrom });
   const metrics = await createMetrics(flags, run);
 

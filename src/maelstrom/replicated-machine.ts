@@ -9,8 +9,8 @@ import { jsonFormat } from '../machine/json-format.ts';
 import type { StateMachine } from '../machine/machine.ts';
 import type { MachineKit } from '../machine/machine-kit.ts';
 import { SessionMachine } from '../machine/sessions.ts';
-import { asNodeId, membershipOf } from '../raft/index.ts';
-import { roundTripAllowedBy } from '../raft/timing/adaptive-timeout.ts';
+import { asNodeId, membershipOf, type Settings } from '../raft/index.ts';
+import { estimateRoundTrip } from '../raft/timing/adaptive-timeout.ts';
 import {
   defaultTickMs,
   type Operation,
@@ -31,7 +31,7 @@ export interface RaftService<Command, Query, Result> {
   submit(operation: Operation<Command, Query>, timeoutMs: number): Promise<Outcome<Result>>;
   /** Queries this node's copy of the machine, which may be stale. */
   queryLocally(query: Query): Result;
-  /** An upper estimate of the round-trip time between nodes, in milliseconds. */
+  /** The estimated round-trip time between nodes, in milliseconds; infinite if it is too long to estimate. */
   readonly roundTripMs: number;
 }
 
@@ -46,6 +46,7 @@ export interface ReplicationOptions<Command, Query, Result, Machine>
 interface Running<Command, Query, Result, Machine> {
   readonly replica: Replica<Command, Query, Result>;
   readonly machine: Machine;
+  readonly settings: Settings;
 }
 
 export class ReplicatedMachine<
@@ -87,8 +88,10 @@ export class ReplicatedMachine<
 
   /** Only the leader measures round trips, but it sends its followers the resulting election timeout. */
   get roundTripMs(): number {
-    const electionTimeoutMs = this.#requireRunning().replica.patienceMs();
-    return roundTripAllowedBy(electionTimeoutMs, this.#node.nodeIds.length);
+    const { replica, settings } = this.#requireRunning();
+    const { tickMs = defaultTickMs } = this.#options;
+    const electionTicks = Math.round(replica.patienceMs() / tickMs);
+    return estimateRoundTrip(electionTicks, settings, this.#node.nodeIds.length) * tickMs;
   }
 
   async #start(): Promise<void> {
@@ -118,7 +121,7 @@ export class ReplicatedMachine<
       observer.onHalted?.(error.message, null);
       throw new RpcError(errorCodes.crash, error.message);
     });
-    this.#running = { replica, machine };
+    this.#running = { replica, machine, settings };
     observer.onStart?.(replica, machine, sessions);
   }
 

@@ -14,9 +14,8 @@ export interface ServeOptions<Command, Query, Result, Machine> {
   /** The seed of the cluster. Each node derives its own seed from it. */
   readonly seed: number;
   /**
-   * The time limit for answering a request, if necessary with an error. Default: slightly less than
-   * Maelstrom's clients wait. For lin-kv and your own workloads, that is 950 ms, or more on a network
-   * with high latency. For Maelstrom's other workloads, it is 4500 ms.
+   * The time limit for answering a request, if necessary with an error. Default: for lin-kv and your
+   * own workloads 950 ms, and up to 9 s as the latency grows; for Maelstrom's other workloads 4500 ms.
    */
   readonly requestTimeoutMs?: number;
   /**

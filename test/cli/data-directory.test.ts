@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -39,9 +39,7 @@ test('no name leads out of the directory, and different names to different ones'
   for (const path of paths) assert.doesNotMatch(path, /\/\.+$/);
 });
 
-test('under Maelstrom, a Java virtual machine, each of its processes is a run', {
-  skip: existsSync('/proc/self/stat') ? false : 'only /proc tells what a process is',
-}, async (t) => {
+test('under Maelstrom, a Java virtual machine, each of its processes is a run', async (t) => {
   const start = async (): Promise<string> => {
     const maelstrom = spawn(process.execPath, [
       '-e',
@@ -58,9 +56,7 @@ test('under Maelstrom, a Java virtual machine, each of its processes is a run', 
   assert.notEqual(await start(), await start());
 });
 
-test('a Maelstrom that runs several tests keeps their data apart, and a killed node finds its own', {
-  skip: existsSync('/proc/self/stat') ? false : 'only /proc tells which files are open',
-}, async (t) => {
+test('a Maelstrom that runs several tests keeps their data apart, and a killed node finds its own', async (t) => {
   const base = directory(t);
   // Opens and closes the logs of nodes as it is told, as Maelstrom does.
   const maelstrom = spawn(process.execPath, [

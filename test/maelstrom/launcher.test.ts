@@ -16,6 +16,7 @@ function launcherAmong(commands: readonly string[], more: Partial<Origin> = {}):
     ancestors,
     parentPid: 100,
     hasRunName: false,
+    isInputSocket: () => false,
     ...more,
   });
 }
@@ -78,9 +79,24 @@ test('a node that is started from an interactive shell has no launcher', () => {
 
 test('any other program is a launcher, also behind shell scripts', () => {
   assert.deepEqual(launcherAmong(['python3 test.py', '-zsh']), { pid: 100, kind: 'program' });
-  for (const script of ['sh ./wrap', 'bash -eu wrap', 'sh -c lin-kv', 'bash -lc lin-kv']) {
+  for (const script of [
+    'sh ./wrap',
+    'bash -eu wrap',
+    'sh -c cat lines | lin-kv',
+    'bash -lc lin-kv',
+  ]) {
     assert.deepEqual(launcherAmong([script, 'python3 test.py']), { pid: 99, kind: 'script' });
   }
+});
+
+test("a shell that only passes on a program's input is a wrapper", () => {
+  const program = { pid: 99, kind: 'program' };
+  assert.deepEqual(launcherAmong(['/bin/sh -c lin-kv', 'python3 test.py']), program);
+  assert.deepEqual(
+    launcherAmong(['sh wrap', 'node test.js'], { isInputSocket: () => true }),
+    program,
+  );
+  assert.equal(launcherAmong(['sh -c lin-kv', '-zsh'])?.kind, 'script');
 });
 
 test('if the system hides its processes, the parent is the launcher', () => {

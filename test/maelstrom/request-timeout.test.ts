@@ -45,6 +45,12 @@ for (const [latencyMs, clientTimeoutMs] of [
   });
 }
 
+test('among 15 nodes with a latency of 700 ms, a write succeeds at a follower', async () => {
+  const cluster = await VirtualCluster.start(15, { meanMs: 700, distribution: 'constant' });
+  await cluster.clock.advance(60_000);
+  assert.equal((await writeAt(cluster, cluster.followers[0])).body?.type, 'write_ok');
+});
+
 test('an explicit request timeout does not grow with the latency', async () => {
   const cluster = await clusterWith(300, { requestTimeoutMs: 950 });
   const { body } = await writeAt(cluster, cluster.followers[0]);

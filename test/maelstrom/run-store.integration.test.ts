@@ -17,23 +17,24 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { after, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { Body } from '../../src/maelstrom/message.ts';
 import { Child, patience, repositoryFile } from '../support/process.ts';
 
 const linKv = [process.execPath, repositoryFile('bin/lin-kv'), ...patience];
 const wrapperScript = ['/bin/sh', '-c', '"$@"; true', 'wrapper', ...linKv];
+const pipingScript = ['/bin/sh', '-c', '/bin/cat | "$@"; true', 'script', ...linKv];
 const fakeJvm = fileURLToPath(new URL('fake-jvm.js', import.meta.url));
 const init = { type: 'init', node_id: 'n0', node_ids: ['n0'] };
 const write = (value: number) => ({ type: 'write', key: 1, value });
 const read = { type: 'read', key: 1 };
 
-function temporary(t: TestContext): string {
-  const path = mkdtempSync(join(tmpdir(), 'raftwright-run-'));
-  t.after(() => rmSync(path, { recursive: true, force: true, maxRetries: 20 }));
-  return path;
-}
+// Removed after all tests, because a node that still runs would create files meanwhile.
+const scratch = mkdtempSync(join(tmpdir(), 'raftwright-run-'));
+after(() => rmSync(scratch, { recursive: true, force: true }));
+
+const temporary = (): string => mkdtempSync(join(scratch, 'tmp-'));
 
 const rootIn = (tmp: string): string => join(tmp, `raftwright-${process.geteuid?.()}`);
 
@@ -121,7 +122,7 @@ async function withValue(
 
 test('a restarted node finds its data, and the next test of that Maelstrom does not', async (t) => {
   // A name that Maelstrom has inherited is the same in all its tests.
-  const jvm = await withValue(t, 7, { TMPDIR: temporary(t), RAFTWRIGHT_RUN: 'inherited' });
+  const jvm = await withValue(t, 7, { TMPDIR: temporary(), RAFTWRIGHT_RUN: 'inherited' });
   assert.equal(await jvm.valueAfterKill(), 7);
   assert.equal(await jvm.valueAfterKill(), 7);
   await jvm.kill(); // The node is down when the test ends.
@@ -131,7 +132,7 @@ test('a restarted node finds its data, and the next test of that Maelstrom does 
 });
 
 test('two runs at the same time have their own data, and only that of an ended one is removed', async (t) => {
-  const env = { TMPDIR: temporary(t) };
+  const env = { TMPDIR: temporary() };
   const [ended, paused] = await Promise.all([withValue(t, 1, env), withValue(t, 2, env)]);
   assert.equal(await ended.valueAfterKill(), 1);
   await ended.kill();
@@ -146,7 +147,7 @@ test('two runs at the same time have their own data, and only that of an ended o
 });
 
 test('a Maelstrom with the process id of an earlier one starts empty', async (t) => {
-  const env = { TMPDIR: temporary(t) };
+  const env = { TMPDIR: temporary() };
   const earlier = await withValue(t, 1, env);
   await earlier.kill();
   await earlier.end();
@@ -158,7 +159,7 @@ test('a Maelstrom with the process id of an earlier one starts empty', async (t)
 });
 
 test('the data of a run in another container is not removed', async (t) => {
-  const tmp = temporary(t);
+  const tmp = temporary();
   const foreign = join(rootIn(tmp), '4194999@1');
   mkdirSync(foreign, { recursive: true, mode: 0o700 });
   await withValue(t, 1, { TMPDIR: tmp });
@@ -181,7 +182,7 @@ function withoutProc(tmp: string): Record<string, string> {
 }
 
 test('a node finds its data without ps and /proc', async (t) => {
-  const tmp = temporary(t);
+  const tmp = temporary();
   const jvm = await withValue(t, 7, { ...withoutProc(tmp), PATH: tmp });
   assert.equal(await jvm.valueAfterKill(), 7);
   await jvm.kill();
@@ -192,7 +193,7 @@ test('a node finds its data without ps and /proc', async (t) => {
 test('a wrapper script need not use exec', {
   skip: existsSync('/bin/ps') ? false : 'only ps tells the parent of another process',
 }, async (t) => {
-  for (const env of [{ TMPDIR: temporary(t) }, withoutProc(temporary(t))]) {
+  for (const env of [{ TMPDIR: temporary() }, withoutProc(temporary())]) {
     const jvm = await withValue(t, 7, env, wrapperScript);
     assert.equal(await jvm.valueAfterKill(), 7);
   }
@@ -200,7 +201,7 @@ test('a wrapper script need not use exec', {
 
 test('a machine of your own keeps its data too', async (t) => {
   const auction = [process.execPath, repositoryFile('dist/examples/auction-node.js')];
-  const jvm = new Jvm(t, { TMPDIR: temporary(t) }, auction);
+  const jvm = new Jvm(t, { TMPDIR: temporary() }, auction);
   // The node's time limit is short, and a bid is safe to retry.
   const answerTo = async (body: object): Promise<Body> => {
     const answer = await jvm.ask(body);
@@ -216,7 +217,7 @@ test('a machine of your own keeps its data too', async (t) => {
 test('kills in the middle of writes and snapshots repeat no id', async (t) => {
   const flags = ['--machine', 'unique-ids', '--snapshot-entries', '5', '--seed', '1', ...patience];
   const command = [repositoryFile('bin/raft-node'), ...flags];
-  const jvm = new Jvm(t, { TMPDIR: temporary(t) }, command);
+  const jvm = new Jvm(t, { TMPDIR: temporary() }, command);
   await jvm.start();
   for (let life = 0; life < 8; life++) {
     for (let request = 0; request < 30 * life; request++) jvm.send({ type: 'generate' });
@@ -231,7 +232,7 @@ test('kills in the middle of writes and snapshots repeat no id', async (t) => {
 });
 
 test('a restarted node whose data is gone stays out of the cluster, and says so', async (t) => {
-  const jvm = await withValue(t, 7, { TMPDIR: temporary(t) });
+  const jvm = await withValue(t, 7, { TMPDIR: temporary() });
   await jvm.kill();
   const data = await jvm.data();
   for (const name of readdirSync(data)) rmSync(join(data, name));
@@ -240,9 +241,9 @@ test('a restarted node whose data is gone stays out of the cluster, and says so'
   await jvm.logs(/restarted, and stays out of the cluster/);
 });
 
-const unusable: { readonly [what: string]: (tmp: string, t: TestContext) => void } = {
+const unusable: { readonly [what: string]: (tmp: string) => void } = {
   'is missing': (tmp) => rmSync(tmp, { recursive: true }),
-  'has a link in place of the directory': (tmp, t) => symlinkSync(temporary(t), rootIn(tmp)),
+  'has a link in place of the directory': (tmp) => symlinkSync(temporary(), rootIn(tmp)),
   'has a directory that others can change': (tmp) => {
     mkdirSync(rootIn(tmp));
     if (process.geteuid?.() === 0) chownSync(rootIn(tmp), 1, 1);
@@ -252,8 +253,8 @@ const unusable: { readonly [what: string]: (tmp: string, t: TestContext) => void
 
 for (const [what, spoil] of Object.entries(unusable)) {
   test(`if the temporary directory ${what}, a node says so, and serves until a kill`, async (t) => {
-    const tmp = temporary(t);
-    spoil(tmp, t);
+    const tmp = temporary();
+    spoil(tmp);
     const jvm = await withValue(t, 7, { TMPDIR: tmp });
     await jvm.logs(/WARNING: data in memory only.*raftwright-run-/);
     assert.equal(await jvm.valueAfterKill(), 'error 11');
@@ -262,7 +263,7 @@ for (const [what, spoil] of Object.entries(unusable)) {
 }
 
 test('with --in-memory, a node writes nothing, and warns after a restart', async (t) => {
-  const tmp = temporary(t);
+  const tmp = temporary();
   const jvm = await withValue(t, 7, { TMPDIR: tmp }, [...linKv, '--in-memory']);
   assert.equal(await jvm.valueAfterKill(), 'error 20');
   await jvm.logs(/WARNING: restarted with a store in memory/);
@@ -295,15 +296,15 @@ async function readInNewProcess(
 }
 
 for (const [system, envOf] of Object.entries(systems)) {
-  test(`${system}, each node that a script pipes lines into starts empty, whichever client sends init`, async (t) => {
-    const env = envOf(temporary(t));
+  test(`${system}, each node that a script pipes lines into starts empty, whichever client sends init`, async () => {
+    const env = envOf(temporary());
     for (const src of ['c0', 'c2', 'c1', 'c2', 'c2', 'me']) {
-      assert.equal(await readInNewProcess(wrapperScript, env, src, 'endOfInput'), 'error 20', src);
+      assert.equal(await readInNewProcess(pipingScript, env, src, 'endOfInput'), 'error 20', src);
     }
   });
 
-  test(`${system}, a custom harness without RAFTWRIGHT_RUN loses no write when it kills a node`, async (t) => {
-    const env = envOf(temporary(t));
+  test(`${system}, a custom harness without RAFTWRIGHT_RUN loses no write when it kills a node`, async () => {
+    const env = envOf(temporary());
     assert.equal(await readInNewProcess(linKv, env, 'c0', 'kill'), 'error 20');
     assert.equal(await readInNewProcess(linKv, env, 'c9', 'kill'), 7);
     assert.equal(await readInNewProcess(linKv, env, 'c0', 'kill'), 'error 20', 'the next test');
@@ -312,17 +313,28 @@ for (const [system, envOf] of Object.entries(systems)) {
 
 for (const [how, command, end] of [
   ["closes a node's input", linKv, 'endOfInput'],
-  ["kills a node's wrapper script", wrapperScript, 'kill'],
+  ["closes the input of a node's wrapper script", wrapperScript, 'endOfInput'],
+  ['kills the script that pipes lines into a node', pipingScript, 'kill'],
 ] as const) {
-  test(`a custom harness without RAFTWRIGHT_RUN loses no write when it ${how}`, async (t) => {
-    const env = { TMPDIR: temporary(t) };
+  test(`a custom harness without RAFTWRIGHT_RUN loses no write when it ${how}`, async () => {
+    const env = { TMPDIR: temporary() };
     await readInNewProcess(command, env, 'c0', end);
     assert.equal(await readInNewProcess(command, env, 'c9', end), 7);
   });
 }
 
+test('a program that starts another machine with the init of a restart gets a new node', async () => {
+  const env = { TMPDIR: temporary() };
+  await readInNewProcess(linKv, env, 'c0', 'kill');
+  const node = new Child(repositoryFile('bin/raft-node'), ['--machine', 'echo', ...patience], env);
+  node.process.stdin.end(
+    `${JSON.stringify({ src: 'c9', dest: 'n0', body: { ...init, msg_id: 1 } })}\n`,
+  );
+  assert.match((await node.ended).stdout, /init_ok/);
+});
+
 test('without /proc, --data-dir and --trace keep the tests of Maelstrom apart, as on Linux', async (t) => {
-  const tmp = temporary(t);
+  const tmp = temporary();
   const command = [...linKv, '--data-dir', join(tmp, 'data'), '--trace', join(tmp, 'trace.jsonl')];
   const earlier = await withValue(t, 7, withoutProc(tmp), command);
   assert.equal(await earlier.valueAfterKill(), 7);
@@ -337,14 +349,14 @@ test('without /proc, --data-dir and --trace keep the tests of Maelstrom apart, a
 });
 
 test('a restarted node whose --data-dir is gone stays out of the cluster', async (t) => {
-  const jvm = await withValue(t, 7, {}, [...linKv, '--data-dir', temporary(t)]);
+  const jvm = await withValue(t, 7, {}, [...linKv, '--data-dir', temporary()]);
   await jvm.kill();
   rmSync(await jvm.data(), { recursive: true });
   assert.equal((await jvm.restart())['code'], 13);
 });
 
 test('without /proc, /metrics has the number of open files and their limit', async (t) => {
-  const jvm = await withValue(t, 7, withoutProc(temporary(t)), [...linKv, '--metrics-port', '0']);
+  const jvm = await withValue(t, 7, withoutProc(temporary()), [...linKv, '--metrics-port', '0']);
   const metrics = await (await fetch(await jvm.logs(/metrics on (\S+) /))).text();
   await jvm.kill();
   assert.match(metrics, /^process_open_fds [1-9]/m);

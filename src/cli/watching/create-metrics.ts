@@ -64,7 +64,7 @@ export async function createMetrics(flags: NodeFlags, testRun: TestRun): Promise
 
 function sampledRun(
   node: MaelstromNode,
-  { launcher, results }: TestRun,
+  { launcher, isUnderMaelstrom, results }: TestRun,
   flag: NodeFlags['metricsSamples'],
 ): SampledRun {
   const launcherPid = launcher !== null && isTestHarness(launcher) ? launcher.pid : process.ppid;
@@ -73,7 +73,7 @@ function sampledRun(
     const samples = flag === null ? join(results, samplesFolder) : named;
     return { launcherPid, name: basename(results), samples };
   }
-  if (launcher?.kind === 'maelstrom' && flag === null) {
+  if (isUnderMaelstrom && flag === null) {
     node.log("no samples: Maelstrom's results were not found. Use --metrics-samples DIR");
   }
   return { launcherPid, name: process.env['RAFTWRIGHT_RUN'] ?? '', samples: named };

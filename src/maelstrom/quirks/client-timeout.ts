@@ -27,11 +27,8 @@ const patient: ReadonlySet<string> = new Set([
  */
 const timeoutLatencies = 9;
 
-/**
- * The estimate of the latency saturates with the election timeout. From there on, the node assumes
- * the latency at which a round trip takes that whole timeout.
- */
-const saturation = { estimateMs: 360, assumedMs: 1000 };
+/** At this latency, a round trip takes the longest election timeout that a leader chooses. */
+const maxLatencyMs = 1000;
 
 /** Above this load, the CPUs are never idle. */
 const starvedLoad = 0.98;
@@ -49,8 +46,7 @@ export function clientTimeoutMs(workload: string, meanLatencyMs = 0): number {
 /** The time limit for an answer, in milliseconds. It leaves enough time to reach the client. */
 export function defaultRequestTimeoutMs(workload: string, meanLatencyMs: number): number {
   if (patient.has(workload)) return 4500;
-  const latencyMs = meanLatencyMs < saturation.estimateMs ? meanLatencyMs : saturation.assumedMs;
-  return Math.max(950, timeoutLatencies * latencyMs);
+  return Math.max(950, timeoutLatencies * Math.min(meanLatencyMs, maxLatencyMs));
 }
 
 /**

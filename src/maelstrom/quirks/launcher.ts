@@ -4,6 +4,7 @@
  * between the two. A node that is started from an interactive shell has no launcher.
  */
 
+import { fstatSync } from 'node:fs';
 import { isWindows } from '../../common/is-windows.ts';
 import { type Ancestor, ancestors } from './ancestors.ts';
 
@@ -11,7 +12,7 @@ export interface Launcher {
   readonly pid: number;
   /**
    * - `bench`: `raftwright test`, or any program that sets RAFTWRIGHT_RUN.
-   * - `program`: any other program, which is the node's parent. It may be a harness.
+   * - `program`: any other program, which writes the node's input. It may be a harness.
    * - `script`: the node's parent is a shell script, which may be a harness, a wrapper or a manual experiment.
    * - `unknown`: the system does not show its processes.
    */
@@ -24,6 +25,8 @@ export interface Origin {
   readonly ancestors: Iterable<Ancestor>;
   readonly parentPid: number;
   readonly hasRunName: boolean;
+  /** A parent in Node.js passes a socket as stdin. A shell's `|` and `<` do not. */
+  readonly isInputSocket: () => boolean;
 }
 
 /** The path of a program may have spaces, but a flag ends it: `sh -c /bin/java …` is a shell. */
@@ -33,6 +36,9 @@ const shell = /^-?(\S*\/)?(a|ba|da|fi|k|t?c|z)?sh( |$)/;
 
 /** A shell's command line without a script or `-c`. The terminals of IDEs pass a startup file. */
 const onlyFlags = /^\S+( -[a-bd-z]+| --[a-z-]+)*( --(rcfile|init-file|init-command) .*)?$/;
+
+/** `sh -c` without a pipe or a redirection of its input, as `shell: true` runs it. */
+const plainCommand = /^\S+ -c [^|<]*$/;
 
 const isScript = (command: string): boolean => shell.test(command) && !onlyFlags.test(command);
 
@@ -49,6 +55,7 @@ export function findLauncher(): Launcher | null {
     ancestors: ancestors(),
     parentPid: process.ppid,
     hasRunName: Boolean(process.env['RAFTWRIGHT_RUN']),
+    isInputSocket: () => fstatSync(0).isSocket(),
   });
   return found;
 }
@@ -61,12 +68,15 @@ export function launcherOf(origin: Origin): Launcher | null {
     others.push({ pid, command });
   }
   // A wrapper script is a new process at each start.
-  const pid = others.find(({ command }) => !isScript(command))?.pid ?? origin.parentPid;
+  const starter = others.find(({ command }) => !isScript(command));
+  const pid = starter?.pid ?? origin.parentPid;
   if (origin.hasRunName) return { pid, kind: 'bench' };
   const parent = others[0]?.command;
   if (parent === undefined) return isWindows() ? null : { pid, kind: 'unknown' };
-  if (isScript(parent)) return { pid, kind: 'script' };
-  return shell.test(parent) ? null : { pid, kind: 'program' };
+  if (!isScript(parent)) return shell.test(parent) ? null : { pid, kind: 'program' };
+  const hasProgram = starter !== undefined && !shell.test(starter.command);
+  const isWrapper = hasProgram && (plainCommand.test(parent) || origin.isInputSocket());
+  return { pid, kind: isWrapper ? 'program' : 'script' };
 }
 
 /** Whether the launcher is known to follow Maelstrom's conventions. */

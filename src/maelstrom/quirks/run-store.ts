@@ -6,6 +6,7 @@
  * empty directory, and only a restart looks for data. `init` shows which of the two it is.
  */
 
+import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SessionCommand } from '../../machine/session-command.ts';
@@ -20,6 +21,7 @@ import type { MaelstromNode } from '../node.ts';
 import { type OpenedStore, type StoredWorkload, workloadStore } from '../workload-store.ts';
 import { isTestHarness, type Launcher } from './launcher.ts';
 import { createNodeData, findNodeData, type Run, removeData, removeEndedRuns } from './run-data.ts';
+import type { TestRun } from './test-run.ts';
 
 /** Small, because segments are preallocated and most runs write little. */
 const segmentBytes = 1024 * 1024;
@@ -72,20 +74,28 @@ export function isKnownRestart(node: MaelstromNode, launcher: Launcher | null): 
 async function storeInFiles<Command>(
   node: MaelstromNode,
   workload: StoredWorkload<Command>,
-  { kind, pid }: Launcher,
+  launcher: Launcher,
 ): Promise<OpenedStore<Command>> {
+  const { kind, pid } = launcher;
   // Maelstrom may have inherited the variable, which is then the same in all its tests.
   const name = kind === 'maelstrom' ? '' : (process.env['RAFTWRIGHT_RUN'] ?? '');
   const run = { launcherPid: pid, name };
-  const found = earlierData(node, run);
+  const owner = isTestHarness(launcher) ? node.id : nodeInCluster(node, workload.name);
+  const found = earlierData(node, run, owner);
   if (found === null) removeEndedRuns();
-  const path = found ?? createNodeData(run, node.id);
+  const path = found ?? createNodeData(run, owner);
   const files = workloadStore(node, workload, { disk: unsyncedDisk(path), segmentBytes });
   const store = found === null ? await created(files, path) : files;
   node.log(`data in ${path}`);
   node.onEnd(() => void files.close().catch(() => {}));
   if (kind === 'script' || kind === 'unknown') removeAtEndOfInput(node, path);
   return { store, mayHaveData: found !== null };
+}
+
+/** An unknown launcher may start an unrelated cluster with an `init` that looks like a restart. */
+function nodeInCluster({ id, nodeIds }: MaelstromNode, workload: string): string {
+  const hash = createHash('sha256').update(JSON.stringify([workload, nodeIds.toSorted()]));
+  return `${id}-${hash.digest('hex').slice(0, 8)}`;
 }
 
 /** In a script, each `… | lin-kv` is an experiment of its own, so only a kill leaves data behind. */
@@ -98,8 +108,8 @@ function removeAtEndOfInput(node: MaelstromNode, path: string): void {
 }
 
 /** The node's earlier data, or null at a first start. A named run has only one test, so `init` does not matter. */
-function earlierData(node: MaelstromNode, run: Run): string | null {
-  const path = node.isRestarted || run.name !== '' ? findNodeData(run, node.id) : null;
+function earlierData(node: MaelstromNode, run: Run, owner: string): string | null {
+  const path = node.isRestarted || run.name !== '' ? findNodeData(run, owner) : null;
   if (path !== null && existsSync(join(path, identityFile))) return path;
   if (!node.isRestarted) return null;
   throw new Error(`there is no data of a run of process ${run.launcherPid}`);
@@ -119,8 +129,23 @@ async function created<Command>(
   }
 }
 
+/**
+ * Checks the node's directory below `--data-dir`, whose name is inferred from Maelstrom's process.
+ *
+ * @throws RpcError when a restarted node does not find it
+ */
+export function checkDataDirectory(node: MaelstromNode, run: TestRun, path: string): void {
+  if (!run.isUnderMaelstrom) return;
+  if (node.isRestarted && !existsSync(path)) throw dataLost(node, `${path} does not exist`);
+  if (!node.isRestarted && existsSync(path)) {
+    node.log(
+      `WARNING: ${path} has data of an earlier test. Unset RAFTWRIGHT_RUN; without /proc, install lsof`,
+    );
+  }
+}
+
 /** Logs and returns the reply to `init` of a restarted node whose data is gone. */
-export function dataLost(node: MaelstromNode, why: string): RpcError {
+function dataLost(node: MaelstromNode, why: string): RpcError {
   const text = `this node was restarted, and stays out of the cluster without its term, vote and log: ${why}`;
   node.log(text);
   return new RpcError(errorCodes.crash, text);

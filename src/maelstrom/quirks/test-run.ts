@@ -10,6 +10,7 @@ import { resultsDirectory } from './results-directory.ts';
 
 export interface TestRun {
   readonly launcher: Launcher | null;
+  readonly isUnderMaelstrom: boolean;
   /** The same for all nodes and restarts of one test; empty outside a test. */
   readonly id: string;
   /** Maelstrom's directory for the results of this test, or null. */
@@ -18,10 +19,12 @@ export interface TestRun {
 
 export function findTestRun(launcher: Launcher | null = findLauncher()): TestRun {
   const name = process.env['RAFTWRIGHT_RUN'];
-  if (launcher?.kind !== 'maelstrom') return { launcher, id: name ?? '', results: null };
+  if (launcher?.kind !== 'maelstrom')
+    return { launcher, isUnderMaelstrom: false, id: name ?? '', results: null };
   const { pid } = launcher;
   const results = resultsDirectory(pid);
   // Process IDs are reused, and one process may run several tests.
   const test = results === null ? '' : `-${basename(results)}`;
-  return { launcher, id: name ?? `maelstrom-${pid}-${startTimeOf(pid)}${test}`, results };
+  const id = name ?? `maelstrom-${pid}-${startTimeOf(pid)}${test}`;
+  return { launcher, isUnderMaelstrom: true, id, results };
 }

@@ -71,8 +71,8 @@ function readOpenFilesLimit(procPath: string): number | undefined {
 let ulimitOutput: string | undefined;
 
 function openFilesLimitByShell(): number | undefined {
-  const { spawnSync } = process.getBuiltinModule('node:child_process');
   try {
+    const { spawnSync } = process.getBuiltinModule('node:child_process');
     ulimitOutput ??= spawnSync('/bin/sh', ['-c', 'ulimit -n'], { encoding: 'utf8' }).stdout ?? '';
   } catch {
     // The permission model of Node.js may forbid child processes.

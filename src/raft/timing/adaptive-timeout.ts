@@ -23,7 +23,7 @@
 
 import type { PreVoteRequest } from '../messages.ts';
 import { progressOf } from '../progress.ts';
-import { crowding, defaultSettings } from '../settings.ts';
+import { crowding, defaultSettings, type Settings } from '../settings.ts';
 import type { Leader, RaftState } from '../state.ts';
 import type { NodeId } from '../types.ts';
 import { crowdingOf } from './backoff.ts';
@@ -108,9 +108,15 @@ export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void 
   if (quietTime(state) < quietBefore) excuseUnasked(state, leader);
 }
 
-/** The longest round trip for which a cluster of this size chooses this T, in the unit of T. */
-export function roundTripAllowedBy(timeout: number, size: number): number {
-  return timeout / (roundTripsPerTimeout * Math.sqrt(crowding(size)));
+/**
+ * Estimates the round trip from T, both in ticks, in a cluster of this size. The result is 0 at the
+ * configured minimum of T, and infinite at its maximum. Stalls make it too long.
+ */
+export function estimateRoundTrip(electionTicks: number, settings: Settings, size: number): number {
+  const { min, max } = settings.electionTimeoutTicks;
+  if (electionTicks <= min) return 0;
+  if (electionTicks >= Math.floor(max / 2)) return Number.POSITIVE_INFINITY;
+  return electionTicks / (roundTripsPerTimeout * Math.sqrt(crowding(size)));
 }
 
 /**

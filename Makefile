@@ -5,8 +5,10 @@
 # npm keeps its downloads and logs in the clone.
 export npm_config_cache ?= $(CURDIR)/.npm
 
-# With their folders, whose times change when a file is removed. Without a slash, test/ would be the target.
-SOURCES := $(shell find src/ test/ course/ examples/ -name node_modules -prune -o \( -name '*.ts' -o -type d \) -print)
+# Without a slash, test/ would be the target.
+FIND_SOURCES := find src/ test/ course/ examples/ -name node_modules -prune -o
+# With their folders, whose times change when a file is removed. The list is too long for a recipe's command line.
+SOURCES := $(shell $(FIND_SOURCES) \( -name '*.ts' -o -type d \) -print)
 BIN := node_modules/.bin
 API_TOOLS := test/docs/api-reference/node_modules/.package-lock.json
 JS_TOOLS := test/system/tools/node_modules/.package-lock.json
@@ -92,7 +94,7 @@ dist/.built: node_modules/.package-lock.json $(wildcard build/*.js) tsconfig.jso
 	@# The compiler keeps the output of a removed file, so a removal starts from nothing.
 	@test -f $@ && xargs ls < $@ > /dev/null 2>&1 || rm -rf dist
 	npm run --silent build
-	@echo $(filter %.ts,$(SOURCES)) > $@
+	@$(FIND_SOURCES) -name '*.ts' -print > $@
 
 dist/examples/.built: dist/.built build/tsconfig.examples.json
 	$(BIN)/tsc -p build/tsconfig.examples.json

@@ -90,7 +90,7 @@ fuzz: build ## feed everything that parses with SEEDS=10000 random inputs each, 
 
 build: dist/.built dist/examples/.built ## install, and compile what has changed
 
-dist/.built: node_modules/.package-lock.json $(wildcard build/*.js) tsconfig.json $(SOURCES)
+dist/.built: node_modules/.package-lock.json $(wildcard build/*js) tsconfig.json $(SOURCES)
 	@# The compiler keeps the output of a removed file, so a removal starts from nothing.
 	@test -f $@ && xargs ls < $@ > /dev/null 2>&1 || rm -rf dist
 	npm run --silent build
@@ -100,7 +100,12 @@ dist/examples/.built: dist/.built build/tsconfig.examples.json
 	$(BIN)/tsc -p build/tsconfig.examples.json
 	@touch $@
 
-node_modules/.package-lock.json: package.json package-lock.json
+.PHONY: check-node
+check-node:
+	@command -v node > /dev/null || { echo 'raftwright needs Node.js 20.19+ or 22.3+, but found no node in PATH' >&2; exit 254; }
+	@node build/check-node.cjs
+
+node_modules/.package-lock.json: package.json package-lock.json | check-node
 	npm ci --no-audit --no-fund --ignore-scripts
 	@touch $@
 

@@ -77,15 +77,20 @@ mkdirSync(programs);
 for (const { path, text } of outputFiles) writeFileSync(withExtension(path), withClassNames(text));
 
 /**
- * Writes the start of a program. It prefers the file of bytecode.js, which only a clone has.
+ * Writes the start of a program, which checks the version of Node.js before it loads code that needs a recent one.
+ * It prefers the file of bytecode.js, which only a clone has.
  *
  * @param isCovered an expression that says whether that file has all code for `main(...args)`
  */
 function writeLauncher(name, isCovered) {
   return build({
     ...forNode,
+    target: 'node12.20',
+    // The package's `sideEffects: false` would drop the check.
+    ignoreAnnotations: true,
     stdin: {
-      contents: `import { runBundle } from './src/cli/compiled-bundle.ts';
+      contents: `import './build/check-node.cjs';
+        import { runBundle } from './src/cli/compiled-bundle.ts';
         const bundle = new URL('${name}.cjs', import.meta.url);
         export async function main(...args) {
           const hasBundle = ${isCovered} && process.getBuiltinModule('node:fs').existsSync(bundle);

@@ -16,7 +16,7 @@ const sources = [
     readdirSync(folder, { recursive: true }).map((file) => join(folder, file)),
   ),
   ...readdirSync('.'),
-].filter((file) => /\.(ts|js|json)$/.test(file) && !file.endsWith('lock.json'));
+].filter((file) => /\.(ts|c?js|json)$/.test(file) && !file.endsWith('lock.json'));
 const hash = createHash('sha256');
 for (const file of sources.sort()) hash.update(file).update(readFileSync(file));
 const digest = hash.digest('hex');

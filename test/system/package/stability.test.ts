@@ -30,8 +30,8 @@ test('docs/stability.md names every command', () => {
 });
 
 test('docs/stability.md names the oldest Node.js that may be used, and every exit status', () => {
-  const oldest = manifest.engines.node.replace('>=', '');
-  assert.ok(promise.includes(`Node.js ${oldest} or newer`));
+  const [oldest, next] = manifest.engines.node.match(/[\d.]+/g) ?? [];
+  assert.ok(promise.includes(`Node.js ${oldest}+ or ${next}+`));
   const [, statuses = ''] = /Exit statuses are stable: ([\s\S]*?)\. What/.exec(promise) ?? [];
   for (const status of Object.values(exitStatus)) assert.match(statuses, RegExp(`\\b${status} `));
 });

@@ -1,0 +1,64 @@
+/** `make` and the programs reject an unsupported Node.js with one line. */
+
+import assert from 'node:assert/strict';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { repositoryFile, run } from '../../support/process.ts';
+import { temporaryDirectory } from './packed.ts';
+
+/** The environment in which this Node.js reports another version, and lacks an API as old versions do. */
+function posingAs(version: string): Record<string, string> {
+  const preload = join(temporaryDirectory(), 'preload.cjs');
+  writeFileSync(
+    preload,
+    `delete process.getBuiltinModule;
+    Object.defineProperty(process, 'version', { value: 'v${version}' });
+    Object.defineProperty(process.versions, 'node', { value: '${version}' });`,
+  );
+  return { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` };
+}
+
+const message = 'raftwright needs Node.js 20.19+ or 22.3+, but found';
+
+for (const program of [
+  'bin/lin-kv',
+  'bin/raft-node',
+  'bin/raftwright',
+  'bin/short-raft',
+  'maelstrom/run',
+]) {
+  test(`${program} names the required Node.js and the one that it found`, async () => {
+    const args = [repositoryFile(program), '--help'];
+    assert.deepEqual(await run(process.execPath, args, posingAs('18.19.1')), {
+      status: 254,
+      signal: null,
+      stdout: '',
+      stderr: `${message} v18.19.1 at ${process.execPath}\n`,
+    });
+  });
+}
+
+test('the version check accepts Node.js 20 from 20.19, and all versions from 22.3', async () => {
+  const accepted = [];
+  for (const version of ['20.18.3', '20.19.0', '21.7.3', '22.2.0', '22.3.0', '23.0.0']) {
+    const args = [repositoryFile('build/check-node.cjs')];
+    if ((await run(process.execPath, args, posingAs(version))).status === 0) accepted.push(version);
+  }
+  assert.deepEqual(accepted, ['20.19.0', '22.3.0', '23.0.0']);
+});
+
+test('make stops before it installs anything if Node.js is too old or missing', async () => {
+  const clone = temporaryDirectory();
+  for (const folder of ['src', 'test', 'course', 'examples']) mkdirSync(join(clone, folder));
+  for (const file of ['Makefile', 'build', 'package.json', 'package-lock.json', 'tsconfig.json']) {
+    cpSync(repositoryFile(file), join(clone, file), { recursive: true });
+  }
+  const env = { ...posingAs('18.19.1'), MAKEFLAGS: '' };
+  for (const [found, ...variables] of [['v18.19.1'], ['no node', 'PATH=/absent']]) {
+    const args = ['--no-print-directory', '-C', clone, 'run', ...variables];
+    const { status, stdout, stderr } = await run('make', args, env);
+    assert.deepEqual([status, stdout], [2, '']);
+    assert.ok(stderr.includes(`${message} ${found}`), stderr);
+  }
+});

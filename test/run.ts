@@ -1,6 +1,6 @@
 /** `node dist/test/run.js test|integration|deep [FOLDER|FILE…]` runs a tier of tests, or a part of it. */
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { repositoryFile } from './support/process.ts';
@@ -14,6 +14,11 @@ const limitSeconds: Record<Tier, number> = { test: 120, integration: 1800, deep:
 function refuse(reason: string): never {
   console.error(reason);
   process.exit(2);
+}
+
+function maySkip(reason: string): boolean {
+  if (process.platform !== 'linux' || reason.startsWith('it needs root')) return true;
+  return reason.includes('/proc') && !existsSync('/proc/self');
 }
 
 function testFiles(): TestFile[] {
@@ -55,8 +60,7 @@ const times = await runFiles(
   selection.paths.map((path) => repositoryFile(`dist/test/${path.replace(/ts$/, 'js')}`)),
   {
     limitSeconds: limit,
-    // Some tests read /proc, which only Linux has.
-    maySkip: (reason) => process.platform !== 'linux' || reason.startsWith('it needs root'),
+    maySkip,
   },
 );
 const lines = times

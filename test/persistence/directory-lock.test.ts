@@ -29,8 +29,9 @@ function claimsIn(path: string): string[] {
   return readFileSync(path, 'latin1').trim().split(/\n+/);
 }
 
-/** When a process was started, as the lock writes it. (proc(5)) */
+/** When a process was started, as the lock writes it: empty without /proc. (proc(5)) */
 function startedAt(pid: number | undefined): string {
+  if (!existsSync('/proc/self/stat')) return '';
   const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
   const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').slice(0, 8);
   return `${boot}-${stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19]}`;

@@ -124,7 +124,7 @@ test('a prefix that was truncated away whole is not missed', async (t) => {
 });
 
 test('a store that is closed while a snapshot comes in keeps no file of it open', {
-  skip: !existsSync('/proc/self/fd'),
+  skip: !existsSync('/proc/self/fd') && 'there is no /proc',
 }, async (t) => {
   const path = directory(t);
   const store = storeIn(path);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import {
   closeSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   openSync,
@@ -75,7 +76,9 @@ test('file descriptors are counted where the system lists them, limits read wher
   assert.deepEqual(samplesOf(registry, 'process_max_fds'), []);
 });
 
-test('opening a file is seen', { skip: process.platform !== 'linux' }, () => {
+test('process_open_fds counts a newly opened file', {
+  skip: !existsSync('/proc/self/fd') && 'there is no /proc',
+}, () => {
   const registry = new Registry();
   registerProcessFamilies(registry);
   const before = soleValue(registry, 'process_open_fds');

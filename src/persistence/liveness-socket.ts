@@ -7,8 +7,9 @@
  * On Windows, Node.js has named pipes instead, which are not files. An empty file then stands for the socket.
  */
 
+import { randomUUID } from 'node:crypto';
 import { closeSync, existsSync, openSync, statSync } from 'node:fs';
-import { unlink, writeFile } from 'node:fs/promises';
+import { realpath, symlink, unlink, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { basename, dirname } from 'node:path';
 import { isWindows } from '../common/is-windows.ts';
@@ -82,12 +83,31 @@ async function withShortPath<Result>(
 ): Promise<Result | null> {
   if (isWindows()) return await action(pipeFor(path));
   if (Buffer.byteLength(path) <= maxPathBytes) return await action(path);
-  if (!existsSync('/proc/self/fd')) return null;
+  if (!existsSync('/proc/self/fd')) return await withSymlink(path, action);
   const directory = openSync(dirname(path), 'r');
   try {
     return await action(`/proc/self/fd/${directory}/${basename(path)}`);
   } finally {
     closeSync(directory);
+  }
+}
+
+/** Reaches the file through a temporary symlink to its directory. Null if /tmp is not writable. */
+async function withSymlink<Result>(
+  path: string,
+  action: (short: string) => Promise<Result>,
+): Promise<Result | null> {
+  // Not in TMPDIR, which may be too long itself.
+  const link = `/tmp/raftwright-${randomUUID()}`;
+  try {
+    await symlink(await realpath(dirname(path)), link);
+  } catch {
+    return null;
+  }
+  try {
+    return await action(`${link}/${basename(path)}`);
+  } finally {
+    await unlink(link).catch(() => {});
   }
 }
 

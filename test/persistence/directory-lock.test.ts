@@ -175,28 +175,34 @@ integrationTest(
   },
 );
 
-test('threads of one process keep each other out', async (t) => {
-  const path = lockFile(t);
-  const lock = await DirectoryLock.acquire(path, 'here');
+/** Tries to acquire the lock in a thread, which then ends. */
+async function acquireInThread(path: string): Promise<string> {
   const script = `
     import(${JSON.stringify(lockModule)}).then(({ DirectoryLock }) =>
       DirectoryLock.acquire(${JSON.stringify(path)}, 'here')
     ).then(() => 'holds it', (error) => error.message)
      .then((said) => require('node:worker_threads').parentPort.postMessage(said));`;
-  const [refused] = await once(new Worker(script, { eval: true }), 'message');
-  assert.match(refused, /in use by process [0-9]+ \(this one\)/);
-  await lock.release();
   const worker = new Worker(script, { eval: true });
-  assert.deepEqual(await once(worker, 'message'), ['holds it']);
+  const [result] = await once(worker, 'message');
   await worker.terminate();
+  return result;
+}
+
+test('threads of one process keep each other out', async (t) => {
+  const path = lockFile(t);
+  const lock = await DirectoryLock.acquire(path, 'here');
+  assert.match(await acquireInThread(path), /in use by process [0-9]+ \(this one\)/);
+  await lock.release();
+  assert.equal(await acquireInThread(path), 'holds it');
   await (await DirectoryLock.acquire(path, 'here')).release();
 });
 
-test('a path that is too long for a socket is none too long for the lock', async (t) => {
+test('the lock has a socket even if its path is too long for a socket address', async (t) => {
   const path = join(dirname(lockFile(t)), ...Array<string>(20).fill('a long name'), 'lock');
   mkdirSync(dirname(path), { recursive: true });
   const lock = await DirectoryLock.acquire(path, 'here');
-  assert.equal(readdirSync(dirname(path)).length, existsSync('/proc/self/fd') ? 2 : 1);
+  assert.equal(readdirSync(dirname(path)).length, 2);
+  assert.match(await acquireInThread(path), /in use by process/);
   await assert.rejects(DirectoryLock.acquire(path, 'here'), isInUse);
   await lock.release();
   assert.deepEqual(readdirSync(dirname(path)), []);

@@ -36,7 +36,7 @@ const forms: readonly (readonly [how: string, of: (text: string) => string | Buf
   ['with commas between names', (text) => text.replace('n1 n2 n3', 'n1, n2, n3')],
   ['with nothing but commas', (text) => text.replace('n1 n2 n3', 'n1,n2,n3')],
   ['as a block of Markdown', (text) => `\`\`\`text\n${text}\`\`\`\n`],
-  ['with its trace', (text) => play(text).said.replace(/^\S+:\d+: expect.*\n {2}but.*$/m, '')],
+  ['with its trace', (text) => play(text).said.replace(/^\S.*:\d+: expect.*\n {2}but.*$/m, '')],
 ];
 
 test('a script is carried out in every way that people save it', () => {

@@ -64,7 +64,8 @@ test('the course finds programs by the file extensions of Windows', (t) => {
   };
   assert.equal(commandOf('java', 'Node'), 'direct java.exe Node');
   assert.equal(commandOf('java.exe', 'Node'), 'direct java.exe Node');
-  assert.equal(commandOf('npx', 'my raft'), 'shell npx.cmd "my raft"');
+  const npx = directory.includes(' ') ? '"npx.cmd"' : 'npx.cmd';
+  assert.equal(commandOf('npx', 'my raft'), `shell ${npx} "my raft"`);
   assert.equal(commandOf(join(directory, 'raft')), 'direct raft.exe');
   assert.equal(commandOf(directory), 'direct raft.exe');
 });

@@ -1,7 +1,15 @@
 /** Explanations for node programs that the system cannot start. */
 
 import assert from 'node:assert/strict';
-import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startFaultOf } from '../../../../src/lab/run/bench/start-fault.ts';
@@ -43,14 +51,17 @@ test('the first line of a script, and what is wrong with it', () => {
   }
 });
 
-test('files that are no programs here', () => {
+test('files that are no programs here', (t) => {
   const directory = join(store, 'a-directory');
   mkdirSync(directory);
   assert.match(startFaultOf(directory) ?? '', /is not a file/);
   assert.match(startFaultOf(join(store, 'nowhere')) ?? '', /does not exist/);
   assert.match(startFaultOf(program('#!/bin/sh\n', 0o644)) ?? '', /may not be executed/);
-  const interpreter = program('#!/bin/sh\n', 0o644);
-  assert.match(startFaultOf(program(`#!${interpreter}\n`)) ?? '', /may not be executed/);
+  // An interpreter's path cannot contain a space, and TMPDIR may.
+  const plain = mkdtempSync('/tmp/raftwright-');
+  t.after(() => rmSync(plain, { recursive: true }));
+  writeFileSync(`${plain}/sh`, '#!/bin/sh\n', { mode: 0o644 });
+  assert.match(startFaultOf(program(`#!${plain}/sh\n`)) ?? '', /may not be executed/);
   assert.match(startFaultOf(program('MZ\x90\x00')) ?? '', /a program for Windows/);
 });
 

@@ -1,6 +1,6 @@
 # `make run` and `make test` need Node.js 20.19 or newer, git and make. npm brings the compiler and the linter.
 # `make integration` and `make deep` also need Go, and the programs that `make tools` installs. `make bench` needs Go.
-# `make newest` and `make deep` need micromamba, which installs programs into .tools.
+# `make laptop`, `make newest` and `make deep` need micromamba, which installs programs into .tools.
 
 # npm keeps its downloads and logs in the clone.
 export npm_config_cache ?= $(CURDIR)/.npm
@@ -21,7 +21,7 @@ NETWORK_TESTS := rpc search/fuzz/http search/fuzz/transport store/server/http st
   store/server/cluster/unix-sockets store/server/cluster/link-problems \
   store/client/client store/client/failures store/client/tls store/x509
 
-.PHONY: help run maelstrom test tools unit integration newest fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum course-comparison course-mutants bench profile bench-storage torture clean
+.PHONY: help run maelstrom test tools unit integration laptop newest fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum course-comparison course-mutants bench profile bench-storage torture clean
 
 help: ## show this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1	/' | expand -t 26
@@ -42,10 +42,12 @@ integration: build $(JS_TOOLS) $(ETCD_TOOLS) ## the slower tests, and those with
 	@sh test/support/tools.sh check
 	node dist/test/run.js integration $(ONLY)
 
-newest: build $(ETCD_TOOLS) .tools/node-$(NEWEST_NODE)/.installed ## the quick tests and those of the network on the newest Node.js, in five minutes
+laptop: node_modules/.package-lock.json .tools/node-$(NEWEST_NODE)/.installed ## `make run` and the quick tests on the newest Node.js, without root and /proc, as on a Mac; ONLY=cli
+	sh test/support/laptop/run.sh .tools/node-$(NEWEST_NODE) make $(if $(ONLY),ONLY='$(ONLY)',run) unit
+
+newest: build $(ETCD_TOOLS) laptop ## `make laptop`, and the tests of the network on the newest Node.js, in six minutes
 	@sh test/support/tools.sh check
 	@$(ON_NEWEST) --version
-	$(ON_NEWEST) dist/test/run.js test
 	$(ON_NEWEST) dist/test/run.js integration $(NETWORK_TESTS)
 
 deep: build api $(JS_TOOLS) $(ETCD_TOOLS) $(DEEP_TOOLS) ## all tests, with more inputs, all small worlds, Kubernetes and Wine, in about four hours; PART=store or ONLY=lsm

@@ -50,17 +50,30 @@ async function failSync(error: unknown, volume: Volume): Promise<never> {
 }
 
 function patientFile(file: DiskFile, volume: Volume): DiskFile {
+  /** The highest offset that a call of `write` has reached. */
+  let allocatedBytes = 0;
+  const persistOnce = (data: Uint8Array, position: number): Promise<void> =>
+    finished((end) => file.persist(data, position, end));
   return {
-    // The log writes into blocks that it has filled with zeros.
-    persist: (data, position, done) =>
+    persist(data, position, done) {
+      // The log writes into preallocated blocks, but the first batch of a segment may be larger than the segment.
+      if (position === 0 && data.length > allocatedBytes) {
+        const write = (): Promise<void> => repeated(volume, () => persistOnce(data, position));
+        volume.grow(data.length - allocatedBytes, write).then(() => done(null), done);
+        volume.noteWritten(allocatedBytes);
+        return;
+      }
       file.persist(data, position, (failure) => {
         volume.noteWritten(data.length);
         if (failure === null) return done(null);
-        const again = (): Promise<void> => finished((end) => file.persist(data, position, end));
+        const again = (): Promise<void> => persistOnce(data, position);
         repeatAfter(failure, volume, again).then(() => done(null), done);
-      }),
-    write: (data, position) =>
-      volume.grow(data.length, () => repeated(volume, () => file.write(data, position))),
+      });
+    },
+    write(data, position) {
+      allocatedBytes = Math.max(allocatedBytes, position + data.length);
+      return volume.grow(data.length, () => repeated(volume, () => file.write(data, position)));
+    },
     sync: () => file.sync().catch((error) => failSync(error, volume)),
     close: () => file.close(),
   };

@@ -60,7 +60,7 @@ export interface Decision {
   readonly floors: Floors;
   /** The size of new segments, memtables and tables, unless their thresholds are lower. */
   readonly fileBytes: number;
-  /** The reserve leaves this much free: for small files, for whole blocks, and for entries that exceed a segment. */
+  /** The reserve leaves this much free: for small files, and for whole blocks. */
   readonly cushionBytes: number;
   /** The next change to the reserve. A number is the size of a new piece. */
   readonly reserve: number | 'shrink' | 'keep';

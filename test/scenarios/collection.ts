@@ -11,8 +11,10 @@ export function scenarioFile(path: string): string {
 }
 
 /** The paths of all scenarios, seen from their folder, in the order of their names. Each is in the folder of its topic. */
-export function scenarioPaths(): readonly string[] {
-  return readdirSync(repositoryFile('test/scenarios'), { recursive: true, encoding: 'utf8' })
+export function scenarioPaths(
+  directory: string = repositoryFile('test/scenarios'),
+): readonly string[] {
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.txt') && dirname(path) !== '.')
     .sort();
 }

@@ -12,6 +12,7 @@ import { repositoryFile } from '../../support/process.ts';
 
 /** The commits of the releases that tests run beside this version. Add each new one. */
 export const releases = {
+  '0.1.0': '020f42925c0136579f284c8c17ab198c968803d3',
   '0.2.0': '17dfbf5cee97d69f67fd17069ca7d0252be91ac5',
   '0.3.0': '421ad34d9bab901d00cbfadd6de141ab6c6132fa',
   '0.4.0': '8dd90042dc024f04de4f9fb634125c2ce662385e',
@@ -39,14 +40,19 @@ export async function earlierLibrary(commit: string): Promise<typeof library> {
   return import(pathToFileURL(join(directory, 'dist/programs/library.js')).href);
 }
 
-async function buildRelease(commit: string, entryPoints: Record<string, string>): Promise<string> {
+/** Returns a directory with these files of a release. It is deleted after the tests. */
+export function extractRelease(commit: string, files: readonly string[]): string {
   if (!isKnown) throw new Error(advice);
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-earlier-'));
   after(() => rmSync(directory, { recursive: true }));
   const archive = join(directory, 'archive.tar');
-  const files = ['bin', 'src', 'package.json'];
   execFileSync('git', ['archive', '--output', archive, commit, ...files], { cwd: root });
   execFileSync('tar', ['-xf', archive, '-C', directory]);
+  return directory;
+}
+
+async function buildRelease(commit: string, entryPoints: Record<string, string>): Promise<string> {
+  const directory = extractRelease(commit, ['bin', 'src', 'package.json']);
   // As build/bundle.js does it, but without the compiler's checks and the pages.
   await build({
     absWorkingDir: directory,

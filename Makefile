@@ -26,9 +26,9 @@ NETWORK_TESTS := rpc search/fuzz/http search/fuzz/transport store/server/http st
 help: ## show this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1	/' | expand -t 26
 
-run: build ## five nodes, twenty seconds, partitions on: is it linearizable?
+run: build ## five nodes, twenty seconds, a failover and partitions: is it linearizable?
 	bin/raftwright test -w lin-kv --bin bin/lin-kv --node-count 5 --time-limit 20 --rate 100 \
-	  --concurrency 4n --nemesis partition --nemesis-interval 4
+	  --concurrency 4n --isolate-leader --nemesis partition --nemesis-interval 4
 
 maelstrom: build ## under the real Maelstrom: each workload, and lin-kv twice more, some eight minutes; ARGS='hard ring'
 	maelstrom/run $(or $(ARGS),default)

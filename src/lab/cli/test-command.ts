@@ -51,6 +51,9 @@ ${workloadList()}
                                 pause      SIGSTOP; later SIGCONT
       --nemesis-interval S    average seconds from the start of a fault to its end, and from its
                               end to the next start; default 10
+      --isolate-leader        force a failover before those faults: isolate the leader until another
+                              node is elected. Needs three nodes or more, and a node program that
+                              traces its roles, as lin-kv and raft-node do
       --quiet-time S          seconds from the end of all faults to the final reads, for workloads
                               with final reads; default 10
       --availability WHAT     total: every operation must end ok; or the required share, 0 to 1
@@ -144,6 +147,7 @@ const flagDefinitions = {
   'message-cost': { type: 'string', default: '0' },
   nemesis: { type: 'string', default: '' },
   'nemesis-interval': { type: 'string', default: '10' },
+  'isolate-leader': { type: 'boolean', default: false },
   trace: { type: 'string' },
   'log-stderr': { type: 'boolean', default: false },
   'log-net-send': { type: 'boolean', default: false },
@@ -170,6 +174,11 @@ export function parseTestFlags(
     print(`passed to the node program, because flags begin with two hyphens: ${words}`);
   }
   const nodes = parseNodes(values['node-count'], values.nodes);
+  if (values['isolate-leader'] && nodes.length < 3) {
+    throw new UsageError(
+      '--isolate-leader needs at least 3 nodes, so that the others have a quorum',
+    );
+  }
   return {
     isHelp: values.help,
     testCount: integerFlag('test-count', values['test-count'], 1, 1_000_000),
@@ -186,6 +195,7 @@ export function parseTestFlags(
       },
       messageCostMs: numberFlag('message-cost', values['message-cost'], 0, 10),
       faults: parseFaults(values.nemesis),
+      isolateLeader: values['isolate-leader'],
       nemesisIntervalSeconds: numberFlag(
         'nemesis-interval',
         values['nemesis-interval'],
@@ -263,9 +273,11 @@ function announce(options: BenchOptions): string {
   const { nodes, concurrency, rate, timeLimitSeconds, faults, latency, messageCostMs, seed } =
     options;
   const kinds = faults.map((kind) => `${kind}s`).join(', ');
+  const first = options.isolateLeader === true ? 'leader isolation, then ' : '';
   return [
     `${options.workload.name}: ${nodes.length === 1 ? '1 node' : `${nodes.length} nodes`}, ${concurrency} clients, ${rate} operations a second for ${timeLimitSeconds} s`,
-    faults.length > 0 ? `${kinds} every ${options.nemesisIntervalSeconds} s` : 'no faults',
+    first +
+      (faults.length > 0 ? `${kinds} every ${options.nemesisIntervalSeconds} s` : 'no faults'),
     ...(latency.meanMs > 0 ? [`latency ${latency.meanMs} ms, ${latency.distribution}`] : []),
     ...(messageCostMs > 0 ? [`${messageCostMs} ms of processor time for each message`] : []),
     `seed ${seed}`,
@@ -301,6 +313,7 @@ function printResult(result: BenchResult, { workload, consistencyModels }: Bench
   print(
     `messages between servers: ${messages.servers}, ${messages.serverMessagesPerOperation} for each operation; ${messages.lost} lost to faults`,
   );
+  if (result.failover !== null) print(result.failover);
   const directory = relative(process.cwd(), result.directory);
   print(`report: ${directory}/report.html`);
   if (existsSync(join(result.directory, 'counterexample.html'))) {

@@ -14,7 +14,11 @@ export type FaultKind = (typeof faultKinds)[number];
 
 /** The names of events are Jepsen's. `nodes` are the affected nodes. */
 export type FaultEvent =
-  | { readonly f: 'start-partition'; readonly shape: PartitionShape; readonly grudge: Grudge }
+  | {
+      readonly f: 'start-partition';
+      readonly shape: PartitionShape | 'leader';
+      readonly grudge: Grudge;
+    }
   | { readonly f: 'stop-partition' }
   | { readonly f: 'kill' | 'pause'; readonly target: Target; readonly nodes: readonly string[] }
   | { readonly f: 'start' | 'resume'; readonly nodes: readonly string[] }

@@ -53,6 +53,11 @@ export function drawPartition(
   }
 }
 
+/** Cuts all links of one node. */
+export function isolate(node: string, nodes: readonly string[]): Grudge {
+  return split([node, ...nodes.filter((other) => other !== node)], 1);
+}
+
 /** Cuts all links between the first `count` nodes and the rest. */
 function split(nodes: readonly string[], count: number): Grudge {
   const here = new Set(nodes.slice(0, count));

@@ -12,6 +12,7 @@ export interface BenchFactsSource {
   readonly latency: Latency;
   readonly faults: readonly string[];
   readonly nemesisIntervalSeconds: number;
+  readonly isolateLeader?: boolean;
   readonly timeLimitSeconds: number;
   readonly seed: number;
 }
@@ -20,13 +21,14 @@ export function benchFacts(options: BenchFactsSource): (readonly [string, string
   const { bin, args, nodes, latency, seed, rate, concurrency } = options;
   const { faults: kinds, nemesisIntervalSeconds, timeLimitSeconds } = options;
   const faults = `${kinds.join(', ')}; each every ${nemesisIntervalSeconds} s on average`;
+  const first = options.isolateLeader === true ? 'leader isolation, then ' : '';
   return [
     ['node program', [bin, ...args].join(' ')],
     ['nodes', nodes.join(' ')],
     ['clients', String(concurrency)],
     ['rate', `${rate} operations a second, for ${timeLimitSeconds} s`],
     ['latency between servers', `${latency.meanMs} ms, ${latency.distribution}`],
-    ['faults', kinds.length > 0 ? faults : 'none'],
+    ['faults', first + (kinds.length > 0 ? faults : 'none')],
     ['seed', String(seed)],
   ];
 }

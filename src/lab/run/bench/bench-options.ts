@@ -25,6 +25,8 @@ export interface BenchOptions {
   readonly messageCostMs: number;
   readonly faults: readonly FaultKind[];
   readonly nemesisIntervalSeconds: number;
+  /** Whether to force one failover before `faults` begin. */
+  readonly isolateLeader?: boolean;
   /** Time from the end of all faults to the final phase, for workloads that have one. */
   readonly quietSeconds: number;
   /** The operations that must end ok; null when this is not checked. */
@@ -61,6 +63,8 @@ export interface BenchResult {
   readonly figures: { readonly [name: string]: Json };
   readonly statistics: Statistics;
   readonly bound: AvailabilityBound;
+  /** The observed result of `isolateLeader`, as a line of the summary; null without that option. */
+  readonly failover: string | null;
   readonly directory: string;
 }
 

@@ -24,6 +24,7 @@ import { createRandom } from '../../../raft/index.ts';
 import { type Cancel, realClock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import type { WorkloadSetup } from '../../check/workloads/bench-workload.ts';
+import { startLeaderIsolation } from '../../ground/faults/leader-isolation.ts';
 import { type FaultEvent, faultKinds, startNemesis } from '../../ground/faults/nemesis.ts';
 import { History, type HistoryEvent, silencedIn } from '../../ground/history/history.ts';
 import {
@@ -46,6 +47,7 @@ import { showProgress } from './bench-progress.ts';
 import { BenchTrace } from './bench-trace.ts';
 import { type BadLine, Cluster, ClusterFailure } from './cluster.ts';
 import { textOf } from './envelope-text.ts';
+import { describeFailover, readLeaders, type TimedLeader } from './failover.ts';
 import { FaultsInForce } from './faults-in-force.ts';
 import { type JudgedRun, judgeRun } from './judge-run.ts';
 import { MessageCost } from './message-cost.ts';
@@ -74,6 +76,7 @@ class Bench {
   /** The start of the run; times are relative to it. */
   #originMs: number;
   readonly #faultsInForce: FaultsInForce;
+  #isolatedLeader: TimedLeader | null = null;
 
   constructor(options: BenchOptions) {
     this.#options = options;
@@ -208,6 +211,21 @@ class Bench {
   }
 
   #startFaults(): Cancel {
+    if (this.#options.isolateLeader !== true) return this.#startNemesis();
+    return startLeaderIsolation({
+      clock: this.#clock,
+      network: this.#network,
+      nodes: this.#options.nodes,
+      leaders: () => readLeaders(this.#directory.file(nodeTracesName)),
+      onEvent: (event) => this.#noteFaultEvent(event),
+      onIsolated: ({ node, term }) => {
+        this.#isolatedLeader = { node, term, fromMs: this.#elapsedMs };
+      },
+      startNext: () => this.#startNemesis(),
+    });
+  }
+
+  #startNemesis(): Cancel {
     const { nodes, faults, nemesisIntervalSeconds, seed } = this.#options;
     return startNemesis({
       clock: this.#clock,
@@ -328,7 +346,11 @@ class Bench {
     const { figures } = judgement;
     const directory = this.#directory.path;
     const warnings = silencedIn(events).map(({ why }) => why);
-    return { verdict, reasons, warnings, claim, figures, statistics, bound, directory };
+    const failover =
+      this.#options.isolateLeader === true
+        ? describeFailover(this.#isolatedLeader, readLeaders(directory))
+        : null;
+    return { verdict, reasons, warnings, claim, figures, statistics, bound, failover, directory };
   }
 
   #writeResults(
@@ -374,6 +396,8 @@ function aboutRun(options: BenchOptions): TraceHeader['about'] {
     clients: String(concurrency),
     latency: `${latency.meanMs} ms, ${latency.distribution}`,
     'processor time for a message': `${messageCostMs} ms`,
-    faults: faults.join(', ') || 'none',
+    faults:
+      [...(options.isolateLeader === true ? ['leader isolation'] : []), ...faults].join(', ') ||
+      'none',
   };
 }

@@ -184,6 +184,7 @@ test('wrong flags are refused with the flag named', async () => {
     [['--bin', linKv, '--nodes', 'a,a'], /--nodes must be distinct names/],
     [['--bin', linKv, '--nodes', 'a,c1'], /--nodes: a client, .* can have this name: c1/],
     [['--bin', linKv, '--nodes', '../a'], /--nodes: .* can have this name: \.\.\/a/],
+    [['--bin', linKv, '--nodes', 'a,b', '--isolate-leader'], /needs at least 3 nodes/],
     [['--bin', linKv, '--rate', 'fast'], /--rate must be a number/],
     [['--bin', linKv, '--concurrency', '3n'], /--concurrency must be a positive multiple of 2n/],
     [['--bin', linKv, '--concurrency', '7'], /multiple of 2n, which is 10 for 5 nodes: 7/],

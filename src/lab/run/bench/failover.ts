@@ -1,0 +1,51 @@
+/** Reads the leaders of a run from the nodes' traces, and describes the result of `--isolate-leader`. */
+
+import {
+  mergeTraces,
+  readPlacedTrace,
+  TraceFault,
+  tracesAt,
+} from '../../../observe/trace/index.ts';
+import { type Leader, successorOf } from '../../ground/faults/leader-isolation.ts';
+import { RoleSpans, reigns } from '../../show/pages/report/lanes.ts';
+
+/** A leader, and the time of its election or isolation. */
+export interface TimedLeader extends Leader {
+  readonly fromMs: number;
+}
+
+/**
+ * The leaders in the order of their elections; null if the traces have no roles or are unreadable.
+ *
+ * @param directory that of a finished run, or that of the nodes' traces, which may still grow. Only
+ *   for the former are times relative to the start of the load.
+ */
+export function readLeaders(directory: string): readonly TimedLeader[] | null {
+  const spans = new RoleSpans();
+  try {
+    const { events } = mergeTraces(tracesAt(directory).map(readPlacedTrace));
+    for (const { event } of events) spans.note(event);
+  } catch (error) {
+    if (!(error instanceof TraceFault)) throw error;
+    return null;
+  }
+  const roles = spans.finish(Number.POSITIVE_INFINITY);
+  return roles.size === 0 ? null : reigns(Array.from(roles, ([node, roles]) => ({ node, roles })));
+}
+
+/** One line for the summary of a run. */
+export function describeFailover(
+  isolated: TimedLeader | null,
+  leaders: readonly TimedLeader[] | null,
+): string {
+  if (leaders === null) {
+    return 'no failover observed: --isolate-leader needs a readable trace of roles from the node program; see docs/testing/bench.md';
+  }
+  if (isolated === null) return 'no failover observed: the run ended before a leader was isolated';
+  const at = ({ fromMs }: TimedLeader): string => `at ${(fromMs / 1000).toFixed(2)} s`;
+  const isolation = `${isolated.node}, the leader of term ${isolated.term}, was isolated ${at(isolated)}`;
+  const successor = successorOf(isolated, leaders);
+  return successor === undefined
+    ? `no failover observed: ${isolation}; no other node took over before the run ended`
+    : `failover: ${isolation}; ${successor.node} took over in term ${successor.term} ${at(successor)}`;
+}

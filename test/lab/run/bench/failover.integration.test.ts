@@ -1,0 +1,47 @@
+/** `--isolate-leader` with real processes. */
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { describeFailover } from '../../../../src/lab/run/bench/failover.ts';
+import { repositoryFile } from '../../../support/process.ts';
+import { bench, linKv, resultsOf, sound } from './benching.ts';
+
+const failover =
+  /^failover: (n\d), the leader of term (\d+), was isolated at .*; (n\d) took over in term (\d+) at/m;
+
+test('make run shows a failover that the logs of the nodes confirm', async () => {
+  const makefile = readFileSync(repositoryFile('Makefile'), 'utf8').replaceAll('\\\n', '');
+  const [, recipe = ''] = /^run:[\s\S]*?--bin bin\/lin-kv (.*)/m.exec(makefile) ?? [];
+  assert.match(recipe, /--isolate-leader/);
+  const ended = await bench(
+    linKv,
+    [...recipe.split(/\s+/), '--time-limit', '5'],
+    [],
+    sound(failover),
+  );
+  assert.equal(ended.status, 0, ended.stdout);
+  const [, first, firstTerm, second, secondTerm] = failover.exec(ended.stdout) ?? [];
+  assert.notEqual(first, second);
+  const read = (file: string): string => readFileSync(join(resultsOf(ended), file), 'utf8');
+  assert.match(read('trace.jsonl'), new RegExp(`"${first} \\| [n\\d ]+ \\(leader\\)"`));
+  assert.match(read(`node-logs/${first}.log`), new RegExp(`: leader in term ${firstTerm}\\b`));
+  assert.match(read(`node-logs/${second}.log`), new RegExp(`: leader in term ${secondTerm}\\b`));
+});
+
+test('--isolate-leader claims no failover for a program that reports no roles', async () => {
+  const flags = '--node-count 3 --time-limit 3 --isolate-leader'.split(' ');
+  const { stdout } = await bench(repositoryFile('bin/short-raft'), flags, [], () => true);
+  assert.match(stdout, /^no failover observed: .* trace of roles/m);
+  assert.doesNotMatch(stdout, /partition \(leader\)/);
+});
+
+test('the summary claims no failover if the run ends before the isolation or the election', () => {
+  const leader = { node: 'n0', term: 1, fromMs: 2000 };
+  assert.match(describeFailover(null, [leader]), /^no failover .* before a leader was isolated/);
+  assert.match(
+    describeFailover(leader, [leader]),
+    /^no failover .* n0, .* no other node took over/,
+  );
+});

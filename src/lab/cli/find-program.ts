@@ -1,6 +1,6 @@
 /** The file that `--bin` names. */
 
-import { accessSync, constants, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
 
 function isFile(path: string, mode: number): boolean {
@@ -17,4 +17,18 @@ export function findProgram(bin: string, searchPath: string = process.env['PATH'
   if (basename(bin) !== bin || isFile(bin, constants.F_OK)) return bin;
   const paths = searchPath.split(delimiter).map((folder) => join(folder, bin));
   return paths.find((path) => isFile(path, constants.X_OK)) ?? bin;
+}
+
+/** Splits a `--bin` that names no file, but a program followed by arguments. Null for any other. */
+export function splitCommandLine(
+  bin: string,
+): { readonly program: string; readonly args: string } | null {
+  if (existsSync(findProgram(bin))) return null;
+  // The program's own path may contain spaces, so the longest prefix is tried first.
+  for (const { index } of [...bin.matchAll(/\s+(?=\S)/g)].reverse()) {
+    const program = bin.slice(0, index);
+    if (isFile(findProgram(program), constants.F_OK))
+      return { program, args: bin.slice(index).trim() };
+  }
+  return null;
 }

@@ -9,7 +9,7 @@ import { realClock } from '../../replica/index.ts';
 import { startFaultOf } from '../run/bench/start-fault.ts';
 import { ownStoreFaults, storeFaults } from '../run/store/fault-kinds.ts';
 import { MembersFailure, runStoreTest, type StoreTestResult } from '../run/store/run.ts';
-import { findProgram } from './find-program.ts';
+import { findProgram, splitCommandLine } from './find-program.ts';
 import { interruptible } from './interruptible.ts';
 import { demandResultsDirectory } from './results-directory.ts';
 
@@ -63,6 +63,18 @@ Exit status: 0 valid, 1 invalid, 254 wrong flags.
 /** The most faults that are printed. */
 const maxShown = 10;
 
+function parseBin(bin: string): string {
+  if (splitCommandLine(bin) !== null) {
+    throw new UsageError(
+      `--bin takes a program without arguments. With -w store, name a script that runs: exec ${bin} "$@"`,
+    );
+  }
+  const path = findProgram(bin);
+  const cannotStart = startFaultOf(path);
+  if (cannotStart !== null) throw new UsageError(`--bin: ${cannotStart}`);
+  return resolve(path);
+}
+
 export async function storeTestCommand(args: readonly string[]): Promise<number> {
   const { values } = parseFlags({
     args: [...args],
@@ -99,14 +111,12 @@ export async function storeTestCommand(args: readonly string[]): Promise<number>
       `--nemesis ${names} is only possible for this package's own store, not for --bin`,
     );
   }
-  const bin = values.bin === undefined ? null : findProgram(values.bin);
-  const cannotStart = bin === null ? null : startFaultOf(bin);
-  if (cannotStart !== null) throw new UsageError(`--bin: ${cannotStart}`);
+  const bin = values.bin === undefined ? null : parseBin(values.bin);
   const seed =
     values.seed === undefined ? randomInt(2 ** 31) : integerFlag('seed', values.seed, 0, 2 ** 31);
   const options = {
     names: Array.from({ length: count }, (_, at) => `n${at + 1}`),
-    bin: bin === null ? null : resolve(bin),
+    bin,
     clients: integerFlag('concurrency', values.concurrency, 1, 1000),
     rate: numberFlag('rate', values.rate, 0.1, 1_000_000),
     timeLimitSeconds: numberFlag('time-limit', values['time-limit'], 0.1, 1_000_000),

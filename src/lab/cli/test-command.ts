@@ -9,6 +9,7 @@ import { join, relative } from 'node:path';
 import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, integerFlag, numberFlag, parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
+import { shellWord } from '../../common/shell-word.ts';
 import { FileSink } from '../../observe/trace/index.ts';
 import { workloads } from '../check/workloads/index.ts';
 import { topologyNames } from '../check/workloads/topology.ts';
@@ -19,7 +20,7 @@ import { runBench } from '../run/bench/bench.ts';
 import type { BenchOptions, BenchResult } from '../run/bench/bench-options.ts';
 import { ClusterFailure } from '../run/bench/cluster.ts';
 import { percent } from '../show/pages/report/words.ts';
-import { findProgram } from './find-program.ts';
+import { findProgram, splitCommandLine } from './find-program.ts';
 import { interruptible } from './interruptible.ts';
 import { demandResultsDirectory } from './results-directory.ts';
 import { storeTestCommand } from './store-test-command.ts';
@@ -164,11 +165,7 @@ export function parseTestFlags(
 ): { options: BenchOptions; testCount: number; isHelp: boolean } {
   const separator = args.indexOf('--');
   const own = separator < 0 ? args : args.slice(0, separator);
-  const { values, positionals } = parseFlags({
-    args: [...own],
-    options: flagDefinitions,
-    allowPositionals: true,
-  });
+  const { values, positionals } = parseOwnFlags(own);
   if (positionals.length > 0) {
     const words = positionals.join(' ');
     print(`passed to the node program, because flags begin with two hyphens: ${words}`);
@@ -213,6 +210,17 @@ export function parseTestFlags(
   };
 }
 
+function parseOwnFlags(args: readonly string[]) {
+  try {
+    return parseFlags({ args: [...args], options: flagDefinitions, allowPositionals: true });
+  } catch (error) {
+    if (!(error instanceof UsageError) || !error.message.startsWith('Unknown')) throw error;
+    throw new UsageError(
+      `${error.message}. Flags of the node program come last, after "--", as in: --bin bin/lin-kv -- --metrics-port 9500`,
+    );
+  }
+}
+
 /** Fails before the run, not after it, when the trace file cannot be written. */
 function demandWritable(path: string): void {
   orUsageError('--trace cannot be written', () => new FileSink(path).close());
@@ -247,6 +255,13 @@ function parseNodes(count: string | undefined, names: string | undefined): strin
 
 function parseBin(bin: string | undefined): string {
   if (bin === undefined) throw new UsageError('--bin is missing: the node program to run');
+  const command = splitCommandLine(bin);
+  if (command !== null) {
+    throw new UsageError(
+      `--bin takes a program without arguments. They come last, after "--": --bin ${shellWord(command.program)} -- ${command.args}\n` +
+        'Nodes run in the temporary directory, so paths in their arguments must be absolute.',
+    );
+  }
   try {
     const path = realpathSync(findProgram(bin));
     if (!statSync(path).isFile()) throw new UsageError(`--bin is not a file: ${bin}`);

@@ -1,11 +1,11 @@
 /** The parts of `raftwright test` that do not depend on the workload. */
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { parseTestFlags } from '../../../src/lab/cli/test-command.ts';
+import { parseTestFlags, testCommand } from '../../../src/lab/cli/test-command.ts';
 import { repositoryFile, run } from '../../support/process.ts';
 
 test('a word that is no flag goes to the node program, and is shown', () => {
@@ -20,6 +20,33 @@ test('a word that is no flag goes to the node program, and is shown', () => {
   assert.equal(options.rate, 7);
   assert.equal(printed.length, 1);
   assert.match(printed[0] ?? '', /node program.*: –-nemesis partition$/);
+});
+
+const parse = (...args: string[]) => parseTestFlags(args, () => {}).options;
+
+test('a flag of the node before -- is refused with a hint at --', () => {
+  for (const flags of [['--metrics-port', '9500'], ['--machine=kafka'], ['--in-memory'], ['-x']]) {
+    assert.throws(
+      () => parse('--bin', repositoryFile('bin/lin-kv'), ...flags),
+      /Unknown option '-.*after "--"/,
+    );
+  }
+});
+
+test('--bin with arguments is refused with the corrected command, and a path may contain spaces', async (t) => {
+  const directory = realpathSync(mkdtempSync(join(tmpdir(), 'raftwright-test-command-')));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const bin = join(directory, 'my node');
+  for (const path of [bin, join(directory, 'my')])
+    writeFileSync(path, '#!/bin/sh\n', { mode: 0o755 });
+  assert.equal(parse('--bin', bin).bin, bin);
+  assert.throws(() => parse('--bin', `${bin} --seed 1`), /--bin '.*my node' -- --seed 1\n/);
+  assert.throws(() => parse('--bin', 'sh node.sh'), /--bin sh -- node\.sh\n.*absolute/);
+  assert.throws(() => parse('--bin', join(directory, 'no node')), /--bin does not exist/);
+  await assert.rejects(
+    testCommand(['-w', 'store', '--store', directory, '--bin', 'sh etcd.sh']),
+    /without arguments.* exec sh etcd\.sh "\$@"/,
+  );
 });
 
 test('what a node prints cannot control the terminal', async (t) => {

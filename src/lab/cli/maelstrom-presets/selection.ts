@@ -53,7 +53,7 @@ export function parseSelection(args: readonly string[]): Selection | string {
     if (flag === '--list') return describePresets();
     if (!['--bench', '--verbose'].includes(flag)) {
       throw new UsageError(
-        `unknown flag: ${flag}; flags of Maelstrom come after --, as in maelstrom/run hard -- --time-limit 20`,
+        `unknown flag: ${flag}; flags of Maelstrom come after --, and those of the node after a second --, as in maelstrom/run hard -- --time-limit 20 -- --lease-reads`,
       );
     }
   }

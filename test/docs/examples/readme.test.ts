@@ -39,7 +39,10 @@ function shell(t: TestContext, env: Record<string, string> = {}): (command: stri
 test('the command for Maelstrom shows metrics under the bench, and its run is valid', async (t) => {
   const port = await freePort();
   const { code } = door('Run it under Maelstrom');
-  const bench = shell(t)(code.replace('maelstrom', 'bin/raftwright').replace('9500', `${port}`));
+  assert.match(code, /^make build\nmaelstrom /);
+  const bench = shell(t)(
+    code.replace('make build\nmaelstrom', 'bin/raftwright').replace('9500', `${port}`),
+  );
   const get = (path: string): Promise<string> =>
     fetch(`http://127.0.0.1:${port}${path}`).then(
       (response) => response.text(),
@@ -58,6 +61,19 @@ test('the command for Maelstrom shows metrics under the bench, and its run is va
   const { status, stdout } = await bench.ended;
   assert.match(stdout, /^VALID: /m);
   assert.equal(status, 0);
+});
+
+test('the first Maelstrom command of each introductory page nearly always cuts the leader off', () => {
+  for (const page of ['README.md', 'docs/maelstrom/running.md', 'docs/maelstrom/watching.md']) {
+    const [command = ''] =
+      /^maelstrom test[^`]*/m.exec(readFileSync(repositoryFile(page), 'utf8')) ?? [];
+    const flag = (name: string): number => Number(command.match(`--${name} (\\d+)`)?.[1]);
+    const nodes = flag('node-count');
+    // Jepsen's four shapes cut off one node, less than a third, a minority, and (the ring) none.
+    const hitChance = (1 + Math.floor((nodes - 1) / 3) + Math.floor((nodes - 1) / 2)) / nodes / 4;
+    const partitions = flag('time-limit') / (2 * flag('nemesis-interval'));
+    assert.ok((1 - hitChance) ** partitions < 0.02, `${page}: ${command}`);
+  }
 });
 
 test('the course starts, and its grader explains what the skeleton lacks', async (t) => {

@@ -10,7 +10,7 @@ import { drawTarget } from '../../ground/faults/targets.ts';
 import { ballastPrefix } from './ballast.ts';
 import { usedBytes } from './disk-limit.ts';
 import type { FaultContext, Span } from './fault-context.ts';
-import { deletePrefix, isNoSpace, putLarge } from './gateway.ts';
+import { deletePrefix, isNoSpace, putLarge, revisionOf } from './gateway.ts';
 import { until } from './sleep.ts';
 
 const mebibyte = 2 ** 20;
@@ -133,7 +133,12 @@ export class SmallDisks {
     let revision: number | null = null;
     const attempt = async (): Promise<boolean> => {
       const endpoint = context.one(context.members.endpoints);
-      revision ??= await deletePrefix(endpoint, ballastPrefix).catch(() => null);
+      revision ??= await deletePrefix(endpoint, ballastPrefix).catch(async (error) => {
+        // A deletion that has timed out may have used the space, so follow the error's advice.
+        if (String(error).includes('Compact the history'))
+          await revisionOf(endpoint).then(compact, () => {});
+        return null;
+      });
       return revision !== null && (await compact(revision));
     };
     await until(context.clock, attempt, context.isStopped);

@@ -4,11 +4,13 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { FaultContext } from '../../../../src/lab/run/store/fault-context.ts';
 import { Ledger } from '../../../../src/lab/run/store/ledger.ts';
 import { StoreMembers } from '../../../../src/lab/run/store/members.ts';
-import { happens, sleep } from '../../../../src/lab/run/store/sleep.ts';
+import { sleep } from '../../../../src/lab/run/store/sleep.ts';
 import { realClock as clock } from '../../../../src/replica/index.ts';
+import { hangMs } from '../../../support/process.ts';
 
 /** Resolves when a fault is over, and fails if the store does not recover from it. */
 export type Recover = (fault: Promise<void>) => Promise<void>;
@@ -31,7 +33,10 @@ export async function withFaults(
   const ledger = new Ledger(members, 'own');
   const context = new FaultContext({ clock, seed, faults: [], print: () => {} }, members, ledger);
   const hint = (): string => `${context.injected.at(-1)?.text}: see the logs in ${directory}`;
-  const recover: Recover = async (fault) => assert.ok(await happens(clock, fault), hint());
+  const recover: Recover = async (fault) => {
+    const timeout = setTimeout(hangMs, false, { ref: false });
+    assert.ok(await Promise.race([fault.then(() => true), timeout]), hint());
+  };
   const time = { leftMs: 1, sleep: (ms: number) => sleep(clock, ms) };
   try {
     members.letHeal();

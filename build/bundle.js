@@ -2,7 +2,7 @@
 
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { build } from 'esbuild';
+import { build, transform } from 'esbuild';
 import {
   editing,
   forNode,
@@ -67,6 +67,14 @@ function withClassNames(text) {
   return text.replace(/\b_([A-Z]\w*)/g, (word, name) => (renamed.has(name) ? name : word));
 }
 
+/** esbuild keeps the doc comments of members. Editors read them from the type declarations, so the bundles need none. */
+async function withoutDocComments(text) {
+  const stripped = text.replace(/^ +\/\*\*(?:(?!\*\/)[\s\S])*\*\/\n/gm, '');
+  const codeOf = async (source) => (await transform(source, { minifyWhitespace: true })).code;
+  // The pattern may also match inside a template literal.
+  return (await codeOf(stripped)) === (await codeOf(text)) ? stripped : text;
+}
+
 /**
  * webpack copies the member's worker into its output, without the chunks that it imports. With `.mjs`, the copy still
  * parses as a module, so it fails on a missing import, which `startStore` reports as BUNDLED.
@@ -74,7 +82,8 @@ function withClassNames(text) {
 const withExtension = (path) => path.replace(/member-thread\.js$/, 'member-thread.mjs');
 
 mkdirSync(programs);
-for (const { path, text } of outputFiles) writeFileSync(withExtension(path), withClassNames(text));
+for (const { path, text } of outputFiles)
+  writeFileSync(withExtension(path), await withoutDocComments(withClassNames(text)));
 
 /**
  * Writes the start of a program, which checks the version of Node.js before it loads code that needs a recent one.

@@ -166,6 +166,7 @@ export class Incarnation<Query> {
       settings: { ...settingsWithin(network, node.settings), leaseReads },
       machine: ledger,
       sizeOf: textBytes,
+      shedsLoad: true,
       ...this.#hooks(),
       store: checkedWhenLoaded(withStartingState(store, starting), storage, (stored) =>
         ledger.checkStored(stored),

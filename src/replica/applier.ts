@@ -1,6 +1,7 @@
 /**
  * Applies the core's effects to the state machine, one after the other. Most take no time. While a
- * received snapshot is read from the store, all later effects wait.
+ * received snapshot is read from the store, all later effects wait. So they do while a busy machine yields to the event
+ * loop, which keeps heartbeats on time.
  */
 
 import { isError, isNativePromise } from '../common/realm.ts';
@@ -9,14 +10,12 @@ import type { LogStore, SnapshotPart } from '../persistence/log-store.ts';
 import type { CommandEntry, Entry, LogIndex, SnapshotMeta } from '../raft/index.ts';
 import type { Clock } from './clock.ts';
 import type { Observer } from './observer.ts';
+import { ApplyMeter } from './overload/apply-meter.ts';
 import { openSnapshot, restoreParts } from './restoring.ts';
 
 /** How many entries and bytes are prepared together. The data that a long log reads may not fit into memory. */
 const preparedEntries = 50;
 const preparedBytes = 256 * 1024;
-
-/** How long such a machine works without a pause, in milliseconds. */
-const longestMs = 5;
 
 /** What an applier needs. */
 export interface ApplierOptions<Command, Query, Result> {
@@ -49,8 +48,7 @@ export class Applier<Command, Query, Result> {
   #taking: Taking | null = null;
   #waiting: (() => void)[] | null = null;
   #isStopped = false;
-  /** When other work could run for the last time between two parts of a long log. */
-  #restedMs = 0;
+  readonly #meter: ApplyMeter;
 
   /** @param onFailure called when the machine has thrown: its state can no longer be trusted */
   constructor(
@@ -65,6 +63,12 @@ export class Applier<Command, Query, Result> {
     this.#wantsSnapshot = wantsSnapshot ?? (() => true);
     this.#onSnapshotError = onSnapshotError ?? onFailure;
     this.#onFailure = onFailure;
+    this.#meter = new ApplyMeter(clock);
+  }
+
+  /** How long entries and queries currently take, including their wait. */
+  get delayMs(): number {
+    return this.#meter.delayMs;
   }
 
   /** Applies entries. `onResult` gets the result of each command. */
@@ -74,22 +78,22 @@ export class Applier<Command, Query, Result> {
     done: () => void,
   ): void {
     const parts = this.#machine.prepare === undefined ? [entries] : batchesOf(entries);
-    if (parts.length <= 1) return this.#applyPrepared(entries, onResult, done);
-    this.#run(() => {
-      this.#restedMs = this.#clock.now();
+    const last = parts.pop() ?? [];
+    this.#meter.noteQueued();
+    for (const part of parts) this.#applyPrepared(part, onResult, () => {});
+    this.#applyPrepared(last, onResult, () => {
+      this.#meter.noteFinished();
+      done();
     });
-    for (const part of parts) {
-      this.#applyPrepared(part, onResult, part === parts.at(-1) ? done : () => this.#rest());
-    }
   }
 
-  /** Lets other work run before the next effect, if that is due. */
-  #rest(): void {
-    if (this.#clock.now() - this.#restedMs < longestMs) return;
-    const goOn = this.#wait();
-    this.#clock.after(0, () => {
-      this.#restedMs = this.#clock.now();
-      goOn(() => {});
+  /** Like `#run`, but first yields to the event loop if the machine has blocked it for long. */
+  #runInSlice(action: () => void): void {
+    this.#run(() => {
+      if (!this.#meter.mustYield) return action();
+      this.#meter.noteYield();
+      const goOn = this.#wait();
+      this.#clock.after(0, () => goOn(action));
     });
   }
 
@@ -98,7 +102,7 @@ export class Applier<Command, Query, Result> {
     onResult: (entry: CommandEntry<Command>, result: Result) => void,
     done: () => void,
   ): void {
-    this.#run(() => {
+    this.#runInSlice(() => {
       const preparing = this.#prepare(entries);
       if (preparing === null) return this.#applyNow(entries, onResult, done);
       this.#continueAfter(preparing, () => this.#applyNow(entries, onResult, done));
@@ -133,7 +137,10 @@ export class Applier<Command, Query, Result> {
     const startMs = isTimed ? this.#clock.now() : 0;
     const end = (applied: number): void => {
       if (isTimed) this.#observer.onApplied?.(applied, this.#clock.now() - startMs);
+      if (applied === entries.length) done();
+      else this.#applyPrepared(entries.slice(applied), onResult, done);
     };
+    this.#meter.noteIdle();
     for (let position = 0; position < entries.length; position++) {
       const entry = entries[position];
       if (entry?.kind !== 'command') continue;
@@ -144,24 +151,30 @@ export class Applier<Command, Query, Result> {
           : machine.applyInSteps(entry.command);
       if (isNativePromise(result)) {
         return this.#continueAfter(result, (late) => {
-          const next = position + 1;
           onResult(entry, late);
-          end(next);
-          if (next === entries.length) return done();
-          this.#applyPrepared(entries.slice(next), onResult, done);
+          end(position + 1);
         });
       }
       onResult(entry, result);
+      this.#meter.noteWork();
+      if (this.#meter.mustYield) return end(position + 1);
     }
     end(entries.length);
-    done();
   }
 
   query(query: Query, done: (result: Result) => void): void {
-    this.#run(() => {
+    const answer = (): void => {
+      this.#meter.noteIdle();
+      const result = this.#machine.query(query);
+      this.#meter.noteWork();
+      this.#meter.noteFinished();
+      done(result);
+    };
+    this.#meter.noteQueued();
+    this.#runInSlice(() => {
       const preparing = this.#machine.prepareQuery?.(query) ?? null;
-      if (preparing === null) return done(this.#machine.query(query));
-      this.#continueAfter(preparing, () => done(this.#machine.query(query)));
+      if (preparing === null) return answer();
+      this.#continueAfter(preparing, answer);
     });
   }
 

@@ -47,6 +47,10 @@ export class Effects<Command, Query, Result> {
     this.#applier = new Applier(options, (error) => owner.halt(reasonOf(error), error));
   }
 
+  get applyDelayMs(): number {
+    return this.#applier.delayMs;
+  }
+
   carryOut(effect: Effect<SessionCommand<Command>>): void {
     switch (effect.kind) {
       case 'send':

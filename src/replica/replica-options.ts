@@ -92,8 +92,14 @@ export interface ReplicaOptions<Command, Query, Result> {
   /** The most operations that may be open at once. More are refused. Default: 10,000. */
   readonly maxOpenRequests?: number;
   /**
+   * Whether operations wait in front of the log while the machine is behind, and are refused as `overloaded` if they
+   * cannot finish in time. Default: each is sent at once.
+   */
+  readonly shedsLoad?: boolean;
+  /**
    * Whether a command is the node's own rather than a client's. Such commands, and the sessions that they need, are
-   * exempt from `maxOpenRequests`, because held commands of clients may be waiting for them. Default: none.
+   * exempt from `maxOpenRequests` and `shedsLoad`, because held commands of clients may be waiting for them.
+   * Default: none.
    */
   readonly isInternal?: (command: Command) => boolean;
   /**
@@ -129,6 +135,7 @@ const kinds: OptionKinds<ReplicaOptions<never, never, never>> = {
   observer: 'object',
   readConsistency: 'text',
   maxOpenRequests: 'number',
+  shedsLoad: 'boolean',
   isInternal: 'function',
   maxUnappliedBytes: 'number',
   hasRoomFor: 'function',

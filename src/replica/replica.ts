@@ -19,6 +19,7 @@ import { Effects } from './effects.ts';
 import { fittingPart } from './fitting-part.ts';
 import { ForwardedRequests } from './forwarded-requests.ts';
 import type { Operation, Outcome } from './operation.ts';
+import { LoadShedder } from './overload/load-shedder.ts';
 import {
   checked,
   defaultMaxOpenRequests,
@@ -26,6 +27,7 @@ import {
   type ReplicaMessage,
   type ReplicaOptions,
 } from './replica-options.ts';
+import type { NewRequest } from './requests.ts';
 import { load, withFiles } from './restoring.ts';
 import { headStartTicks, Ticks } from './ticks.ts';
 import type { LinkMeasures } from './transport.ts';
@@ -52,6 +54,8 @@ export class Replica<Command, Query, Result> {
   readonly #effects: Effects<Command, Query, Result>;
   /** Requests of this node's clients. */
   readonly #dispatcher: Dispatcher<Command, Query, Result>;
+  /** Those that wait in front of the dispatcher. */
+  readonly #shedder: LoadShedder<Command, Query, Result> | null;
   /** Requests of other nodes' clients. */
   readonly #forwarded: ForwardedRequests<Command, Result>;
   readonly #ticks: Ticks;
@@ -105,8 +109,19 @@ export class Replica<Command, Query, Result> {
       send: (message) => this.#effects.send(message),
       propose: (command, bytes, answer) => this.#effects.propose(command, bytes, answer),
     });
+    this.#shedder = options.shedsLoad ? this.#createShedder() : null;
     this.#ticks = new Ticks(clock, tickMs, () => this.#onTimer(), options.isHeld);
     this.#setTimer();
+  }
+
+  #createShedder(): LoadShedder<Command, Query, Result> {
+    return new LoadShedder({
+      clock: this.#options.clock,
+      slowUntilMs: () => this.slowUntilMs,
+      applyDelayMs: () => this.applyDelayMs,
+      hasLeader: () => this.leader !== null && this.#canServe(this.leader),
+      dispatch: (request) => this.#dispatch(request),
+    });
   }
 
   /** Loads the store and starts the node. Rejects when the store cannot be read. */
@@ -139,7 +154,7 @@ export class Replica<Command, Query, Result> {
 
   /** The number of requests that wait for an answer, including forwarded ones. */
   get openRequests(): number {
-    return this.#dispatcher.size + this.#forwarded.size;
+    return this.#dispatcher.size + this.#forwarded.size + (this.#shedder?.size ?? 0);
   }
 
   #isFullFor(request: Operation<Command, Query> | SessionCommand<Command>): boolean {
@@ -198,7 +213,7 @@ export class Replica<Command, Query, Result> {
     bytes: number = operation.kind === 'command' ? this.#options.sizeOf(operation.command) : 0,
     limitMs: number = timeoutMs,
   ): Promise<Outcome<Result>> {
-    const { clock, observer } = this.#options;
+    const { clock, observer, isInternal } = this.#options;
     const startMs = clock.now();
     return new Promise((resolve) => {
       const settle = (outcome: Outcome<Result>): void => {
@@ -208,9 +223,16 @@ export class Replica<Command, Query, Result> {
       if (this.#isStopped) return settle({ kind: 'refused', reason: 'stopped' });
       if (this.#isFullFor(operation)) return settle({ kind: 'refused', reason: 'overloaded' });
       const [deadlineMs, latestMs] = [startMs + timeoutMs, startMs + Math.max(timeoutMs, limitMs)];
-      this.#dispatcher.submit({ operation, command: null, bytes, deadlineMs, latestMs, settle });
-      this.#setTimer();
+      const request = { operation, command: null, bytes, deadlineMs, latestMs, settle };
+      const isOwn = operation.kind === 'command' && isInternal?.(operation.command);
+      if (this.#shedder === null || isOwn) this.#dispatch(request);
+      else this.#shedder.submit(request, startMs);
     });
+  }
+
+  #dispatch(request: NewRequest<Command, Query, Result>): void {
+    this.#dispatcher.submit(request);
+    this.#setTimer();
   }
 
   /** Changes the voters and learners. Only the leader accepts this. */
@@ -250,6 +272,11 @@ export class Replica<Command, Query, Result> {
     const { log, applyingIndex } = this.#core.view;
     const waiting = log.entries.slice(Math.max(0, applyingIndex - log.baseIndex));
     return waiting.reduce((sum, { bytes }) => sum + bytes, this.#effects.applyingBytes);
+  }
+
+  /** How long the machine currently takes to apply an entry after its commit, including the wait, in milliseconds. */
+  get applyDelayMs(): number {
+    return this.#effects.applyDelayMs;
   }
 
   /** Stops the node. A leader first tries to hand over its leadership. */
@@ -328,6 +355,7 @@ export class Replica<Command, Query, Result> {
     this.#options.transport.stop?.();
     this.#ticks.stop();
     this.#dispatcher.stop();
+    this.#shedder?.stop();
     this.#forwarded.stop();
     this.#effects.stop();
   }

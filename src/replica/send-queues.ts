@@ -9,6 +9,10 @@ export const lightBytes = 1024;
 /** The largest command of each queue, in bytes. A command waits only for others of its own queue. */
 const queueLimits = [16 * 1024, 128 * 1024, Number.POSITIVE_INFINITY];
 
+/** 0 for a small command, 1 for a medium one, and 2 for a large one. */
+export const sizeClassOf = (bytes: number): number =>
+  queueLimits.findIndex((limit) => bytes <= limit);
+
 /** The most bytes of a queue that are on their way at a time. One command is always allowed. */
 const maxBytes = 2 * 1024 * 1024;
 
@@ -33,7 +37,7 @@ export class SendQueues<Item extends Sized> {
   }
 
   #queueOf({ bytes }: Item): Queue<Item> {
-    return this.#queues[queueLimits.findIndex((limit) => bytes <= limit)] as Queue<Item>;
+    return this.#queues[sizeClassOf(bytes)] as Queue<Item>;
   }
 }
 

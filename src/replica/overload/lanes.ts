@@ -1,0 +1,61 @@
+/**
+ * A lane joins a queue to a limit of requests in flight. Each class of sizes has its own, so that small requests never
+ * wait for large ones on a slow link.
+ */
+
+import type { Outcome } from '../operation.ts';
+import { DeadlineQueue, type DeadlineQueueOptions, type Queued } from './deadline-queue.ts';
+import { InFlightLimit } from './in-flight-limit.ts';
+
+export interface LaneOptions<Item> extends DeadlineQueueOptions<Item> {
+  /** See `Replica`. */
+  readonly applyDelayMs: () => number;
+  readonly targetDelayMs?: number;
+}
+
+export class Lane<Item extends Queued> {
+  readonly #options: LaneOptions<Item>;
+  readonly queue: DeadlineQueue<Item>;
+  readonly inFlight: InFlightLimit;
+
+  constructor(options: LaneOptions<Item>, initialBytes: number) {
+    this.#options = options;
+    this.queue = new DeadlineQueue(options);
+    this.inFlight = new InFlightLimit(initialBytes, options.targetDelayMs);
+  }
+
+  /** Counts `cost` as in flight, with the timeout of `item`, until the returned function gets the outcome. */
+  begin(item: Item, cost: number): (outcome: Outcome<unknown>) => void {
+    const { clock, applyDelayMs } = this.#options;
+    const sentMs = clock.now();
+    const end = this.inFlight.begin(cost);
+    return (outcome) => {
+      if (outcome.kind === 'refused' && outcome.reason !== 'timedOut') return end(null);
+      const nowMs = clock.now();
+      const latencyMs = nowMs - sentMs;
+      const timeoutMs = this.queue.timeoutOf(item, nowMs);
+      end({ latencyMs, timeoutMs, applyDelayMs: applyDelayMs() });
+      if (outcome.kind === 'done') this.queue.noteServed(cost, latencyMs);
+    };
+  }
+}
+
+const kibibyte = 1024;
+
+export class Lanes<Item extends Queued> {
+  readonly all: readonly [small: Lane<Item>, medium: Lane<Item>, large: Lane<Item>];
+
+  constructor(options: LaneOptions<Item>) {
+    // The cost of applying is not known yet, so the first limits allow about a hundred requests at most.
+    this.all = [
+      new Lane(options, 32 * kibibyte),
+      new Lane(options, 512 * kibibyte),
+      new Lane(options, 2048 * kibibyte),
+    ];
+  }
+
+  /** @param sizeClass see `sizeClassOf` */
+  at(sizeClass: number): Lane<Item> {
+    return this.all[sizeClass] as Lane<Item>;
+  }
+}

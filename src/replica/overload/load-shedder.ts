@@ -1,0 +1,97 @@
+/** Holds the requests of a node's clients back while enough are in flight, and rejects those that cannot finish. */
+
+import type { Clock } from '../clock.ts';
+import type { NewRequest } from '../requests.ts';
+import { sizeClassOf } from '../send-queues.ts';
+import type { Queued } from './deadline-queue.ts';
+import { requestOverheadBytes } from './in-flight-limit.ts';
+import { type LaneOptions, Lanes } from './lanes.ts';
+
+export interface LoadShedderOptions<Request> extends Omit<LaneOptions<never>, 'onDrop'> {
+  readonly clock: Clock;
+  readonly dispatch: (request: Request) => void;
+  /** Whether a leader is known and can commit. */
+  readonly hasLeader: () => boolean;
+}
+
+interface Waiting<Command, Query, Result> extends Queued {
+  readonly request: NewRequest<Command, Query, Result>;
+}
+
+export class LoadShedder<Command, Query, Result> {
+  readonly #options: LoadShedderOptions<NewRequest<Command, Query, Result>>;
+  readonly #lanes: Lanes<Waiting<Command, Query, Result>>;
+  #isFlushDue = false;
+
+  constructor(options: LoadShedderOptions<NewRequest<Command, Query, Result>>) {
+    this.#options = options;
+    this.#lanes = new Lanes({
+      ...options,
+      onDrop: ({ request }) =>
+        request.settle({
+          kind: 'refused',
+          reason: options.hasLeader() ? 'overloaded' : 'noLeader',
+        }),
+    });
+  }
+
+  /** The number of waiting requests. */
+  get size(): number {
+    return this.#lanes.all.reduce((sum, { queue }) => sum + queue.size, 0);
+  }
+
+  submit(request: NewRequest<Command, Query, Result>, startMs: number): void {
+    this.#enter(0, request, startMs);
+  }
+
+  /** A request passes the queues of all smaller classes before its own, so that it overtakes no earlier one. */
+  #enter(sizeClass: number, request: NewRequest<Command, Query, Result>, startMs: number): void {
+    const { operation, bytes, deadlineMs, latestMs } = request;
+    const isPassing = sizeClass < sizeClassOf(bytes);
+    const cost = isPassing ? 0 : bytes + requestOverheadBytes;
+    // Commands and queries take turns, so that a flood of one kind does not shed the other.
+    const waiting = { client: operation?.kind, cost, startMs, deadlineMs, latestMs, request };
+    const { queue, inFlight } = this.#lanes.at(sizeClass);
+    if (queue.size === 0 && (isPassing || inFlight.hasRoom)) this.#leave(sizeClass, waiting);
+    else queue.add(waiting);
+  }
+
+  /** Refuses all waiting requests. */
+  stop(): void {
+    for (const { queue } of this.#lanes.all) {
+      for (let next = queue.take(); next !== null; next = queue.take())
+        next.request.settle({ kind: 'refused', reason: 'stopped' });
+    }
+  }
+
+  #leave(sizeClass: number, waiting: Waiting<Command, Query, Result>): void {
+    const { request, cost, startMs } = waiting;
+    if (sizeClass < sizeClassOf(request.bytes)) return this.#enter(sizeClass + 1, request, startMs);
+    const lane = this.#lanes.at(sizeClass);
+    const end = lane.begin(waiting, cost);
+    this.#options.dispatch({
+      ...request,
+      settle: (outcome) => {
+        end(outcome);
+        if (lane.queue.size > 0) this.#flushSoon();
+        request.settle(outcome);
+      },
+    });
+  }
+
+  /** Deferred, because requests end in the middle of the dispatcher's own work. */
+  #flushSoon(): void {
+    if (this.#isFlushDue) return;
+    this.#isFlushDue = true;
+    this.#options.clock.defer(() => {
+      this.#isFlushDue = false;
+      for (const [sizeClass, lane] of this.#lanes.all.entries()) {
+        while (lane.inFlight.hasRoom) {
+          const next = lane.queue.take();
+          if (next === null) break;
+          this.#leave(sizeClass, next);
+        }
+      }
+    });
+  }
+}

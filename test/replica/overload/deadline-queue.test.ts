@@ -1,0 +1,131 @@
+/** A server that takes 10 ms for each request, on virtual time. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../../src/lab/ground/time/virtual-clock.ts';
+import { DeadlineQueue, type Queued } from '../../../src/replica/overload/deadline-queue.ts';
+
+const serviceMs = 10;
+
+interface Request extends Queued {
+  outcome?: string;
+  tookMs?: number;
+}
+
+function setUp({ isStalled = false, slowUntilMs = 0 } = {}) {
+  const clock = new VirtualClock();
+  const end = (request: Request, outcome: string): void => {
+    request.outcome = outcome;
+    request.tookMs = clock.now() - request.startMs;
+  };
+  const queue = new DeadlineQueue<Request>({ clock, onDrop: end, slowUntilMs: () => slowUntilMs });
+  let isBusy = isStalled;
+  const serve = (): void => {
+    const request = isBusy ? null : queue.take();
+    if (request === null) return;
+    isBusy = true;
+    clock.after(serviceMs, () => {
+      end(request, clock.now() <= request.deadlineMs ? 'done' : 'late');
+      queue.noteServed(1, serviceMs);
+      isBusy = false;
+      serve();
+    });
+  };
+  const send = (timeoutMs: number, fields: Partial<Queued> = {}): Request => {
+    const startMs = clock.now();
+    const deadlineMs = startMs + timeoutMs;
+    const request = { client: 'a', cost: 1, startMs, deadlineMs, latestMs: deadlineMs, ...fields };
+    queue.add(request);
+    serve();
+    return request;
+  };
+  const burst = (count: number, timeoutMs: number, fields: Partial<Queued> = {}): Request[] =>
+    Array.from({ length: count }, () => send(timeoutMs, fields));
+  const flood = async (factor: number, ms: number, timeoutMs = 1000): Promise<Request[]> => {
+    const requests: Request[] = [];
+    const cancel = clock.every(serviceMs, () => requests.push(...burst(factor, timeoutMs)));
+    await clock.advance(ms);
+    cancel();
+    return requests;
+  };
+  return { clock, queue, send, burst, flood };
+}
+
+const outcomesOf = (requests: readonly Request[]): unknown[] =>
+  [...new Set(requests.map(({ outcome }) => outcome))].sort();
+
+test('a burst that needs 95 % of its timeout is served completely', async () => {
+  const { clock, burst, flood } = setUp();
+  const atOnce = burst(95, 1000);
+  await clock.advance(1000);
+  const spread = await flood(2, 950);
+  await clock.advance(1000);
+  assert.deepEqual(outcomesOf([...atOnce, ...spread]), ['done']);
+});
+
+for (const factor of [2, 6]) {
+  test(`at ${factor} times the capacity, goodput holds and the excess is rejected on arrival`, async () => {
+    const { clock, flood } = setUp();
+    const onset = await flood(factor, 3000);
+    const steady = await flood(factor, 10_000);
+    await clock.advance(200);
+    assert.deepEqual(outcomesOf([...onset, ...steady]), ['done', 'overloaded']);
+    assert.ok(steady.filter(({ outcome }) => outcome === 'done').length >= 990);
+    for (const { outcome, tookMs = 0 } of steady)
+      assert.ok(tookMs <= (outcome === 'done' ? 150 : 0));
+  });
+}
+
+test('a burst is absorbed again after an overload has ended', async () => {
+  const { clock, burst, flood } = setUp();
+  await flood(6, 3000);
+  await clock.advance(1000);
+  const requests = burst(95, 1000);
+  await clock.advance(1000);
+  assert.deepEqual(outcomesOf(requests), ['done']);
+});
+
+test("one client's flood sheds neither other clients nor requests with long timeouts", async () => {
+  const { clock, send, burst, flood } = setUp();
+  await flood(6, 5000);
+  const other = send(100, { client: 'b' });
+  const patient = burst(500, 10_000);
+  await clock.advance(10_000);
+  assert.deepEqual(outcomesOf([other, ...patient]), ['done']);
+});
+
+test("the node's own requests pass all waiting clients", async () => {
+  const { clock, send } = setUp();
+  for (let client = 0; client < 50; client++) send(1000, { client });
+  const own = send(1000, { client: null });
+  await clock.advance(2 * serviceMs);
+  assert.equal(own.outcome, 'done');
+});
+
+test('cancelled requests are not served', async () => {
+  const { clock, send, burst } = setUp();
+  const call = { isOver: false };
+  burst(90, 1000, { call });
+  call.isOver = true;
+  const next = send(1000);
+  await clock.advance(2 * serviceMs);
+  assert.equal(next.outcome, 'done');
+});
+
+test('a stall is not an overload: requests time out at their deadline', async () => {
+  const { clock, queue, flood } = setUp({ isStalled: true });
+  const requests = await flood(2, 3000);
+  await clock.advance(1010);
+  assert.deepEqual([outcomesOf(requests), queue.size, queue.cost], [['timedOut'], 0, 0]);
+  for (const { tookMs = 0 } of requests) assert.ok(tookMs >= 1000 && tookMs <= 1010);
+});
+
+test('the deadline is extended while long messages move slowly', async () => {
+  const { clock, send } = setUp({ isStalled: true, slowUntilMs: 3000 });
+  const requests = [2000, 5000].map((latestMs) => send(1000, { latestMs }));
+  await clock.advance(5000);
+  assert.deepEqual(
+    requests.map(({ tookMs }) => tookMs),
+    [2000, 3000],
+  );
+});

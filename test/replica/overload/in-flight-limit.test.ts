@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { InFlightLimit, type Sample } from '../../../src/replica/overload/in-flight-limit.ts';
+
+/** The limit after ten round trips that each have used all of it. */
+function settled(sampleOf: (bytes: number) => Partial<Sample>): number {
+  const inFlight = new InFlightLimit(32 * 1024);
+  for (let round = 0; round < 10; round++) {
+    const { limit } = inFlight;
+    inFlight.begin(limit)({ latencyMs: 1, timeoutMs: 3000, applyDelayMs: 0, ...sampleOf(limit) });
+  }
+  return inFlight.limit;
+}
+
+test('the in-flight limit settles at what the machine applies in 100 ms', () => {
+  for (const bytesPerMs of [20, 20_000]) {
+    const ms = settled((bytes) => ({ applyDelayMs: bytes / bytesPerMs })) / bytesPerMs;
+    assert.ok(ms >= 100 && ms < 120, `${ms} ms`);
+  }
+});
+
+test('on a slow link or disk, about a third of the timeout is in flight', () => {
+  const ms = settled((bytes) => ({ latencyMs: bytes / 1000 })) / 1000;
+  assert.ok(ms > 900 && ms < 1100, `${ms} ms`);
+});
+
+test('a long round trip alone does not limit the work in flight', () => {
+  assert.ok(settled(() => ({ latencyMs: 2000 })) > 1e8);
+});
+
+test('requests that time out, or have no time at all, leave room for the next', () => {
+  for (const timeoutMs of [0, 3000])
+    assert.equal(
+      settled(() => ({ latencyMs: 3000, timeoutMs })),
+      32 * 1024,
+    );
+});

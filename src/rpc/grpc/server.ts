@@ -31,6 +31,8 @@ export interface UnaryCall {
   metadata(name: string): string | undefined;
   /** The time that the client waits, in milliseconds; infinite without a limit. */
   readonly timeoutMs: number;
+  /** How much of that time has passed. Default: none. */
+  readonly elapsedMs?: number;
   /** Whether it is answered, or its client waits no longer. */
   readonly isOver: boolean;
   /** The memory of its connection. */
@@ -181,6 +183,10 @@ export class ServerCall implements StreamCall {
     return this.#options.address;
   }
 
+  get elapsedMs(): number {
+    return performance.now() - this.#startMs;
+  }
+
   get isOver(): boolean {
     return this.#isOver;
   }
@@ -272,7 +278,7 @@ export class ServerCall implements StreamCall {
     this.#cancelTimer?.();
     this.messages?.close();
     if (this.#isInOpenStreams) this.#options.openStreams?.delete(this);
-    const durationMs = performance.now() - this.#startMs;
+    const durationMs = this.elapsedMs;
     this.#onHandled?.(error?.code ?? codes.ok, durationMs);
     this.onOver?.(error, durationMs, this.#sentBytes);
   }

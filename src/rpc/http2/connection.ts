@@ -108,7 +108,11 @@ export class Connection implements StreamConnection {
     ]);
     this.output.windowUpdate(0, firstWindowBytes - defaultWindowBytes);
     socket.setNoDelay(true);
-    socket.on('data', (chunk: Buffer) => this.receive(chunk));
+    const receive = (chunk: Buffer): void => this.receive(chunk);
+    socket.on(
+      'data',
+      options.isServer ? (chunk: Buffer) => this.#intake.admit(chunk, receive) : receive,
+    );
     socket.on('error', () => {}); // 'close' follows.
     socket.on('end', () => socket.end());
     socket.on('close', () => this.#ended());

@@ -4,6 +4,10 @@ import type { Socket } from 'node:net';
 // Not the global one, because the fake timers of a program's test would hold all data back.
 import { setImmediate } from 'node:timers';
 import { maxTurnBytes, trickleBytes } from './limits.ts';
+import { readBudget } from './turn-budgets.ts';
+
+/** A chunk of up to this size, such as a ping or a lease renewal, never waits for other connections. */
+const urgentBytes = 64;
 
 export class Intake {
   readonly #socket: Socket;
@@ -29,6 +33,17 @@ export class Intake {
 
   #resume(): void {
     if (!this.#mustWait) this.#socket.resume();
+  }
+
+  /** Passes a chunk to `receive`, or puts it back until the next turn if connections have used up this one. */
+  admit(chunk: Buffer, receive: (chunk: Buffer) => void): void {
+    if (readBudget.isUsedUp && chunk.length > urgentBytes) {
+      this.#socket.pause().unshift(chunk);
+      return readBudget.whenRenewed(() => this.#resume());
+    }
+    const startMs = performance.now();
+    receive(chunk);
+    readBudget.spend(performance.now() - startMs);
   }
 
   /**

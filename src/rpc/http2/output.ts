@@ -1,10 +1,10 @@
 /** Collects the frames of one turn of the event loop, and writes them to the socket together. */
 
 import type { Socket } from 'node:net';
-import { writing } from '../../common/end-of-turn.ts';
 import { blockBytes, giveBack, takeBlock } from '../blocks.ts';
 import { maxQueuedBytes } from './limits.ts';
 import { frameHeaderBytes, maxFrameBytes } from './protocol.ts';
+import { flushSoon } from './turn-budgets.ts';
 
 const firstBytes = 2048;
 
@@ -93,7 +93,7 @@ export class Output {
   #reserve(bytes: number): void {
     if (!this.#isDue) {
       this.#isDue = true;
-      writing.add(this.#flush);
+      flushSoon(this.#flush);
     }
     if (this.#at + bytes > this.#buffer.length) this.#grow(bytes);
   }

@@ -202,7 +202,7 @@ function takeAt(
 }
 
 function* takeNewest(
-  { live, thresholds }: VersionsView,
+  { live, thresholds, onLong }: VersionsView,
   range: KeyRange,
   { limit, take }: VersionTaker,
 ): Steps<number> {
@@ -210,6 +210,7 @@ function* takeNewest(
   let rest = range;
   let step = thresholds.firstPairs;
   while (count < limit) {
+    if (count > 0 && onLong) yield onLong();
     const wanted = Math.min(step, limit - count);
     const found = live.read(rest, wanted, false, thresholds.stepBytes / (count === 0 ? 8 : 1));
     // The same as `awaited` alone, whose generator would add 5 % to the time of a short range.
@@ -269,7 +270,7 @@ function restOf({ entries, end }: Window, from: string): Window | null {
 
 /** Reads an earlier state: each key's last version that is not later than `revision`. */
 function* takeOld(
-  { live, old, thresholds }: VersionsView,
+  { live, old, thresholds, onLong }: VersionsView,
   range: KeyRange,
   revision: number,
   { limit, take }: VersionTaker,
@@ -280,6 +281,7 @@ function* takeOld(
   let ofLive: Window = { entries: [], end: range.from };
   let ofOld = ofLive;
   for (let from: string | null = range.from; from !== null; ) {
+    if (from !== range.from && onLong) yield onLong();
     const rest: KeyRange = { from, to: range.to };
     ofLive = restOf(ofLive, from) ?? (yield* readWindow(live, rest, step, stepBytes));
     ofOld = restOf(ofOld, from) ?? (yield* readWindow(old, oldRange(rest), step, stepBytes));

@@ -49,13 +49,17 @@ export function* pairOf(values: Values, version: Version): Steps<KeyValue> {
 
 /** Hands versions over with their values, some at a time. The values of one step are read side by side. */
 export function* takePairs(
-  { values, thresholds: { stepBytes } }: Pick<VersionsView, 'values' | 'thresholds'>,
+  {
+    values,
+    thresholds: { stepBytes },
+    onLong,
+  }: Pick<VersionsView, 'values' | 'thresholds' | 'onLong'>,
   versions: readonly Version[],
   take: (kvs: readonly KeyValue[]) => StepEnd,
 ): Steps<void> {
   for (let at = 0; at < versions.length; ) {
     const found: (KeyValue | Promise<KeyValue>)[] = [];
-    if (at > 0) yield;
+    if (at > 0) yield onLong?.();
     for (let left = at === 0 ? stepBytes / 8 : stepBytes; left > 0 && at < versions.length; at++) {
       const version = versions[at] as Version;
       found.push(findPair(values, version));

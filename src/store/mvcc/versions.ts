@@ -51,6 +51,8 @@ export interface Views {
 export interface VersionsView extends Omit<Views, 'changes'> {
   /** The thresholds limit the size of each step. */
   readonly thresholds: Thresholds;
+  /** Called at the end of a step after which a read has more to load. */
+  readonly onLong?: () => void;
 }
 
 /** A number as eight bytes, so that larger ones sort later. */

@@ -33,6 +33,8 @@ export const modes = [
   'a transaction hides its own put',
   'writes share a batch',
   'a batch is full',
+  'a batch waits for the log',
+  'a write is shed',
   'a command waits between steps',
   'a result is left out',
   'a result is too large to be sent',
@@ -54,6 +56,7 @@ export const modes = [
   'a key has more versions than a step reads',
   // Watches.
   'live watches fall behind',
+  'a key has too many live watches',
   'a watch waits for its reader',
   'watches catch up as one',
   'a group of watches is postponed',

@@ -101,6 +101,8 @@ export interface Thresholds {
    * replica: see replica/send-queues.ts.
    */
   readonly batchBytes: number;
+  /** While committed entries wait longer for the state machine, the member sends fewer writes to the log. */
+  readonly applyDelayMs: number;
   /** An entry of the log deletes up to this many keys of ranges at once. Larger deletions are deferred. */
   readonly shortKeys: number;
   /** Like `shortKeys`, for the space that the copies of the deleted keys take. */
@@ -140,6 +142,8 @@ export interface Thresholds {
    * spare, because an earlier version takes more.
    */
   readonly quickSteps: number;
+  /** The maximum number of long reads that run at a time. A few scans of the whole store must not take all slots. */
+  readonly longReads: number;
   /** Each read may hold this much memory without reserving it, because the slots for reads limit how many there are. */
   readonly freeReadBytes: number;
   /** An answer of up to this size may use the memory that larger ones cannot take. The longest usual value fits. */
@@ -153,6 +157,8 @@ export interface Thresholds {
 
   /** With more bytes of new changes at once, live watches fall behind and catch up in steps. */
   readonly liveBytes: number;
+  /** The maximum number of events that are delivered without yielding. Watches beyond it catch up in steps. */
+  readonly liveEvents: number;
   /**
    * How many watches that are behind read the history together. When a member stops, all its watches move to the
    * others at once, and most have missed little.
@@ -228,6 +234,7 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
     scrubPauseMs: 10_000,
 
     batchBytes: 128 * kibibyte,
+    applyDelayMs: 100,
     shortKeys: 1000,
     shortBytes: 2 * mebibyte,
     sentResultBytes: 15 * mebibyte,
@@ -242,12 +249,14 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
     rewrittenKeys: 200,
 
     quickSteps: 3,
+    longReads: 8,
     freeReadBytes: 64 * kibibyte,
     smallAnswerBytes: 2 * mebibyte,
     unreadBytes: mebibyte,
     streamPartBytes: mebibyte,
 
     liveBytes: 4 * mebibyte,
+    liveEvents: 1000,
     groupWatches: 10_000,
     groupEvents: 100_000,
     keptHistoryMs: 30_000,

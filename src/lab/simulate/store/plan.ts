@@ -51,6 +51,7 @@ export type StepKind =
   | 'setUpUsers'
   | 'corrupt'
   | 'flood'
+  | 'overload'
   | SideKind;
 
 /** The kinds of steps that half of the runs take beside the others. */

@@ -1,7 +1,7 @@
 /** Draws the thresholds of a member, as FoundationDB's simulator draws its knobs. */
 
 import type { ThresholdName, Thresholds } from '../../../store/tuning/thresholds.ts';
-import type { Dice } from './dice.ts';
+import { Dice } from './dice.ts';
 
 export type DrawnThresholds = Partial<Pick<Thresholds, ThresholdName>>;
 
@@ -70,6 +70,9 @@ const ranges: { readonly [name in ThresholdName]: Range | null } = {
   longLeaseMs: [2000, 3500],
   expiredLeases: [1, 3],
   askedLeases: [1, 3],
+  applyDelayMs: [1, 100],
+  longReads: [2, 4],
+  liveEvents: [1, 30],
 };
 
 export const drawnNames: readonly ThresholdName[] = (Object.keys(ranges) as ThresholdName[]).filter(
@@ -78,6 +81,9 @@ export const drawnNames: readonly ThresholdName[] = (Object.keys(ranges) as Thre
 
 /** The thresholds that must be equal on all members of a cluster. */
 const shared: readonly ThresholdName[] = ['sentResultBytes', 'resultBytes', 'longLeaseMs'];
+
+/** These are drawn from a generator of their own, so that they do not change the plans of recorded seeds. */
+const ofOverload: readonly ThresholdName[] = ['applyDelayMs', 'longReads', 'liveEvents'];
 
 /** With the defaults of these thresholds, a run would spend its time filling megabytes with zeros. */
 export const alwaysDrawn: readonly ThresholdName[] = [
@@ -101,6 +107,7 @@ const keptForNetworks: readonly ThresholdName[] = [
   // Each part takes a round trip.
   'snapshotChunkBytes',
   // The drawn times are too short for far links.
+  'applyDelayMs',
   'longLeaseMs',
 ];
 
@@ -113,19 +120,20 @@ export function drawThresholds(
     hasSmallDisks = false,
   }: { hasNetwork?: boolean; hasSmallDisks?: boolean } = {},
 ): readonly DrawnThresholds[] {
-  const draw = (names: readonly ThresholdName[]): DrawnThresholds => {
+  const draw = (rng: Dice, names: readonly ThresholdName[]): DrawnThresholds => {
     // The defaults are made for larger disks.
-    const share = hasSmallDisks ? 1 : dice.one([0.3, 0.7, 1]);
+    const share = hasSmallDisks ? 1 : rng.one([0.3, 0.7, 1]);
     const chosen = names
       .filter((name) => !hasNetwork || !keptForNetworks.includes(name))
-      .filter((name) => alwaysDrawn.includes(name) || dice.chance(share));
+      .filter((name) => alwaysDrawn.includes(name) || rng.chance(share));
     return Object.fromEntries(
-      chosen.map((name) => [name, dice.between(...(ranges[name] as Range))]),
+      chosen.map((name) => [name, rng.between(...(ranges[name] as Range))]),
     );
   };
-  const ofCluster = draw(shared);
-  return dice.some(memberCount, () => ({
-    ...draw(drawnNames.filter((name) => !shared.includes(name))),
-    ...ofCluster,
-  }));
+  const ofCluster = draw(dice, shared);
+  const others = drawnNames.filter((name) => !shared.includes(name) && !ofOverload.includes(name));
+  return dice.some(memberCount, () => {
+    const own = draw(dice, others);
+    return { ...own, ...draw(new Dice(own.segmentBytes as number), ofOverload), ...ofCluster };
+  });
 }

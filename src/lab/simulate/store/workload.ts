@@ -164,6 +164,8 @@ export class Workload {
         return clearAndWrite(means);
       case 'keepWriting':
         return keepWriting(means);
+      case 'overload':
+        return overload(means);
       case 'flood':
         this.floods++;
         return flood(means, Math.min(...(this.#scene.plan.capacities ?? []))).finally(
@@ -294,6 +296,16 @@ async function keepWriting({ dice, requests, root }: Means): Promise<void> {
     const { error } = await root.write(operations.put(requests.put()));
     // Without a majority, each call takes seconds, and the audit waits for the last.
     if (error && root.scene.world.isCalm) return;
+  }
+}
+
+/** Sends puts with a short timeout, faster than they can be applied. Those that are rejected must have no effect. */
+async function overload({ dice, requests, root }: Means): Promise<void> {
+  const { world } = root.scene;
+  const timeoutMs = dice.between(50, 300);
+  for (let round = 0; round < 20 && root.connection.isOpen; round++) {
+    dice.some(50, () => root.write({ ...operations.put(requests.put()), timeoutMs }));
+    await world.sleep(10);
   }
 }
 

@@ -2,20 +2,18 @@
  * Lets the writes of a member share commands of the log. A command costs a session's entry, messages, a record
  * and a sync, however many writes it holds.
  *
- * The rule is that of LevelDB's `BuildBatchGroup`: the writes that arrive while a batch is under way are the
- * next batch. A full batch cannot grow, so it leaves at once, and other writes do not wait for it.
+ * The rule is that of LevelDB's `BuildBatchGroup`: the writes that arrive while a batch is in flight are the
+ * next batch. A full batch cannot grow, so it does not wait, unless the log already has as much as the cluster can apply
+ * soon. Writes that would then wait too long are rejected: see replica/overload.
  */
 
 import type { Clock, Outcome } from '../../../replica/index.ts';
-import { endOfWait } from '../../../replica/requests.ts';
+import type { Queued } from '../../../replica/overload/deadline-queue.ts';
+import { requestOverheadBytes } from '../../../replica/overload/in-flight-limit.ts';
+import { type Lane, Lanes } from '../../../replica/overload/lanes.ts';
+import { sizeClassOf } from '../../../replica/send-queues.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { batchOf, resultsIn } from '../machine/batch.ts';
-
-/**
- * A write counts as its length and this many bytes, for the work of applying it. That limits the writes in a
- * batch, and in the log behind a snapshot.
- */
-export const writeOverheadBytes = 256;
 
 export interface WriteBatchesOptions {
   /** Replicates a command that counts as `bytes`. */
@@ -27,10 +25,12 @@ export interface WriteBatchesOptions {
   ) => Promise<Outcome<Uint8Array>>;
   /** See `Replica`. */
   readonly slowUntilMs: () => number;
-  /** Whether all members understand batches. Until then, each write is sent alone, at once. */
+  /** See `Replica`. */
+  readonly applyDelayMs: () => number;
+  /** Whether all members understand batches. Until then, each write is sent alone. */
   readonly isSupported: () => boolean;
   /** A batch begins by `defer`, so that it has all requests that were read together. */
-  readonly clock: Pick<Clock, 'now' | 'defer'>;
+  readonly clock: Pick<Clock, 'now' | 'after' | 'defer'>;
   readonly thresholds: Thresholds;
 }
 
@@ -40,91 +40,126 @@ export interface Wait {
   readonly limitMs: number;
 }
 
-interface Write {
+/** The origin of a write: see `Answering`. The member's own writes have neither an account nor a client. */
+interface Origin {
+  readonly account?: object;
+  readonly client?: object | undefined;
+  readonly elapsedMs?: number;
+  readonly isOver?: boolean;
+}
+
+interface Write extends Queued {
   readonly command: Uint8Array;
-  readonly deadlineMs: number;
-  readonly latestMs: number;
   readonly done: (outcome: Outcome<Uint8Array>) => void;
 }
 
-const sizeOf = ({ command }: Write): number => command.length + writeOverheadBytes;
-
 export class WriteBatches {
   readonly #options: WriteBatchesOptions;
-  #next: Write[] = [];
-  #nextBytes = 0;
-  /** Whether a batch that is not full is under way, or about to begin. */
-  #isBusy = false;
+  readonly #lanes: Lanes<Write>;
+  /** The lanes that have a batch in flight that is not full. */
+  readonly #busy = new Set<Lane<Write>>();
+  #isFlushDue = false;
 
   constructor(options: WriteBatchesOptions) {
+    const { thresholds } = options;
     this.#options = options;
-  }
-
-  /** Calls `done` once, with the write's own result and the log index of its batch. It must not throw. */
-  add(command: Uint8Array, { timeoutMs, limitMs }: Wait, done: Write['done']): void {
-    const { clock, isSupported, thresholds } = this.#options;
-    const nowMs = clock.now();
-    const latestMs = nowMs + Math.max(timeoutMs, limitMs);
-    const write = { command, deadlineMs: nowMs + timeoutMs, latestMs, done };
-    const bytes = sizeOf(write);
-    if (bytes >= thresholds.batchBytes || !isSupported()) return void this.#send([write]);
-    if (this.#nextBytes + bytes > thresholds.batchBytes) {
-      thresholds.onMode?.('a batch is full');
-      void this.#send(this.#takeNext());
-    }
-    this.#next.push(write);
-    this.#nextBytes += bytes;
-    if (!this.#isBusy) this.#beginNext();
-  }
-
-  #beginNext(): void {
-    this.#isBusy = this.#next.length > 0;
-    if (!this.#isBusy) return;
-    this.#options.clock.defer(async () => {
-      await this.#send(this.#takeNext());
-      this.#beginNext();
+    this.#lanes = new Lanes({
+      ...options,
+      targetDelayMs: thresholds.applyDelayMs,
+      onDrop(write, reason) {
+        if (reason === 'overloaded') thresholds.onMode?.('a write is shed');
+        write.done({ kind: 'refused', reason });
+      },
     });
   }
 
-  #takeNext(): readonly Write[] {
-    const writes = this.#next;
-    this.#next = [];
-    this.#nextBytes = 0;
-    return writes;
+  /** Calls `done` once, with the write's own result and the log index of its batch. It must not throw. */
+  add(command: Uint8Array, { timeoutMs, limitMs }: Wait, call: Origin, done: Write['done']): void {
+    const nowMs = this.#options.clock.now();
+    const write: Write = {
+      client: call.account ?? call.client ?? null,
+      // The overhead also limits the writes in a batch, and in the log behind a snapshot.
+      cost: command.length + requestOverheadBytes,
+      startMs: nowMs - (call.elapsedMs ?? 0),
+      deadlineMs: nowMs + timeoutMs,
+      latestMs: nowMs + Math.max(timeoutMs, limitMs),
+      call,
+      command,
+      done,
+    };
+    const lane = this.#lanes.at(sizeClassOf(write.cost));
+    lane.queue.add(write);
+    this.#flushSoon(lane);
   }
 
-  /** Resolves when all these writes have their outcome. */
-  async #send(waiting: readonly Write[]): Promise<void> {
-    const { clock, submit, slowUntilMs, thresholds } = this.#options;
-    const nowMs = clock.now();
+  #flushSoon(changed: Lane<Write>): void {
+    if (this.#isFlushDue || !this.#maySend(changed)) return;
+    this.#isFlushDue = true;
+    this.#options.clock.defer(() => {
+      this.#isFlushDue = false;
+      for (const lane of this.#lanes.all) while (this.#maySend(lane)) void this.#sendBatch(lane);
+    });
+  }
+
+  #maySend(lane: Lane<Write>): boolean {
+    if (lane.queue.size === 0) return false;
+    if (this.#busy.has(lane) && lane.queue.cost < this.#maxBytes(lane)) return false;
+    if (!lane.inFlight.hasRoom) this.#options.thresholds.onMode?.('a batch waits for the log');
+    return lane.inFlight.hasRoom;
+  }
+
+  #maxBytes({ inFlight }: Lane<Write>): number {
+    const { isSupported, thresholds } = this.#options;
+    return isSupported() ? Math.min(thresholds.batchBytes, inFlight.limit) : 0;
+  }
+
+  async #sendBatch(lane: Lane<Write>): Promise<void> {
+    const { queue } = lane;
+    const maxBytes = this.#maxBytes(lane);
+    const isFull = queue.cost >= maxBytes;
     const writes: Write[] = [];
     let bytes = 0;
-    let [deadlineMs, latestMs] = [nowMs, nowMs];
-    for (const write of waiting) {
-      const endMs = write.deadlineMs > nowMs ? write.deadlineMs : endOfWait(write, slowUntilMs());
-      if (endMs <= nowMs) {
-        write.done({ kind: 'refused', reason: 'timedOut' });
-        continue;
-      }
+    for (let write = queue.take(); write !== null; write = queue.take(maxBytes - bytes)) {
       writes.push(write);
-      bytes += sizeOf(write);
-      // One client's short deadline must not end the wait of the others.
-      deadlineMs = Math.max(deadlineMs, endMs);
-      latestMs = Math.max(latestMs, write.latestMs);
+      bytes += write.cost;
     }
     if (writes.length === 0) return;
+    if (isFull) this.#options.thresholds.onMode?.('a batch is full');
+    else this.#busy.add(lane);
+    const latest = writes.reduce((a, b) => (b.deadlineMs > a.deadlineMs ? b : a));
+    const end = lane.begin(latest, bytes);
+    const outcome = await this.#submit(writes, bytes);
+    end(outcome);
+    if (!isFull) this.#busy.delete(lane);
+    answer(writes, outcome);
+    this.#flushSoon(lane);
+  }
+
+  #submit(writes: readonly Write[], bytes: number): Promise<Outcome<Uint8Array>> {
+    const { clock, submit, thresholds } = this.#options;
+    const nowMs = clock.now();
+    let [deadlineMs, latestMs] = [nowMs, nowMs];
+    // One client's short deadline must not end the wait of the others.
+    for (const write of writes) {
+      deadlineMs = Math.max(deadlineMs, write.deadlineMs);
+      latestMs = Math.max(latestMs, write.latestMs);
+    }
     if (writes.length > 1) thresholds.onMode?.('writes share a batch');
     const batch = batchOf(writes.map(({ command }) => command));
-    const outcome = await submit(batch, deadlineMs - nowMs, bytes, latestMs - nowMs);
-    if (outcome.kind !== 'done') {
-      for (const write of writes) write.done(outcome);
-      return;
-    }
-    const results = resultsIn(outcome.result, writes.length);
-    for (const [at, write] of writes.entries()) {
-      const result = results[at];
-      if (result) write.done({ kind: 'done', result, index: outcome.index });
-      else write.done({ kind: 'unknown', reason: 'timedOut' });
-    }
+    return submit(batch, deadlineMs - nowMs, bytes, latestMs - nowMs);
+  }
+}
+
+/** Gives each write its part of the batch's outcome. */
+function answer(writes: readonly Write[], outcome: Outcome<Uint8Array>): void {
+  if (outcome.kind !== 'done') {
+    for (const write of writes) write.done(outcome);
+    return;
+  }
+  const results = resultsIn(outcome.result, writes.length);
+  for (const [at, write] of writes.entries()) {
+    const result = results[at];
+    if (result) write.done({ kind: 'done', result, index: outcome.index });
+    else write.done({ kind: 'unknown', reason: 'timedOut' });
   }
 }

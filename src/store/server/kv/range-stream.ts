@@ -83,7 +83,8 @@ function* send(
       bytes += kv.key.length + kv.value.length;
     }
   };
-  const reading = takeAnswer(slot.view(member.machine.keys), request, take);
+  const state = { onLong: slot.onLong, ...slot.view(member.machine.keys) };
+  const reading = takeAnswer(state, request, take);
   const { more, count, revision } = yield* reading;
   // The header without its tag and its length.
   const header = responseHeader.decode(member.header(revision).subarray(2));

@@ -139,7 +139,7 @@ export function viewFor(member: Member, call: UnaryCall, slot: ReadSlot): RangeS
     const maxBytes = maxHeldBytes(call);
     throw heldBytes > maxBytes ? tooLarge(maxBytes) : call.account.refuse();
   };
-  return { hold, ...slot.view(member.machine.keys) };
+  return { hold, onLong: slot.onLong, ...slot.view(member.machine.keys) };
 }
 
 const tooLong = (bytes: number): GrpcError =>

@@ -1,68 +1,105 @@
-/**
- * A limited number of slots for reads. Reads that find none free wait, and their connections are served round-robin.
- */
+/** A limited number of slots for reads. Reads that find none free wait in a queue that is bounded by time. */
 
 import type { Clock } from '../../../replica/index.ts';
+import { DeadlineQueue, type Queued } from '../../../replica/overload/deadline-queue.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { type Account, callBytes } from '../../../rpc/shares.ts';
-import { requestTimeoutMs } from '../member/member.ts';
+import { requestTimeoutMs, slowRequestMs } from '../member/member.ts';
+
+type Caller = Pick<UnaryCall, 'account' | 'timeoutMs' | 'elapsedMs' | 'isOver'>;
+
+/** Frees a slot. */
+export type Release = () => void;
+
+interface Waiting extends Queued {
+  readonly call: Caller;
+  readonly resolve: (release: Release) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Reads that share the CPU should each take at most this fraction of their timeout. */
+const runningFraction = 1 / 4;
 
 export class ReadSlots {
-  readonly #maxRunning: number;
-  readonly #clock: Pick<Clock, 'after'>;
+  readonly #maxSlots: number;
+  readonly #clock: Pick<Clock, 'after' | 'now'>;
+  readonly #isAdaptive: boolean;
+  #slots: number;
   #running = 0;
   readonly #runningOf = new Map<Account, number>();
-  /** The functions that begin the waiting reads. The first connection is served next. */
-  readonly #waiting = new Map<Account, Set<() => void>>();
+  readonly #waiting: DeadlineQueue<Waiting>;
 
-  constructor(maxRunning: number, clock: Pick<Clock, 'after'>) {
-    this.#maxRunning = Math.max(2, Math.floor(maxRunning));
+  /** @param isAdaptive whether fewer slots are used while the reads slow each other down too much */
+  constructor(maxSlots: number, clock: Pick<Clock, 'after' | 'now'>, isAdaptive = false) {
+    this.#maxSlots = Math.max(2, Math.floor(maxSlots));
+    this.#slots = this.#maxSlots;
     this.#clock = clock;
+    this.#isAdaptive = isAdaptive;
+    this.#waiting = new DeadlineQueue({
+      clock,
+      onDrop({ call, resolve, reject }) {
+        call.account.requests.giveBack(callBytes);
+        if (call.isOver) resolve(() => {});
+        else reject(call.account.refuse());
+      },
+    });
   }
 
   get isWaitedFor(): boolean {
     return this.#waiting.size > 0;
   }
 
-  /** Takes a slot if one is free. One connection gets at most half of them. */
-  tryBegin(account: Account): boolean {
-    if ((this.#runningOf.get(account) ?? 0) >= this.#maxRunning - this.#running) return false;
-    this.#count(account, 1);
-    return true;
+  /** Takes a slot, or returns null if none is free. */
+  tryAcquire(call: Caller): Release | null {
+    return this.#hasSlotFor(call) ? this.#occupy(call) : null;
   }
 
-  /** Waits for a slot. Rejects with "too many requests" if none becomes free in time. */
-  begin({ account, timeoutMs }: Pick<UnaryCall, 'account' | 'timeoutMs'>): Promise<void> {
-    if (this.tryBegin(account)) return Promise.resolve();
+  /** Waits for a slot, or until the call is over. Rejects with "too many requests" if the read could not finish in time. */
+  acquire(call: Caller): Promise<Release> {
+    const { account, timeoutMs, elapsedMs = 0 } = call;
     if (!account.requests.take(callBytes)) return Promise.reject(account.refuse());
-    return new Promise((resolve, reject) => {
-      const queue = this.#waiting.get(account) ?? new Set();
-      const leave = (): void => {
-        cancel();
-        account.requests.giveBack(callBytes);
-        queue.delete(begin);
-        if (queue.size === 0) this.#waiting.delete(account);
-      };
-      const begin = (): void => {
-        leave();
-        resolve();
-      };
-      const cancel = this.#clock.after(Math.min(timeoutMs, requestTimeoutMs), () => {
-        leave();
-        reject(account.refuse());
-      });
-      this.#waiting.set(account, queue.add(begin));
-    });
+    const nowMs = this.#clock.now();
+    const startMs = nowMs - elapsedMs;
+    const deadlineMs = Number.isFinite(timeoutMs)
+      ? Math.min(startMs + timeoutMs, nowMs + slowRequestMs)
+      : nowMs + requestTimeoutMs;
+    const times = { startMs, deadlineMs, latestMs: deadlineMs };
+    return new Promise((resolve, reject) =>
+      this.#waiting.add({ client: account, cost: 1, call, resolve, reject, ...times }),
+    );
   }
 
-  end(account: Account): void {
-    this.#count(account, -1);
-    for (const [next, queue] of this.#waiting) {
-      if (this.#running === this.#maxRunning) return;
-      if (!this.tryBegin(next)) continue;
-      const [begin] = queue;
-      begin?.();
-      if (this.#waiting.delete(next)) this.#waiting.set(next, queue);
+  /** One connection gets at most half of the slots. */
+  #hasSlotFor({ account }: Caller): boolean {
+    return (this.#runningOf.get(account) ?? 0) < this.#slots - this.#running;
+  }
+
+  #occupy({ account, timeoutMs }: Caller): Release {
+    this.#count(account, 1);
+    const startMs = this.#clock.now();
+    const runningAtStart = this.#running;
+    return () => {
+      const heldMs = this.#clock.now() - startMs;
+      if (this.#isAdaptive) this.#adapt(Math.max(runningAtStart, this.#running), heldMs, timeoutMs);
+      this.#count(account, -1);
+      this.#waiting.noteServed(1, heldMs);
+      this.#admit();
+    };
+  }
+
+  /** A read has taken `heldMs` as one of `running`. */
+  #adapt(running: number, heldMs: number, timeoutMs: number): void {
+    const fitting = Math.floor((running * runningFraction * timeoutMs) / Math.max(1, heldMs));
+    const slots = Math.max(1, Math.min(this.#maxSlots, fitting));
+    this.#slots = slots < running ? slots : Math.max(this.#slots, slots);
+  }
+
+  #admit(): void {
+    while (this.isWaitedFor && this.#running < this.#slots) {
+      const next = this.#waiting.take(1, ({ call }) => this.#hasSlotFor(call));
+      if (next === null) return;
+      next.call.account.requests.giveBack(callBytes);
+      next.resolve(this.#occupy(next.call));
     }
   }
 

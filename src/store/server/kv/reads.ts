@@ -3,8 +3,9 @@
  *
  * A step may load half a megabyte, and a read keeps the state at which it began alive. So each read needs one of a
  * limited number of slots. It begins in a *quick* slot. Reads of one key have quick slots of their own. A read that
- * needs more steps moves to a *long* slot. Only in a *streaming* slot may it wait for its client. So reads of the whole
- * store do not hold up small ones, and slow clients do not hold up any answer that fits into memory.
+ * goes beyond its small first step moves to a *long* slot. These are few, so that long reads finish in turn instead of
+ * all timing out together. Only in a *streaming* slot may a read wait for its client. So reads of the whole store do not
+ * hold up small ones, and slow clients do not hold up any answer that fits into memory.
  */
 
 import type { EventLoop } from '../../../replica/event-loop.ts';
@@ -14,12 +15,12 @@ import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import type { Account } from '../../../rpc/shares.ts';
 import type { KeyspaceView } from '../../mvcc/keyspace.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
-import { type Pause, runSteps, type Steps, until } from '../../mvcc/steps.ts';
+import { awaited, type Pause, runSteps, type Steps, until } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { KeyReader } from '../machine/readers.ts';
 import { progressBytes } from '../net/client.ts';
 import { isUnread, nextCheckMs, sharedPauses, wait } from '../pauses.ts';
-import { ReadSlots } from './read-slots.ts';
+import { ReadSlots, type Release } from './read-slots.ts';
 
 /** About how much memory a read takes in its slot, besides its answer. */
 const oneKeyBytes = 2 * 1024 * 1024;
@@ -47,10 +48,11 @@ export class Reads {
   constructor(thresholds: Thresholds, clock: Pick<Clock, 'after' | 'now'>, loop: EventLoop) {
     const slotsOf = (bytes: number): ReadSlots =>
       new ReadSlots(thresholds.answersBytes / bytes, clock);
+    const longSlots = Math.min(thresholds.longReads, thresholds.answersBytes / rangeBytes);
     const slots = {
       oneKey: slotsOf(oneKeyBytes),
       quick: slotsOf(rangeBytes),
-      long: slotsOf(rangeBytes),
+      long: new ReadSlots(longSlots, clock, true),
       streaming: slotsOf(rangeBytes),
     };
     this.#setting = { slots, thresholds, clock, pause: sharedPauses(loop) };
@@ -69,8 +71,8 @@ export class Reads {
     const { slots, thresholds } = this.#setting;
     const quickSteps = thresholds.quickSteps * (2 + (parts === 'oneKey' ? 1 : parts));
     for (let first = parts === 'oneKey' ? slots.oneKey : slots.quick; ; ) {
-      if (!first.tryBegin(call.account)) yield first.begin(call);
-      const slot = new ReadSlot(this.#setting, call, first, quickSteps);
+      const release = first.tryAcquire(call) ?? (yield* awaited(first.acquire(call)));
+      const slot = new ReadSlot(this.#setting, call, first, release, quickSteps);
       try {
         if (call.isOver) return;
         const steps = until(read(slot), () => slot.lacking !== null);
@@ -96,15 +98,23 @@ export class ReadSlot {
   readonly #setting: Setting;
   readonly #call: UnaryCall;
   #slots: ReadSlots;
+  #releaseSlot: Release;
   /** How many more steps the read may take before it needs a long slot. */
   #quickSteps: number;
   #heldBytes = 0;
   #view: KeyspaceView | null = null;
 
-  constructor(setting: Setting, call: UnaryCall, slots: ReadSlots, quickSteps: number) {
+  constructor(
+    setting: Setting,
+    call: UnaryCall,
+    slots: ReadSlots,
+    release: Release,
+    quickSteps: number,
+  ) {
     this.#setting = setting;
     this.#call = call;
     this.#slots = slots;
+    this.#releaseSlot = release;
     this.#quickSteps = quickSteps;
   }
 
@@ -113,6 +123,11 @@ export class ReadSlot {
     this.#view ??= keys.view();
     return this.#view;
   }
+
+  /** See `VersionsView`. The next pause moves the read to a long slot, while little is lost by a restart. */
+  readonly onLong = (): void => {
+    this.#quickSteps = 0;
+  };
 
   /** @throws GrpcError when the client is gone */
   pause(): Promise<void> | null {
@@ -143,11 +158,12 @@ export class ReadSlot {
   }
 
   #moveTo(kind: 'long' | 'streaming'): boolean {
-    const { account } = this.#call;
     const { slots } = this.#setting;
     if (this.#slots === slots[kind] || this.#slots === slots.streaming) return true;
-    if (slots[kind].tryBegin(account)) {
-      this.#slots.end(account);
+    const release = slots[kind].tryAcquire(this.#call);
+    if (release !== null) {
+      this.#releaseSlot();
+      this.#releaseSlot = release;
       this.#slots = slots[kind];
     } else this.lacking = kind;
     return this.lacking === null;
@@ -179,7 +195,7 @@ export class ReadSlot {
   end(): void {
     this.#view?.release();
     this.release();
-    this.#slots.end(this.#call.account);
+    this.#releaseSlot();
   }
 }
 

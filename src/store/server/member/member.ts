@@ -53,7 +53,7 @@ export interface MemberOptions {
   /** The addresses of the first members, until they publish their own. */
   readonly firstPeerURLs?: ReadonlyMap<string, readonly string[]>;
   /** Default: real time. */
-  readonly clock?: Pick<Clock, 'now'>;
+  readonly clock?: Pick<Clock, 'now' | 'after'>;
   readonly loop?: EventLoop;
   readonly damageOf?: Member['damageOf'];
   readonly onCommand?: OnCommand | undefined;
@@ -64,6 +64,10 @@ export interface MemberOptions {
 /** The caller of an operation, which is told if the operation fails. */
 export interface Answering {
   readonly timeoutMs: number;
+  /** How much of that time has passed. Default: none. */
+  readonly elapsedMs?: number;
+  /** Whether the caller has gone. A command that has not been sent yet is then dropped. */
+  readonly isOver?: boolean;
   /** The client's user, if it is known. */
   readonly identity?: Identity | undefined;
   /**
@@ -139,8 +143,13 @@ export class Member {
     this.#writes = new WriteBatches({
       submit: (command, ...limits) => replica.submit({ kind: 'command', command }, ...limits),
       slowUntilMs: () => replica.slowUntilMs,
+      applyDelayMs: () => replica.applyDelayMs,
       isSupported: () => this.supports(commandKinds.batch),
-      clock: { now: () => clock.now(), defer: loop.afterRequests },
+      clock: {
+        now: () => clock.now(),
+        after: (ms, action) => clock.after(ms, action),
+        defer: loop.afterRequests,
+      },
       thresholds: this.thresholds,
     });
   }
@@ -150,7 +159,8 @@ export class Member {
     return Math.max(requestTimeoutMs, workMs + 2 * this.replica.patienceMs());
   }
 
-  #waitOf({ timeoutMs: clientMs }: Answering): Wait {
+  #waitOf({ timeoutMs, elapsedMs = 0 }: Answering): Wait {
+    const clientMs = timeoutMs - elapsedMs;
     return {
       timeoutMs: Math.min(clientMs, this.timeoutMs),
       limitMs: Math.min(clientMs, slowRequestMs),
@@ -237,7 +247,7 @@ export class Member {
           )
         : sent;
     const onEnd = this.#onCommand?.(kind, command.subarray(command.length - request.length), call);
-    this.#writes.add(command, this.#waitOf(call), (outcome) => {
+    this.#writes.add(command, this.#waitOf(call), call, (outcome) => {
       account.requests.giveBack(bytes);
       if (outcome.kind === 'done')
         this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);
@@ -246,7 +256,8 @@ export class Member {
         this.#addEmptyEntry();
       attempt(call, () => {
         onEnd?.(endOf(outcome));
-        if (outcome.kind !== 'done') return call.fail(errorOf(outcome));
+        if (outcome.kind !== 'done')
+          return call.isOver || call.fail(errorOf(outcome, call.account));
         const { refusal, revision, body } = decodeResult(outcome.result);
         this.#acknowledgedRevision = Math.max(this.#acknowledgedRevision, revision);
         if (refusal !== null) throw apiError(refusal);
@@ -360,10 +371,13 @@ function endOf(outcome: Outcome<Uint8Array>): CommandEnd {
 }
 
 /** The error for a request that was not answered. UNAVAILABLE says that a write may have happened. */
-function errorOf(outcome: Exclude<Outcome<unknown>, { kind: 'done' }>): GrpcError {
+function errorOf(
+  outcome: Exclude<Outcome<unknown>, { kind: 'done' }>,
+  account?: Account,
+): GrpcError {
   switch (outcome.reason) {
     case 'overloaded':
-      return apiError('tooManyRequests');
+      return account?.refuse() ?? apiError('tooManyRequests');
     case 'stopped':
       return apiError('stopped');
     case 'noLeader':

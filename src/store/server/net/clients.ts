@@ -44,6 +44,9 @@ export interface ClientsOptions {
   readonly problems: Pick<Problems, 'note'>;
 }
 
+/** Shared, because a stack trace would be most of the cost of a rejection. */
+const tooManyRequests = apiError('tooManyRequests');
+
 export class Clients {
   readonly #options: ClientsOptions;
   readonly #pools: Pools;
@@ -170,11 +173,12 @@ export class Clients {
   #refuse({ socket }: Client): GrpcError {
     this.#options.problems.note('overload', {
       what: 'requests are refused, because too many are open',
-      cause: 'clients send more, or ask for more, than fits into the memory budget at once',
-      remedy: 'let the client send fewer requests at once, or give this member more memory',
+      cause:
+        'clients ask for more than can finish within their deadlines, or than fits into the memory budget',
+      remedy: 'let the client send fewer requests at once, or give this member more CPU and memory',
       details: { address: remoteHostOf(socket) },
     });
-    return apiError('tooManyRequests');
+    return tooManyRequests;
   }
 
   /** Counts what all clients have not read, but at most once in a millisecond. */

@@ -1,7 +1,8 @@
 /**
  * Delivers events to watches. A watch is *live* while it gets each revision as soon as this member has applied it. A
  * watch that begins in the past, or whose reader is slow, is *behind*: it reads the history step by step until it has
- * caught up. So a slow reader needs no buffer, and delays no other watch.
+ * caught up. So a slow reader needs no buffer, and delays no other watch. Watches also fall behind when there are too
+ * many events to deliver at once. They then get several revisions in each message, which costs much less.
  *
  * A watch gets every event of its keys once, in the order of revisions, and those of one revision together.
  */
@@ -152,6 +153,7 @@ export class WatchHub {
   }
 
   #tell(recent: readonly RevisionChanges[]): void {
+    this.#limitFanOut(recent);
     const state = this.#keyspace.view();
     const interest = this.#interestOf(this.#live);
     for (const { revision, changes } of recent) {
@@ -169,6 +171,20 @@ export class WatchHub {
     state.release();
   }
 
+  /** Gives each change an equal share of `liveEvents`. So the watches of less popular keys stay live. */
+  #limitFanOut(recent: readonly RevisionChanges[]): void {
+    const changeCount = recent.reduce((sum, { changes }) => sum + changes.length, 0);
+    const maxWatches = Math.ceil(this.#thresholds.liveEvents / changeCount);
+    if (this.#live.size <= maxWatches) return;
+    for (const { key } of recent.flatMap(({ changes }) => changes)) {
+      const watches: Watch[] = [];
+      this.#live.find(key, (watch) => watches.push(watch));
+      if (watches.length <= maxWatches) continue;
+      this.#thresholds.onMode?.('a key has too many live watches');
+      for (const watch of watches) this.#lose(watch, this.#seen + 1);
+    }
+  }
+
   #interestOf(index: WatchIndex<Watch>): Interest {
     const wants = (key: string, isDeletion: boolean): Wanted => wantedOf(index, key, isDeletion);
     return { wants, maxBytes: this.#thresholds.revisionBytes };
@@ -182,9 +198,14 @@ export class WatchHub {
   ): Steps<ReadonlyMap<Watch, KeyEvent[]>> {
     const { stepEntries } = this.#thresholds;
     const found = new Map<Watch, KeyEvent[]>();
-    for (const [at, event] of events.entries()) {
-      if (at % stepEntries === stepEntries - 1) yield;
+    let work = 0;
+    for (const event of events) {
+      if (++work >= stepEntries) {
+        work = 0;
+        yield;
+      }
       index.find(event.kv.key, (watch) => {
+        work++;
         if (revision < watch.next || !watch.isWanted(event)) return;
         const seen = found.get(watch);
         if (seen === undefined) found.set(watch, [event]);
@@ -313,6 +334,8 @@ export class WatchHub {
       const events = news.get(first);
       const bytes = bytesOfEvents(events ?? []);
       for (const watch of group) {
+        const pausing = events && pause();
+        if (pausing) await pausing;
         // Meanwhile, it may have been cancelled, or its reader may have become slow.
         if (!this.#behind.has(watch)) continue;
         this.#refusedBytes.set(watch, bytes);

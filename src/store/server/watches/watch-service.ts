@@ -258,8 +258,7 @@ class StreamWatch implements Watch {
   }
 
   *prepare(events: readonly KeyEvent[]): Steps<void> {
-    if (events.length > this.#stream.joinedEvents)
-      prepared.set(events, yield* this.#encode(events));
+    if (events.length > 1) prepared.set(events, yield* this.#encode(events));
   }
 
   deliver(revision: number, events: readonly KeyEvent[]): void {

@@ -103,6 +103,14 @@ const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
       steps: repeat(30, 'put', 'transact', 'transact', 'breakDisk'),
     },
   ],
+  [
+    ['a batch waits for the log', 'a write is shed'],
+    {
+      gapMs: 100,
+      thresholds: { applyDelayMs: 1 },
+      steps: ['overload', 'watch', 'overload', 'kill', 'range'],
+    },
+  ],
   [['a user logs in'], { hasUsers: true, steps: ['setUpUsers', ...repeat(20, 'logIn')] }],
   [
     ['all members have healed', 'a crash interrupts a healing'],

@@ -57,7 +57,7 @@ interface Submitted {
 }
 
 /** A member whose commands are under way until the test ends them. */
-function setUp({ isNew = true } = {}) {
+function setUp({ isNew = true, applyDelayMs = 0 } = {}) {
   const machine = new StoreMachine(keyspaceInMemory);
   if (isNew) machine.apply(allAreNew);
   const log: Submitted[] = [];
@@ -65,6 +65,7 @@ function setUp({ isNew = true } = {}) {
     status: () => ({ currentTerm: 1 }),
     patienceMs: () => 0,
     slowUntilMs: 0,
+    applyDelayMs,
     submit: ({ command }: { command: Uint8Array }, timeoutMs: number, bytes: number) =>
       new Promise((resolve) => {
         checkCommand(command);
@@ -78,7 +79,7 @@ function setUp({ isNew = true } = {}) {
       }),
   } as unknown as Member['replica'];
   const time = { ms: 0 };
-  const clock = { now: () => time.ms };
+  const clock = { now: () => time.ms, after: () => () => {} };
   const loop = { ...realLoop, afterRequests: queueMicrotask };
   const member = new Member({ node: 'a', cluster: 'x', replica, machine, clock, loop });
   /** Resolves to the revision, or to the text of the error. */
@@ -162,7 +163,30 @@ test('a full batch leaves at once, and other writes do not wait for it', async (
   void put({ key: 'small' });
   assert.deepEqual(await sizes(), [1, 1]);
   for (const key of 'abc') void put({ key, value: 'x'.repeat(0.4 * defaultThresholds.batchBytes) });
-  assert.deepEqual(await sizes(), [1, 1, 2]);
+  assert.deepEqual(await sizes(), [1, 1, 2, 1]);
+});
+
+test('a write that is cancelled, or whose deadline passed before it was read, does not enter the log', async () => {
+  const { put, sizes } = setUp();
+  void put({ key: 'cancelled' }, { isOver: true });
+  const expired = put({ key: 'expired' }, { timeoutMs: 100, elapsedMs: 100 });
+  void put({ key: 'wanted' });
+  assert.deepEqual([await expired, await sizes()], [timedOut, [1]]);
+});
+
+test('with an apply backlog, writes wait in front of the log, and the excess is rejected', async () => {
+  const { log, time, put, sizes } = setUp({ applyDelayMs: 400 });
+  const from = { timeoutMs: 2000, account: accountOf(clientsOf()) };
+  for (let count = 0; count < 1000; count++) void put({ key: 'a' }, from);
+  for (let committed = 0; committed < 6; committed++) {
+    await sizes();
+    time.ms += 150;
+    log[committed]?.commit();
+  }
+  const logged = await sizes();
+  assert.ok((logged.at(-1) as number) < 20 && logged.length <= 8, logged.join());
+  for (let count = 0; count < 500; count++) void put({ key: 'a' }, from);
+  assert.equal(await put({ key: 'b' }, from), 'etcdserver: too many requests');
 });
 
 test('any number of writes make batches within the limit', async () => {

@@ -12,17 +12,22 @@ import { accountOf, clientsOf } from '../net/accounts.ts';
 
 const tooMany = 'etcdserver: too many requests';
 
-/** Creates two slots of each kind. */
-function setUp() {
+/** By default, there are two slots of each kind. */
+function setUp(answersBytes = 8 * 2 ** 20) {
   const clock = new VirtualClock();
-  const reads = new Reads({ ...defaultThresholds, answersBytes: 8 * 2 ** 20 }, clock, {
+  const reads = new Reads({ ...defaultThresholds, answersBytes }, clock, {
     ...realLoop,
     now: () => 0,
   });
   const clients = clientsOf();
   const events: string[] = [];
   const callOf = (account = accountOf(clients), waitingBytes = 0): UnaryCall =>
-    ({ account, timeoutMs: 1e9, isOver: false, waitingBytes }) as unknown as UnaryCall;
+    ({
+      account,
+      timeoutMs: Number.POSITIVE_INFINITY,
+      isOver: false,
+      waitingBytes,
+    }) as unknown as UnaryCall;
   const run = (name: string, call: UnaryCall, read: (slot: ReadSlot) => Promise<void>): void => {
     const steps = function* (slot: ReadSlot): Steps<void> {
       yield read(slot);
@@ -122,3 +127,35 @@ test('a small read has room beside the large answers of its connection', async (
   await clock.advance(1);
   assert.deepEqual(events, ['read']);
 });
+
+for (const [clientCount, cpuMs] of [
+  [200, 70],
+  [8, 2000],
+] as const) {
+  test(`${clientCount} clients that retry a list of ${cpuMs} ms with a timeout of 3 s are served in turn`, async () => {
+    const { clock, events, callOf, run } = setUp(defaultThresholds.answersBytes);
+    // The running reads share one CPU, in slices of 10 ms.
+    const runnable: (() => void)[] = [];
+    clock.every(10, () => runnable.shift()?.());
+    let served = 0;
+    const list = (): void => {
+      const call = { ...callOf(), timeoutMs: 3000 };
+      clock.after(3000, () => Object.assign(call, { isOver: true }));
+      const cancelRetry = clock.after(3100, list);
+      run('list', call, async (slot) => {
+        slot.onLong();
+        for (let usedMs = 0; usedMs < cpuMs; usedMs += 10) {
+          void slot.pause();
+          if (slot.lacking !== null) return;
+          await new Promise<void>((resolve) => runnable.push(resolve));
+        }
+        cancelRetry();
+        served++;
+      });
+    };
+    for (let client = 0; client < clientCount; client++) list();
+    run('short', callOf(), async () => {});
+    await clock.advance(2 * clientCount * cpuMs);
+    assert.deepEqual([events[0], served], ['short', clientCount]);
+  });
+}

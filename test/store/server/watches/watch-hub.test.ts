@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
+import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { compactionRequest, deleteRangeRequest, putRequest } from '../../../../src/store/api/kv.ts';
 import { type KeyEvent, readHistory } from '../../../../src/store/mvcc/history.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
@@ -366,4 +367,26 @@ test('a previous value that cannot be read at once ends neither the process nor 
   assert.deepEqual([hub.behindCount, client.seen.length], [1, 1]);
   while (hub.behindCount > 0) await turn();
   assert.equal(client.seen[1]?.prevKv?.value.length, 2000);
+});
+
+test('fan-out to thousands of watches yields and joins revisions, while other watches stay live', async (t) => {
+  const { machine, hub } = new Member();
+  const crowd = Array.from({ length: 2000 }, () => new WatchingClient('s', 't'));
+  const other = new WatchingClient('o', 'p');
+  for (const client of [...crowd, other]) client.moveTo(hub);
+  while (hub.behindCount > 0) await turn();
+  const deliver = t.mock.method(crowd[0]?.watch as Watch, 'deliver').mock;
+  // An event takes 10 µs.
+  t.mock.method(realLoop, 'now', () => hub.sentEvents / 100);
+  for (const key of [...'s'.repeat(20), 'o'])
+    machine.apply(commandOf(commandKinds.put, putRequest.encode({ key })));
+  hub.advance();
+  assert.deepEqual([hub.sentEvents, other.seen.length], [1, 1]);
+  while (hub.behindCount > 0) {
+    const { sentEvents } = hub;
+    await turn();
+    assert.ok(hub.sentEvents - sentEvents <= 2000, `${hub.sentEvents - sentEvents} in one turn`);
+  }
+  assert.deepEqual(new Set(crowd.map(({ seen }) => seen.length)), new Set([20]));
+  assert.equal(deliver.callCount(), 1);
 });

@@ -18,6 +18,7 @@ import { latency } from './latency.ts';
 import { loop } from './loop.ts';
 import { networks } from './networks.ts';
 import { nodes } from './nodes.ts';
+import { overload } from './overload.ts';
 import { withRun, withSection } from './page.ts';
 import { restart } from './restart.ts';
 import { rpc } from './rpc.ts';
@@ -31,6 +32,7 @@ import { workloads } from './workloads.ts';
 /** The benchmarks, in the order of the page. */
 const benchmarks: readonly Benchmark[] = [
   store,
+  overload,
   growth,
   restart,
   networks,

@@ -6,7 +6,29 @@ import { buildLoad } from './go-programs.ts';
 import type { StoreCluster } from './store-cluster.ts';
 import type { Sizes, StoreWorkload } from './store-workloads.ts';
 
+/** Requests with a timeout. At a rate of 0, each client sends its next request when the last has ended. */
+export interface Flood {
+  readonly name: 'puts' | 'lists' | 'watches';
+  readonly sizes: Sizes;
+  readonly clients: number;
+  readonly perSecond: number;
+  readonly ms: number;
+  readonly timeoutMs: number;
+  readonly watches?: number;
+}
+
+export interface Overload {
+  /** Successful operations per second. */
+  readonly goodput: number;
+  /** How many of the failures were "too many requests". */
+  readonly rejected: number;
+  readonly elections: number;
+  readonly recoveryMs: number;
+}
+
 export type Order =
+  | Flood
+  | { readonly name: 'leases'; readonly ms: number }
   | { readonly name: 'fill'; readonly seed: number; readonly keys: number; readonly sizes: Sizes }
   | { readonly name: 'empty' }
   | (StoreWorkload & { readonly ms: number; readonly sizes: Sizes });
@@ -17,6 +39,8 @@ export interface Round {
   /** The errors of the operations that the store refused or did not answer. */
   readonly failures: readonly string[];
   readonly elapsedMs: number;
+  /** Only for a flood. */
+  readonly overload?: Overload;
 }
 
 export class StoreLoad {

@@ -1,4 +1,4 @@
-// Command load puts the workloads of store-workloads.ts on a cluster, with etcd's own client.
+// Command load puts the workloads of store-workloads.ts and overload.ts on a cluster, with etcd's own client.
 //
 //	load [-tls DIRECTORY] URL...
 //
@@ -29,6 +29,7 @@ type order struct {
 	Name                         string
 	Seed                         uint64
 	Keys, Clients, PerSecond, Ms int
+	TimeoutMs, Watches           int
 	Sizes                        [2]float64
 }
 
@@ -52,6 +53,7 @@ func main() {
 		"fill": s.fill, "empty": s.empty,
 		"config": s.config, "steady": s.update, "update": s.update, "list": s.list,
 		"read": s.read, "register": s.register, "lock": s.lock, "blob": s.blob,
+		"puts": s.putFlood, "lists": s.listFlood, "watches": s.watchFlood, "leases": s.keepLeases,
 	}
 	for input := json.NewDecoder(os.Stdin); input.More(); {
 		var o order

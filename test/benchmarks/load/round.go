@@ -9,10 +9,13 @@ import (
 
 // See Round in store-load.ts.
 type round struct {
-	WaitsMs   []float64 `json:"waitsMs,omitempty"`
-	Failures  []string  `json:"failures,omitempty"`
-	ElapsedMs float64   `json:"elapsedMs"`
+	WaitsMs   []float64       `json:"waitsMs,omitempty"`
+	Failures  []string        `json:"failures,omitempty"`
+	ElapsedMs float64         `json:"elapsedMs"`
+	Overload  *overloadResult `json:"overload,omitempty"`
 }
+
+func duration(ms int) time.Duration { return time.Duration(ms) * time.Millisecond }
 
 func msSince(start time.Time) float64 { return 1000 * time.Since(start).Seconds() }
 
@@ -33,7 +36,7 @@ func (s *store) repeat(o order, operation func(c *clientv3.Client, client int) e
 				if o.PerSecond > 0 {
 					due = start.Add(time.Duration(turn) * time.Second / time.Duration(o.PerSecond))
 				}
-				if due.Sub(start) >= time.Duration(o.Ms)*time.Millisecond {
+				if due.Sub(start) >= duration(o.Ms) {
 					return
 				}
 				time.Sleep(time.Until(due))

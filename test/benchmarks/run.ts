@@ -26,12 +26,14 @@ import { samples } from './samples.ts';
 import { saturated } from './saturated.ts';
 import { scale } from './scale.ts';
 import { sizes } from './sizes.ts';
+import { steady } from './steady.ts';
 import { store } from './store.ts';
 import { workloads } from './workloads.ts';
 
 /** The benchmarks, in the order of the page. */
 const benchmarks: readonly Benchmark[] = [
   store,
+  steady,
   overload,
   growth,
   restart,

@@ -36,7 +36,7 @@ export interface Result {
   readonly peer: readonly MeasuredRound[];
 }
 
-const percentile = ({ waitsMs }: Round, share: number): number =>
+export const percentile = ({ waitsMs }: Round, share: number): number =>
   waitsMs.toSorted((a, b) => a - b)[Math.ceil(share * waitsMs.length) - 1] ?? Number.NaN;
 
 /**

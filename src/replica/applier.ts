@@ -27,6 +27,12 @@ export interface ApplierOptions<Command, Query, Result> {
   readonly onSnapshotError?: (error: unknown) => void;
 }
 
+type OnResult<Command, Result> = (
+  entry: CommandEntry<Command>,
+  result: Result,
+  tookMs: number,
+) => void;
+
 /** A snapshot that is being taken, part by part. */
 interface Taking {
   readonly parts: Iterator<Uint8Array>;
@@ -74,7 +80,7 @@ export class Applier<Command, Query, Result> {
   /** Applies entries. `onResult` gets the result of each command. */
   apply(
     entries: readonly Entry<Command>[],
-    onResult: (entry: CommandEntry<Command>, result: Result) => void,
+    onResult: OnResult<Command, Result>,
     done: () => void,
   ): void {
     const parts = this.#machine.prepare === undefined ? [entries] : batchesOf(entries);
@@ -99,7 +105,7 @@ export class Applier<Command, Query, Result> {
 
   #applyPrepared(
     entries: readonly Entry<Command>[],
-    onResult: (entry: CommandEntry<Command>, result: Result) => void,
+    onResult: OnResult<Command, Result>,
     done: () => void,
   ): void {
     this.#runInSlice(() => {
@@ -130,7 +136,7 @@ export class Applier<Command, Query, Result> {
 
   #applyNow(
     entries: readonly Entry<Command>[],
-    onResult: (entry: CommandEntry<Command>, result: Result) => void,
+    onResult: OnResult<Command, Result>,
     done: () => void,
   ): void {
     const isTimed = this.#observer.onApplied !== undefined;
@@ -151,24 +157,26 @@ export class Applier<Command, Query, Result> {
           : machine.applyInSteps(entry.command);
       if (isNativePromise(result)) {
         return this.#continueAfter(result, (late) => {
-          onResult(entry, late);
+          this.#meter.noteIdle();
+          onResult(entry, late, this.#meter.noteResult());
           end(position + 1);
         });
       }
-      onResult(entry, result);
       this.#meter.noteWork();
+      onResult(entry, result, this.#meter.noteResult());
       if (this.#meter.mustYield) return end(position + 1);
     }
     end(entries.length);
   }
 
-  query(query: Query, done: (result: Result) => void): void {
+  query(query: Query, done: (result: Result, tookMs: number) => void): void {
     const answer = (): void => {
       this.#meter.noteIdle();
       const result = this.#machine.query(query);
       this.#meter.noteWork();
+      const tookMs = this.#meter.noteResult();
       this.#meter.noteFinished();
-      done(result);
+      done(result, tookMs);
     };
     this.#meter.noteQueued();
     this.#runInSlice(() => {

@@ -101,6 +101,10 @@ export class Dispatcher<Command, Query, Result> {
     return this.#leader === null ? dueMs : Math.min(dueMs, this.#earliestRetryMs);
   }
 
+  isOwn(command: SessionCommand<Command>): boolean {
+    return command.kind === 'command' && command.session === this.#session.id;
+  }
+
   submit(request: NewRequest<Command, Query, Result>): void {
     const opened = this.#requests.open(request);
     // The next tick sends all commands in order, so that this one does not overtake those that are held.

@@ -17,6 +17,8 @@ import { Applier, reasonOf } from './applier.ts';
 import { type ControlOutcome, Controls } from './controls.ts';
 import { type Answer, CoreRequests, outcomeOf } from './core-requests.ts';
 import { StoreWithFiles } from './log-store-with-files.ts';
+import type { MachineLoad } from './observer.ts';
+import { ApplySpeed } from './overload/apply-speed.ts';
 import { type ReplicaMessage, type ReplicaOptions, sessionBytes } from './replica-options.ts';
 
 /** The part of the replica that the effects use. */
@@ -24,6 +26,8 @@ interface Owner<Command, Result> {
   step(input: Input<SessionCommand<Command>>): void;
   halt(reason: string, cause?: unknown): void;
   isStopped(): boolean;
+  /** Whether a command comes from this node's clients. */
+  isOwn(command: SessionCommand<Command>): boolean;
   onLeader(leader: NodeId | null): void;
   onApplying(entries: readonly Entry<SessionCommand<Command>>[]): void;
   /** Gets the results of commands that were not proposed to this core. */
@@ -36,6 +40,7 @@ export class Effects<Command, Query, Result> {
   readonly #applier: Applier<SessionCommand<Command>, Query, SessionResult<Result>>;
   readonly #coreRequests = new CoreRequests<Query, Result>();
   readonly #controls = new Controls();
+  readonly #ownSpeed = new ApplySpeed();
   /** The first failure of a write. The core gets only its message. */
   #storeFailure: Error | undefined;
   /** The size of the entries that were passed to the applier and are not applied yet. */
@@ -47,8 +52,8 @@ export class Effects<Command, Query, Result> {
     this.#applier = new Applier(options, (error) => owner.halt(reasonOf(error), error));
   }
 
-  get applyDelayMs(): number {
-    return this.#applier.delayMs;
+  get machineLoad(): MachineLoad {
+    return { delayMs: this.#applier.delayMs, ownBytesPerMs: this.#ownSpeed.bytesPerMs };
   }
 
   carryOut(effect: Effect<SessionCommand<Command>>): void {
@@ -138,7 +143,8 @@ export class Effects<Command, Query, Result> {
     this.#owner.onApplying(entries);
     this.#applier.apply(
       entries,
-      (entry, result) => {
+      (entry, result, tookMs) => {
+        if (this.#owner.isOwn(entry.command)) this.#ownSpeed.note(entry.bytes, tookMs);
         const request = this.#coreRequests.take(requestIds[entry.index - firstIndex] ?? null);
         if (request === null) this.#owner.onResult(entry, result);
         else request.answer({ kind: 'done', result, index: entry.index });
@@ -156,7 +162,11 @@ export class Effects<Command, Query, Result> {
   #answerQuery(requestId: RequestId, index: LogIndex): void {
     const request = this.#coreRequests.take(requestId);
     if (request === null || !('query' in request)) return;
-    this.#applier.query(request.query, (result) => request.answer({ kind: 'done', result, index }));
+    this.#applier.query(request.query, (result, tookMs) => {
+      // Only then do queries share a limit with commands.
+      if (this.#options.shedsLoad) this.#ownSpeed.note(0, tookMs);
+      request.answer({ kind: 'done', result, index });
+    });
   }
 
   #refused(requestId: RequestId, refusal: Refusal): void {

@@ -51,7 +51,7 @@ export { type Cancel, type Clock, realClock } from './clock.ts';
 export type { ControlOutcome } from './controls.ts';
 export { joinObservers } from './join-observers.ts';
 export { peerMessageFields } from './message-fields.ts';
-export type { Beginning, Observer } from './observer.ts';
+export type { Beginning, MachineLoad, Observer } from './observer.ts';
 export type { Operation, Outcome, RefusedReason, UnknownReason } from './operation.ts';
 export {
   type PeerMessageKind,

@@ -61,3 +61,11 @@ export interface Observer {
    */
   onHalted?(reason: string, during: Input<unknown> | null, cause?: unknown): void;
 }
+
+/** The current load of a replica's state machine. */
+export interface MachineLoad {
+  /** How long it takes to apply an entry after its commit, including the wait for earlier ones. */
+  readonly delayMs: number;
+  /** How fast it handles the requests of this node's clients; 0 before the first. */
+  readonly ownBytesPerMs: number;
+}

@@ -18,6 +18,7 @@ import { Dispatcher } from './dispatcher.ts';
 import { Effects } from './effects.ts';
 import { fittingPart } from './fitting-part.ts';
 import { ForwardedRequests } from './forwarded-requests.ts';
+import type { MachineLoad } from './observer.ts';
 import type { Operation, Outcome } from './operation.ts';
 import { LoadShedder } from './overload/load-shedder.ts';
 import {
@@ -76,6 +77,7 @@ export class Replica<Command, Query, Result> {
       step: (input) => this.#step(input),
       halt: (reason, cause) => this.#halt(reason, cause),
       isStopped: () => this.#isStopped,
+      isOwn: (command) => this.#dispatcher.isOwn(command),
       onLeader: (leader) => {
         if (leader !== this.leader) this.#dispatcher.follow(leader);
       },
@@ -118,7 +120,7 @@ export class Replica<Command, Query, Result> {
     return new LoadShedder({
       clock: this.#options.clock,
       slowUntilMs: () => this.slowUntilMs,
-      applyDelayMs: () => this.applyDelayMs,
+      machineLoad: () => this.machineLoad,
       hasLeader: () => this.leader !== null && this.#canServe(this.leader),
       dispatch: (request) => this.#dispatch(request),
     });
@@ -224,8 +226,8 @@ export class Replica<Command, Query, Result> {
       if (this.#isFullFor(operation)) return settle({ kind: 'refused', reason: 'overloaded' });
       const [deadlineMs, latestMs] = [startMs + timeoutMs, startMs + Math.max(timeoutMs, limitMs)];
       const request = { operation, command: null, bytes, deadlineMs, latestMs, settle };
-      const isOwn = operation.kind === 'command' && isInternal?.(operation.command);
-      if (this.#shedder === null || isOwn) this.#dispatch(request);
+      const isExempt = operation.kind === 'command' && isInternal?.(operation.command);
+      if (this.#shedder === null || isExempt) this.#dispatch(request);
       else this.#shedder.submit(request, startMs);
     });
   }
@@ -274,9 +276,9 @@ export class Replica<Command, Query, Result> {
     return waiting.reduce((sum, { bytes }) => sum + bytes, this.#effects.applyingBytes);
   }
 
-  /** How long the machine currently takes to apply an entry after its commit, including the wait, in milliseconds. */
-  get applyDelayMs(): number {
-    return this.#effects.applyDelayMs;
+  /** The current load of the machine, for callers that apply backpressure. */
+  get machineLoad(): MachineLoad {
+    return this.#effects.machineLoad;
   }
 
   /** Stops the node. A leader first tries to hand over its leadership. */

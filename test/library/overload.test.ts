@@ -100,3 +100,11 @@ test('a large command does not overtake the small ones that are queued before it
     indexes.toSorted((a, b) => a - b),
   );
 });
+
+test('an idle cluster with long round trips serves a burst that fits its deadline', async () => {
+  const cluster = await startSums({ network: new LocalNetwork({ delayMs: 75 }) });
+  await cluster.clock.advance(10_000);
+  const follower = cluster.nodes.find((node) => node !== leaderOf(cluster)) as SumNode;
+  const outcomes = await passing(cluster.clock, Promise.all(submitMany(follower, 3000)));
+  assert.deepEqual(new Set(outcomes), new Set(['done']));
+});

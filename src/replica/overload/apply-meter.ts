@@ -14,6 +14,7 @@ export class ApplyMeter {
   /** The time in the machine since it last yielded, less the time outside of it. */
   #busyMs = 0;
   #markMs = 0;
+  #lastResultMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Pick<Clock, 'now'>) {
     this.#clock = clock;
@@ -45,6 +46,13 @@ export class ApplyMeter {
   /** The time since the last call was spent in the machine. */
   noteWork(): void {
     this.#busyMs += this.#lap();
+  }
+
+  /** Returns how long the machine took for the result that it has just given, without the wait for earlier ones. */
+  noteResult(): number {
+    const startMs = Math.max(this.#lastResultMs, this.#queuedMs.first as number);
+    this.#lastResultMs = this.#markMs;
+    return this.#markMs - startMs;
   }
 
   noteYield(): void {

@@ -35,6 +35,8 @@ export interface DeadlineQueueOptions<Item> {
   readonly clock: Pick<Clock, 'now' | 'after'>;
   /** Called for each item that `take` will not return. */
   readonly onDrop: (item: Item, reason: DropReason) => void;
+  /** In its turn, a client is served the items that it has queued by then, up to this cost. Default: one item. */
+  readonly turnCost?: number;
   /** See `Replica`. */
   readonly slowUntilMs?: () => number;
 }
@@ -83,6 +85,8 @@ export class DeadlineQueue<Item extends Queued> {
   readonly #flows = new Map<unknown, Flow<Item>>();
   /** The values of `#flows`, in the order in which they are served. */
   readonly #turns = new Fifo<Flow<Item>>();
+  /** The cost that is left of the current turn; null before it begins. */
+  #turnLeft: number | null = null;
   #backlog: Backlog | null = null;
   /** The last rejection, ignoring those of requests with much shorter timeouts. */
   #lastRejection = { atMs: Number.NEGATIVE_INFINITY, timeoutMs: 0 };
@@ -125,15 +129,18 @@ export class DeadlineQueue<Item extends Queued> {
     isEligible?: (item: Item) => boolean,
   ): Item | null {
     const nowMs = this.#options.clock.now();
-    for (let skipped = 0; this.#size > 0 && skipped <= this.#turns.size; ) {
+    for (let skipped = 0; this.#own.items.size > 0 || skipped < this.#turns.size; ) {
       const flow = this.#own.items.size > 0 ? this.#own : (this.#turns.first as Flow<Item>);
       const item = flow.items.first as Item;
       const reason = this.#dropReason(item, nowMs);
       if (reason === null && item.cost > maxCost) return null;
       const isSkipped = reason === null && isEligible?.(item) === false;
       if (isSkipped) skipped++;
-      else this.#shift(flow);
-      if (flow !== this.#own) this.#nextTurn();
+      else {
+        this.#shift(flow);
+        skipped = 0;
+      }
+      if (flow !== this.#own) this.#useTurn(flow, isSkipped ? null : item);
       if (this.#size === 0) this.#cancelTimer();
       if (reason !== null) this.#drop(item, reason, nowMs);
       else if (!isSkipped) return item;
@@ -221,6 +228,17 @@ export class DeadlineQueue<Item extends Queued> {
     this.#flows.set(client, flow);
     this.#turns.push(flow);
     return flow;
+  }
+
+  /** @param taken null if the client loses its turn */
+  #useTurn(flow: Flow<Item>, taken: Item | null): void {
+    if (taken !== null && flow.items.size > 0) {
+      this.#turnLeft ??= Math.min(this.#options.turnCost ?? 0, flow.cost + taken.cost);
+      this.#turnLeft -= taken.cost;
+      if (this.#turnLeft > 0) return;
+    }
+    this.#turnLeft = null;
+    this.#nextTurn();
   }
 
   #nextTurn(): void {

@@ -7,6 +7,8 @@
  * that was in flight with it, scaled by how far its delay was from the target.
  */
 
+import type { MachineLoad } from '../observer.ts';
+
 /** A request costs its size in bytes plus this, for the work of applying it. */
 export const requestOverheadBytes = 256;
 
@@ -19,21 +21,27 @@ const latencyFraction = 1 / 3;
 /** Latency alone never lowers the limit further, because it may come from an election or the distance. */
 const minBytes = 32 * 1024;
 
-/** The limit grows by at most this factor in a round trip. */
+/** A node may always cause this fraction of the target delay. Shrinking further would not cure a delay that others cause. */
+const guaranteedFraction = 1 / 4;
+
+/** Beyond what the machine is known to apply in time, the limit grows by at most this factor in a round trip. */
 const maxGrowth = 4;
+
+/** With such a latency, growing in steps would make a burst miss its deadline. So the limit begins high. */
+const far = { latencyMs: 50, initialBytes: 4 * 1024 * 1024 };
 
 /** The measurements of a completed request. */
 export interface Sample {
   readonly latencyMs: number;
   readonly timeoutMs: number;
-  /** See `Replica.applyDelayMs`. */
-  readonly applyDelayMs: number;
+  readonly load: MachineLoad;
 }
 
 export class InFlightLimit {
   readonly #targetDelayMs: number;
   #limit: number;
   #inFlight = 0;
+  #hasShrunk = false;
   #minLatencyMs = Number.POSITIVE_INFINITY;
 
   constructor(initial: number, targetDelayMs: number = defaultApplyDelayMs) {
@@ -42,12 +50,13 @@ export class InFlightLimit {
   }
 
   get limit(): number {
-    return this.#limit;
+    const isFar = Number.isFinite(this.#minLatencyMs) && this.#minLatencyMs >= far.latencyMs;
+    return isFar && !this.#hasShrunk ? Math.max(this.#limit, far.initialBytes) : this.#limit;
   }
 
   /** Whether another request of any cost may begin. */
   get hasRoom(): boolean {
-    return this.#inFlight < this.#limit;
+    return this.#inFlight < this.limit;
   }
 
   /** Returns the function that ends the request. Its sample is null if the request was refused. */
@@ -60,15 +69,23 @@ export class InFlightLimit {
     };
   }
 
-  #adjust(inFlight: number, { latencyMs, timeoutMs, applyDelayMs }: Sample): void {
+  #adjust(inFlight: number, { latencyMs, timeoutMs, load }: Sample): void {
     if (latencyMs < timeoutMs) this.#minLatencyMs = Math.min(this.#minLatencyMs, latencyMs);
     const baseMs = this.#minLatencyMs < timeoutMs ? this.#minLatencyMs : 0;
     const queuedMs = Math.max(1, latencyMs - baseMs);
     const byLatency = (inFlight * latencyFraction * (timeoutMs - baseMs)) / queuedMs;
-    const byApplying = (inFlight * this.#targetDelayMs) / applyDelayMs;
-    const fitting = Math.min(byApplying, Math.max(minBytes, byLatency));
-    // The added constant lets the nodes converge to equal shares.
-    if (fitting < inFlight) this.#limit = fitting + requestOverheadBytes;
-    else this.#limit = Math.max(this.#limit, Math.min(fitting, maxGrowth * inFlight));
+    const bySpeed = this.#targetDelayMs * load.ownBytesPerMs;
+    const guaranteed = Math.min(minBytes, guaranteedFraction * bySpeed);
+    const byDelay = (inFlight * this.#targetDelayMs) / load.delayMs;
+    const fitting = Math.min(Math.max(guaranteed, byDelay), Math.max(minBytes, byLatency));
+    if (fitting < inFlight) {
+      // The added constant lets the nodes converge to equal shares.
+      this.#limit = fitting + requestOverheadBytes;
+      this.#hasShrunk = true;
+      return;
+    }
+    // An unused limit stays small, because the next burst may have slower commands.
+    const wanted = Math.max(maxGrowth * inFlight, 2 * inFlight >= this.#limit ? bySpeed : 0);
+    this.#limit = Math.max(this.#limit, Math.min(fitting, wanted));
   }
 }

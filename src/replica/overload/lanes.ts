@@ -3,13 +3,19 @@
  * wait for large ones on a slow link.
  */
 
+import type { MachineLoad } from '../observer.ts';
 import type { Outcome } from '../operation.ts';
 import { DeadlineQueue, type DeadlineQueueOptions, type Queued } from './deadline-queue.ts';
 import { InFlightLimit } from './in-flight-limit.ts';
 
+const kibibyte = 1024;
+
+/** With one request in each turn, a client with slow requests would hold the others to its own rate. */
+const turnBytes = 16 * kibibyte;
+
 export interface LaneOptions<Item> extends DeadlineQueueOptions<Item> {
   /** See `Replica`. */
-  readonly applyDelayMs: () => number;
+  readonly machineLoad: () => MachineLoad;
   readonly targetDelayMs?: number;
 }
 
@@ -20,13 +26,13 @@ export class Lane<Item extends Queued> {
 
   constructor(options: LaneOptions<Item>, initialBytes: number) {
     this.#options = options;
-    this.queue = new DeadlineQueue(options);
+    this.queue = new DeadlineQueue({ ...options, turnCost: turnBytes });
     this.inFlight = new InFlightLimit(initialBytes, options.targetDelayMs);
   }
 
   /** Counts `cost` as in flight, with the timeout of `item`, until the returned function gets the outcome. */
   begin(item: Item, cost: number): (outcome: Outcome<unknown>) => void {
-    const { clock, applyDelayMs } = this.#options;
+    const { clock, machineLoad } = this.#options;
     const sentMs = clock.now();
     const end = this.inFlight.begin(cost);
     return (outcome) => {
@@ -34,13 +40,11 @@ export class Lane<Item extends Queued> {
       const nowMs = clock.now();
       const latencyMs = nowMs - sentMs;
       const timeoutMs = this.queue.timeoutOf(item, nowMs);
-      end({ latencyMs, timeoutMs, applyDelayMs: applyDelayMs() });
+      end({ latencyMs, timeoutMs, load: machineLoad() });
       if (outcome.kind === 'done') this.queue.noteServed(cost, latencyMs);
     };
   }
 }
-
-const kibibyte = 1024;
 
 export class Lanes<Item extends Queued> {
   readonly all: readonly [small: Lane<Item>, medium: Lane<Item>, large: Lane<Item>];
@@ -49,7 +53,7 @@ export class Lanes<Item extends Queued> {
     // The cost of applying is not known yet, so the first limits allow about a hundred requests at most.
     this.all = [
       new Lane(options, 32 * kibibyte),
-      new Lane(options, 512 * kibibyte),
+      new Lane(options, 2048 * kibibyte),
       new Lane(options, 2048 * kibibyte),
     ];
   }

@@ -44,13 +44,12 @@ export class LoadShedder<Command, Query, Result> {
     this.#enter(0, request, startMs);
   }
 
-  /** A request passes the queues of all smaller classes before its own, so that it overtakes no earlier one. */
+  /** A request passes the queues of all smaller classes before its own, so that it never overtakes a smaller one. */
   #enter(sizeClass: number, request: NewRequest<Command, Query, Result>, startMs: number): void {
-    const { operation, bytes, deadlineMs, latestMs } = request;
+    const { bytes, deadlineMs, latestMs } = request;
     const isPassing = sizeClass < sizeClassOf(bytes);
     const cost = isPassing ? 0 : bytes + requestOverheadBytes;
-    // Commands and queries take turns, so that a flood of one kind does not shed the other.
-    const waiting = { client: operation?.kind, cost, startMs, deadlineMs, latestMs, request };
+    const waiting = { client: 'application', cost, startMs, deadlineMs, latestMs, request };
     const { queue, inFlight } = this.#lanes.at(sizeClass);
     if (queue.size === 0 && (isPassing || inFlight.hasRoom)) this.#leave(sizeClass, waiting);
     else queue.add(waiting);
@@ -69,8 +68,13 @@ export class LoadShedder<Command, Query, Result> {
     if (sizeClass < sizeClassOf(request.bytes)) return this.#enter(sizeClass + 1, request, startMs);
     const lane = this.#lanes.at(sizeClass);
     const end = lane.begin(waiting, cost);
+    const { operation, command, bytes, deadlineMs, latestMs } = request;
     this.#options.dispatch({
-      ...request,
+      operation,
+      command,
+      bytes,
+      deadlineMs,
+      latestMs,
       settle: (outcome) => {
         end(outcome);
         if (lane.queue.size > 0) this.#flushSoon();

@@ -210,15 +210,16 @@ function* takeNewest(
   let rest = range;
   let step = thresholds.firstPairs;
   while (count < limit) {
-    if (count > 0 && onLong) yield onLong();
     const wanted = Math.min(step, limit - count);
     const found = live.read(rest, wanted, false, thresholds.stepBytes / (count === 0 ? 8 : 1));
     // The same as `awaited` alone, whose generator would add 5 % to the time of a short range.
     if (!(found instanceof Promise)) yield;
     const entries = found instanceof Promise ? yield* awaited(found) : found;
     count += entries.length;
+    const hasMore = mayHaveMore(entries, wanted);
+    if (hasMore && count < limit && onLong) yield onLong();
     yield* take(entries.map(([, kv]) => kv));
-    if (!mayHaveMore(entries, wanted)) return count;
+    if (!hasMore) return count;
     step = nextStep(entries, thresholds);
     rest = { from: `${entries.at(-1)?.[0]}\0`, to: range.to };
   }

@@ -129,3 +129,13 @@ test('the deadline is extended while long messages move slowly', async () => {
     [2000, 3000],
   );
 });
+
+test('a turn serves what its client has queued by then, up to the cost of a turn', () => {
+  const queue = new DeadlineQueue<Queued>({ clock: new VirtualClock(), onDrop() {}, turnCost: 3 });
+  const add = (client: string): void =>
+    queue.add({ client, cost: 1, startMs: 0, deadlineMs: 1, latestMs: 1 });
+  for (const client of 'aabbbb') add(client);
+  queue.take();
+  add('a');
+  assert.equal(Array.from({ length: 6 }, () => queue.take()?.client).join(''), 'abbbab');
+});

@@ -7,14 +7,21 @@ function settled(sampleOf: (bytes: number) => Partial<Sample>): number {
   const inFlight = new InFlightLimit(32 * 1024);
   for (let round = 0; round < 10; round++) {
     const { limit } = inFlight;
-    inFlight.begin(limit)({ latencyMs: 1, timeoutMs: 3000, applyDelayMs: 0, ...sampleOf(limit) });
+    inFlight.begin(limit)({
+      latencyMs: 1,
+      timeoutMs: 3000,
+      load: { delayMs: 0, ownBytesPerMs: 0 },
+      ...sampleOf(limit),
+    });
   }
   return inFlight.limit;
 }
 
 test('the in-flight limit settles at what the machine applies in 100 ms', () => {
   for (const bytesPerMs of [20, 20_000]) {
-    const ms = settled((bytes) => ({ applyDelayMs: bytes / bytesPerMs })) / bytesPerMs;
+    const ms =
+      settled((bytes) => ({ load: { delayMs: bytes / bytesPerMs, ownBytesPerMs: bytesPerMs } })) /
+      bytesPerMs;
     assert.ok(ms >= 100 && ms < 120, `${ms} ms`);
   }
 });
@@ -34,4 +41,8 @@ test('requests that time out, or have no time at all, leave room for the next', 
       settled(() => ({ latencyMs: 3000, timeoutMs })),
       32 * 1024,
     );
+});
+
+test("other nodes' slow commands leave room for this node's quick ones", () => {
+  assert.ok(settled(() => ({ load: { delayMs: 500, ownBytesPerMs: 10_000 } })) >= 32 * 1024);
 });

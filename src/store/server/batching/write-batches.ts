@@ -7,7 +7,7 @@
  * soon. Writes that would then wait too long are rejected: see replica/overload.
  */
 
-import type { Clock, Outcome } from '../../../replica/index.ts';
+import type { Clock, MachineLoad, Outcome } from '../../../replica/index.ts';
 import type { Queued } from '../../../replica/overload/deadline-queue.ts';
 import { requestOverheadBytes } from '../../../replica/overload/in-flight-limit.ts';
 import { type Lane, Lanes } from '../../../replica/overload/lanes.ts';
@@ -26,7 +26,7 @@ export interface WriteBatchesOptions {
   /** See `Replica`. */
   readonly slowUntilMs: () => number;
   /** See `Replica`. */
-  readonly applyDelayMs: () => number;
+  readonly machineLoad: () => MachineLoad;
   /** Whether all members understand batches. Until then, each write is sent alone. */
   readonly isSupported: () => boolean;
   /** A batch begins by `defer`, so that it has all requests that were read together. */
@@ -87,9 +87,16 @@ export class WriteBatches {
       command,
       done,
     };
-    const lane = this.#lanes.at(sizeClassOf(write.cost));
+    const lane = this.#laneOf(write);
     lane.queue.add(write);
     this.#flushSoon(lane);
+  }
+
+  /** Any write may join the next batch of small ones, so that writes keep their order while there is no backlog. */
+  #laneOf({ cost }: Write): Lane<Write> {
+    const [small] = this.#lanes.all;
+    const fits = small.queue.cost + cost < this.#options.thresholds.batchBytes;
+    return fits ? small : this.#lanes.at(sizeClassOf(cost));
   }
 
   #flushSoon(changed: Lane<Write>): void {

@@ -92,6 +92,10 @@ export class JsonCall implements StreamCall {
     };
   }
 
+  get elapsedMs(): number {
+    return performance.now() - this.#startMs;
+  }
+
   limitTime(): void {
     if (this.timeoutMs < 1) this.abort(late);
     else if (this.timeoutMs < 2 ** 31) {
@@ -103,7 +107,7 @@ export class JsonCall implements StreamCall {
     this.isOver = true;
     this.#cancelTimer?.();
     this.#options.openStreams?.delete(this);
-    const durationMs = performance.now() - this.#startMs;
+    const durationMs = this.elapsedMs;
     this.#options.onHandled?.(error?.code ?? codes.ok, durationMs);
     this.onOver?.(error, durationMs, this.#sentBytes);
   }

@@ -25,6 +25,8 @@ export class ReadSlots {
   readonly #clock: Pick<Clock, 'after' | 'now'>;
   readonly #isAdaptive: boolean;
   #slots: number;
+  /** How long the last read would have taken alone. */
+  #aloneMs = 0;
   #running = 0;
   readonly #runningOf = new Map<Account, number>();
   readonly #waiting: DeadlineQueue<Waiting>;
@@ -70,8 +72,10 @@ export class ReadSlots {
   }
 
   /** One connection gets at most half of the slots. */
-  #hasSlotFor({ account }: Caller): boolean {
-    return (this.#runningOf.get(account) ?? 0) < this.#slots - this.#running;
+  #hasSlotFor({ account, timeoutMs }: Caller): boolean {
+    // Reads with short timeouts must not take slots away from those that have time.
+    const slots = Math.max(this.#slots, this.#slotsWithin(timeoutMs));
+    return (this.#runningOf.get(account) ?? 0) < slots - this.#running;
   }
 
   #occupy({ account, timeoutMs }: Caller): Release {
@@ -89,13 +93,19 @@ export class ReadSlots {
 
   /** A read has taken `heldMs` as one of `running`. */
   #adapt(running: number, heldMs: number, timeoutMs: number): void {
-    const fitting = Math.floor((running * runningFraction * timeoutMs) / Math.max(1, heldMs));
-    const slots = Math.max(1, Math.min(this.#maxSlots, fitting));
+    this.#aloneMs = heldMs / running;
+    const slots = this.#slotsWithin(timeoutMs);
     this.#slots = slots < running ? slots : Math.max(this.#slots, slots);
   }
 
+  /** How many reads like the last one may share the CPU, with this timeout. */
+  #slotsWithin(timeoutMs: number): number {
+    const fitting = Math.floor((runningFraction * timeoutMs) / Math.max(1, this.#aloneMs));
+    return Math.max(1, Math.min(this.#maxSlots, fitting));
+  }
+
   #admit(): void {
-    while (this.isWaitedFor && this.#running < this.#slots) {
+    while (this.isWaitedFor && this.#running < this.#maxSlots) {
       const next = this.#waiting.take(1, ({ call }) => this.#hasSlotFor(call));
       if (next === null) return;
       next.call.account.requests.giveBack(callBytes);

@@ -143,7 +143,7 @@ export class Member {
     this.#writes = new WriteBatches({
       submit: (command, ...limits) => replica.submit({ kind: 'command', command }, ...limits),
       slowUntilMs: () => replica.slowUntilMs,
-      applyDelayMs: () => replica.applyDelayMs,
+      machineLoad: () => replica.machineLoad,
       isSupported: () => this.supports(commandKinds.batch),
       clock: {
         now: () => clock.now(),
@@ -256,8 +256,8 @@ export class Member {
         this.#addEmptyEntry();
       attempt(call, () => {
         onEnd?.(endOf(outcome));
-        if (outcome.kind !== 'done')
-          return call.isOver || call.fail(errorOf(outcome, call.account));
+        if (outcome.kind !== 'done' && call.isOver) return;
+        if (outcome.kind !== 'done') return call.fail(errorOf(outcome, call.account));
         const { refusal, revision, body } = decodeResult(outcome.result);
         this.#acknowledgedRevision = Math.max(this.#acknowledgedRevision, revision);
         if (refusal !== null) throw apiError(refusal);

@@ -328,7 +328,9 @@ export class WatchHub {
     const { news, postponed, next } = read;
     const known = next === null ? revision : next - 1;
     this.advance();
-    for (const [first, group] of alike) {
+    // Watches without events go first, so that they become live before a pause lets new revisions in.
+    const groups = [...alike].sort(([a], [b]) => Number(news.has(a)) - Number(news.has(b)));
+    for (const [first, group] of groups) {
       if (postponed.has(first)) continue;
       if (group.length > 1) this.#thresholds.onMode?.('watches catch up as one');
       const events = news.get(first);

@@ -65,7 +65,7 @@ function setUp({ isNew = true, applyDelayMs = 0 } = {}) {
     status: () => ({ currentTerm: 1 }),
     patienceMs: () => 0,
     slowUntilMs: 0,
-    applyDelayMs,
+    machineLoad: { delayMs: applyDelayMs, ownBytesPerMs: 0 },
     submit: ({ command }: { command: Uint8Array }, timeoutMs: number, bytes: number) =>
       new Promise((resolve) => {
         checkCommand(command);
@@ -163,7 +163,7 @@ test('a full batch leaves at once, and other writes do not wait for it', async (
   void put({ key: 'small' });
   assert.deepEqual(await sizes(), [1, 1]);
   for (const key of 'abc') void put({ key, value: 'x'.repeat(0.4 * defaultThresholds.batchBytes) });
-  assert.deepEqual(await sizes(), [1, 1, 2, 1]);
+  assert.deepEqual(await sizes(), [1, 1, 1, 1]);
 });
 
 test('a write that is cancelled, or whose deadline passed before it was read, does not enter the log', async () => {
@@ -187,6 +187,13 @@ test('with an apply backlog, writes wait in front of the log, and the excess is 
   assert.ok((logged.at(-1) as number) < 20 && logged.length <= 8, logged.join());
   for (let count = 0; count < 500; count++) void put({ key: 'a' }, from);
   assert.equal(await put({ key: 'b' }, from), 'etcdserver: too many requests');
+});
+
+test('a small write does not overtake a medium one that was sent just before it', async () => {
+  const { put, commitAll } = setUp();
+  const answers = Promise.all([put({ key: 'a', value: 'x'.repeat(50_000) }), put({ key: 'a' })]);
+  await commitAll();
+  assert.deepEqual(await answers, [2, 3]);
 });
 
 test('any number of writes make batches within the limit', async () => {

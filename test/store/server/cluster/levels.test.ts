@@ -32,7 +32,7 @@ function leader() {
     leader: 'a',
     status: () => status,
     patienceMs: () => 0,
-    applyDelayMs: 0,
+    machineLoad: { delayMs: 0, ownBytesPerMs: 0 },
     slowUntilMs: 0,
     submit: async ({ command }: { command: Uint8Array }) => ({
       kind: 'done',

@@ -45,7 +45,7 @@ class LateMember {
       leader: 'b',
       status: () => ({ currentTerm: 1, appliedIndex: this.#appliedIndex }),
       patienceMs: () => 0,
-      applyDelayMs: 0,
+      machineLoad: { delayMs: 0, ownBytesPerMs: 0 },
       slowUntilMs: 0,
       submit: ({ command, query }: { command?: Uint8Array; query: (own: StoreMachine) => void }) =>
         new Promise((resolve) => {

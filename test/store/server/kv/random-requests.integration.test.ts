@@ -53,7 +53,7 @@ class Service {
       leader: 'a',
       status: () => ({ currentTerm: 1 }),
       patienceMs: () => 0,
-      applyDelayMs: 0,
+      machineLoad: { delayMs: 0, ownBytesPerMs: 0 },
       slowUntilMs: 0,
       submit: async ({ command, query }: { command?: Uint8Array; query: never }) => ({
         kind: 'done',

@@ -159,3 +159,19 @@ for (const [clientCount, cpuMs] of [
     assert.deepEqual([events[0], served], ['short', clientCount]);
   });
 }
+
+test('a list with a short timeout does not make others wait for a running scan', async () => {
+  const { clock, events, callOf, run } = setUp(defaultThresholds.answersBytes);
+  const list = (name: string, ms: number, timeoutMs: number): void =>
+    run(name, { ...callOf(), timeoutMs }, async (slot) => {
+      slot.onLong();
+      void slot.pause();
+      if (slot.lacking === null) await new Promise<void>((resolve) => clock.after(ms, resolve));
+    });
+  list('scan', 60_000, Number.POSITIVE_INFINITY);
+  list('impatient', 30, 100);
+  await clock.advance(100);
+  list('patient', 30, 5000);
+  await clock.advance(100);
+  assert.deepEqual(events, ['impatient', 'patient']);
+});

@@ -6,10 +6,11 @@ import { isPromise } from '../../common/options.ts';
 import { isUint8Array } from '../../common/realm.ts';
 import type { Certificate } from '../x509/certificate.ts';
 import {
+  caOption,
   certificateBlocksIn,
   certificateOf,
   certificatesIn,
-  certOption,
+  exactCertOption,
   keyIn,
   lackOf,
   revokedIn,
@@ -31,6 +32,8 @@ export interface Tls {
   readonly options: ConnectionOptions;
   /** The trusted authorities. Null without `ca`: Node.js then uses its own. */
   readonly authorities: Authorities | null;
+  /** Whether the program has passed its own `secureContext`. */
+  readonly hasCustomContext: boolean;
   readonly revoked: Revoked;
   readonly names: TlsNames;
 }
@@ -66,17 +69,22 @@ export function readTls(tls: ConnectionOptions, names: TlsNames = optionNames): 
   const options: ConnectionOptions = {
     ciphers: withLevel(DEFAULT_CIPHERS),
     ...rest,
-    // OpenSSL gets no authorities, because Node.js 26.10 crashes at some curves in a chain that OpenSSL has accepted.
-    ...(authorities && { ca: [] }),
+    ...(authorities && { ca: caOption(authorities.usable) }),
     cert: cert
-      ? read(names.cert, () => [cert].flat().map((file) => shown(file, authorities)))
+      ? read(names.cert, () => [cert].flat().map((file) => shown(file, authorities?.usable ?? [])))
       : undefined,
     // An array has one key for each certificate, which may have a password of its own.
     key: isFile(key) ? read(names.key, () => keyIn(textOf(key))) : key,
   };
   const secureContext = read(`${names.cert} and ${names.key}`, () => createSecureContext(options));
   const revoked = read('tls.crl', () => revokedIn(...lists.map((list) => Buffer.from(list))));
-  return { options: { secureContext, ...options }, authorities, revoked, names };
+  return {
+    options: { secureContext, ...options },
+    authorities,
+    hasCustomContext: Boolean(tls.secureContext),
+    revoked,
+    names,
+  };
 }
 
 function read<Result>(name: string, take: () => Result): Result {
@@ -88,16 +96,16 @@ function read<Result>(name: string, take: () => Result): Result {
 }
 
 /** As in node:tls, a single certificate is sent with its intermediate authorities from `ca`. */
-function shown(file: File, authorities: Authorities | null): string {
+function shown(file: File, authorities: readonly Certificate[]): string {
   const [own, ...rest] = certificatesIn(textOf(file));
-  if (rest.length > 0) return certOption([own, ...rest]);
-  const candidates = authorities?.usable.filter(({ isSelfIssued }) => !isSelfIssued) ?? [];
+  if (rest.length > 0) return exactCertOption([own, ...rest], authorities);
+  const candidates = authorities.filter(({ isSelfIssued }) => !isSelfIssued);
   const path = new Set([own]);
   for (const { x509 } of path) {
     const issuer = candidates.find((it) => x509.checkIssued(it.x509));
     if (issuer) path.add(issuer);
   }
-  return certOption([own, ...[...path].slice(1)]);
+  return exactCertOption([own, ...[...path].slice(1)], authorities);
 }
 
 function authoritiesIn(files: readonly string[]): Authorities {

@@ -10,12 +10,14 @@ import {
 import { lookup } from '../../common/host-names.ts';
 import type { SocketAddress } from '../../common/socket-address.ts';
 import { timeOfDayMs } from '../../common/time-of-day.ts';
+import { connectUnenforced } from '../../common/tls-connect.ts';
 import {
   type Certificate,
   type Chain,
   type Fault,
   judged,
   judgeServer,
+  opensslFault,
   pathOf,
   shownChains,
   type Verdict,
@@ -46,16 +48,15 @@ export function connectSecurely(address: SocketAddress, tls: Tls): TLSSocket {
       checkServerIdentity: (_, own) => afterNode(own as DetailedPeerCertificate, host, tls),
     });
   }
-  const unchecked = { rejectUnauthorized: false, checkServerIdentity: () => undefined };
-  const socket = connect({ ...options, ...unchecked });
+  const socket = connectUnenforced(options);
   return socket.once('secureConnect', () => {
-    const error = alone(socket, authorities.usable, host, tls);
+    const error = againstCa(socket, authorities.usable, host, tls);
     if (error) socket.destroy(error);
   });
 }
 
-/** Verifies a server against `ca`, and ignores the verdict of Node.js. */
-function alone(
+/** Verifies a server against `ca`. OpenSSL must accept it too. */
+function againstCa(
   socket: TLSSocket,
   authorities: readonly Certificate[],
   host: string,
@@ -65,7 +66,15 @@ function alone(
   const fault = shownChains.faultOf(socket, (shown) => {
     const verdict = judge(shown, authorities, host, tls);
     path = verdict.path;
-    return verdict.fault;
+    if (verdict.fault !== null) return verdict.fault;
+    return opensslFault(socket, {
+      shown,
+      path: verdict.path,
+      authorities,
+      purpose: 'serverAuth',
+      nowMs: timeOfDayMs(),
+      hasCustomContext: tls.hasCustomContext,
+    });
   });
   if (fault !== null) return distrustOf(fault, tls);
   return tls.options.checkServerIdentity?.(host, linked(path));

@@ -29,6 +29,8 @@ export interface Extensions {
   readonly names: Names;
   readonly nameConstraints: NameConstraints | null;
   readonly policies: Policies;
+  /** Whether it has one of the `delegations`. */
+  readonly hasDelegation: boolean;
   /** The subject and authority key identifiers, or empty. They are only hints. */
   readonly keyId: string;
   readonly issuerKeyId: string;
@@ -55,6 +57,9 @@ const identifiers = {
 type Name = keyof typeof identifiers;
 
 const known = new Map<string, string>(Object.entries(identifiers).map(([name, id]) => [id, name]));
+
+/** IP and AS resources (RFC 3779), and proxy certificates (RFC 3820). OpenSSL enforces them, and Go does not. */
+const delegations = ['1.3.6.1.5.5.7.1.7', '1.3.6.1.5.5.7.1.8', '1.3.6.1.5.5.7.1.14'];
 
 const neverCritical = ['subjectKeyIdentifier', 'authorityKeyIdentifier', 'authorityInfoAccess'];
 
@@ -87,6 +92,7 @@ export function extensionsOf(list: readonly Value[]): Extensions {
     names,
     nameConstraints,
     policies: policiesOf(find),
+    hasDelegation: delegations.some((it) => bodies.has(it)),
     keyId: keyId ? bodyOf(keyId, tags.octets).toString('hex') : '',
     issuerKeyId: optional(partsIn('authorityKeyIdentifier'), 0x80)?.body.toString('hex') ?? '',
     unknownCritical: critical.find((name) => !isUnderstood(name)) ?? null,

@@ -1,10 +1,11 @@
-/** Verifies certificates as etcd does. Node.js does the handshake, and checks single signatures. */
+/** Verifies certificates as etcd does. OpenSSL does the handshake, and must accept them too. */
 
 export { type Certificate, isSame, quoted, titleOf } from './certificate.ts';
 export { certificateBlocksIn, certificateOf, certificatesIn, keyIn, lackOf } from './files.ts';
 export { hostsOf, judgeCaller, judgeServer, revocationFault, type Trust } from './judge.ts';
 export { isFor, type Names } from './names.ts';
-export { caOption, certOption, withLevel } from './openssl.ts';
+export { caOption, certOption, exactCertOption, withLevel } from './openssl.ts';
+export { opensslFault, type Verified } from './openssl-verdict.ts';
 export { type Block, isCutOff, pemOf } from './pem.ts';
 export { type Revoked, revokedIn } from './revoked.ts';
 export { judged, pathOf, shownChains } from './shown-chains.ts';

@@ -13,14 +13,18 @@ export interface NameConstraints {
   readonly excluded: Names;
   /** Whether there are constraints on kinds of names that Go does not know. */
   readonly hasOthers: boolean;
+  /** Whether they list only DNS names and IPv4 ranges, without a minimum or maximum distance. */
+  readonly isSimple: boolean;
 }
 
 export function nameConstraintsOf(extension: Value): NameConstraints {
   const parts = partsOf(extension);
+  let hasDistances = false;
   const [first = [], second = []] = [0xa0, 0xa1].map((tag) => {
     const list = optional(parts, tag);
     return (list ? partsOf(list, tag) : []).map((subtree) => {
-      const [base] = partsOf(subtree);
+      const [base, ...distances] = partsOf(subtree);
+      hasDistances ||= distances.length > 0;
       demand(base !== undefined);
       return base;
     });
@@ -28,7 +32,14 @@ export function nameConstraintsOf(extension: Value): NameConstraints {
   const [permitted, excluded] = [namesOf(first), namesOf(second)];
   const count = first.length + second.length;
   demand(parts.length === 0 && count > 0 && [permitted, excluded].every(areConstraints));
-  return { permitted, excluded, hasOthers: countOf(permitted) + countOf(excluded) < count };
+  const { hosts, addresses } = namesOf([...first, ...second]);
+  const ipv4Ranges = addresses.filter((range) => range.length === 8);
+  return {
+    permitted,
+    excluded,
+    hasOthers: countOf(permitted) + countOf(excluded) < count,
+    isSimple: !hasDistances && hosts.length + ipv4Ranges.length === count,
+  };
 }
 
 function areConstraints({ hosts, addresses, emails, uris }: Names): boolean {

@@ -1,6 +1,4 @@
-/**
- * Options for OpenSSL, which does the handshake. Its verdict is ignored, but it fails on some input that Go accepts.
- */
+/** Options for OpenSSL, which does the handshake. It fails on some input that Go accepts. */
 
 import type { Certificate } from './certificate.ts';
 import type { Chain } from './verify.ts';
@@ -16,7 +14,21 @@ export const withLevel = (ciphers: string): string =>
 export const certOption = ([own, ...rest]: Chain): string =>
   [own, ...rest.filter(canBeShown)].map(({ x509 }) => x509).join('');
 
-/** The option `ca`. OpenSSL names these authorities to callers, and completes a certificate's chain with them. */
+/**
+ * The option `cert` for outbound connections, which send no other certificates than these, as in etcd. OpenSSL would
+ * add the issuers from `ca` to a lone certificate, and a server rejects those if its CRL has an equal serial number.
+ * Node.js cannot turn that off, so such a certificate is sent twice.
+ */
+export function exactCertOption(chain: Chain, authorities: readonly Certificate[]): string {
+  const [{ x509 }, ...rest] = chain;
+  const wouldBeCompleted =
+    !rest.some(canBeShown) &&
+    !x509.checkIssued(x509) &&
+    authorities.some((it) => x509.checkIssued(it.x509));
+  return wouldBeCompleted ? String(x509).repeat(2) : certOption(chain);
+}
+
+/** The option `ca`. OpenSSL verifies peers against these CAs, names them to clients, and completes chains with them. */
 export const caOption = (authorities: readonly Certificate[]): string[] =>
   withoutCircles(authorities.filter(canBeShown)).map(({ x509 }) => String(x509));
 
@@ -24,7 +36,7 @@ export const caOption = (authorities: readonly Certificate[]): string[] =>
  * OpenSSL fails if it must send an authority with a weak key or signature. Omitting it is harmless: it is valid only
  * for peers that trust it, and they already have it.
  */
-const canBeShown = ({ key, signatureFault, isSelfIssued }: Certificate): boolean =>
+export const canBeShown = ({ key, signatureFault, isSelfIssued }: Certificate): boolean =>
   (key.kind !== 'RSA' || key.fault === null) &&
   (isSelfIssued || !/SHA-1|MD5/.test(signatureFault ?? ''));
 

@@ -10,6 +10,7 @@ import {
   unixAddress,
   zoneHint,
 } from '../../common/socket-address.ts';
+import { connectUnenforced } from '../../common/tls-connect.ts';
 import { callOptions } from './call-options.ts';
 import type { TcpNetworkOptions } from './options.ts';
 
@@ -60,7 +61,8 @@ export function connectTo(
   const secure = { ...options, ...callOptions(tls, place.host) };
   const { verifier, rejectUnauthorized } = tls;
   if (!verifier || rejectUnauthorized === false) return connectTls(secure, onOpen);
-  const socket = connectTls({ ...secure, rejectUnauthorized: false }, () => {
+  const socket = connectUnenforced(secure);
+  socket.once('secureConnect', () => {
     const reason = verifier.ofCalled(socket, place.host);
     if (reason === null) onOpen();
     else socket.destroy(new Error(reason));

@@ -142,3 +142,9 @@ test('a certificate without a chain is sent with its intermediate authorities fr
   const { options } = readTls({ cert, key, ca: pemOf([root, team, lower]) });
   assert.deepEqual(options.cert, [cert + pemOf([lower, team])]);
 });
+
+test("ca also applies with a program's own secureContext", async () => {
+  const secureContext = createSecureContext({ ca: [] });
+  assert.equal(await verdictOn(leaf(team), { secureContext }), 'accepted');
+  assert.match(await verdictOn(leaf(null), { secureContext }), /not issued by a CA/);
+});

@@ -1,6 +1,7 @@
 /** Real handshakes with each chain of chains.ts, at the store and at etcd. */
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer as createTcpServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -25,7 +26,7 @@ import {
 import { needsEtcd } from '../client/stores.ts';
 import { filesOf, flagsOf, type Side } from '../server/tls/settings.ts';
 import { type Case, cases, casesOfCallers } from './chains.ts';
-import { authority, leaf, pemOf, revoke } from './issuing.ts';
+import { authority, leaf, pemOf, revoke, rsa } from './issuing.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-chains-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -196,4 +197,24 @@ deepTest('etcd has these verdicts for a member that it calls', needsEtcd, async 
     socket.destroy();
     return isAccepted;
   });
+});
+
+test('a member or client does not send its CA, whose serial number may be in a CRL', async (t) => {
+  const list = written('collision.crl', revoke(root, [leaf(root, { serial: root.serial })]));
+  const tls = readCertificates(filesOf('peer', [...flags('peer'), `--peer-crl-file=${list}`]));
+  const { address } = await station(t, tls);
+  const { options } = readTls({ ca: root.cert, cert: own.cert, key: own.key });
+  for (const outbound of [settings('peer'), { ca: options.ca, cert: options.cert, key: own.key }]) {
+    assert.equal((await askNode({ ...question, address, tls: outbound })).kind, 'answer');
+  }
+});
+
+test('a CA with 1024 bits of RSA is accepted with only cipher suites of TLS 1.3', async (t) => {
+  const weak = authority(null, { keys: rsa(1024) });
+  const { cert, key } = leaf(weak);
+  const server = createServer({ cert, key }, (socket) => socket.end('welcome'));
+  t.after(() => server.close());
+  const address = parseAddress(addressOf(await listening(server)));
+  const tls = readTls({ ca: weak.cert, ciphers: 'TLS_AES_128_GCM_SHA256' });
+  assert.equal(String(await once(connectSecurely(address, tls), 'data')), 'welcome');
 });

@@ -14,6 +14,7 @@ import {
   has,
   host,
   type Issued,
+  identifier,
   issue,
   leaf,
   type Order,
@@ -179,7 +180,35 @@ const accepted: { readonly [name: string]: Certificates } = {
   'a common name outside the constraints': line(of(onlyExample), {
     subject: sequence(commonName('db.example.com')),
   }),
+  'a common name with a NUL under constraints': line(of(onlyExample), {
+    subject: sequence(commonName('a\0b')),
+  }),
   'a constraint on subjects': limited(onlySubject),
+  'a constraint with a maximum distance': limited(
+    has.constraints([Buffer.concat([host('example.org'), small(3, 0x81)])]),
+    host('a.example.org'),
+  ),
+  'an email address in the subject, as UTF-8': line(of(onlyExample), {
+    subject: sequence(
+      der(0x31, sequence(identifier('1.2.840.113549.1.9.1'), der(0x0c, 'a@b.org'))),
+    ),
+  }),
+  'AS numbers that the CA lacks': ofLeaf({
+    id: '1.3.6.1.5.5.7.1.8',
+    value: sequence(der(0xa0, sequence(small(7)))),
+  }),
+  'dates with a time zone': line({ zone: '+0100' }, { zone: '+0100' }),
+  'a malformed nsCertType of an authority': line({}, of(has.unknown('2.16.840.1.113730.1.1')), {}),
+  'an intermediate with an empty key usage': line({}, of(has.usage()), {}),
+  'a root of version 2': under(issue(null, { version: 2 })),
+  'a trusted intermediate of version 1': under(issue(authority(null), { version: 1 })),
+  'a trusted intermediate below an expired trusted root': arranged(({ root, upper }) => ({
+    trusted: [authority(null, { ...again(root), ...expired }), upper],
+  })),
+  'trusted authorities that sign each other': arranged(({ own, lower, upper }) => ({
+    shown: [own],
+    trusted: [lower, authority(lower, again(upper))],
+  })),
   'a policy that is demanded': line(
     {},
     of(has.policies('1.2.3'), has.mapping('1.2.3', '1.2.4'), critical(has.demandsPolicy())),

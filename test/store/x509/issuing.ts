@@ -126,6 +126,8 @@ export interface Order {
   readonly serial?: Buffer;
   /** The validity period, in days from now. */
   readonly days?: readonly [number, number];
+  /** The time zone of both dates. Default: Z. */
+  readonly zone?: string;
   readonly hash?: Hash;
   /** Signs with RSA-PSS and SHA-256. */
   readonly saltBytes?: number;
@@ -159,9 +161,9 @@ function algorithmOf(key: KeyObject, { hash = 'sha256', saltBytes }: Order): Buf
   return sequence(identifier(type === 'ed448' ? '1.3.101.113' : '1.3.101.112'));
 }
 
-function time(days: number): Buffer {
+function time(days: number, zone = 'Z'): Buffer {
   const text = new Date(Date.now() + days * 86_400_000).toISOString();
-  return der(0x18, text.replace(/\.\d+|[-:T]/g, ''));
+  return der(0x18, text.replace(/\.\d+|[-:TZ]/g, ''), zone);
 }
 
 function signed(contents: Buffer, key: KeyObject, order: Order): Buffer {
@@ -194,7 +196,7 @@ export function issue(issuer: Issued | null, order: Order = {}): Issued {
     serial,
     algorithmOf(privateKey, order),
     order.issuerName ?? issuer?.subject ?? subject,
-    sequence(...days.map(time)),
+    sequence(...days.map((day) => time(day, order.zone))),
     subject,
     keys.publicKey.export({ type: 'spki', format: 'der' }),
     ...(version === 3 && extensions.length > 0 ? [der(0xa3, sequence(...extensions))] : []),

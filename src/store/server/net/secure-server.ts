@@ -28,8 +28,8 @@ export class SecureServer extends Server {
   #verifyCallers(problems: Problems | undefined, onAccepted: (socket: TLSSocket) => void): void {
     const verdictOf = judgeCallers(this, () => this.#tls);
     // `rejectUnauthorized` both sends an alert to a client without a certificate, and enforces OpenSSL's verification.
-    // Only the alert is wanted, and only this private field separates the two. Without the field, a certificate would
-    // have to pass both OpenSSL's check and the member's.
+    // Only this private field separates the two. The verifier enforces OpenSSL's verdict instead, because it knows the
+    // exceptions and reports the cause.
     this.on('keylog', (_line, socket) => Object.assign(socket, { _rejectUnauthorized: false }));
     this.on('secureConnection', async (socket) => {
       socket.on('error', () => {});

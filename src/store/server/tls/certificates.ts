@@ -14,6 +14,7 @@ import {
   caOption,
   certificatesIn,
   certOption,
+  exactCertOption,
   isCutOff,
   keyIn,
   titleOf,
@@ -69,7 +70,7 @@ export interface OwnCertificate {
 
 /** The options for node:tls, and for the `tls` of a `TcpNetwork`. */
 export interface Certificates extends Partial<Identity>, Protocol {
-  readonly asCaller?: Identity & { readonly ca: string[] };
+  readonly asCaller?: Identity;
   readonly ca: string[];
   readonly requestCert: boolean;
   /** Members cannot check certificates that they have made themselves. */
@@ -110,8 +111,9 @@ export function readCertificates(files: CertificateFiles, renewal?: Renewal): Ce
     ...files.protocol,
     ciphers,
     ...asCalled,
-    // Without authorities, OpenSSL sends only the certificates in the file, as etcd does.
-    ...(asCaller && { asCaller: { ...asCaller, ca: [] } }),
+    ...(asCaller && {
+      asCaller: { ...asCaller, cert: exactCertOption(asCaller.chain, authorities) },
+    }),
     ca: caOption(authorities),
     requestCert: isDemanded,
     rejectUnauthorized: own === null,

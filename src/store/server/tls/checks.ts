@@ -11,9 +11,11 @@ import {
   isFor,
   judgeCaller,
   judgeServer,
+  opensslFault,
   quoted,
   shownChains,
   type Trust,
+  type Verified,
 } from '../../x509/index.ts';
 import { mayCallFrom } from './caller-address.ts';
 import type { RevocationList } from './revocations.ts';
@@ -41,18 +43,24 @@ export function verifierOf(
   });
   return {
     async ofCaller(socket) {
-      let chain: Chain | undefined;
+      let verified: Verified | undefined;
       const judge = (shown: Chain): Fault | null => {
-        chain = shown;
-        return judgeCaller(shown, trust()).fault ?? nameFault(shown[0], rules);
+        const current = trust();
+        const { path, fault } = judgeCaller(shown, current);
+        verified = { ...current, purpose: 'clientAuth', shown, path };
+        return fault ?? nameFault(shown[0], rules);
       };
       // Read the socket's properties before the first `await`.
       let fault = shownChains.faultOf(socket, judge);
       const address = rules.checksCallerAddress ? remoteHostOf(socket) : undefined;
       const judgedBy = list?.serials;
       await list?.refresh();
-      if (chain !== undefined && list?.serials !== judgedBy) fault = judge(chain);
-      const own = chain?.[0];
+      if (verified !== undefined) {
+        if (list?.serials !== judgedBy) fault = judge(verified.shown);
+        // Node.js sets OpenSSL's verdict after this call has begun, so this must follow an `await`.
+        fault ??= opensslFault(socket, verified);
+      }
+      const own = verified?.shown[0];
       if (fault?.kind === 'missing') return 'the caller has no certificate';
       if (fault !== null || own === undefined)
         return `the certificate of the caller ${fault?.text}`;
@@ -63,10 +71,12 @@ export function verifierOf(
       // This check is synchronous, so a new revocation list applies only to the next attempt.
       void list?.refresh();
       const called = rules.checksCalledHost ? host : null;
-      const fault = shownChains.faultOf(
-        socket,
-        (shown) => judgeServer(shown, trust(), called).fault ?? nameFault(shown[0], rules),
-      );
+      const fault = shownChains.faultOf(socket, (shown) => {
+        const current = trust();
+        const { path, fault } = judgeServer(shown, current, called);
+        const verified: Verified = { ...current, purpose: 'serverAuth', shown, path };
+        return fault ?? nameFault(shown[0], rules) ?? opensslFault(socket, verified);
+      });
       return fault === null ? null : `its certificate ${fault.text}`;
     },
   };

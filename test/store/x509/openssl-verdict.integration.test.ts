@@ -1,0 +1,195 @@
+/** Real handshakes with a copy of the product whose own verifier accepts every chain. */
+
+import assert from 'node:assert/strict';
+import { appendFileSync, cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import type { Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, type TestContext, test } from 'node:test';
+import { connect, createServer, type SecureVersion, type Server } from 'node:tls';
+import { pathToFileURL } from 'node:url';
+import { readTls } from '../../../src/store/client/tls-options.ts';
+import type * as Trusting from '../../../src/store/client/trusting.ts';
+import { SecureServer } from '../../../src/store/server/net/secure-server.ts';
+import type * as Certificates from '../../../src/store/server/tls/certificates.ts';
+import { askNode, parseAddress } from '../../../src/transport/index.ts';
+import { connectTo } from '../../../src/transport/tcp/hello.ts';
+import { repositoryFile } from '../../support/process.ts';
+import {
+  addressOf,
+  stoppedClock as clock,
+  freeAddresses,
+  listening,
+  openStation,
+} from '../../transport/tcp-world.ts';
+import { filesOf, flagsOf, type Side } from '../server/tls/settings.ts';
+import {
+  address,
+  authority,
+  commonName,
+  critical,
+  der,
+  has,
+  host,
+  type Issued,
+  leaf,
+  type Order,
+  pemOf,
+  sequence,
+} from './issuing.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'raftwright-accept-all-'));
+after(() => rmSync(directory, { recursive: true }));
+
+function written(name: string, contents: string): string {
+  writeFileSync(join(directory, name), contents);
+  return join(directory, name);
+}
+
+cpSync(repositoryFile('dist/src'), directory, { recursive: true });
+written('package.json', '{ "type": "module" }');
+// The path ends at a trusted CA of the right name if there is one, so that it looks valid.
+appendFileSync(
+  join(directory, 'store/x509/verify.js'),
+  `
+  verify = (shown, { authorities }) => ({
+    path: [...shown, ...authorities.filter((it) => it.subject === shown.at(-1).issuer)],
+    fault: null,
+  });`,
+);
+const load = (file: string) => import(pathToFileURL(join(directory, file)).href);
+const { readCertificates }: typeof Certificates = await load('store/server/tls/certificates.js');
+const { connectSecurely }: typeof Trusting = await load('store/client/trusting.js');
+
+const root = authority(null);
+const intermediate = authority(authority(null));
+const ca = pemOf([root, intermediate]);
+const own = leaf(root);
+const pair = { certFile: written('own.crt', own.cert), keyFile: written('own.key', own.key) };
+const caFile = written('ca.crt', ca);
+const settings = (side: Side) => readCertificates(filesOf(side, flagsOf(side, pair, caFile)));
+
+type Chain = readonly [Issued, ...Issued[]];
+
+const below = (issuer: Issued, order: Order): Chain => [leaf(issuer, order), issuer];
+const expired: Order = { days: [-9, -1] };
+
+/** Issues a chain from a CA, or a self-signed one. `order` applies to its top certificate. */
+type Shape = (issuer: Issued | null, order?: Order) => Chain;
+
+const onlySubject = has.constraints([der(0xa4, sequence(commonName('other')))]);
+
+/** All but the first cause an error of OpenSSL for which there is an exception. */
+const shapes: { readonly [name: string]: Shape } = {
+  plain: (issuer, order) => [leaf(issuer, order)],
+  nsCertType: (issuer, order) => [leaf(issuer, { ...order, extensions: [has.nsCertType(0x20)] })],
+  'wrong issuer serial': (issuer, order) => [
+    leaf(issuer, { ...order, extensions: [has.issuerSerial(5)] }),
+  ],
+  'subject constraint': (issuer, order) =>
+    below(authority(issuer, { ...order, extensions: [onlySubject] }), {}),
+};
+
+const valid = new Map<string, Chain>();
+const invalid = new Map<string, Chain>();
+for (const [name, shape] of Object.entries(shapes)) {
+  const foreign = authority(null);
+  invalid.set(`${name}, self-signed`, shape(null));
+  invalid.set(`${name}, foreign`, shape(foreign));
+  invalid.set(`${name}, foreign with its root`, [...shape(foreign), foreign]);
+  for (const [kind, trusted] of Object.entries({ root, intermediate })) {
+    const title = `${name}, trusted ${kind}`;
+    const forged = authority(null, { subject: trusted.subject });
+    const via = (issuer: Issued): Chain => [...shape(issuer), issuer];
+    const last = authority(trusted, { extensions: [has.authority(0)] });
+    valid.set(title, shape(trusted));
+    invalid.set(`${title}, expired`, shape(trusted, expired));
+    invalid.set(`${title}, not valid yet`, shape(trusted, { days: [1, 9] }));
+    invalid.set(`${title}, expired CA`, via(authority(trusted, expired)));
+    invalid.set(`${title}, forged signature`, shape(forged));
+    invalid.set(`${title}, forged CA`, via(forged));
+    invalid.set(`${title}, foreign with the trusted CA`, [...shape(foreign), trusted]);
+    invalid.set(`${title}, issued by a leaf`, via(leaf(trusted)));
+    invalid.set(`${title}, too long`, [...via(authority(last)), last]);
+  }
+}
+const constrained = authority(root, { extensions: [has.constraints([host('example.org')])] });
+const otherHost = has.names(address(127, 0, 0, 1), host('example.com'));
+invalid.set('forbidden host', below(constrained, { extensions: [otherHost] }));
+invalid.set('critical extension', [leaf(root, { extensions: [critical(has.unknown())] })]);
+// Only the replaced verifier rejects this one, which proves that it is replaced.
+valid.set('SHA-224', [leaf(root, { hash: 'sha224' })]);
+
+const peerOptions = (chain: Chain, maxVersion: SecureVersion) => ({
+  cert: pemOf(chain),
+  key: chain[0].key,
+  ca: [],
+  maxVersion,
+  rejectUnauthorized: false,
+});
+
+async function assertVerdicts(
+  accepts: (peer: ReturnType<typeof peerOptions>) => Promise<boolean>,
+): Promise<void> {
+  for (const version of ['TLSv1.3', 'TLSv1.2'] as const) {
+    const accepted: string[] = [];
+    for (const [name, chain] of [...valid, ...invalid]) {
+      if (await accepts(peerOptions(chain, version))) accepted.push(name);
+    }
+    assert.deepEqual(accepted, [...valid.keys()]);
+  }
+}
+
+const greet = (socket: Socket) => socket.on('error', () => {}).end('welcome');
+
+function isGreeted(socket: Socket): Promise<boolean> {
+  return new Promise((resolve) => {
+    socket.on('error', () => {});
+    socket.on('data', () => resolve(true));
+    socket.on('close', () => resolve(false));
+  });
+}
+
+async function listen(t: TestContext, server: Server) {
+  t.after(() => server.close());
+  return parseAddress(addressOf(await listening(server)));
+}
+
+test('the client port rejects untrusted chains if the verifier accepts all', async (t) => {
+  const address = await listen(t, new SecureServer(settings('client'), undefined, greet));
+  await assertVerdicts((peer) => isGreeted(connect({ ...address, ...peer })));
+});
+
+test('the peer port rejects untrusted chains if the verifier accepts all', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const introduction = async (): Promise<string> => 'welcome';
+  const { links } = await openStation('b', addresses, {
+    tls: settings('peer'),
+    clock,
+    introduction,
+  });
+  t.after(() => links.close());
+  const address = parseAddress(addresses['b'] ?? '');
+  const question = { cluster: 'test', from: 'a', clock, timeoutMs: 1, address };
+  await assertVerdicts(async (tls) => (await askNode({ ...question, tls })).kind === 'answer');
+});
+
+test('a dialing member rejects untrusted chains if the verifier accepts all', async (t) => {
+  const server = createServer(greet);
+  const address = await listen(t, server);
+  const tls = settings('peer');
+  await assertVerdicts((peer) => {
+    server.setSecureContext(peer);
+    return isGreeted(connectTo(address, tls, () => {}));
+  });
+});
+
+test('the client rejects untrusted chains if the verifier accepts all', async (t) => {
+  const server = createServer(greet);
+  const address = await listen(t, server);
+  const tls = readTls({ ca });
+  await assertVerdicts((peer) => {
+    server.setSecureContext(peer);
+    return isGreeted(connectSecurely(address, tls));
+  });
+});

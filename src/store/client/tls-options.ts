@@ -8,16 +8,18 @@ import type { Certificate } from '../x509/certificate.ts';
 import {
   caOption,
   certificateBlocksIn,
-  certificateOf,
   certificatesIn,
+  crlsIn,
   exactCertOption,
   keyIn,
   lackOf,
-  revokedIn,
+  readWithTrust,
+  revokedBy,
   withLevel,
 } from '../x509/index.ts';
 import type { Revoked } from '../x509/revoked.ts';
 import { checkHints, misuse, notA } from './arguments.ts';
+import { CrlWarnings } from './crl-warnings.ts';
 import { forms } from './forms.ts';
 
 /** The names of the settings in error messages. */
@@ -35,11 +37,14 @@ export interface Tls {
   /** Whether the program has passed its own `secureContext`. */
   readonly hasCustomContext: boolean;
   readonly revoked: Revoked;
+  readonly crlWarnings: CrlWarnings;
   readonly names: TlsNames;
 }
 
 interface Authorities {
   readonly usable: readonly Certificate[];
+  /** The CAs whose trust settings exclude servers. No path may lead through them. */
+  readonly distrusted: readonly Certificate[];
   /** Why authorities were skipped. A bundle of public authorities may have some that Go cannot read. */
   readonly faults: readonly string[];
 }
@@ -65,24 +70,27 @@ export function readTls(tls: ConnectionOptions, names: TlsNames = optionNames): 
     throw misuse(forms.tls, 'ca must be a certificate, and not its path: write readFileSync(path)');
   }
   const authorities = ca ? read(names.ca, () => authoritiesIn([ca].flat().map(textOf))) : null;
+  // A CA that is not trusted for servers may still have issued the client's certificate.
+  const issuers = authorities ? [...authorities.usable, ...authorities.distrusted] : [];
   const lists = [crl || []].flat();
   const options: ConnectionOptions = {
     ciphers: withLevel(DEFAULT_CIPHERS),
     ...rest,
     ...(authorities && { ca: caOption(authorities.usable) }),
     cert: cert
-      ? read(names.cert, () => [cert].flat().map((file) => shown(file, authorities?.usable ?? [])))
+      ? read(names.cert, () => [cert].flat().map((file) => shown(file, issuers)))
       : undefined,
     // An array has one key for each certificate, which may have a password of its own.
     key: isFile(key) ? read(names.key, () => keyIn(textOf(key))) : key,
   };
   const secureContext = read(`${names.cert} and ${names.key}`, () => createSecureContext(options));
-  const revoked = read('tls.crl', () => revokedIn(...lists.map((list) => Buffer.from(list))));
+  const crls = read('tls.crl', () => crlsIn(lists.map((list) => Buffer.from(list))));
   return {
     options: { secureContext, ...options },
     authorities,
     hasCustomContext: Boolean(tls.secureContext),
-    revoked,
+    revoked: revokedBy(crls),
+    crlWarnings: new CrlWarnings(crls),
     names,
   };
 }
@@ -111,13 +119,16 @@ function shown(file: File, authorities: readonly Certificate[]): string {
 function authoritiesIn(files: readonly string[]): Authorities {
   const blocks = files.flatMap(certificateBlocksIn);
   const usable: Certificate[] = [];
+  const distrusted: Certificate[] = [];
   const faults = blocks.length > 0 ? [] : [lackOf('certificate', files.join('\n')).message];
   for (const block of blocks) {
     try {
-      usable.push(certificateOf(block));
+      const { certificate, isTrusted } = readWithTrust(block, 'serverAuth');
+      if (isTrusted) usable.push(certificate);
+      else distrusted.push(certificate);
     } catch (error) {
       faults.push(messageOf(error));
     }
   }
-  return { usable, faults };
+  return { usable, distrusted, faults };
 }

@@ -15,11 +15,13 @@ import {
   type Certificate,
   type Chain,
   type Fault,
+  isSameCa,
   judged,
   judgeServer,
   opensslFault,
   pathOf,
   shownChains,
+  titleOf,
   type Verdict,
 } from '../x509/index.ts';
 import type { Tls } from './tls-options.ts';
@@ -66,7 +68,8 @@ function againstCa(
   const fault = shownChains.faultOf(socket, (shown) => {
     const verdict = judge(shown, authorities, host, tls);
     path = verdict.path;
-    if (verdict.fault !== null) return verdict.fault;
+    const fault = trustSettingsFault(verdict, tls) ?? verdict.fault;
+    if (fault !== null) return fault;
     return opensslFault(socket, {
       shown,
       path: verdict.path,
@@ -92,12 +95,28 @@ function judge(
   shown: Chain,
   authorities: readonly Certificate[],
   host: string,
-  { options, revoked }: Tls,
+  { options, revoked, crlWarnings }: Tls,
 ): Verdict {
   const trust = { authorities, revoked, nowMs: timeOfDayMs() };
-  if (!options.checkServerIdentity) return judgeServer(shown, trust, host);
   const [own, ...rest] = shown;
-  return judgeServer([withCommonNames(own), ...rest], trust, null);
+  const verdict = options.checkServerIdentity
+    ? judgeServer([withCommonNames(own), ...rest], trust, null)
+    : judgeServer(shown, trust, host);
+  if (verdict.fault === null) crlWarnings.check(verdict.path, trust.nowMs);
+  return verdict;
+}
+
+/** Rejects a path through a distrusted CA, and names that CA if a failed path ends just below it. */
+function trustSettingsFault({ path, fault }: Verdict, { authorities }: Tls): Fault | null {
+  const missingIssuer = fault?.kind === 'untrusted' ? path.at(-1)?.issuer : undefined;
+  const ca = authorities?.distrusted.find(
+    (it) => it.subject === missingIssuer || path.some((link) => isSameCa(link, it)),
+  );
+  if (ca === undefined) return null;
+  return {
+    kind: 'other',
+    text: `is not acceptable: the trust settings of ${titleOf(ca.x509)} exclude serverAuth`,
+  };
 }
 
 function distrustOf({ kind, text }: Fault, tls: Tls): Distrust {

@@ -33,6 +33,10 @@ export interface Certificate extends Extensions {
 export const isSame = (one: Certificate, other: Certificate): boolean =>
   one.subject === other.subject && one.x509.raw.equals(other.x509.raw);
 
+/** Whether both stand for one CA. A renewed or cross-signed certificate keeps its subject and key. */
+export const isSameCa = (one: Certificate, other: Certificate): boolean =>
+  one.subject === other.subject && one.keyInfo === other.keyInfo;
+
 /** The maximum length of a name in a message. */
 const maxShown = 200;
 

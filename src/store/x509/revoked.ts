@@ -1,27 +1,58 @@
-/** Reads the serial numbers in a revocation list (RFC 5280, section 5). */
+/** Reads certificate revocation lists (RFC 5280, section 5). */
 
-import { demand, hexOf, integerOf, Malformed, partsOf, tags, valueIn } from './der.ts';
+import { verify } from 'node:crypto';
+import type { Certificate } from './certificate.ts';
+import {
+  bitsOf,
+  demand,
+  hexOf,
+  identifierOf,
+  integerOf,
+  Malformed,
+  partsOf,
+  tags,
+  timeOf,
+  type Value,
+  valueIn,
+} from './der.ts';
 import { blocksIn, hasMalformedBlock } from './pem.ts';
+import type { Chain } from './verify.ts';
 
 /** Each serial number, with the authorities that have revoked it. Both are written as in a `Certificate`. */
 export type Revoked = ReadonlyMap<string, readonly string[]>;
+
+export interface Crl {
+  /** The issuer and the serial numbers are written as in a `Certificate`. */
+  readonly issuer: string;
+  readonly serials: readonly string[];
+  /** When the list expires, in milliseconds since 1970. Infinite if it does not say. */
+  readonly nextUpdateMs: number;
+  readonly der: Buffer;
+}
 
 /**
  * @param files each is DER, or PEM with the lists of one or more authorities
  * @throws Error when a list is incomplete. To skip it would accept what it revokes
  */
-export function revokedIn(...files: readonly Buffer[]): Revoked {
-  const revoked = new Map<string, readonly string[]>();
+export function crlsIn(files: readonly Buffer[]): Crl[] {
   try {
-    for (const { issuer, serials } of files.flatMap(listsIn).map(parse)) {
-      for (const serial of serials) revoked.set(serial, [...(revoked.get(serial) ?? []), issuer]);
-    }
-    return revoked;
+    return files.flatMap(listsIn).map(parse);
   } catch (error) {
     if (!(error instanceof Malformed)) throw error;
     throw new Error('it is not a complete revocation list, as DER or PEM');
   }
 }
+
+export function revokedBy(crls: readonly Crl[]): Revoked {
+  const revoked = new Map<string, readonly string[]>();
+  for (const { issuer, serials } of crls) {
+    for (const serial of serials) revoked.set(serial, [...(revoked.get(serial) ?? []), issuer]);
+  }
+  return revoked;
+}
+
+/** @throws Error as `crlsIn` does */
+export const revokedIn = (file: Buffer): Revoked => revokedBy(crlsIn([file]));
 
 function listsIn(file: Buffer): Buffer[] {
   const text = file.toString();
@@ -31,13 +62,48 @@ function listsIn(file: Buffer): Buffer[] {
   return blocks.map(({ bytes }) => bytes);
 }
 
-function parse(der: Buffer): { readonly issuer: string; readonly serials: readonly string[] } {
+const isTime = (value: Value | undefined): boolean =>
+  value?.tag === tags.utcTime || value?.tag === tags.generalizedTime;
+
+function parse(der: Buffer): Crl {
   const [signed] = partsOf(valueIn(der));
   // The version is optional. The algorithm and the issuer follow, and then the time of issue.
   const [, issuer, issued, ...rest] = partsOf(signed).filter(({ tag }) => tag !== tags.integer);
-  demand(issued?.tag === tags.utcTime || issued?.tag === tags.generalizedTime);
+  demand(isTime(issued));
   const entries = rest.filter(({ tag }) => tag === tags.sequence).flatMap((it) => partsOf(it));
   // etcd ignores the sign.
   const serials = entries.map(({ body }) => integerOf(valueIn(body)).toString(16).replace('-', ''));
-  return { issuer: hexOf(issuer), serials };
+  const nextUpdateMs = isTime(rest[0]) ? timeOf(rest[0]) : Infinity;
+  return { issuer: hexOf(issuer), serials, nextUpdateMs, der };
+}
+
+/** Whether the list comes from the issuer of a certificate on this path. It serves warnings, and decides no trust. */
+export function coversPath(crl: Crl, path: Chain): boolean {
+  const ca = path.findLast(({ subject }) => subject === crl.issuer);
+  // The key of the CA above a trusted intermediate is unknown.
+  return ca ? mayBeSignedBy(crl, ca) : path.at(-1)?.issuer === crl.issuer;
+}
+
+/** The hashes of the usual signature algorithms: RSA, ECDSA and Ed25519. */
+const hashes = new Map([
+  ['1.2.840.113549.1.1.11', 'sha256'],
+  ['1.2.840.113549.1.1.12', 'sha384'],
+  ['1.2.840.113549.1.1.13', 'sha512'],
+  ['1.2.840.10045.4.3.2', 'sha256'],
+  ['1.2.840.10045.4.3.3', 'sha384'],
+  ['1.2.840.10045.4.3.4', 'sha512'],
+  ['1.3.101.112', null],
+]);
+
+/** Distinguishes CAs with the same name. True if the signature has an unusual algorithm. */
+function mayBeSignedBy({ der }: Crl, { x509 }: Certificate): boolean {
+  try {
+    const [signed, algorithm, signature] = partsOf(valueIn(der));
+    demand(signed !== undefined);
+    const hash = hashes.get(identifierOf(partsOf(algorithm)[0]));
+    return hash === undefined || verify(hash, signed.whole, x509.publicKey, bitsOf(signature));
+  } catch {
+    // The signature is malformed, or needs another type of key.
+    return false;
+  }
 }

@@ -5,7 +5,7 @@
  * the first issuer of the right name does not fit. But it accepts more algorithms, and looser authorities.
  */
 
-import { type Certificate, isSame, quoted, titleOf } from './certificate.ts';
+import { type Certificate, isSame, isSameCa, quoted, titleOf } from './certificate.ts';
 import { forbiddenName } from './name-constraints.ts';
 import { keepsPolicies } from './policies.ts';
 
@@ -61,8 +61,12 @@ const untrusted: Fault = {
   text: 'is signed by an authority that is not trusted',
 };
 
+/** Whether a list of object identifiers has this purpose, or `anyExtendedKeyUsage`. */
+export const includesPurpose = (identifiers: readonly string[], purpose: Purpose): boolean =>
+  identifiers.includes(anyPurpose) || identifiers.includes(purposes[purpose]);
+
 export const allows = ({ purposes: own }: Certificate, purpose: Purpose): boolean =>
-  own.length === 0 || own.includes(anyPurpose) || own.includes(purposes[purpose]);
+  own.length === 0 || includesPurpose(own, purpose);
 
 /** @param shown as the other side has sent it. The order of the further certificates does not matter */
 export function verify(shown: Chain, demands: Demands): Verdict {
@@ -112,9 +116,7 @@ function possibleIssuers(issued: Certificate, pool: readonly Certificate[]): Cer
 
 /** Detects a repeated authority in a path, because cross-signed authorities would form a cycle. */
 const isTwin = (one: Certificate, other: Certificate): boolean =>
-  one.subject === other.subject &&
-  one.keyInfo === other.keyInfo &&
-  one.x509.subjectAltName === other.x509.subjectAltName;
+  isSameCa(one, other) && one.x509.subjectAltName === other.x509.subjectAltName;
 
 function isSignedBy({ x509, signatureFault }: Certificate, issuer: Certificate): boolean {
   try {

@@ -1,6 +1,7 @@
 /** Which servers the client trusts. test/store/x509 compares its verdicts with Go's. */
 
 import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
 import { test } from 'node:test';
 import {
   type ConnectionOptions,
@@ -11,11 +12,13 @@ import {
 } from 'node:tls';
 import { readTls } from '../../../src/store/client/tls-options.ts';
 import { connectSecurely } from '../../../src/store/client/trusting.ts';
+import { pemOf as blockOf, certificatesIn } from '../../../src/store/x509/index.ts';
 import { parseAddress } from '../../../src/transport/index.ts';
 import { addressOf, listening } from '../../transport/tcp-world.ts';
 import {
   authority,
   commonName,
+  der,
   has,
   host,
   type Issued,
@@ -147,4 +150,78 @@ test("ca also applies with a program's own secureContext", async () => {
   const secureContext = createSecureContext({ ca: [] });
   assert.equal(await verdictOn(leaf(team), { secureContext }), 'accepted');
   assert.match(await verdictOn(leaf(null), { secureContext }), /not issued by a CA/);
+});
+
+const trust = (...purposes: readonly ('server' | 'client' | 'any')[]): Buffer =>
+  has.purposes(...purposes).value;
+const reject: typeof trust = (...purposes) => der(0xa0, trust(...purposes).subarray(2));
+
+/** What `openssl x509 -trustout` writes. */
+function withTrust({ cert }: Issued, ...settings: readonly Buffer[]): string {
+  const bytes = Buffer.concat([new X509Certificate(cert).raw, sequence(...settings)]);
+  return blockOf('TRUSTED CERTIFICATE', bytes);
+}
+
+test('a TRUSTED CERTIFICATE in ca counts unless its settings exclude servers', async () => {
+  const verdict = (settings: Buffer[]) =>
+    verdictOn(leaf(team), { ca: withTrust(root, ...settings) });
+  const alias = der(0x0c, 'alias');
+  for (const settings of [
+    [alias],
+    [trust('client', 'server')],
+    [trust('any')],
+    [reject('client')],
+  ]) {
+    assert.equal(await verdict(settings), 'accepted');
+  }
+  for (const settings of [
+    [trust('client')],
+    [trust()],
+    [reject('any')],
+    [trust('server'), reject('server')],
+  ]) {
+    assert.match(await verdict(settings), /trust settings of .* exclude serverAuth/);
+  }
+  assert.match(await verdict([sequence(alias)]), /not issued by a CA/);
+});
+
+test('a distrusted intermediate CA is rejected although its root is trusted', async () => {
+  const ca = root.cert + withTrust(team, reject('server'));
+  const reissued = authority(root, { subject: team.subject, keys: team.keys });
+  for (const sent of [team, reissued]) {
+    assert.match(await verdictOn(leaf(team), { ca }, [sent]), /exclude serverAuth/);
+  }
+  assert.equal(await verdictOn(leaf(root), { ca }), 'accepted');
+});
+
+test('an expired or unrelated crl causes a warning', async (t) => {
+  const codes: string[] = [];
+  t.mock.method(process, 'emitWarning', (_: string, { code }: { code: string }) =>
+    codes.push(code),
+  );
+  const warningsOf = async (...crl: Buffer[]): Promise<string[]> => {
+    assert.equal(await verdictOn(leaf(team), { crl }), 'accepted');
+    return codes.splice(0);
+  };
+  const foreign = revoke(authority(null), []);
+  const ofSameName = revoke(authority(null, { subject: team.subject }), []);
+  assert.deepEqual(await warningsOf(), []);
+  assert.deepEqual(await warningsOf(revoke(root, [])), []);
+  assert.deepEqual(await warningsOf(foreign, revoke(team, [], 1)), []);
+  assert.deepEqual(await warningsOf(revoke(team, [], -0.5)), ['RAFTWRIGHT_CRL_EXPIRED']);
+  assert.deepEqual(await warningsOf(foreign), ['RAFTWRIGHT_CRL_UNRELATED']);
+  assert.deepEqual(await warningsOf(ofSameName), ['RAFTWRIGHT_CRL_UNRELATED']);
+  const own = leaf(team);
+  assert.match(await verdictOn(own, { crl: revoke(team, [own], -0.5) }), /is revoked/);
+});
+
+test('a crl that expires while the client runs causes one warning', (t) => {
+  const { mock } = t.mock.method(process, 'emitWarning', () => {});
+  const { crlWarnings } = readTls({ crl: revoke(root, [], 1) });
+  const path = certificatesIn(pemOf([leaf(root), root]));
+  const counts = [0, 2, 3].map((days) => {
+    crlWarnings.check(path, Date.now() + days * 86_400_000);
+    return mock.callCount();
+  });
+  assert.deepEqual(counts, [0, 1, 1]);
 });

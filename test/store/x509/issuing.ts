@@ -218,11 +218,12 @@ export const leaf = (issuer: Issued | null, order: Order = {}): Issued =>
     extensions: [has.names(address(127, 0, 0, 1)), ...(order.extensions ?? [])],
   });
 
-/** A revocation list, as DER. */
-export function revoke(issuer: Issued, revoked: readonly Issued[]): Buffer {
+/** A revocation list, as DER. It expires after `days`, if they are given. */
+export function revoke(issuer: Issued, revoked: readonly Issued[], days?: number): Buffer {
   const { privateKey } = issuer.keys;
   const entries = sequence(...revoked.map(({ serial }) => sequence(serial, time(-1))));
   const head = [small(1), algorithmOf(privateKey, {}), issuer.subject, time(-1)];
+  if (days !== undefined) head.push(time(days));
   return signed(sequence(...head, entries), privateKey, {});
 }
 

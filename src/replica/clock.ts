@@ -1,6 +1,7 @@
 /** The clock of a replica. A simulation passes its own; `realClock` is the real one. */
 
 import { fakeTimers } from '../common/fake-timers.ts';
+import { suspendedMs } from '../common/suspend.ts';
 import { after, delayOf, inMicrotask, longestMs, monotonicMs } from '../common/timers.ts';
 
 /** Cancels a timer. Does nothing if the timer has already run. */
@@ -10,6 +11,8 @@ export type Cancel = () => void;
 export interface Clock {
   /** Milliseconds since some fixed moment; never goes back. */
   now(): number;
+  /** The total time that `now` has missed while the machine was suspended. Only lease reads use it. Default: 0. */
+  suspendedMs?(): number;
   /** Calls `action` once, after at least `ms` milliseconds. */
   after(ms: number, action: () => void): Cancel;
   /**
@@ -38,6 +41,7 @@ export function defaultClock(): Clock {
 function createClock(now: Clock['now'], after: Clock['after']): Clock {
   return {
     now,
+    suspendedMs,
     after,
     every(ms, action) {
       // `setInterval` starts each interval when the last call ran, so delays of half a millisecond on

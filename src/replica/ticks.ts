@@ -28,6 +28,7 @@ export class Ticks {
   #passed = 0;
   /** The tick for which the timer is set. */
   #due = Number.POSITIVE_INFINITY;
+  #suspendedMs: number;
   #cancelTimer: Cancel = () => {};
 
   /** @param isHeld whether the core gets no ticks at the moment */
@@ -37,6 +38,7 @@ export class Ticks {
     this.#onTimer = onTimer;
     this.#isHeld = isHeld;
     this.#startMs = clock.now();
+    this.#suspendedMs = clock.suspendedMs?.() ?? 0;
   }
 
   /** Whether the timer is set for the very next tick. */
@@ -74,6 +76,7 @@ export class Ticks {
 
   /** The inputs for the core before another one. */
   beforeInput(core: RaftView): readonly TickInput[] {
+    if (core.settings.leaseReads) this.#countSuspend(core);
     const isLeased = holdsLease(core);
     if (this.isNextDue && !isLeased) return none;
     const now = isLeased ? this.#now : Math.min(this.#now, this.#due - 1);
@@ -81,6 +84,13 @@ export class Ticks {
     if (count <= 0) return none;
     this.#passed = now;
     return this.#isHeld(core) ? none : ticks(count, core, 0);
+  }
+
+  /** A leader's lease also runs out while its machine is suspended, so the core is owed those ticks. */
+  #countSuspend(core: RaftView): void {
+    const totalMs = this.#clock.suspendedMs?.() ?? 0;
+    if (holdsLease(core)) this.#passed -= Math.ceil((totalMs - this.#suspendedMs) / this.#tickMs);
+    this.#suspendedMs = totalMs;
   }
 
   stop(): void {

@@ -1,6 +1,7 @@
 /** Leases that renew themselves. */
 
 import { onAbort } from '../../common/on-abort.ts';
+import { onResume, suspendedMs } from '../../common/suspend.ts';
 import { after, monotonicMs } from '../../common/timers.ts';
 import { codes } from '../../rpc/grpc/status.ts';
 import {
@@ -21,6 +22,19 @@ export const releaseMs = 1000;
 
 const notRenewed = 'the lease was not renewed in time';
 
+/** The clock of leases. Unlike timers, it keeps running while the machine is suspended. */
+const leaseTimeMs = (): number => monotonicMs() + suspendedMs();
+
+/** `channel.ask`, with `sentMs` on the clock of leases. A suspend during the call counts against the lease. */
+async function ask(
+  channel: Channel,
+  ...request: Parameters<Channel['ask']>
+): ReturnType<Channel['ask']> {
+  const suspendedBeforeMs = suspendedMs();
+  const response = await channel.ask(...request);
+  return { ...response, sentMs: response.sentMs + suspendedBeforeMs };
+}
+
 /**
  * A lease. It renews itself until it is released, or until its client loses contact with the store for
  * its time to live. Then `signal` is aborted, before others can get what the lease has protected.
@@ -34,6 +48,8 @@ export class Lease {
   /** How long it lasts without a renewal, in seconds. */
   readonly ttlSeconds: number;
   #lostAtMs = Number.NEGATIVE_INFINITY;
+  /** When the grant or the latest renewal was sent. */
+  #lastSentMs = 0;
   /** The shortest time that an answer has taken. */
   #quickestMs = Number.POSITIVE_INFINITY;
   #cancelLoss: () => void = () => {};
@@ -49,6 +65,7 @@ export class Lease {
       onAbort(channel.closed, () => this.#end('the client is closed')),
       // A backup may have the lease without its keys, such as that of a lock.
       onAbort(channel.sameStore.signal, () => this.#end('the store was restored or replaced')),
+      onResume(() => this.#resume()),
     ];
     this.#extend(sentMs, ttlSeconds);
     this.#renewAfter(sentMs);
@@ -57,34 +74,48 @@ export class Lease {
   /** Aborted when the lease is lost or released. Its reason says which. */
   get signal(): AbortSignal {
     // After a pause, the program may read the signal before the timer has fired.
-    if (monotonicMs() >= this.#lostAtMs) this.#end(notRenewed);
+    if (leaseTimeMs() >= this.#lostAtMs) this.#end(notRenewed);
     return this.#controller.signal;
   }
 
   /** A lease counts from the time at which the request was sent. */
   #extend(sentMs: number, ttlSeconds: number): void {
-    const nowMs = monotonicMs();
+    const nowMs = leaseTimeMs();
     this.#quickestMs = Math.min(this.#quickestMs, nowMs - sentMs);
     this.#lostAtMs = Math.max(this.#lostAtMs, sentMs + 1000 * ttlSeconds);
+    this.#scheduleLoss();
+  }
+
+  #scheduleLoss(): void {
     this.#cancelLoss();
-    this.#cancelLoss = after(this.#lostAtMs - nowMs, () => this.#end(notRenewed));
+    this.#cancelLoss = after(this.#lostAtMs - leaseTimeMs(), () => this.#end(notRenewed));
+  }
+
+  /** After a suspend, both timers would fire too late. */
+  #resume(): void {
+    if (this.signal.aborted) return;
+    this.#scheduleLoss();
+    this.#cancelRenewal();
+    this.#renewAfter(this.#lastSentMs);
   }
 
   /** A renewal does not wait for the answer to the one before. So an answer may take two thirds of the time to live. */
   #renewAfter(sentMs: number): void {
-    const waitMs = sentMs + (1000 * this.ttlSeconds) / 3 - monotonicMs();
+    this.#lastSentMs = sentMs;
+    const waitMs = sentMs + (1000 * this.ttlSeconds) / 3 - leaseTimeMs();
     this.#cancelRenewal = after(waitMs, () => void this.#renew());
   }
 
   async #renew(): Promise<void> {
-    const nowMs = monotonicMs();
+    const nowMs = leaseTimeMs();
     if (nowMs >= this.#lostAtMs) return this.#end(notRenewed);
     this.#renewAfter(nowMs);
     const path = '/etcdserverpb.Lease/LeaseKeepAlive';
     // If a server does not answer, there must be time for another one.
     const dueMs = Math.min(3000, (this.#lostAtMs - nowMs) / 2);
     try {
-      const { bytes, sentMs } = await this.#channel.ask(
+      const { bytes, sentMs } = await ask(
+        this.#channel,
         path,
         leaseRequest.encode({ ID: this.id }),
         {
@@ -230,7 +261,7 @@ async function grant(
   const request = leaseGrantRequest.encode({ TTL: ttlSeconds });
   // If it is granted twice, the other one ends by itself.
   const path = '/etcdserverpb.Lease/LeaseGrant';
-  const { bytes, sentMs } = await channel.ask(path, request, { ...urgent, isChange: true });
+  const { bytes, sentMs } = await ask(channel, path, request, { ...urgent, isChange: true });
   const { ID, TTL } = leaseGrantResponse.decode(bytes);
   return [channel, ID, TTL, sentMs];
 }

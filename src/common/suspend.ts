@@ -1,0 +1,60 @@
+/**
+ * Measures the time for which the machine is suspended. On Linux, the monotonic clock and all timers stop meanwhile,
+ * but leases expire on other machines.
+ */
+
+import os from 'node:os';
+import { fakeTimers } from './fake-timers.ts';
+import { timeOfDayMs } from './time-of-day.ts';
+import { after } from './timers.ts';
+
+/** The resolution of the uptime on Linux. */
+const minJumpMs = 10;
+
+/** How far the time of day and the uptime are ahead of the monotonic clock. */
+let lastDateLeadMs = Number.NEGATIVE_INFINITY;
+let firstUptimeLeadMs: number | undefined;
+let totalMs = 0;
+
+/**
+ * The total time of all suspends since the first call. The uptime includes them, and is unaffected when the clock is
+ * set. It is slow to read, so it is read only after the time of day has jumped.
+ */
+export function suspendedMs(): number {
+  if (fakeTimers() !== null) return totalMs;
+  const dateLeadMs = timeOfDayMs() - performance.now();
+  if (Math.abs(dateLeadMs - lastDateLeadMs) < minJumpMs) return totalMs;
+  lastDateLeadMs = dateLeadMs;
+  try {
+    const uptimeLeadMs = 1000 * os.uptime() - performance.now();
+    firstUptimeLeadMs ??= uptimeLeadMs;
+    totalMs = Math.max(totalMs, uptimeLeadMs - firstUptimeLeadMs);
+  } catch {
+    // A sandbox may hide the uptime.
+  }
+  return totalMs;
+}
+
+/** All listeners share one timer, because a program may hold thousands of leases. */
+const pollMs = 100;
+const listeners = new Set<() => void>();
+let cancelPoll = (): void => {};
+
+/** Calls `listener` within `pollMs` after each suspend. Returns a function that removes it. */
+export function onResume(listener: () => void): () => void {
+  if (listeners.size === 0) pollLater(suspendedMs());
+  listeners.add(listener);
+  return () => {
+    listeners.delete(listener);
+    if (listeners.size === 0) cancelPoll();
+  };
+}
+
+function pollLater(knownMs: number): void {
+  cancelPoll = after(pollMs, () => {
+    const currentMs = suspendedMs();
+    pollLater(currentMs);
+    if (currentMs === knownMs) return;
+    for (const listener of listeners) listener();
+  });
+}

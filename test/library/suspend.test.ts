@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { LocalNetwork, realClock, startNode } from '../../src/library/index.ts';
+import { stepClock, suspend } from '../support/suspend.ts';
+import { passing, Sum } from './cluster.ts';
+
+test('a leader serves no lease read after its machine was suspended', async () => {
+  const clock = Object.assign(new VirtualClock(), {
+    suspendedMs: () => realClock.suspendedMs?.() ?? 0,
+  });
+  const network = new LocalNetwork({ delayMs: 1 });
+  const ids = ['a', 'b', 'c'];
+  const settings = { electionTimeoutTicks: { min: 500, max: 1000 } };
+  const shared = {
+    nodes: ids,
+    storage: 'memory',
+    network,
+    clock,
+    settings,
+    leaseReads: true,
+  } as const;
+  const nodes = await Promise.all(
+    ids.map((id, seed) => startNode({ ...shared, id, seed, machine: () => new Sum() })),
+  );
+  await passing(clock, Promise.all(nodes.map((node) => node.command(1, { timeoutMs: 30_000 }))));
+  const leader = nodes.find((node) => node.status().role === 'leader');
+  assert.ok(leader);
+  const read = () => passing(clock, leader.query('sum', { timeoutMs: 100 }));
+
+  network.isolate(leader.id);
+  stepClock(60_000);
+  assert.equal(await read(), 3);
+  suspend(60_000);
+  await assert.rejects(read());
+});

@@ -25,7 +25,7 @@ export interface TlsFiles {
   /** The member's certificate. It must allow both server and client authentication. */
   readonly certFile: string;
   readonly keyFile: string;
-  /** The authority that has issued the certificates of all members and clients. */
+  /** The CA of all members and clients. Without the flag `--peer-cert-allowed-cn`, a client can act as a member. */
   readonly caFile: string;
 }
 

@@ -49,7 +49,8 @@ export class Listeners implements Front {
     for (const at of bindingsOf(flags.listenMetricsUrls))
       await this.#listen(at, new Map(), offer, recent);
     for (const [key, problem] of flags.undoneChecks) problems.set(key, problem);
-    watchCertificates({ sides: this.#tlsSides(peers), clock, log, problems });
+    const isAuthEnabled = (): boolean => offer.member.machine.access.isEnabled;
+    watchCertificates({ sides: this.#tlsSides(peers), clock, log, problems, isAuthEnabled });
     recent.begin();
     return advertised;
   }

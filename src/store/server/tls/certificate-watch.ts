@@ -11,6 +11,7 @@ import type { Problem, Problems } from '../log/problems.ts';
 import { certificateProblems, unlisted, validUntil } from './certificate-problems.ts';
 import { type CertificateUse, usesOf } from './certificate-uses.ts';
 import { type CertificateFiles, type Certificates, readCertificates } from './certificates.ts';
+import { sharedCaProblem } from './shared-ca.ts';
 
 type Place = Pick<CertificateUse, 'side' | 'files' | 'urls'>;
 
@@ -26,21 +27,22 @@ export interface CertificateWatchOptions {
   readonly clock: Pick<Clock, 'every'>;
   readonly log: Log;
   readonly problems: Problems;
+  readonly isAuthEnabled: () => boolean;
 }
 
 /** How often to look at the files and the dates, in milliseconds. */
 const lookMs = 5000;
 
 export function watchCertificates(options: CertificateWatchOptions): void {
-  const { clock, log, problems } = options;
+  const { clock, log, problems, isAuthEnabled } = options;
   const sides = options.sides.map((side) => new Side(side, log));
   let reported = new Map<string, Problem>();
   const report = (): void => {
     const unusable = sides.flatMap((side) => side.unusable());
-    const found = certificateProblems(
-      sides.flatMap(({ uses }) => uses),
-      timeOfDayMs(),
-    );
+    const uses = sides.flatMap((side) => side.uses);
+    const nowMs = timeOfDayMs();
+    problems.set('shared-ca', isAuthEnabled() ? sharedCaProblem(uses, nowMs) : null);
+    const found = certificateProblems(uses, nowMs);
     for (const [file, problem] of unusable) {
       // The certificate that stays in use keeps its own problem.
       found.set(found.has(file) ? `${file}:new` : file, problem);

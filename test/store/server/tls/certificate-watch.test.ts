@@ -63,6 +63,7 @@ function watched(t: TestContext, first: Pair, authorities = root.cert) {
   watchCertificates({
     ...world,
     clock: { every },
+    isAuthEnabled: () => false,
     sides: [
       { side: 'peer', files: peerTls, urls: [], certificates: readCertificates(peerTls), renew },
       { side: 'client', files: clientTls, urls, certificates, renew },

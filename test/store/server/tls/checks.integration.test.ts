@@ -182,6 +182,7 @@ test('a list that is cut off, or is no list, revokes everything and is reported'
     `--peer-crl-file=${file}`,
   ]);
   watchCertificates({
+    isAuthEnabled: () => false,
     ...world,
     sides: [{ side: 'peer', files, urls: [], certificates: readCertificates(files), renew() {} }],
   });

@@ -1,0 +1,32 @@
+/** Detects settings under which a client's certificate also opens the peer port, where no permissions apply. */
+
+import { either, phrase, setting } from '../../../common/phrase.ts';
+import { type Certificate, isSameCa, titleOf, verify } from '../../x509/index.ts';
+import type { Problem } from '../log/problems.ts';
+import type { CertificateUse } from './certificate-uses.ts';
+
+export function sharedCaProblem(uses: readonly CertificateUse[], nowMs: number): Problem | null {
+  const peer = uses.find(({ side }) => side === 'peer');
+  const client = uses.find(({ side }) => side === 'client');
+  if (!peer?.files.isDemanded || !client?.files.isDemanded) return null;
+  const { commonNames, hosts } = peer.files.rules;
+  if (commonNames.length > 0 || hosts.length > 0) return null;
+
+  const demands = { authorities: peer.authorities, purpose: 'clientAuth', nowMs } as const;
+  // A client can send intermediates that link its CA to one of the peer port.
+  const intermediates = [...client.authorities, ...uses.flatMap(({ chain }) => chain.slice(1))];
+  const opensPeerPort = (ca: Certificate): boolean =>
+    peer.authorities.some((it) => isSameCa(it, ca)) ||
+    verify([ca, ...intermediates], demands).fault === null;
+  const shared = client.authorities.find(opensPeerPort);
+  if (shared === undefined) return null;
+
+  const restrict = phrase`list the common names of the members' certificates in ${setting('peer-cert-allowed-cn')}`;
+  const separate = phrase`use a CA that signs only for members in ${setting('peer-trusted-ca-file')}`;
+  return {
+    what: 'client certificates are accepted at the peer port',
+    cause: `both ports trust the CA ${titleOf(shared.x509)}, so a client can act as a member and bypass all permissions`,
+    // `startStore` has one CA for both ports.
+    remedy: either({ operator: phrase`${restrict}, or ${separate}`, programmer: restrict }),
+  };
+}

@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { startStore } from '../../../../src/store/embedded/index.ts';
+import { usesOf } from '../../../../src/store/server/tls/certificate-uses.ts';
+import { readCertificates } from '../../../../src/store/server/tls/certificates.ts';
+import { sharedCaProblem } from '../../../../src/store/server/tls/shared-ca.ts';
+import { hangMs, repositoryFile, run } from '../../../support/process.ts';
+import { Authority } from '../../client/certificates.ts';
+import { filesOf, flagsOf, type Side } from './settings.ts';
+
+const root = new Authority();
+const member = root.issue('member');
+
+function warns(cas: { readonly [side in Side]?: Authority }, ...flags: readonly string[]): boolean {
+  const uses = (['peer', 'client'] as const).flatMap((side) => {
+    const files = filesOf(side, [...flagsOf(side, member, cas[side]?.certFile), ...flags]);
+    return usesOf({ side, files, urls: [], isRenewed: false }, readCertificates(files));
+  });
+  return sharedCaProblem(uses, Date.now()) !== null;
+}
+
+test('a client CA is reported if the peer port trusts it or its issuer', () => {
+  assert.ok(warns({ peer: root, client: root }));
+  assert.ok(warns({ peer: root, client: new Authority(root) }));
+});
+
+test('separate CAs, allowed names and clients without certificates are not reported', () => {
+  assert.ok(!warns({ peer: root, client: new Authority() }));
+  assert.ok(!warns({ peer: new Authority(root), client: new Authority(root) }));
+  assert.ok(!warns({ peer: root, client: root }, '--peer-cert-allowed-cn=member'));
+  assert.ok(!warns({ peer: root, client: root }, '--peer-cert-allowed-hostname=127.0.0.1'));
+  assert.ok(!warns({ peer: root }));
+});
+
+test('the log and the doctor report a shared CA once authentication is on', async (t) => {
+  const warning = /client certificates are accepted at the peer port.*peer-cert-allowed-cn/s;
+  const { certFile, keyFile } = member;
+  const lines: unknown[] = [];
+  await using store = await startStore({
+    tls: { certFile, keyFile, caFile: root.certFile },
+    log: (...line) => lines.push(line),
+    timeoutMs: hangMs,
+  });
+  const flags = [
+    `--endpoints=${store.endpoints}`,
+    `--cacert=${root.certFile}`,
+    `--cert=${certFile}`,
+    `--key=${keyFile}`,
+    '--command-timeout=60s',
+  ];
+  const ctl = (...args: readonly string[]) =>
+    run(repositoryFile('bin/raftwright'), ['ctl', ...flags, ...args]);
+  assert.doesNotMatch((await ctl('doctor')).stdout, warning);
+
+  await ctl('user', 'add', 'root:secret');
+  await ctl('user', 'grant-role', 'root', 'root');
+  assert.equal((await ctl('auth', 'enable')).status, 0);
+  while (!warning.test(JSON.stringify(lines))) await setTimeout(100, null, { signal: t.signal });
+  assert.match((await ctl('--user=root:secret', 'doctor')).stdout, warning);
+});

@@ -40,7 +40,8 @@ export class Authority {
   }
 
   #newKey(file: string): void {
-    openssl('genpkey', '-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256', '-out', file);
+    const curve = ['-pkeyopt', 'ec_paramgen_curve:P-256', '-pkeyopt', 'ec_param_enc:named_curve'];
+    openssl('genpkey', '-algorithm', 'EC', ...curve, '-out', file);
   }
 
   /** @param name becomes the common name */
@@ -78,7 +79,7 @@ export class Authority {
     writeFileSync(extensionFile, extensions);
     openssl('req', '-new', '-subj', `/CN=${name}`, '-key', keyFile, '-out', request);
     openssl(
-      ...['x509', '-req', '-in', request, '-out', certFile, '-extfile', extensionFile],
+      ...['x509', '-req', '-sha256', '-in', request, '-out', certFile, '-extfile', extensionFile],
       ...['-CA', this.certFile, '-CAkey', this.#keyFile, '-CAcreateserial', '-days', `${days}`],
     );
   }

@@ -1,3 +1,5 @@
+import { messageOf } from '../common/message-of.ts';
+
 /** The exit statuses of the commands. They are the same as Maelstrom's. */
 export const exitStatus = {
   valid: 0,
@@ -22,6 +24,6 @@ export function orUsageError<Result>(context: string, action: () => Result): Res
   try {
     return action();
   } catch (error) {
-    throw new UsageError(`${context}: ${(error as Error).message}`);
+    throw new UsageError(`${context}: ${messageOf(error)}`);
   }
 }

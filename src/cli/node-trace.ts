@@ -2,6 +2,7 @@
 
 import { dirname, extname, join } from 'node:path';
 import { fileName } from '../common/file-name.ts';
+import { messageOf } from '../common/message-of.ts';
 import type { MaelstromNode } from '../maelstrom/node.ts';
 import type { WorkloadObserver } from '../maelstrom/observer.ts';
 import { NodeTrace, type TraceLevel } from '../observe/trace/index.ts';
@@ -77,7 +78,7 @@ function open(node: MaelstromNode, { path, level }: TraceWish, run: string): Nod
     process.once('exit', () => trace.flush());
     return trace;
   } catch (error) {
-    onFailed((error as Error).message);
+    onFailed(messageOf(error));
     return null;
   }
 }

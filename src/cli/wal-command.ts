@@ -3,6 +3,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { escapeControls } from '../common/escape-controls.ts';
+import { messageOf } from '../common/message-of.ts';
 import { withRemedy } from '../common/system-remedy.ts';
 import type { Disk } from '../persistence/disk.ts';
 import { type Examination, examineStore } from '../persistence/examine.ts';
@@ -75,7 +76,7 @@ export async function walCommand(args: readonly string[]): Promise<number> {
     if (damage !== null) return sayUnreadable(damage, rest);
     const isOfFileSystem = (error as NodeJS.ErrnoException).code !== undefined;
     if (!isOfFileSystem) throw error;
-    throw new UsageError(String(withRemedy((error as Error).message, error)));
+    throw new UsageError(String(withRemedy(messageOf(error), error)));
   }
 }
 

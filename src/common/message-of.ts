@@ -1,6 +1,7 @@
 /** Converts errors to text. */
 
 import { isError } from './realm.ts';
+import { withErrnoName } from './system-remedy.ts';
 
 /**
  * The message of anything that was thrown. An AggregateError often has no message of its own, for
@@ -8,9 +9,14 @@ import { isError } from './realm.ts';
  */
 export function messageOf(error: unknown): string {
   if (!isError(error)) return String(error);
-  if (!isAggregate(error)) return error.message || error.name;
+  if (!isAggregate(error)) return withErrnoName(error.message || error.name, error);
   const causes = [...new Set(error.errors.map(messageOf))].join('; ');
   return [error.message, causes].filter((text) => text !== '').join(': ') || error.name;
+}
+
+/** The stack trace of anything that was thrown, or else its message. */
+export function stackOf(error: unknown): string {
+  return isError(error) ? withErrnoName(error.stack ?? error.message, error) : String(error);
 }
 
 const isAggregate = (error: Error): error is AggregateError =>

@@ -7,6 +7,7 @@ import { isError } from './realm.ts';
 const ofName = 'correct the host name, or its entry in DNS or /etc/hosts';
 const ofAccess =
   'give the user of this process access to this path ("namei -l" shows owners and modes), or run it as the owner';
+const ofDisk = 'check the disk: "dmesg" shows its errors';
 const ofPath = 'correct the path';
 
 const remedies: { readonly [code: string]: string } = {
@@ -30,21 +31,56 @@ const remedies: { readonly [code: string]: string } = {
   EISDIR: ofPath,
   ELOOP: ofPath,
   ENAMETOOLONG: ofPath,
-  EIO: 'check the disk: "dmesg" shows its errors',
+  EIO: ofDisk,
+  EBADMSG: ofDisk,
+  EUCLEAN: ofDisk,
+  ESTALE: 'check the file server, and mount the file system again',
 };
 
 /** Finds the error of a system call in `error` or its causes. */
-export function systemErrorOf(error: unknown): NodeJS.ErrnoException | null {
-  if (!isError(error)) return null;
+export function systemErrorOf(
+  error: unknown,
+  seen: readonly Error[] = [],
+): NodeJS.ErrnoException | null {
+  if (!isError(error) || seen.includes(error)) return null;
   const { code = '', syscall } = error as NodeJS.ErrnoException;
-  return syscall !== undefined || /^E[A-Z\d]+$/.test(code) ? error : systemErrorOf(error.cause);
+  return syscall !== undefined || /^E[A-Z\d]+$/.test(String(code))
+    ? error
+    : systemErrorOf(error.cause, [...seen, error]);
+}
+
+/** How Node.js reports an errno that libuv has no name for, such as EDQUOT. The form depends on the call. */
+const unnamedCode = /^(Unknown system error -\d+|UNKNOWN)$/;
+const unnamedText =
+  /(Unknown system error -\d+): \1|Unknown system error -\d+|\bUNKNOWN\b(: unknown error)?/g;
+
+/** Node.js lacks Linux's EUCLEAN, with which ext4 and XFS report corruption. */
+const errnos = Object.entries({ ...constants.errno, EUCLEAN: 117 });
+
+const descriptions: { readonly [code: string]: string } = {
+  EDQUOT: 'disk quota exceeded',
+  ESTALE: 'stale file handle',
+  EBADMSG: 'bad message',
+  EUCLEAN: 'structure needs cleaning',
+};
+
+/** The name of an errno that libuv has no name for. Null for all other errors. */
+function missingCodeOf(error: unknown): string | null {
+  const { code = '', errno } = systemErrorOf(error) ?? {};
+  if (!unnamedCode.test(code)) return null;
+  return errnos.find(([, number]) => -number === errno)?.[0] ?? null;
 }
 
 /** The code of a failed system call, such as `EMFILE`, also if that has caused the error; otherwise null. */
 export function systemCodeOf(error: unknown): string | null {
-  const { code = null, errno } = systemErrorOf(error) ?? {};
-  // libuv has no name for EDQUOT. On Linux, the code is "Unknown system error -122" or "UNKNOWN", depending on the call.
-  return errno === -constants.errno.EDQUOT ? 'EDQUOT' : code;
+  return missingCodeOf(error) ?? systemErrorOf(error)?.code ?? null;
+}
+
+/** Replaces "Unknown system error -122" and the like in the message or stack of `error` by the errno's name. */
+export function withErrnoName(text: string, error: unknown): string {
+  const code = missingCodeOf(error);
+  if (code === null) return text;
+  return text.replace(unnamedText, code in descriptions ? `${code}: ${descriptions[code]}` : code);
 }
 
 /** The remedy for an error or its cause, in lower case and without a full stop. Null if none is known. */

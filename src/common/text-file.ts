@@ -7,6 +7,7 @@ import { isUtf8 } from 'node:buffer';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { StringDecoder } from 'node:string_decoder';
 import { gunzipSync } from 'node:zlib';
+import { messageOf } from './message-of.ts';
 
 /** A file that cannot be read as text. The message names the file, the cause and the solution. */
 export class TextFileFault extends Error {
@@ -76,7 +77,7 @@ function orSayWhy<T>(path: string, act: () => T): T {
   try {
     return act();
   } catch (error) {
-    throw new TextFileFault(`${path} cannot be read: ${(error as Error).message}`);
+    throw new TextFileFault(`${path} cannot be read: ${messageOf(error)}`);
   }
 }
 

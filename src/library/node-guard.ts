@@ -1,5 +1,6 @@
 /** The guard of a node with a directory. */
 
+import { messageOf } from '../common/message-of.ts';
 import { Guard, type GuardOptions } from '../identity/index.ts';
 import { quorumLossAdvice } from './errors.ts';
 import type { CommonOptions } from './node-options.ts';
@@ -28,7 +29,7 @@ export function createGuard(
       observer?.onStanding?.(standing);
       if (standing.kind === 'lost' && guard.leadsAlone) halt(standing.reason);
     },
-    onSaveFailed: (error) => error !== null && halt(error.message),
+    onSaveFailed: (error) => error !== null && halt(messageOf(error)),
   });
   return guard;
 }

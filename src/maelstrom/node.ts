@@ -3,9 +3,10 @@
 import { randomInt } from 'node:crypto';
 import type { Readable, Writable } from 'node:stream';
 import { escapeControls } from '../common/escape-controls.ts';
+import { messageOf, stackOf } from '../common/message-of.ts';
 import { onAbort } from '../common/on-abort.ts';
 import { checkOptionalsOf, checkOptionsOf, type OptionKinds } from '../common/options.ts';
-import { isError, isNativePromise } from '../common/realm.ts';
+import { isNativePromise } from '../common/realm.ts';
 import { inNextTurn } from '../common/timers.ts';
 import { type Cancel, type Clock, realClock } from '../replica/index.ts';
 import { errorCodes, malformed, RpcError } from './errors.ts';
@@ -368,10 +369,10 @@ export class MaelstromNode {
 
   #asRpcError(error: unknown): RpcError {
     if (error instanceof RpcError) return error;
-    const text = isError(error) ? (error.stack ?? error.message) : String(error);
+    const text = stackOf(error);
     // Each frame of the stack gets a line.
     for (const line of `a handler failed: ${text}`.split(/\n(?= {4}at )/)) this.#log(line);
-    return new RpcError(errorCodes.crash, isError(error) ? error.message : text);
+    return new RpcError(errorCodes.crash, messageOf(error));
   }
 
   #takeReply({ src, body }: MaelstromMessage, inReplyTo: number): void {

@@ -4,6 +4,7 @@
  */
 
 import { randomInt } from 'node:crypto';
+import { messageOf } from '../common/message-of.ts';
 import { EncodedSnapshots } from '../machine/encoded-snapshots.ts';
 import { jsonFormat } from '../machine/json-format.ts';
 import type { StateMachine } from '../machine/machine.ts';
@@ -118,8 +119,8 @@ export class ReplicatedMachine<
       observer,
     }).catch((error: Error) => {
       // The store is corrupt or unreadable.
-      observer.onHalted?.(error.message, null);
-      throw new RpcError(errorCodes.crash, error.message);
+      observer.onHalted?.(messageOf(error), null);
+      throw new RpcError(errorCodes.crash, messageOf(error));
     });
     this.#running = { replica, machine, settings };
     observer.onStart?.(replica, machine, sessions);

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { withOtherWrites } from '../common/end-of-turn.ts';
+import { messageOf } from '../common/message-of.ts';
 import { checkOptionsOf, type OptionKinds } from '../common/options.ts';
 import { inMicrotask } from '../common/timers.ts';
 import type { LogIndex, SnapshotChunk, SnapshotMeta } from '../raft/index.ts';
@@ -328,7 +329,7 @@ export class FileStore<Command> implements LogStore<Command> {
     this.#failure ??=
       failure instanceof StoreRefusal
         ? failure
-        : new StoreRefusal('failed', path, failure.message, path, failure);
+        : new StoreRefusal('failed', path, messageOf(failure), path, failure);
     return this.#failure;
   }
 }

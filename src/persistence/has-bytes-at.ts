@@ -2,8 +2,8 @@
 
 import { closeSync, openSync, readSync } from 'node:fs';
 
-/** The error codes of a file system for a file that no longer exists. (ESTALE: NFS) */
-const goneCodes = ['ENOENT', 'ENOTDIR', 'ESTALE'];
+/** The error codes of a file system for a file that no longer exists. Not ESTALE, which may be transient. */
+const goneCodes = ['ENOENT', 'ENOTDIR'];
 
 /**
  * Whether the file with this name contains these bytes at this position. It opens the file each

@@ -1,5 +1,6 @@
 /** A failed read call. No data was returned, so the file may be intact, and a retry may work. */
 
+import { messageOf } from '../common/message-of.ts';
 import { isError } from '../common/realm.ts';
 import { systemCodeOf } from '../common/system-remedy.ts';
 
@@ -26,7 +27,7 @@ export class ReadFailure extends Error {
   readonly syscall: string;
 
   constructor(path: string, cause: NodeJS.ErrnoException) {
-    super(`${path} cannot be read: ${cause.message}`, { cause });
+    super(`${path} cannot be read: ${messageOf(cause)}`, { cause });
     this.path = path;
     this.code = systemCodeOf(cause) ?? cause.code;
     this.syscall = cause.syscall ?? 'read';

@@ -4,6 +4,7 @@
  * only once the log refers to it, and until then the previous one stays.
  */
 
+import { messageOf } from '../common/message-of.ts';
 import type { SnapshotChunk, SnapshotMeta } from '../raft/index.ts';
 import type { Disk, DiskReading } from './disk.ts';
 import { damageOf, type FileDamage, type ScrubStep } from './file-damage.ts';
@@ -221,7 +222,7 @@ export function damagedSnapshot(
   error: Error,
 ): StoreRefusal {
   const isMissing = error instanceof StoreRefusal && error.problem === 'missing';
-  const what = isMissing ? 'it is missing' : (damageOf(error)?.what ?? error.message);
+  const what = isMissing ? 'it is missing' : (damageOf(error)?.what ?? messageOf(error));
   return new StoreRefusal(
     isMissing ? 'missing' : 'damaged',
     `${disk.path}/${file}`,

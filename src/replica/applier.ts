@@ -4,7 +4,8 @@
  * loop, which keeps heartbeats on time.
  */
 
-import { isError, isNativePromise } from '../common/realm.ts';
+import { stackOf } from '../common/message-of.ts';
+import { isNativePromise } from '../common/realm.ts';
 import type { SteppingMachine } from '../machine/machine.ts';
 import type { LogStore, SnapshotPart } from '../persistence/log-store.ts';
 import type { CommandEntry, Entry, LogIndex, SnapshotMeta } from '../raft/index.ts';
@@ -367,5 +368,5 @@ export function batchesOf<Command>(entries: readonly Entry<Command>[]): Entry<Co
 
 /** The reason why a replica stops, with a stack trace if there is one. */
 export function reasonOf(error: unknown): string {
-  return isError(error) ? (error.stack ?? error.message) : String(error);
+  return stackOf(error);
 }

@@ -1,5 +1,6 @@
 /** Carries out the effects of a core, and gives its answers to the requests that wait for them. */
 
+import { messageOf } from '../common/message-of.ts';
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
 import type {
   CommandEntry,
@@ -97,7 +98,7 @@ export class Effects<Command, Query, Result> {
     this.#options.store.write(effect, (failure) => {
       this.#storeFailure ??= failure ?? undefined;
       if (failure !== null)
-        return this.#owner.step({ kind: 'storageFailed', reason: failure.message });
+        return this.#owner.step({ kind: 'storageFailed', reason: messageOf(failure) });
       if (this.#owner.isStopped()) return;
       for (const message of effect.messages) this.send(message);
       if (effect.snapshotChunk !== null) this.#skipKnownFiles();

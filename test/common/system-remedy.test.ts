@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { constants } from 'node:os';
 import { test } from 'node:test';
+import { messageOf, stackOf } from '../../src/common/message-of.ts';
 import { systemCodeOf, systemRemedy } from '../../src/common/system-remedy.ts';
 import { isDiskFull } from '../../src/persistence/disk.ts';
 import { quotaError } from './quota-error.ts';
@@ -17,4 +19,27 @@ test('an exceeded quota is recognized by its errno, also as the cause of an erro
 test('other unnamed errors do not count as a full disk', () => {
   const stale = Object.assign(new Error(), { errno: -116, code: 'UNKNOWN', syscall: 'write' });
   for (const error of [stale, new Error('ENOSPC'), null]) assert.ok(!isDiskFull(error));
+});
+
+test('messages name an errno that libuv does not know', () => {
+  const error = quotaError('write');
+  const ofSynchronousCall = Object.assign(quotaError('write'), {
+    code: 'UNKNOWN',
+    message: 'UNKNOWN: unknown error, write',
+  });
+  const wrapped = new Error(error.message, { cause: error });
+  for (const each of [error, ofSynchronousCall, wrapped]) {
+    assert.equal(messageOf(each), 'EDQUOT: disk quota exceeded, write');
+  }
+  assert.match(stackOf(error), /^Error: EDQUOT: disk quota exceeded, write\n +at /);
+
+  const stale = Object.assign(ofSynchronousCall, { errno: -constants.errno.ESTALE });
+  assert.equal(messageOf(stale), 'ESTALE: stale file handle, write');
+  assert.match(systemRemedy(stale) ?? '', /file server/);
+});
+
+test('an error that is its own cause has a message', () => {
+  const error = new Error('failed');
+  error.cause = error;
+  assert.equal(messageOf(error), 'failed');
 });

@@ -44,7 +44,7 @@ export class Session {
     try {
       this.store = new StoreClient(this.#open(this.endpoints), bytes);
     } catch (error) {
-      throw new UsageError((error as Error).message);
+      throw new UsageError(messageOf(error));
     }
   }
 
@@ -108,7 +108,7 @@ function tlsOf({ cacert, cert, key }: SessionFlags): ConnectionOptions | undefin
     try {
       return path === '' ? {} : { [name]: readFileSync(path) };
     } catch (error) {
-      throw new UsageError((error as Error).message);
+      throw new UsageError(messageOf(error));
     }
   };
   return { ...read('ca', cacert), ...read('cert', cert), ...read('key', key) };

@@ -4,6 +4,7 @@ import { existsSync, realpathSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
+import { messageOf } from '../../common/message-of.ts';
 import {
   mergeTraces,
   readPlacedTrace,
@@ -69,5 +70,5 @@ function render(files: readonly string[], title: string): string {
 /** Turns errors of the file system into a UsageError; other errors are bugs. */
 function unreadable(error: unknown): unknown {
   const isFileError = error instanceof Error && 'syscall' in error;
-  return isFileError ? new UsageError(`cannot read: ${error.message}`) : error;
+  return isFileError ? new UsageError(`cannot read: ${messageOf(error)}`) : error;
 }

@@ -5,6 +5,7 @@ import { basename, dirname, join } from 'node:path';
 import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
+import { messageOf } from '../../common/message-of.ts';
 import { samplesFolder } from '../../observe/samples/sample.ts';
 import { makeDirectories } from '../../persistence/make-directories.ts';
 import { plural } from '../ground/counts.ts';
@@ -119,6 +120,6 @@ function writePages(output: string, run: RunRecord): string[] {
     return writeRunPages(output, run);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
-    throw new UsageError(`the pages cannot be written: ${(error as Error).message}`);
+    throw new UsageError(`the pages cannot be written: ${messageOf(error)}`);
   }
 }

@@ -9,6 +9,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { messageOf } from '../../common/message-of.ts';
 import type { SessionCommand } from '../../machine/session-command.ts';
 import type { FileStore } from '../../persistence/file-store.ts';
 import { identityFile } from '../../persistence/identity.ts';
@@ -40,7 +41,7 @@ export async function storeForRun<Command>(
     if (launcher !== null) return await storeInFiles(node, workload, launcher);
     node.log('data in memory, because no test has started this node');
   } catch (error) {
-    const { message } = error as Error;
+    const message = messageOf(error);
     if (isKnownRestart(node, launcher)) {
       const remedy =
         'Its temporary directory (TMPDIR) must be writable, and a wrapper script should use exec';

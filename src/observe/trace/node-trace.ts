@@ -7,6 +7,7 @@
  */
 
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync } from 'node:fs';
+import { messageOf } from '../../common/message-of.ts';
 import type { Effect, Input, RaftOptions, RaftView, RoleChange } from '../../raft/index.ts';
 import { coreStartOf } from './core-start.ts';
 import { decodeHeader, TraceFault } from './decode.ts';
@@ -145,11 +146,11 @@ export class NodeTrace {
     }
   }
 
-  #fail({ message }: Error): void {
+  #fail(error: Error): void {
     if (this.#isOff) return;
     this.#isOff = true;
     closeSync(this.#file);
-    this.#options.onFailed(message);
+    this.#options.onFailed(messageOf(error));
   }
 }
 

@@ -1,5 +1,6 @@
 /** A member's connections with the others: where they are, who they are, and which version they run. */
 
+import { messageOf } from '../../../common/message-of.ts';
 import { systemRemedy } from '../../../common/system-remedy.ts';
 import { bindingOf, Guard, type Standing } from '../../../identity/index.ts';
 import type { Disk, FileDamage } from '../../../persistence/index.ts';
@@ -330,6 +331,6 @@ export class Peers {
 
 const unsaved = (error: Error): Problem => ({
   what: 'the identity of the cluster cannot be saved',
-  cause: error.message,
+  cause: messageOf(error),
   remedy: systemRemedy(error) ?? 'check the disk of the data directory',
 });

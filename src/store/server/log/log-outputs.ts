@@ -138,7 +138,7 @@ function toFile(
     file: opened,
     clock: timers,
     report(error) {
-      fault = error?.message ?? null;
+      fault = error ? messageOf(error) : null;
       markLoss();
     },
     beforeGrowth: rotator?.beforeGrowth,

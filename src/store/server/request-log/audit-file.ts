@@ -43,7 +43,7 @@ function problemOf(error: Error, file: string): Problem {
     : 'check its directory, its permissions and its disk, or the program that reads it';
   return {
     what: 'the audit log cannot be written',
-    cause: error.message,
+    cause: messageOf(error),
     remedy: `${remedy}. The member keeps serving, and buffers ${maxWaitingBytes >> 20} MiB of lines until then`,
     details: { file },
   };

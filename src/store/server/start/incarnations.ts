@@ -1,5 +1,6 @@
 /** Runs a member in the life cycle of startup/life-cycle.ts. */
 
+import { messageOf } from '../../../common/message-of.ts';
 import { phrase } from '../../../common/phrase.ts';
 import { sizeText } from '../../../common/size-text.ts';
 import { systemErrorOf, systemRemedy } from '../../../common/system-remedy.ts';
@@ -134,7 +135,7 @@ function withoutSpace(error: unknown, { flags }: IncarnationsOptions): Problem {
   const needed = sizeText(2 * segmentBytes + memtableBytes);
   return {
     what: 'the member waits for disk space',
-    cause: `it cannot write its files, and serves nothing: ${systemErrorOf(error)?.message}`,
+    cause: `it cannot write its files, and serves nothing: ${messageOf(systemErrorOf(error))}`,
     remedy: `add at least ${needed}: ${systemRemedy(error)}. The member goes on by itself`,
     details: { 'data-dir': flags.dataDir, 'wal-dir': flags.walDir ?? undefined },
   };

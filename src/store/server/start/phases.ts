@@ -1,6 +1,7 @@
 /** The phases of a member's start, in the order in which running.ts calls them. */
 
 import { join } from 'node:path';
+import { messageOf } from '../../../common/message-of.ts';
 import { version } from '../../../common/version.ts';
 import {
   type Disk,
@@ -147,7 +148,7 @@ export function createNetwork(
     member: () => upstairs()?.member ?? null,
     leave: () => void upstairs()?.stop(),
     fail: (error) => {
-      life.noteFailure(error.message, error);
+      life.noteFailure(messageOf(error), error);
       life.stopReplica();
     },
     startOver: (url, next) => {

@@ -60,7 +60,7 @@ export const durability: readonly Exhibit[] = [
     file: 'replica/effects.ts',
     find: `
       if (failure !== null)
-        return this.#owner.step({ kind: 'storageFailed', reason: failure.message });
+        return this.#owner.step({ kind: 'storageFailed', reason: messageOf(failure) });
       if (this.#owner.isStopped()) return;
       for (const message of effect.messages) this.send(message);
 `,
@@ -68,7 +68,7 @@ export const durability: readonly Exhibit[] = [
       if (this.#owner.isStopped()) return;
       for (const message of effect.messages) this.send(message);
       if (failure !== null)
-        return this.#owner.step({ kind: 'storageFailed', reason: failure.message });
+        return this.#owner.step({ kind: 'storageFailed', reason: messageOf(failure) });
 `,
     caughtBy: {
       stories: 'replica/replica.test: nothing is acknowledged after a failed write',

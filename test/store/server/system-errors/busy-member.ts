@@ -4,6 +4,7 @@
  */
 
 import { once } from 'node:events';
+import { messageOf } from '../../../../src/common/message-of.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { surviveSystemErrors } from '../../../../src/store/server/log/failed-tasks.ts';
 import type { Log } from '../../../../src/store/server/log/logger.ts';
@@ -12,7 +13,7 @@ import { serve } from '../../../../src/store/server/serve.ts';
 const log: Log = (level, msg, fields) => console.error(JSON.stringify({ level, msg, ...fields }));
 
 function fail(reason: unknown): never {
-  log('fatal', 'the member has stopped', { reason: String(reason) });
+  log('fatal', 'the member has stopped', { reason: messageOf(reason) });
   process.exit(1);
 }
 

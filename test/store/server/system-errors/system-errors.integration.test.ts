@@ -73,6 +73,7 @@ class Site {
   supervise(mayExit: boolean): void {
     const { stderr, process } = this.#child;
     assert.doesNotMatch(stderr, /is damaged|damaged file|CORRUPT|previous incarnation/, stderr);
+    assert.doesNotMatch(stderr, /Unknown system error|UNKNOWN/, stderr);
     assert.equal(existsSync(join(this.#directory, 'damaged')), false);
     if (process.exitCode === null || !process.stderr.readableEnded)
       return assert.ok(process.killed || process.signalCode === null, stderr);

@@ -3,7 +3,7 @@
 import { messageOf } from '../../../common/message-of.ts';
 import type { Cancel } from '../../../replica/index.ts';
 import type { Checkpoint } from '../../../transport/gate.ts';
-import type { NetworkPlace, TcpNetworkOptions } from '../../../transport/index.ts';
+import type { ConnectionFault, NetworkPlace, TcpNetworkOptions } from '../../../transport/index.ts';
 import { type Pong, ReceivingMeter, type SendingMeter } from '../../../transport/lane-meter.ts';
 import type { LinkMeter } from '../../../transport/link-meter.ts';
 import type { Lane } from '../../../transport/network.ts';
@@ -68,6 +68,8 @@ export class Connection {
   #stopPings: Cancel = () => {};
   #bulkHeardAtMs = 0;
   #isWelcome = false;
+  /** Why the attempt to connect has failed. */
+  fault: ConnectionFault | null = null;
   #isBroken = false;
 
   constructor(options: ConnectionOptions) {
@@ -263,7 +265,9 @@ export class Connection {
     this.#stopPings();
     this.#sockets.get('bulk')?.out.close();
     meter.restart();
-    if (this.#isWelcome) end.host.options.observer?.onDisconnected?.(to, 'closed');
+    const { observer } = end.host.options;
+    if (this.#isWelcome) observer?.onDisconnected?.(to, 'closed');
+    else if (this.fault !== null) observer?.onDisconnected?.(to, this.fault.message, this.fault);
     again(retryMs);
   }
 }

@@ -6,6 +6,7 @@
 import { nextFraction, type Random } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Network, TcpNetwork } from '../../../transport/index.ts';
+import { ConnectionFault } from '../../../transport/index.ts';
 import { LinkMeter } from '../../../transport/link-meter.ts';
 import type { Reply } from '../../../transport/tcp/ask.ts';
 import { maxClosedPortRetryMs, maxRetryMs } from '../../../transport/tcp/options.ts';
@@ -33,6 +34,9 @@ export interface LinkOptions {
   readonly onSent?: (sent: Sent) => void;
   readonly onPacketLost?: () => void;
 }
+
+const portClosed = new ConnectionFault('portClosed', 'the connection was refused');
+const timedOut = new ConnectionFault('unreachable', 'the attempt to connect timed out');
 
 export class Hosts {
   readonly #clock: Clock;
@@ -154,9 +158,12 @@ export class Hosts {
     const connection = new Connection(options);
     if (callee === undefined) {
       const jitterMs = 2 * this.#latencyMs * nextFraction(this.#random);
+      connection.fault = portClosed;
       connection.break(out.link.roundTripMs + jitterMs, maxClosedPortRetryMs);
-    } else if (this.#isCut(options.caller, callee)) connection.silence(maxRetryMs);
-    else connection.reach(callee, out, this.#wire(to, from));
+    } else if (this.#isCut(options.caller, callee)) {
+      connection.fault = timedOut;
+      connection.silence(maxRetryMs);
+    } else connection.reach(callee, out, this.#wire(to, from));
     return connection;
   }
 

@@ -35,6 +35,8 @@ export interface UnaryCall {
   readonly elapsedMs?: number;
   /** Whether it is answered, or its client waits no longer. */
   readonly isOver: boolean;
+  /** Whether a part of a long answer has been sent. */
+  readonly isInMessage?: boolean;
   /** The memory of its connection. */
   readonly account: Account;
   /** How many bytes the client has not taken yet. */
@@ -75,6 +77,8 @@ export interface StreamCall extends UnaryCall {
   /** Sends a message, which may come in several parts. */
   send(...parts: readonly Uint8Array[]): void;
   end(): void;
+  /** Ends a call that has had no effect with REFUSED_STREAM of HTTP/2. */
+  refuseStream?(): void;
   /** Ends a call that its method has not ended, and tells the method by `onCancel`. */
   abort(error: { readonly code: number; readonly message: string }): void;
 }
@@ -271,6 +275,16 @@ export class ServerCall implements StreamCall {
     this.#stream.resetsWhenDone = true;
     if (this.#hasAnswered) this.#stream.end(status);
     else this.#stream.sendHeaders([...answerHeaders, ...status], true);
+  }
+
+  get isInMessage(): boolean {
+    return this.#isInMessage;
+  }
+
+  refuseStream(): void {
+    if (this.#isOver) return;
+    this.#finish({ code: codes.unavailable, message: 'the stream is refused' });
+    this.#stream.reset(errors.refusedStream);
   }
 
   #finish(error: Parameters<OnOver>[0]): void {

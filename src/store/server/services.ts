@@ -18,11 +18,14 @@ import { sourceOf } from './backup-schedule/source.ts';
 import { browseService } from './browsing/browse-service.ts';
 import { clusterService } from './cluster/cluster-service.ts';
 import { syncMembership } from './cluster/membership-sync.ts';
+import type { Peers } from './cluster/peers.ts';
 import { PreferredLeader } from './cluster/preferred-leader.ts';
 import type { MemberFlags } from './config/flags.ts';
 import { Doctor } from './doctor/doctor.ts';
 import { Reporter, type ReporterOptions } from './doctor/reporter.ts';
 import { Health, type HealthOptions } from './health/health.ts';
+import { OutageGate } from './health/outage-gate.ts';
+import { StallDetector } from './health/stall-detector.ts';
 import type { Host } from './host.ts';
 import { Admission } from './kv/admission.ts';
 import { compactRegularly } from './kv/auto-compaction.ts';
@@ -87,7 +90,9 @@ export interface ServicesOptions {
   readonly auditFile: OpenFile | null;
   /** What only the doctor needs. */
   readonly vitals: Pick<ReporterOptions, 'version' | 'levels' | 'isDrained'>;
-  readonly evidence: Pick<HealthOptions, 'peers' | 'leadership' | 'files' | 'logDisk'>;
+  readonly evidence: Pick<HealthOptions, 'leadership' | 'files' | 'logDisk'> & {
+    readonly peers: Peers;
+  };
   /** Null: members remember tokens. */
   readonly signedTokens: SignedTokens | null;
   /** Resolves when this member has stopped serving clients. */
@@ -95,7 +100,7 @@ export interface ServicesOptions {
 }
 
 /** The kinds of messages that members exchange besides Raft's. The first byte is the kind. */
-const channels = { leases: 1, hashes: 2, doctor: 3, space: 10, leadership: 9 } as const;
+const channels = { leases: 1, hashes: 2, doctor: 3, space: 10, leadership: 9, stalls: 11 } as const;
 
 export interface Services {
   readonly methods: ReadonlyMap<string, Method>;
@@ -243,7 +248,15 @@ function createOperations(
 ) {
   const { member, flags, host, guard, clock, log, problems, evidence, vitals } = options;
   const shared = { member, flags, clock, log, problems };
-  const health = new Health({ ...shared, ...evidence, quota, space, reports });
+  const stalls = new StallDetector({
+    member,
+    clock,
+    peers: evidence.peers,
+    logDisk: evidence.logDisk,
+    intake: space.intake,
+    notify: (node) => options.tell(node, Uint8Array.of(channels.stalls)),
+  });
+  const health = new Health({ ...shared, ...evidence, stalls, quota, space, reports });
   const preferredLeader = new PreferredLeader({
     ...shared,
     ask: (leader) => options.tell(leader, Uint8Array.of(channels.leadership)),
@@ -283,7 +296,7 @@ function createOperations(
   const syncs = evidence.logDisk;
   const reporter = new Reporter({ ...shared, ...vitals, guard, backups, health, syncs });
   const doctor = new Doctor({ member, reporter, clock, tell: tellOn(options, channels.doctor) });
-  return { health, preferredLeader, auditLog, taking, backups, doctor };
+  return { health, stalls, preferredLeader, auditLog, taking, backups, doctor };
 }
 
 function createMethods(options: ServicesOptions, parts: Parts): Services['methods'] {
@@ -291,7 +304,7 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
   const { hub, leaseTimes: times, admission, space, garbage, health, tokens } = parts;
   const { machine, thresholds, loop } = member;
   const reads = new Reads(thresholds, clock, loop);
-  const isolation = new Isolation(member, clock);
+  const isolation = new Isolation(member, clock, health);
   const checkLeases = leaseRoom(() => machine.leases, thresholds.leasesBytes, problems);
   const limits = { admission, checkLeases, ...flags };
   const drawLeaseId = (): bigint => newLeaseId(host.randomBytes);
@@ -322,7 +335,7 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
       maxLearners: flags.maxLearners,
       isReady: () => health.obstacles.length === 0,
     }),
-    ...healthService,
+    ...healthService(member, clock),
     ...parts.doctor.methods,
     ...maintenanceServices(member, {
       ...parts,
@@ -334,9 +347,10 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
     }),
     ...authService({ member, host, passwords, isolation, tokens, signedTokens }),
   };
-  // The check of a user may wait for a leader, so it comes second.
+  // The check of a user may wait for a leader, so it comes last.
   const checked = withUsers(methods, { member, tokens, signedTokens });
-  const admitted = withRequiredLeader(checked, member, isolation);
+  const gated = new OutageGate(member, clock).guard(checked);
+  const admitted = withRequiredLeader(gated, member, isolation);
   const audited = parts.auditLog?.watch(admitted) ?? admitted;
   return withSlowRequests(audited, {
     member,
@@ -380,6 +394,7 @@ function receive(parts: Parts, from: string, bytes: Uint8Array): void {
   else if (bytes[0] === channels.leadership) parts.preferredLeader.receive(from);
   else if (bytes[0] === channels.space) parts.space.receive(from, body);
   else if (bytes[0] === channels.doctor) parts.doctor.receive(from, body);
+  else if (bytes[0] === channels.stalls) parts.stalls.receive(from);
 }
 
 const tellOn =

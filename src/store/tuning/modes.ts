@@ -12,6 +12,8 @@ export const modes = [
   'the size is measured',
   'a call waits for the size',
   'a part of the counts is divided',
+  // Health.
+  'a member is out of service',
   // Damage.
   'a scrub finds all files intact',
   // Disk space.

@@ -2,6 +2,7 @@
 
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import type { Account } from '../../../rpc/shares.ts';
 import { authenticateRequest, authenticateResponse } from '../../api/auth.ts';
 import { apiError } from '../../api/errors.ts';
 import { root } from '../../mvcc/access.ts';
@@ -11,6 +12,7 @@ import { tokenNote } from '../machine/token-note.ts';
 import { queryAfterRestore } from '../member/after-restore.ts';
 import type { Isolation } from '../member/isolation.ts';
 import type { Member } from '../member/member.ts';
+import { isFromGoClient, rejectionOf } from '../member/outage.ts';
 import { hasOwnCopy, noOwnCopy } from '../member/own-copy.ts';
 import { grpcErrorOf } from '../net/unary.ts';
 import type { PasswordQueue } from './password-queue.ts';
@@ -41,10 +43,36 @@ export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): vo
     hasPassword: (hash) => options.passwords.check(caller, user, password, hash),
   };
   const fail = (error: unknown): void => call.fail(grpcErrorOf(error));
+  const rejectInOutage = (): void => {
+    const { outage } = options.member;
+    if (outage === null) options.isolation.during(call, rejectInOutage);
+    else call.fail(rejectionOf(call, outage));
+  };
+  const withoutMajority = (): void => {
+    const onError = options.member.outage === null ? fail : rejectInOutage;
+    logInAlone(options, login, call).then(rejectInOutage, onError);
+  };
+  if (options.member.outage !== null)
+    return mayUseOthers(call) ? rejectInOutage() : withoutMajority();
   // The call gets whichever answer comes first.
   const withMajority = (): void => void logInWithMajority(options, login, call).catch(fail);
   queryAfterRestore(options.member, withMajority, call);
-  options.isolation.during(call, () => void logInAlone(options, login, call).catch(fail));
+  options.isolation.during(call, withoutMajority);
+}
+
+/** How often each connection has tried to log in during an outage. */
+const attempts = new WeakMap<Account, number>();
+const attemptsPerLocalLogin = 10;
+
+/**
+ * etcd's Go client uses one token for all members, so a local token would fail its other calls. It gets one only after
+ * many attempts, which a client that knows no other member makes at once.
+ */
+function mayUseOthers(call: UnaryCall): boolean {
+  if (!isFromGoClient(call)) return false;
+  const count = (attempts.get(call.account) ?? 0) + 1;
+  attempts.set(call.account, count);
+  return count % attemptsPerLocalLogin !== 0;
 }
 
 /** Logs in after a majority has answered. The token is announced to all members, unless it is signed. */

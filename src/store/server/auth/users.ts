@@ -8,6 +8,7 @@ import { drainMethod, snapshotMethod } from '../../api/maintenance.ts';
 import { accessChanges } from '../machine/access-changes.ts';
 import { queryAfterRestore } from '../member/after-restore.ts';
 import type { Member } from '../member/member.ts';
+import { isFromGoClient, rejectionOf } from '../member/outage.ts';
 import { attempt, grpcErrorOf, type Methods } from '../net/unary.ts';
 import type { SignedTokens } from './signed-tokens.ts';
 import { Tokens, tokenOf } from './tokens.ts';
@@ -72,7 +73,8 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
     (machine.isRestorePending || !member.takesPart || mayCheckUsers()) &&
     !(isOfOperator && member.replica.leader === null);
   const check = (call: UnaryCall): void => {
-    if (path === watchPath) return checkLocalToken(call);
+    if (method.kind === 'stream') checkLocalToken(call);
+    if (path === watchPath) return;
     const rights = member.rightsOf(call);
     if (onlyRoot.has(path)) rights?.demandRoot();
   };
@@ -152,19 +154,22 @@ function identify(call: UnaryCall, { member, tokens, signedTokens }: UsersOption
 }
 
 /**
- * etcd's Go client logs in before each stream, perhaps at another member that has no leader. It gives up a
- * watch that is refused, but logs in again when the stream fails.
+ * etcd's Go client logs in before each stream, perhaps at another member that is out of service. It gives up a
+ * watch or a renewal that is refused, but logs in again when the stream fails.
  *
  * @throws GrpcError when that client comes with a token that only another member knows
  */
 function checkLocalToken(call: UnaryCall): void {
-  if (call.identity !== undefined || call.metadata('client-api-version') === undefined) return;
+  if (call.identity !== undefined || !isFromGoClient(call)) return;
   if (!Tokens.isLocal(tokenOf(call) ?? '')) return;
   throw new GrpcError(codes.unavailable, 'this token is only valid at the member that issued it');
 }
 
 /** Continues when this member has applied all earlier acknowledged writes. */
 function catchUp(call: UnaryCall, options: UsersOptions, next: () => void): void {
+  const { outage } = options.member;
+  // A member with corrupt keys still applies the log.
+  if (outage && outage !== 'corrupt') return call.fail(rejectionOf(call, outage));
   const go = (): void => {
     // The method would never learn that its client has disconnected meanwhile.
     if (call.isOver) return;

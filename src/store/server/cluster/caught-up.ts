@@ -23,8 +23,8 @@ export async function catchUp(member: Member, clock: Clock): Promise<void> {
 }
 
 /**
- * Resolves when the member has applied its log, has stopped, or finds no leader. Until then its reads would wait, while
- * other members could answer them at once.
+ * Resolves when the member has applied its log, has stopped, finds no leader, or has no space to catch up. Until then
+ * its reads would wait, while other members could answer them at once.
  */
 export function caughtUp(member: Member, clock: Clock): Promise<void> {
   const { replica } = member;
@@ -35,6 +35,7 @@ export function caughtUp(member: Member, clock: Clock): Promise<void> {
     };
     let hadLeaderMs = clock.now();
     const cancel = clock.every(lookMs, () => {
+      if (member.outage === 'diskFull') return end();
       if (replica.leader !== null) hadLeaderMs = clock.now();
       if (clock.now() - hadLeaderMs >= Math.max(leaderlessMs, 2 * replica.patienceMs())) end();
     });

@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Problems } from '../log/problems.ts';
-import type { Fault } from '../net/fault-codes.ts';
+import { codeOf, type Fault } from '../net/fault-codes.ts';
 import { callerProblem, type Failure, isLasting, isPassing, linkProblem } from './link-problems.ts';
 
 export interface LinkWatchOptions {
@@ -66,6 +66,12 @@ export class LinkWatch {
 
   reaches(node: string): boolean {
     return this.#links.get(node)?.outgoing === null;
+  }
+
+  /** Whether the member's host answers that nothing listens at its port. */
+  isStopped(node: string): boolean {
+    const failure = this.#links.get(node)?.outgoing ?? null;
+    return failure !== null && codeOf(failure) === 'portClosed';
   }
 
   get states(): LinkState[] {

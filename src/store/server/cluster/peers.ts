@@ -240,6 +240,10 @@ export class Peers {
     return this.#links.reaches(node);
   }
 
+  isStopped(node: string): boolean {
+    return this.#links.isStopped(node);
+  }
+
   get links(): LinkState[] {
     return this.#links.states;
   }

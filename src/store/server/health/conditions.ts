@@ -20,6 +20,7 @@ import { compactedShare } from '../kv/space-compaction.ts';
 import type { Problem } from '../log/problems.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
+import type { Outage } from '../member/outage.ts';
 import { quorumWaitMs } from '../member/waits.ts';
 import type { DiskSpace } from '../space/disk-space.ts';
 import type { SpaceReports } from '../space/reports.ts';
@@ -35,6 +36,7 @@ import {
   stalled,
   staysBehind,
 } from './space-problems.ts';
+import type { StallDetector } from './stall-detector.ts';
 
 /** The checks of /readyz, as etcd names them. */
 export const checks = [
@@ -49,6 +51,8 @@ export type Check = (typeof checks)[number];
 export interface Condition extends Problem {
   /** The readiness check that fails while the condition holds. */
   readonly fails?: Check | false;
+  /** Takes the member out of service: see outage-gate.ts. */
+  readonly outage?: Outage | false;
   readonly alarm?: { readonly name: 'NOSPACE' | 'CORRUPT'; readonly nodes: readonly string[] };
   /** The condition is normal for this time, and becomes a warning only then. Its effects begin at once. */
   readonly quietMs?: number;
@@ -62,6 +66,7 @@ export interface Evidence {
   readonly leadership: Pick<Leadership, 'series'>;
   readonly files: Pick<FileWatch, 'damaged' | 'unreadable'>;
   readonly logDisk: LogDisk;
+  readonly stalls: Pick<StallDetector, 'isStalled' | 'poll' | 'hasNoticeFrom'>;
   readonly quota: Pick<Quota, 'bytes' | 'alarm' | 'isUsedUp' | 'areDisksFull' | 'history'>;
   readonly space: Pick<DiskSpace, 'volumes' | 'intake' | 'isFreeing' | 'holdsCollector'>;
   readonly reports: Pick<SpaceReports, 'known' | 'successors'>;
@@ -78,6 +83,21 @@ export const quotaShares = { begin: 0.8, end: 0.75 } as const;
 export const makeRoom: Text = phrase`compact the history ("${compactCommand}", or ${setting('auto-compaction-retention')}), delete keys, or raise ${setting('quota-backend-bytes')}`;
 
 export const conditions: { readonly [key: string]: Row } = {
+  stalled(evidence) {
+    if (!evidence.stalls.isStalled) return null;
+    const outage = outageOf(evidence);
+    return {
+      what: 'this member is out of service, and sends its clients to the others',
+      cause: stallCauses[outage],
+      remedy:
+        'see its other warnings, and check its disk and network. It serves again when it has caught up',
+      fails: 'linearizable_read',
+      outage,
+      // It is normal that a member catches up after its start.
+      quietMs: evidence.member.hasCaughtUp ? 0 : 60_000,
+    };
+  },
+
   leader({ member, status, peers }) {
     if (status.leader !== null) return null;
     const quietMs = Math.max(patienceMs, 4 * member.replica.patienceMs());
@@ -195,6 +215,7 @@ export const conditions: { readonly [key: string]: Row } = {
       cause: `the hash of the keys of ${peer} differs, so it serves no clients`,
       remedy: phrase`check the disk and the memory of ${peer}, and restart it with ${rejoinSetting}, unless it has that flag. It then replaces itself${when}`,
       fails: nodes.includes(member.node) && 'data_corruption',
+      outage: nodes.includes(member.node) && 'corrupt',
       alarm: { name: 'CORRUPT', nodes },
       quietMs: whileReplaying(member),
     };
@@ -253,6 +274,18 @@ export const conditions: { readonly [key: string]: Row } = {
     return low ? nearlyFull(low) : null;
   },
 };
+
+const stallCauses = {
+  partitioned: 'it has no leader, and the other voters may have one',
+  diskFull: 'it has no disk space for the log',
+  stalled: 'it does not keep up with the log',
+} as const;
+
+function outageOf({ status, space }: Evidence): keyof typeof stallCauses {
+  if (status.leader === null) return 'partitioned';
+  const isFull = space.intake.lack !== null || space.volumes.some(({ isStalled }) => isStalled);
+  return isFull ? 'diskFull' : 'stalled';
+}
 
 /** Suppresses a warning during log replay, when the member passes through earlier states. */
 const whileReplaying = ({ hasCaughtUp }: Member): number => (hasCaughtUp ? 0 : always);

@@ -6,6 +6,7 @@
 import type { Clock } from '../../../replica/index.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problems } from '../log/problems.ts';
+import type { Outage } from '../member/outage.ts';
 import { wait } from '../pauses.ts';
 import { repeatMs } from '../space/reports.ts';
 import { type Condition, conditions, type Evidence } from './conditions.ts';
@@ -28,17 +29,20 @@ export class Health {
   #nextHandOverMs = 0;
 
   constructor(options: HealthOptions) {
-    const { clock, member, logDisk, reports } = options;
+    const { clock, member, logDisk, stalls, reports } = options;
     this.#options = options;
     let fullMs = 0;
     clock.every(lookMs, () => {
-      logDisk.look(member.replica.status(), member.replica.patienceMs());
+      const status = member.replica.status();
+      logDisk.look(status, member.replica.patienceMs());
+      stalls.poll(status);
       this.examine();
       const { successors } = reports;
       // If all disks fill at once, the reports of the others may still be on their way.
       fullMs = successors.length > 0 ? fullMs + lookMs : 0;
       if (fullMs > 1.5 * repeatMs) this.#handOver('the disk is full', successors);
       else if (logDisk.isBehindMajority) this.#handOver('the disk stalls');
+      else if (stalls.isStalled) this.#handOver('the log is not applied');
     });
   }
 
@@ -47,14 +51,25 @@ export class Health {
     const { clock, member, problems } = this.#options;
     const evidence = { ...this.#options, status: member.replica.status() };
     const nowMs = clock.now();
+    let outage: Outage | null = null;
     for (const [key, row] of Object.entries(conditions)) {
       const condition = row(evidence, this.#open.has(key));
+      if (condition?.outage) outage = condition.outage;
       const sinceMs = this.#open.get(key)?.sinceMs ?? nowMs;
       if (condition === null) this.#open.delete(key);
       else this.#open.set(key, { ...condition, sinceMs });
       problems.set(key, nowMs - sinceMs >= (condition?.quietMs ?? 0) ? condition : null);
     }
+    if (outage !== null && member.outage === null)
+      member.thresholds.onMode?.('a member is out of service');
+    member.outage = outage;
     return this.#open;
+  }
+
+  /** How long a condition has held; 0 if the last examination has not found it. */
+  durationMs(key: string): number {
+    const nowMs = this.#options.clock.now();
+    return nowMs - (this.#open.get(key)?.sinceMs ?? nowMs);
   }
 
   get alarms(): Alarm[] {
@@ -81,8 +96,10 @@ export class Health {
   }
 
   #handOver(reason: string, among?: readonly string[]): void {
-    const { clock, log, member, peers } = this.#options;
-    const successor = peers.guard.successors.find((node) => among?.includes(node) ?? true);
+    const { clock, log, member, peers, stalls } = this.#options;
+    const successor = peers.guard.successors.find(
+      (node) => among?.includes(node) ?? !stalls.hasNoticeFrom(node),
+    );
     if (successor === undefined || clock.now() < this.#nextHandOverMs) return;
     // Writes wait during an attempt, for up to one election timeout.
     this.#nextHandOverMs = clock.now() + 4 * member.replica.patienceMs();

@@ -36,6 +36,7 @@ interface Waiting {
 export class LogDisk {
   /** Whether this disk stalls, while a majority writes the same entries several times faster. */
   isBehindMajority = false;
+  #behindAtMs = Number.NEGATIVE_INFINITY;
   #waiting: Waiting[] = [];
   #slowSyncs = 0;
   #sign: { readonly cause: string; readonly atMs: number } | null = null;
@@ -83,11 +84,16 @@ export class LogDisk {
     }
     const limits = waiting.map(({ majorityMs }) => worseFactor * majorityMs);
     this.isBehindMajority = ownMs >= Math.max(stallMs, electionMs, ...limits);
+    if (this.isBehindMajority) this.#behindAtMs = this.#clock.now();
     if (ownMs >= stallMs) this.#note(`a write to the log has stalled for ${ownMs / 1000} s`);
   }
 
   #note(cause: string): void {
     this.#sign = { cause, atMs: this.#clock.now() };
+  }
+
+  get wasRecentlyBehind(): boolean {
+    return this.#clock.now() - this.#behindAtMs < calmMs;
   }
 
   /** Why the disk counts as slow, or null. */

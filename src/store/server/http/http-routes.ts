@@ -162,7 +162,8 @@ async function faultOf(member: Member, health: Health, query: URLSearchParams): 
   // Liveness probes use `serializable=true`.
   if (query.get('serializable') === 'true')
     return health.examine().has('restore') ? 'RESTORE NOT FINISHED' : '';
-  if (!(await isLinearizable(member))) return 'RAFT NO LEADER';
+  if (health.examine().has('leader')) return 'RAFT NO LEADER';
+  if (await isReadLate(member, health)) return 'RAFT NO LEADER';
   return health.obstacles.find(({ alarm }) => alarm === undefined)?.what ?? '';
 }
 
@@ -172,7 +173,7 @@ const liveChecks: readonly Check[] = ['serializable_read'];
 /** The reason for each check that fails. The read comes first, so that the conditions are those of the newest state. */
 async function failedChecks(member: Member, health: Health, asked: readonly Check[]) {
   const failed = new Map<Check, string>();
-  if (asked.includes('linearizable_read') && !(await isLinearizable(member)))
+  if (asked.includes('linearizable_read') && (await isReadLate(member, health)))
     failed.set('linearizable_read', 'no quorum has confirmed a read in time');
   for (const { fails, what } of health.examine().values()) if (fails) failed.set(fails, what);
   return failed;
@@ -187,10 +188,12 @@ function probe(asked: readonly Check[], failed: Map<Check, string>, isVerbose: b
   return text(isOk ? 200 : 503, `${lines.join('')}${isOk ? 'ok' : 'not ok'}\n`);
 }
 
-function isLinearizable(member: Member): Promise<boolean> {
+/** Tries a linearizable read, unless a condition already fails that check. */
+async function isReadLate(member: Member, health: Health): Promise<boolean> {
+  if (health.obstacles.some(({ fails }) => fails === 'linearizable_read')) return false;
   return new Promise((resolve) => {
     const timeoutMs = Math.max(healthTimeoutMs, 2 * member.replica.patienceMs());
-    const call = { timeoutMs, fail: () => resolve(false) };
-    queryAfterRestore(member, () => resolve(true), call);
+    const call = { timeoutMs, fail: () => resolve(true) };
+    queryAfterRestore(member, () => resolve(false), call);
   });
 }

@@ -140,7 +140,7 @@ function isReadOnly({ success, failure }: ReceivedTxn): boolean {
 }
 
 /** Whether all operations of a transaction allow stale reads. Compares have no such flag. */
-function isSerializable({ success, failure }: ReceivedTxn): boolean {
+export function isSerializable({ success, failure }: ReceivedTxn): boolean {
   const operations = [...success, ...failure];
   return operations.length > 0 && operations.every((each) => each.requestRange?.serializable);
 }

@@ -16,17 +16,21 @@ import {
 import type { KeyValue } from '../../api/kv.ts';
 import type { Admission } from '../kv/admission.ts';
 import type { Member } from '../member/member.ts';
+import { interrupted } from '../member/outage.ts';
 import { grpcErrorOf, type Methods, unary } from '../net/unary.ts';
 import { type Candidacy, fault, type Locks } from './locks.ts';
 
 export function concurrencyServices(member: Member, all: Locks, admission: Admission): Methods {
-  const waiting = (handle: Handler): Method =>
-    unary((bytes, call) => run(all, handle, bytes, call));
+  const run = (handle: Handler, request: Buffer, call: UnaryCall): void => {
+    handle(Buffer.from(request), all.as(call), signalOf(member, call)).then(
+      (parts) => call.reply(...parts),
+      (error) => call.fail(clientErrorOf(error)),
+    );
+  };
+  const waiting = (handle: Handler): Method => unary((bytes, call) => run(handle, bytes, call));
   const putting = (handle: Handler): Method =>
     unary((bytes, call) =>
-      admission.admit(bytes, call, { hasPut: true }, (admitted) =>
-        run(all, handle, admitted, call),
-      ),
+      admission.admit(bytes, call, { hasPut: true }, (admitted) => run(handle, admitted, call)),
     );
   return {
     '/v3lockpb.Lock/Lock': putting(async (bytes, locks, signal) => {
@@ -80,17 +84,10 @@ type Handler = (
   signal: AbortSignal,
 ) => Promise<readonly Uint8Array[]>;
 
-function run(all: Locks, handle: Handler, request: Buffer, call: UnaryCall): void {
-  handle(Buffer.from(request), all.as(call), signalOf(call)).then(
-    (parts) => call.reply(...parts),
-    (error) => call.fail(clientErrorOf(error)),
-  );
-}
-
-function signalOf(call: UnaryCall): AbortSignal {
+function signalOf(member: Member, call: UnaryCall): AbortSignal {
   const controller = new AbortController();
   const late = new GrpcError(codes.deadlineExceeded, 'context deadline exceeded');
-  call.onCancel = () => controller.abort(late);
+  call.onCancel = () => controller.abort(member.outage === null ? late : interrupted);
   call.limitTime?.();
   return controller.signal;
 }

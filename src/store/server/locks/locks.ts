@@ -31,6 +31,7 @@ import { stepByStep } from '../../mvcc/steps.ts';
 import type { LeaseTimes } from '../leases/lease-times.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
+import { interrupted } from '../member/outage.ts';
 import { sharedPauses } from '../pauses.ts';
 import type { Watch, WatchHub } from '../watches/watch-hub.ts';
 
@@ -80,6 +81,9 @@ export class Locks {
   /**
    * Creates a key, or takes the one that the lease already has, and waits until it is the first. If the
    * signal is aborted, the key is deleted again, and so is a lease that this call has granted.
+   *
+   * After an outage, the key of a client's lease stays, as after a crash. The client may have won the lock with it at
+   * another member by the time that a deletion arrives.
    */
   async win(name: string, lease: bigint, value: string, signal: AbortSignal): Promise<Victory> {
     const granted = lease === 0n ? await this.#grant() : lease;
@@ -91,7 +95,8 @@ export class Locks {
     } catch (error) {
       if (lease === 0n) this.#revoke(granted).catch(() => {});
       // Another call with the same lease may have recreated the key, so delete it only at this revision.
-      else if (candidacy !== null) this.resign(candidacy).catch(() => {});
+      else if (candidacy !== null && signal.reason !== interrupted)
+        this.resign(candidacy).catch(() => {});
       throw error;
     } finally {
       stopRenewing();

@@ -1,9 +1,10 @@
-/** Notices that a member has had no leader for longer than an election takes. */
+/** Notices that a member has had no leader for longer than an election takes, or is out of service. */
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
 import type { Member } from './member.ts';
+import { interrupted } from './outage.ts';
 
 /** A member is isolated after this many election timeouts without a leader. etcd waits for two to three. */
 const timeouts = 2.5;
@@ -14,14 +15,12 @@ const leaderlessMs = 1000;
 export class Isolation {
   readonly #waiting = new Map<Pick<UnaryCall, 'isOver'>, () => void>();
 
-  constructor({ replica }: Member, clock: Clock) {
-    let hadLeaderMs = clock.now();
+  constructor(member: Member, clock: Clock, health: { durationMs(condition: 'leader'): number }) {
     clock.every(leaderlessMs / 4, () => {
-      const nowMs = clock.now();
-      if (replica.leader !== null) hadLeaderMs = nowMs;
-      const isIsolated =
-        nowMs - hadLeaderMs >= Math.max(leaderlessMs, timeouts * replica.patienceMs());
-      for (const [call, action] of this.#waiting) {
+      const limitMs = Math.max(leaderlessMs, timeouts * member.replica.patienceMs());
+      const isIsolated = health.durationMs('leader') >= limitMs || member.outage !== null;
+      // An action may register its call again.
+      for (const [call, action] of [...this.#waiting]) {
         if (isIsolated || call.isOver) this.#waiting.delete(call);
         if (isIsolated && !call.isOver) action();
       }
@@ -54,7 +53,9 @@ export function withRequiredLeader(
     const handle: typeof method.handle = (call) => {
       if (requiresLeader(call)) {
         if (replica.leader === null) throw apiError('noLeader');
-        isolation.during(call, () => call.abort(apiError('noLeader')));
+        isolation.during(call, () =>
+          call.abort(replica.leader === null ? apiError('noLeader') : interrupted),
+        );
       }
       return method.handle(call);
     };

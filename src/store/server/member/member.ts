@@ -26,6 +26,7 @@ import { decodeResult } from '../machine/results.ts';
 import type { StoreQuery } from '../machine/store-machine.ts';
 import { encodeUserCommand } from '../machine/user-command.ts';
 import { attempt, grpcErrorOf } from '../net/unary.ts';
+import type { Outage } from './outage.ts';
 
 /**
  * The minimum timeout of a request, in milliseconds, unless its client's deadline is sooner: see `Member.timeoutMs`. A
@@ -110,6 +111,8 @@ export class Member {
   hasCaughtUp = false;
   /** False while its cluster has not admitted it, or it has lost data. Its copy then means nothing. */
   takesPart = true;
+  /** Why this member is out of service, or null. The health table decides that. */
+  outage: Outage | null = null;
   /** The damage that this member or another one has found, or null. */
   readonly damageOf: (node: string) => string | null;
   /** While true, this member leaves the end of a restore to the others: see after-restore.ts. */

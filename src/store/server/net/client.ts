@@ -105,6 +105,8 @@ export class Client implements Account {
   /** The reserve that holds this connection, if it is beyond the limit of connections. */
   reserve: ListenerKind | null = null;
   hasCalled = false;
+  /** Whether to close the connection gracefully, so that the client or its load balancer picks another member. */
+  mustReconnect = false;
   /** When it was last seen to be in use. */
   activeMs: number;
   /** When it last made progress, or nothing waited for it. */

@@ -19,6 +19,9 @@ const connectionBytes = 2 * guaranteedBytes;
 
 const lookMs = 500;
 
+/** Limits the handshakes that an outage causes, because round-robin clients come back at once. */
+const maxReconnectsPerLook = 50;
+
 /**
  * After these times without a call, a connection may be closed to make room for a new one: if it has sent nothing, if it
  * has never had a call, and otherwise. With TLS, a first call takes three round trips.
@@ -193,6 +196,7 @@ export class Clients {
     const nowMs = this.#options.clock.now();
     for (const client of this.#open) client.look(nowMs);
     this.#closeSilent();
+    this.#requestReconnects();
     const { requests, answers } = this.#pools;
     if (requests.wasShort || answers.wasShort) this.#closeStalled(nowMs);
     requests.wasShort = false;
@@ -203,6 +207,16 @@ export class Clients {
     const ordinary = [...this.#open].filter(({ reserve }) => reserve === null);
     const byUse = ordinary.sort((a, b) => a.activeMs - b.activeMs);
     for (const client of byUse.slice(0, excess)) this.#close(client);
+  }
+
+  #requestReconnects(): void {
+    let count = 0;
+    for (const client of this.#open) {
+      if (!client.mustReconnect || client.http2 === null) continue;
+      client.mustReconnect = false;
+      client.http2.close();
+      if (++count === maxReconnectsPerLook) return;
+    }
   }
 
   /** Counts checks and not time. Otherwise, after a pause of this process, all its clients would seem silent. */

@@ -71,6 +71,7 @@ export class Http1Server {
   #answer(connection: Connection, request: IncomingMessage, response: ServerResponse): void {
     const { socket, client } = connection;
     if (socket.destroyed) return;
+    if (client.mustReconnect) response.shouldKeepAlive = false;
     const bytes = bytesOf(request);
     client.calls.add(bytes);
     response.on('close', () => {

@@ -53,6 +53,11 @@ export class Intake {
     return bytes > 0 ? { kind: ignored.kind, bytes } : null;
   }
 
+  /** The index of the snapshot that most recently began to arrive, or 0. */
+  get snapshotIndex(): number {
+    return this.#snapshot.index;
+  }
+
   roomFor(kind: Lack['kind']): number {
     const { data, log } = this.#options.volumes;
     if (kind === 'tables') return data.roomFor('tables');

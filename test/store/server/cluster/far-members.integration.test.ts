@@ -105,7 +105,9 @@ test("with etcd's timer flags, a member is isolated after two to three election 
   const [, follower] = cluster.byRole;
   const member = memberAt(follower);
   let isIsolated = false;
-  new Isolation(member, cluster.world.clock).during({ isOver: false }, () => {
+  assert.ok(follower.life?.offer);
+  const { health } = follower.life.offer.services;
+  new Isolation(member, cluster.world.clock, health).during({ isOver: false }, () => {
     isIsolated = true;
   });
   cluster.hosts.partition([follower.address]);

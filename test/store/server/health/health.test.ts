@@ -33,6 +33,7 @@ function examined(electionMs = 1000) {
     node: 'a',
     hasCaughtUp: true,
     takesPart: true,
+    thresholds: {},
     machine,
     query: (read: () => void) => read(),
     supports: () => false,
@@ -62,6 +63,7 @@ function examined(electionMs = 1000) {
     leadership: new Leadership({ ...world, peers }),
     files: { damaged: null as Damaged | null, unreadable: null as ReadFailure | null },
     logDisk: new LogDisk(world.clock),
+    stalls: { isStalled: false, poll() {}, hasNoticeFrom: () => false },
     quota: new Quota(member, 100, { isShort: false }),
     space: { volumes: [], intake: { lack: null } },
     reports: { successors: [] },
@@ -210,8 +212,8 @@ test('the quota and alarms are reported while they last', async () => {
   assert.match(problems.open[0]?.remedy ?? '', /as soon as all members and learners/);
 });
 
-test('a member that refuses its clients is not healthy: its keys are wrong, or it is a learner', async () => {
-  const { member, machine, health } = examined();
+test('a member that refuses its clients is not healthy: it is corrupt, a learner, or stalled', async () => {
+  const { member, machine, health, stalls } = examined();
   const roster = (corrupt: string[], isLearner = false): void => {
     const members = [{ node: 'a', name: 'a', peerURLs: [], clientURLs: [], isLearner }];
     machine.roster = new Roster({ members, removed: [], corrupt });
@@ -243,6 +245,7 @@ test('a member that refuses its clients is not healthy: its keys are wrong, or i
   assert.deepEqual(await ask('/readyz'), [200, 'ok\n']);
   roster(['a', 'b']);
   assert.deepEqual(await ask('/health'), [503, '{"health":"false","reason":"ALARM CORRUPT"}']);
+  assert.equal(member.outage, 'corrupt');
   const [status, body] = await ask('/readyz');
   assert.equal(status, 503);
   assert.match(body, /^\[-\]data_corruption failed$/m);
@@ -254,4 +257,9 @@ test('a member that refuses its clients is not healthy: its keys are wrong, or i
   roster([], true);
   await health.whenReady();
   assert.equal((await ask('/readyz/non_learner'))[0], 503);
+  roster([]);
+  stalls.isStalled = true;
+  member.query = () => assert.fail('a probe waits for a read');
+  for (const target of ['/readyz', '/health'])
+    assert.match((await ask(target))[1], /out of service/);
 });

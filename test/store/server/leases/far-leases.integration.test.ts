@@ -118,7 +118,7 @@ test('a leader that is cut off renews nothing, and a follower asks the next one'
   cluster.hosts.partition([leader.address]);
   const refused = assert.rejects(
     cluster.begin(leader, keepAlive, api.leaseRequest.encode({ ID })),
-    /no leader/,
+    /out of service/,
   );
   assert.equal(await renew(cluster, follower, ID, 3000), 5);
   await cluster.within(8000, refused);

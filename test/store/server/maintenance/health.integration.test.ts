@@ -24,7 +24,7 @@ test('an address for metrics tells of health, and of no keys', async () => {
   assert.doesNotMatch(await read('/'), /<html/);
 });
 
-test('over gRPC, a member serves also without a leader', async () => {
+test('over gRPC, a member serves also when the others are stopped', async () => {
   const members = await Members.start(3);
   await Promise.all([members.kill(1), members.kill(2)]);
   const client = await GrpcClient.connect(members.ports[0] ?? 0);

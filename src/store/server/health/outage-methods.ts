@@ -1,0 +1,54 @@
+/** The calls that a member still serves while it is out of service. */
+
+import { historyMethod, listMethod, spaceMethod } from '../../api/browsing.ts';
+import { doctorMethod } from '../../api/doctor.ts';
+import { deleteRangeRequest, rangeRequest } from '../../api/kv.ts';
+import { drainMethod, memberListRequest, snapshotMethod } from '../../api/maintenance.ts';
+import { isSerializable } from '../kv/kv-service.ts';
+import { receivedTxn } from '../machine/writes.ts';
+import type { Outage } from '../member/outage.ts';
+
+/** The methods that inspect or maintain this very member, and the login for them. */
+export const alwaysServed: ReadonlySet<string> = new Set([
+  '/grpc.health.v1.Health/Check',
+  '/grpc.health.v1.Health/Watch',
+  '/etcdserverpb.Auth/Authenticate',
+  ...['Status', 'Alarm', 'Defragment', 'Hash', 'HashKV', 'MoveLeader'].map(
+    (name) => `/etcdserverpb.Maintenance/${name}`,
+  ),
+  doctorMethod,
+  drainMethod,
+  historyMethod,
+  listMethod,
+  spaceMethod,
+]);
+
+/** The streams that need no log once they have begun. */
+export const neverInterrupted: ReadonlySet<string> = new Set([snapshotMethod]);
+
+export type IsServed = (outage: Outage, request: Buffer) => boolean;
+
+/** A partitioned member cannot know whether its copy is the last one, so that copy stays readable. */
+const isPartitioned = (outage: Outage): boolean => outage === 'partitioned';
+
+/** A full member still forwards the calls that free space, and the leader sends their results. */
+const isFull = (outage: Outage): boolean => outage === 'diskFull';
+
+const isLocalRange: IsServed = (outage, request) =>
+  isPartitioned(outage) && rangeRequest.decode(request).serializable;
+
+/** The methods that serve some requests. Each takes a single request. */
+export const servedInOutage: { readonly [path: string]: IsServed } = {
+  '/etcdserverpb.Cluster/MemberList': (_, request) =>
+    !memberListRequest.decode(request).linearizable,
+  '/etcdserverpb.KV/Range': isLocalRange,
+  '/etcdserverpb.KV/RangeStream': isLocalRange,
+  '/etcdserverpb.KV/Txn': (outage, request) =>
+    isPartitioned(outage) && isSerializable(receivedTxn.decode(request)),
+  [snapshotMethod]: isPartitioned,
+  '/etcdserverpb.KV/Compact': isFull,
+  '/etcdserverpb.Lease/LeaseRevoke': isFull,
+  // The leader does not send large results.
+  '/etcdserverpb.KV/DeleteRange': (outage, request) =>
+    isFull(outage) && !deleteRangeRequest.decode(request).prevKv,
+};

@@ -1,0 +1,159 @@
+/**
+ * Detects that this member is stalled while others may be serving.
+ *
+ * The evidence is a probe, which is a linearizable read. It needs a leader and an applied log, so it covers every cause.
+ * A member whose probe is late notifies the others, which then probe too. So all members learn of a stall that they
+ * share. A member that sends no notice counts as healthy, because it may be behind a partition, or of an older version.
+ */
+
+import { hasQuorum, membersOf, type RaftStatus } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { Peers } from '../cluster/peers.ts';
+import type { Member } from '../member/member.ts';
+import { quorumWaitMs } from '../member/waits.ts';
+import { wait } from '../pauses.ts';
+import type { Intake } from '../space/intake.ts';
+import { type LogDisk, lookMs } from './log-disk.ts';
+
+/** A member is stalled after this many election timeouts. Streams that require a leader end earlier. */
+const timeouts = 3;
+
+/** A probe is late after this time without progress. It is fixed, because the timeouts of members differ. */
+const lateMs = 2 * lookMs;
+
+/** A stall within this time after a recovery is a relapse. */
+const relapseMs = 60_000;
+
+const retryMs = 50;
+
+const probe = { kind: 'query', query(): void {} } as const;
+
+export interface StallDetectorOptions {
+  readonly member: Member;
+  readonly peers: Pick<Peers, 'guard' | 'isStopped'>;
+  readonly intake: Pick<Intake, 'lack' | 'snapshotIndex'>;
+  readonly logDisk: Pick<LogDisk, 'wasRecentlyBehind'>;
+  readonly clock: Clock;
+  /** Calls `receive` at another member. The message may be lost. */
+  readonly notify: (node: string) => void;
+}
+
+export class StallDetector {
+  /** Stays true until the member has caught up, or the others stall too. */
+  isStalled = false;
+  readonly #options: StallDetectorOptions;
+  /** The age of each member's last notice. Times are counted in polls, so a pause of the process adds nothing. */
+  readonly #noticeAgesMs = new Map<string, number>();
+  #isProbing = false;
+  /** How long the probe has waited without progress. */
+  #waitedMs = 0;
+  /** The last part of that time, in which other members may have served. */
+  #aloneMs = 0;
+  #recoveredAtMs = Number.NEGATIVE_INFINITY;
+  #previous = { appliedIndex: 0, commitIndex: 0, revision: 0 };
+
+  constructor(options: StallDetectorOptions) {
+    this.#options = options;
+  }
+
+  receive(from: string): void {
+    this.#noticeAgesMs.set(from, 0);
+  }
+
+  hasNoticeFrom(node: string): boolean {
+    return this.#noticeAgesMs.has(node);
+  }
+
+  /** Must be called every `lookMs`. */
+  poll(status: RaftStatus): void {
+    const { member } = this.#options;
+    this.#expireNotices();
+    if (this.#isProbing) this.#wait(status);
+    else if (this.#needsProbe(status)) void this.#probeUntilHealthy();
+    this.#previous = {
+      appliedIndex: status.appliedIndex,
+      commitIndex: Math.max(status.commitIndex, status.leaderCommit),
+      revision: member.machine.keys.revision,
+    };
+  }
+
+  #expireNotices(): void {
+    for (const [node, ageMs] of this.#noticeAgesMs) {
+      if (ageMs >= quorumWaitMs(this.#options.member)) this.#noticeAgesMs.delete(node);
+      else this.#noticeAgesMs.set(node, ageMs + lookMs);
+    }
+  }
+
+  /** An idle, healthy member sends no probes. */
+  #needsProbe(status: RaftStatus): boolean {
+    if (this.#isBehind(status)) return true;
+    return this.#options.member.replica.openRequests > 0 || this.#noticeAgesMs.size > 0;
+  }
+
+  #isBehind({ leader, appliedIndex }: RaftStatus): boolean {
+    return leader === null || appliedIndex < this.#previous.commitIndex;
+  }
+
+  async #probeUntilHealthy(): Promise<void> {
+    const { clock, logDisk } = this.#options;
+    const isRelapse = clock.now() - this.#recoveredAtMs < relapseMs;
+    // Otherwise a member with a very slow disk would return after each sync.
+    const mayFlap = (): boolean => this.isStalled && isRelapse && logDisk.wasRecentlyBehind;
+    this.#isProbing = true;
+    while (!(await this.#probe()) || mayFlap()) await wait(clock, retryMs);
+    if (this.isStalled) this.#recoveredAtMs = clock.now();
+    this.#isProbing = false;
+    this.#waitedMs = 0;
+    this.#aloneMs = 0;
+    this.isStalled = false;
+  }
+
+  /** Resolves to whether the member is healthy. */
+  async #probe(): Promise<boolean> {
+    const { member, clock } = this.#options;
+    const startMs = clock.now();
+    const { kind } = await member.replica.submit(probe, Number.POSITIVE_INFINITY);
+    // After a slow probe, the member may still lack all that was committed meanwhile.
+    if (this.isStalled) return kind === 'done' && clock.now() - startMs <= quorumWaitMs(member);
+    // A probe that is shed under overload is no evidence of a stall.
+    return kind === 'done' || !this.#isBehind(member.replica.status());
+  }
+
+  #wait(status: RaftStatus): void {
+    const { member, notify } = this.#options;
+    const isWaiting = this.isStalled || !(this.#isApplying(status) || this.#isReceiving(status));
+    const isAlone = isWaiting && this.#mayOthersServe(status);
+    this.#waitedMs = isWaiting ? this.#waitedMs + lookMs : 0;
+    this.#aloneMs = isAlone ? this.#aloneMs + lookMs : 0;
+    if (!isAlone) this.isStalled = false;
+    else if (this.#aloneMs >= timeouts * quorumWaitMs(member)) this.isStalled = true;
+    if (this.#waitedMs < lateMs) return;
+    for (const node of membersOf(status.membership)) if (node !== member.node) notify(node);
+  }
+
+  /** Whether the member works off a backlog. The revision also advances within a long batch of entries. */
+  #isApplying({ appliedIndex }: RaftStatus): boolean {
+    const previous = this.#previous;
+    if (previous.appliedIndex >= previous.commitIndex) return false;
+    const { revision } = this.#options.member.machine.keys;
+    return appliedIndex > previous.appliedIndex || revision > previous.revision;
+  }
+
+  /** Whether the member only waits for large entries on a slow link. */
+  #isReceiving({ leader, appliedIndex, commitIndex }: RaftStatus): boolean {
+    const { member, intake, clock } = this.#options;
+    if (leader === null || intake.lack !== null) return false;
+    if (appliedIndex < Math.max(commitIndex, intake.snapshotIndex)) return false;
+    return clock.now() < member.replica.slowUntilMs;
+  }
+
+  #mayOthersServe({ id, leader, membership }: RaftStatus): boolean {
+    const { peers } = this.#options;
+    const mayServe = (node: string): boolean =>
+      node !== id && !this.hasNoticeFrom(node) && !peers.isStopped(node);
+    if (leader === null) return hasQuorum(membership, mayServe);
+    const isRunning = (node: string): boolean =>
+      node === leader || peers.guard.connectedMs(node) !== null;
+    return membership.voters.some((node) => mayServe(node) && isRunning(node));
+  }
+}

@@ -1,0 +1,292 @@
+/** Members that cannot apply the log, on virtual time. */
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { Connection } from '../../../../src/lab/simulate/store/connection.ts';
+import { Dice } from '../../../../src/lab/simulate/store/dice.ts';
+import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
+import { authenticateRequest } from '../../../../src/store/api/auth.ts';
+import { leaderRequest, lockRequest } from '../../../../src/store/api/concurrency.ts';
+import { doctorMethod } from '../../../../src/store/api/doctor.ts';
+import {
+  compactionRequest,
+  deleteRangeRequest,
+  putRequest,
+  rangeRequest,
+  rangeResponse,
+} from '../../../../src/store/api/kv.ts';
+import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
+import { healthCheckResponse } from '../../../../src/store/api/maintenance.ts';
+import { watchCreateRequest, watchRequest } from '../../../../src/store/api/watch.ts';
+import { MemberState } from '../../../../src/store/server/state/member-state.ts';
+import { FarCluster, type FarOptions, memberAt } from '../far-cluster.ts';
+
+const empty = new Uint8Array(0);
+const read = rangeRequest.encode({ key: 'key' });
+const localRead = rangeRequest.encode({ key: 'key', serializable: true });
+const watch = watchRequest.encode({ createRequest: watchCreateRequest.create({ key: 'key' }) });
+const rejected = /etcdserver: (no leader|unhealthy cluster)$/;
+const lockPath = '/v3lockpb.Lock/Lock';
+
+async function found(options: Partial<FarOptions> = {}): Promise<FarCluster> {
+  const thresholds = {
+    reserveBytes: 40_000,
+    leastFileBytes: 1000,
+    memtableBytes: 20_000,
+    segmentBytes: 20_000,
+  };
+  const cluster = await FarCluster.found({ size: 3, linkOf: () => ({}), thresholds, ...options });
+  await cluster.pass(1000);
+  return cluster;
+}
+
+const call = (cluster: FarCluster, ...what: Parameters<FarCluster['begin']>): Promise<Buffer> =>
+  cluster.within(2000, cluster.begin(...what), what[1]);
+
+function keepWriting(cluster: FarCluster, machine: Machine, bytes = 5000): () => void {
+  const dice = new Dice(1);
+  return cluster.world.clock.every(100, () => {
+    const request = putRequest.encode({ key: 'key', value: dice.bytes(bytes).toString('latin1') });
+    cluster.begin(machine, 'KV/Put', request).catch(() => {});
+  });
+}
+
+/** Begins a call that stays open. */
+function open({ life }: Machine, path: string, request: Uint8Array) {
+  assert.ok(life?.offer);
+  const result = { path, messages: [] as Buffer[], error: '' };
+  const sender = new Connection(life, life.offer, Number.POSITIVE_INFINITY).call(path, {
+    caller: null,
+    timeoutMs: Number.POSITIVE_INFINITY,
+    onMessage: (message) => result.messages.push(message),
+    onEnd: (error) => {
+      result.error = `${error?.code}: ${error?.message}`;
+    },
+  });
+  sender.send(request);
+  return result;
+}
+
+const outagesOf = ({ world }: FarCluster): number =>
+  world.reached.get('a member is out of service') ?? 0;
+
+/** Makes each batch of commands wait. */
+function delayCommands(t: TestContext, { life }: Machine, delay: () => Promise<void>): void {
+  assert.ok(life?.offer);
+  const { machine } = life.offer;
+  const { prepare } = MemberState.prototype;
+  t.mock.method(MemberState.prototype, 'prepare', function (this: MemberState) {
+    if (this.machine !== machine) return prepare.call(this);
+    return delay().then(() => prepare.call(this));
+  });
+}
+
+/** Each begins a fault, and returns a function that ends it. */
+const faults = {
+  'a full disk'({ volume }) {
+    volume.fill(true);
+    return () => volume.release();
+  },
+  'a frozen disk': ({ volume }) => volume.freeze(),
+  'a hung state machine'(machine, { world }, t) {
+    let isOver = false;
+    delayCommands(t, machine, () => world.when(() => isOver));
+    return () => {
+      isOver = true;
+    };
+  },
+  'a partition'({ address }, { hosts }) {
+    hosts.partition([address]);
+    return () => hosts.partition([]);
+  },
+} satisfies Record<string, (machine: Machine, cluster: FarCluster, t: TestContext) => () => void>;
+
+for (const [fault, begin] of Object.entries(faults)) {
+  for (const role of ['leader', 'follower']) {
+    test(`a ${role} with ${fault} ends and rejects calls, until it has caught up`, async (t) => {
+      const cluster = await found();
+      const [leader, follower] = cluster.byRole;
+      const [victim, other] = role === 'leader' ? [leader, follower] : [follower, leader];
+      const lock = lockRequest.encode({ name: 'lock' });
+      await call(cluster, other, lockPath, lock);
+      const requests = [
+        ['/etcdserverpb.Watch/Watch', watch],
+        ['/etcdserverpb.Lease/LeaseKeepAlive', leaseRequest.encode({ ID: 1n })],
+        ['/v3electionpb.Election/Observe', leaderRequest.encode({ name: 'lock' })],
+        ['/v3electionpb.Election/Campaign', lock],
+        [lockPath, lock],
+      ] as const;
+      const calls = requests.map(([path, request]) => open(victim, path, request));
+      const health = open(victim, '/grpc.health.v1.Health/Watch', empty);
+      await cluster.pass(100);
+
+      const end = begin(victim, cluster, t);
+      keepWriting(cluster, other);
+      await cluster.pass(2500);
+      calls.push(open(victim, '/etcdserverpb.KV/Range', read));
+      await cluster.pass(3500);
+
+      for (const { path, error } of calls) assert.match(error, /^14: .* out of service/, path);
+      const put = ['KV/Put', putRequest.encode({ key: 'rejected' })] as const;
+      for (const [path, request] of [...requests, put, ['KV/Range', read] as const])
+        await assert.rejects(call(cluster, victim, path, request), rejected);
+      await call(cluster, victim, 'Maintenance/Status', empty);
+      await cluster.within(5000, cluster.begin(victim, doctorMethod, empty));
+      await call(cluster, other, 'KV/Put', putRequest.encode({ key: 'key' }));
+
+      end();
+      await cluster.until('the recovery', () => health.messages.length === 3, 15_000);
+      const request = rangeRequest.encode({ key: 'rejected' });
+      assert.equal((await cluster.call(2000, victim, 'KV/Range', request, rangeResponse)).count, 0);
+      const statuses = health.messages.map((bytes) => healthCheckResponse.decode(bytes).status);
+      assert.deepEqual([statuses, outagesOf(cluster)], [[1, 2, 1], 1]);
+    });
+  }
+}
+
+for (const fault of ['a full disk', 'a frozen disk', 'a hung state machine'] as const) {
+  test(`no member leaves service if all have ${fault}`, async (t) => {
+    const cluster = await found();
+    keepWriting(cluster, cluster.byRole[1]);
+    for (const machine of cluster.machines) faults[fault](machine, cluster, t);
+    await cluster.pass(10_000);
+    assert.equal(outagesOf(cluster), 0);
+  });
+}
+
+test('a member stays in service if the others are stopped', async () => {
+  const cluster = await found();
+  for (const machine of cluster.machines.slice(1)) machine.kill(false);
+  await cluster.pass(20_000);
+  assert.equal(outagesOf(cluster), 0);
+});
+
+test('a follower that applies slowly stays in service', async (t) => {
+  const cluster = await found();
+  const [leader, follower] = cluster.byRole;
+  delayCommands(t, follower, () => cluster.world.sleep(1500));
+  keepWriting(cluster, leader, 10);
+  await cluster.pass(30_000);
+  assert.ok(memberAt(follower).revision < memberAt(leader).revision - 10);
+  assert.equal(outagesOf(cluster), 0);
+});
+
+test('a follower with a very slow disk does not flap', async () => {
+  const cluster = await found({ thresholds: { segmentBytes: 20_000 } });
+  const [leader, follower] = cluster.byRole;
+  const speedUp = follower.volume.slowDown(2500);
+  keepWriting(cluster, leader, 10);
+  await cluster.pass(60_000);
+  assert.equal(outagesOf(cluster), 2);
+  speedUp();
+  await cluster.until('the recovery', () => memberAt(follower).outage === null, 20_000);
+});
+
+test('a follower that sheds all requests stays in service', async (t) => {
+  const cluster = await found();
+  const { replica } = memberAt(cluster.byRole[1]);
+  t.mock.getter(replica, 'openRequests', () => Number.POSITIVE_INFINITY);
+  await cluster.pass(10_000);
+  assert.equal(outagesOf(cluster), 0);
+});
+
+test('a follower that restarts on a full disk answers Status', async () => {
+  const cluster = await found();
+  const [leader, follower] = cluster.byRole;
+  follower.volume.fill(false);
+  keepWriting(cluster, leader);
+  await cluster.pass(3000);
+  follower.kill(false);
+  follower.start();
+  await cluster.until('the open port', () => Boolean(follower.life?.offer), 10_000);
+  await call(cluster, follower, 'Maintenance/Status', empty);
+  await assert.rejects(call(cluster, follower, 'KV/Range', read), rejected);
+});
+
+test('a partitioned member rejects waiting and new logins', async () => {
+  const cluster = await found();
+  const [, follower] = cluster.byRole;
+  const request = authenticateRequest.encode({ name: 'user' });
+  const logIn = () => cluster.begin(follower, 'Auth/Authenticate', request);
+  cluster.hosts.partition([follower.address]);
+  await assert.rejects(cluster.within(4500, logIn()), /Authenticate: .* no leader/);
+  await assert.rejects(cluster.within(10, logIn()), /Authenticate: .* no leader/);
+});
+
+test('a follower is out of service during a long snapshot transfer', async () => {
+  const linkOf: FarOptions['linkOf'] = (...ends) =>
+    ends.join().includes('n3') ? { bitsPerSecond: 1e6 } : {};
+  const cluster = await found({
+    linkOf,
+    flags: ['--snapshot-count=10', '--snapshot-catchup-entries=1'],
+  });
+  const [first, , far] = cluster.machines as [Machine, Machine, Machine];
+  cluster.hosts.partition([far.address]);
+  const stop = keepWriting(cluster, first, 10_000);
+  await cluster.pass(20_000);
+  stop();
+  cluster.hosts.partition([]);
+  await cluster.until('the contact', () => memberAt(far).replica.leader !== null);
+  await cluster.pass(5000);
+  await assert.rejects(call(cluster, far, 'KV/Range', read), rejected);
+  await cluster.until('the recovery', () => memberAt(far).outage === null);
+  assert.deepEqual([far.life?.counts.snapshots, outagesOf(cluster)], [1, 1]);
+});
+
+test('a full follower serves the calls that free space, but no stale reads', async () => {
+  const cluster = await found();
+  const [leader, follower] = cluster.byRole;
+  follower.volume.fill(true);
+  keepWriting(cluster, leader);
+  await cluster.until('the outage', () => memberAt(follower).outage === 'diskFull');
+  await assert.rejects(call(cluster, follower, 'KV/Range', localRead), rejected);
+  await call(cluster, follower, 'KV/DeleteRange', deleteRangeRequest.encode({ key: 'key' }));
+  const { revision } = memberAt(leader);
+  await call(cluster, follower, 'KV/Compact', compactionRequest.encode({ revision }));
+  await call(cluster, follower, 'Maintenance/Alarm', empty);
+  await cluster.within(5000, cluster.begin(follower, 'Maintenance/Defragment', empty));
+});
+
+test('a partitioned member serves serializable reads', async () => {
+  const cluster = await found();
+  const [, follower] = cluster.byRole;
+  cluster.hosts.partition([follower.address]);
+  await cluster.until('the outage', () => memberAt(follower).outage === 'partitioned');
+  await call(cluster, follower, 'KV/Range', localRead);
+  await call(cluster, follower, 'KV/RangeStream', localRead);
+});
+
+test('an interrupted Lock does not delete the key with which its client wins elsewhere', async () => {
+  const cluster = await found();
+  const [leader, follower] = cluster.byRole;
+  const lockWith = (lease: bigint) => lockRequest.encode({ name: 'lock', lease });
+  for (const ID of [1n, 2n])
+    await call(cluster, leader, 'Lease/LeaseGrant', leaseGrantRequest.encode({ ID, TTL: 60 }));
+  await call(cluster, leader, lockPath, lockWith(1n));
+  const waiter = open(follower, lockPath, lockWith(2n));
+  await cluster.pass(100);
+  cluster.hosts.partition([follower.address]);
+  await cluster.until('the interruption', () => waiter.error !== '');
+  await call(cluster, leader, 'Lease/LeaseRevoke', leaseRequest.encode({ ID: 1n }));
+  await call(cluster, leader, lockPath, lockWith(2n));
+
+  cluster.hosts.partition([]);
+  await cluster.pass(10_000);
+
+  const request = rangeRequest.encode({ key: 'lock/2' });
+  assert.equal((await cluster.call(1000, leader, 'KV/Range', request, rangeResponse)).count, 1);
+});
+
+test('a full follower revokes the lease that it has granted for a waiting Lock', async () => {
+  const cluster = await found();
+  const [leader, follower] = cluster.byRole;
+  const lock = lockRequest.encode({ name: 'lock' });
+  await call(cluster, leader, lockPath, lock);
+  open(follower, lockPath, lock);
+  const leaseCount = (): number => [...memberAt(leader).machine.leases.all()].length;
+  await cluster.until('the grant', () => leaseCount() === 2);
+  await cluster.pass(100);
+  follower.volume.fill(true);
+  keepWriting(cluster, leader);
+  await cluster.until('the revocation', () => leaseCount() === 1, 6000);
+});

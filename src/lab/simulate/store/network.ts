@@ -89,6 +89,11 @@ export const failoverMs = (network: Network): number =>
   2 * Math.max(network.electionMs, network.links.size > 0 ? slowPatienceMs : 0) +
   3 * answerMs(network);
 
+/** The time limit until the clients of a stalled member are served by another one. */
+export const outageMs = (network: Network): number =>
+  5 * Math.max(1000, network.electionMs, network.links.size > 0 ? slowPatienceMs : 0) +
+  3 * answerMs(network);
+
 /** For this long after its end, a fault may still break connections and cause elections. */
 export const aftermathMs = (network: Network): number =>
   silenceMs + maxRetryMs + failoverMs(network);

@@ -36,7 +36,7 @@ export const faults: { readonly [kind in FaultKind]: Begin } = {
 };
 
 export interface Fault {
-  readonly kind: FaultKind;
+  readonly kind: FaultKind | 'a partition';
   readonly target: 'leader' | 'follower' | 'learner' | 'all';
   /** Whether the affected members restart during the fault. */
   readonly restarts: boolean;
@@ -59,6 +59,12 @@ export function drawPassingFault(dice: Dice): PassingFault {
       isGraceful: dice.chance(0.5),
       keepsDisks: dice.chance(0.4),
       keepsAddresses: dice.chance(0.6),
+    };
+  if (dice.chance(0.15))
+    return {
+      kind: 'a partition',
+      target: dice.one(['leader', 'follower'] as const),
+      restarts: false,
     };
   return {
     kind: dice.one(Object.keys(faults) as FaultKind[]),

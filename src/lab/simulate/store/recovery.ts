@@ -8,8 +8,9 @@ import { attemptAt } from './attempt.ts';
 import type { Client, Scene } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import { Dice } from './dice.ts';
+import { FailoverClient } from './failover-client.ts';
 import type { Machine } from './machine.ts';
-import { aftermathMs, answerMs, transferMs } from './network.ts';
+import { aftermathMs, answerMs, outageMs, transferMs } from './network.ts';
 import { put, range } from './operations.ts';
 import { plainCall } from './other-calls.ts';
 import { type Fault, faults, type PassingFault, type Replacement } from './passing-faults.ts';
@@ -20,6 +21,7 @@ const rules = {
   recovery: 'a fault that has passed leaves nothing',
   elections: 'a shared fault causes no series of elections',
   minority: 'a minority never stops the others',
+  service: 'a shared fault leaves members in service',
   replacement: 'a rolling replacement keeps the majority',
 } as const;
 
@@ -60,13 +62,18 @@ export class Recovery {
     const excused = isSideFault(kind) && !restarts ? [] : victims;
     const endings = victims.flatMap((machine) => {
       world.tell(`${machine.name} has ${kind}`);
-      const end = faults[kind](machine, new Dice(seed));
+      const end =
+        kind === 'a partition'
+          ? this.#cluster.cutOff(machine)
+          : faults[kind](machine, new Dice(seed));
       return excused.includes(machine) ? [troubles.begin(machine.name), end] : end;
     });
     if (restarts) for (const machine of victims) this.#cluster.interrupt(machine, this.#dice);
     const failoverMs = target === 'leader' ? this.#aftermathMs + plan.network.electionMs : 0;
     const lastingMs = this.#dice.one([0.4, 3, 10]) * this.#aftermathMs;
+    const stopChecking = this.#checkService(victims, failoverMs);
     await this.#work(rules.minority, excused, lastingMs, failoverMs);
+    stopChecking();
     world.tell('the passing fault ends');
     for (const end of endings) end();
     await this.#awaitReadiness();
@@ -79,6 +86,21 @@ export class Recovery {
     if (target === 'all' && machines.length > 1 && (needed > 0 ? leaders - needed : terms) > 1)
       world.break(rules.elections, `${terms} terms and ${leaders} leaders with ${kind}`);
     world.reach(`a fault of ${target === 'all' ? 'all members' : 'one member'} passes`);
+  }
+
+  /** Clients must leave a faulty minority within a few election timeouts. Returns a function that ends the check. */
+  #checkService(victims: readonly Machine[], failoverMs: number): () => void {
+    const { world, plan } = this.#scene;
+    const survivors = this.#survivors(victims);
+    if (survivors.length === 0) {
+      return world.clock.every(250, () => {
+        if (this.#cluster.machines.every(({ life }) => life?.member?.outage))
+          world.break(rules.service, 'all members are out of service');
+      });
+    }
+    const limitMs = failoverMs + outageMs(plan.network);
+    const client = new FailoverClient(this.#scene, [...victims, ...survivors], limitMs);
+    return () => client.stop();
   }
 
   #victims(target: Fault['target']): readonly Machine[] {

@@ -10,6 +10,7 @@
  *     client.ts, watch-stream.ts, *-calls.ts  compare each answer with these
  *     trial.ts, steady-clients.ts             demand progress on the drawn links
  *     passing-faults.ts, recovery.ts          transient faults, from which members must recover fully
+ *     failover-client.ts                      a client of all members, which a stalled member must not hold
  *     elections.ts, copies.ts                 find needless elections, and large messages that are sent twice
  *     space-rules.ts, weighing.ts, relief.ts  check what members do about full disks, and follow their advice
  *     exemptions.ts                           the exceptions to these checks

@@ -62,7 +62,7 @@ export class WatchStream {
   }
 
   /** Whether each watch is known to have all events up to a revision. */
-  #hasAllUntil(revision: number): boolean {
+  hasAllUntil(revision: number): boolean {
     const watches = [...this.#watches.values()];
     // A member sends no progress notification while one watch of the stream begins in the future.
     if (!this.isOpen || watches.some(({ from }) => from > revision + 1)) return true;
@@ -80,7 +80,7 @@ export class WatchStream {
     const { world, ledger } = this.client.scene;
     for (;;) {
       this.askProgress();
-      if (this.#hasAllUntil(ledger.model.state.revision)) return true;
+      if (this.hasAllUntil(ledger.model.state.revision)) return true;
       await world.sleep(20);
     }
   }

@@ -9,6 +9,10 @@ import { type Direction, directedPlan, filling, healing, oneSmaller, repeat } fr
 /** If the last test misses a mode, add a plan that leads to it. */
 const rareModes: readonly (readonly [readonly Reached[], Direction])[] = [
   [
+    ['a member is out of service'],
+    { passingFaults: [{ kind: 'a partition', target: 'follower', restarts: false }] },
+  ],
+  [
     ['a read waits for a long slot', 'a read waits for a streaming slot'],
     {
       founders: 1,

@@ -11,6 +11,7 @@ import {
 import { Troubles } from '../../../../src/lab/simulate/store/troubles.ts';
 import { Health } from '../../../../src/store/server/health/health.ts';
 import { LogDisk } from '../../../../src/store/server/health/log-disk.ts';
+import { StallDetector } from '../../../../src/store/server/health/stall-detector.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { brokenBy, repeat } from './directed.ts';
@@ -32,6 +33,24 @@ for (const kind of Object.keys(faults) as FaultKind[])
       for (const restarts of [false, true])
         assert.equal(await brokenWith({ kind, target, restarts }), 'nothing');
     });
+
+for (const target of ['leader', 'follower'] as const)
+  test(`the cluster recovers from a partition: ${target}`, async () => {
+    assert.equal(await brokenWith({ kind: 'a partition', target, restarts: false }), 'nothing');
+  });
+
+for (const kind of ['a full disk', 'a frozen disk', 'a partition'] as const)
+  test(`a follower that keeps its clients despite ${kind} is found`, async (t) => {
+    t.mock.method(StallDetector.prototype, 'poll', () => {});
+    const fault = { kind, target: 'follower', restarts: false } as const;
+    assert.match(await brokenWith(fault, 30), /^a member serves, or sends its clients away/);
+  });
+
+test('members that all leave service for a shared fault are found', async (t) => {
+  t.mock.method(StallDetector.prototype, 'receive', () => {});
+  const fault = { kind: 'a slow disk', target: 'all', restarts: true } as const;
+  assert.match(await brokenWith(fault, 30), /^a shared fault leaves members in service/);
+});
 
 const kind = 'a rolling replacement';
 

@@ -1,0 +1,76 @@
+/**
+ * A client that knows all members. Like etcd's Go client, it sends reads to each member in turn, and keeps its watch at
+ * one member until the stream ends. It has no timeout of its own, so a member that cannot serve must send it away.
+ */
+
+import { rangeRequest } from '../../../store/api/kv.ts';
+import { watchCreateRequest } from '../../../store/api/watch.ts';
+import { attemptAt, rootAt } from './attempt.ts';
+import type { Client, Scene } from './client.ts';
+import type { Machine } from './machine.ts';
+import { range } from './operations.ts';
+import { WatchStream } from './watch-stream.ts';
+
+const name = 'a failover client';
+const key = 'passing/0';
+const pauseMs = 200;
+
+export class FailoverClient {
+  readonly #scene: Scene;
+  readonly #machines: readonly Machine[];
+  readonly #limitMs: number;
+  #stream: WatchStream | null = null;
+  #isStopped = false;
+
+  /** @param machines the watch begins at the first */
+  constructor(scene: Scene, machines: readonly Machine[], limitMs: number) {
+    this.#scene = scene;
+    this.#machines = machines;
+    this.#limitMs = limitMs;
+    void this.#repeat('read', (machine) => attemptAt(scene, machine, name, read));
+    void this.#repeat('watch', (machine) => this.#watch(machine));
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#stream?.client.connection.destroy();
+  }
+
+  /** Resolves to true when the watch has reached the current revision, and to false when it has ended. */
+  async #watch(next: Machine): Promise<boolean> {
+    const { world, ledger } = this.#scene;
+    if (!this.#stream?.isOpen) {
+      this.#stream?.client.connection.destroy();
+      const root = rootAt(this.#scene, next, name);
+      if (root === null) return false;
+      this.#stream = new WatchStream(root, [watchCreateRequest.create({ key })]);
+    }
+    const { revision } = ledger.model.state;
+    while (!this.#stream.hasAllUntil(revision)) {
+      this.#stream.askProgress();
+      await world.sleep(pauseMs);
+    }
+    return this.#stream.isOpen;
+  }
+
+  async #repeat(what: string, attempt: (machine: Machine) => Promise<boolean>): Promise<void> {
+    const { world } = this.#scene;
+    const onTimeout = (): void => {
+      const detail = `the ${what} of ${name} has waited ${Math.round(this.#limitMs)} ms`;
+      if (!this.#isStopped) world.break('a member serves, or sends its clients away', detail);
+    };
+    let cancel = world.clock.after(this.#limitMs, onTimeout);
+    for (let turn = 0; !this.#isStopped; turn++) {
+      if (await attempt(this.#machines[turn % this.#machines.length] as Machine)) {
+        cancel();
+        cancel = world.clock.after(this.#limitMs, onTimeout);
+      }
+      await world.sleep(pauseMs);
+    }
+  }
+}
+
+async function read(root: Client): Promise<boolean> {
+  const { error } = await root.read(range(rangeRequest.create({ key })));
+  return error === undefined;
+}

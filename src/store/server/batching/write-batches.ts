@@ -40,10 +40,10 @@ export interface Wait {
   readonly limitMs: number;
 }
 
-/** The origin of a write: see `Answering`. The member's own writes have neither an account nor a client. */
+/** The origin of a write: see `Answering`. The member's own writes have neither an account nor a sender. */
 interface Origin {
   readonly account?: object;
-  readonly client?: object | undefined;
+  readonly sender?: object | undefined;
   readonly elapsedMs?: number;
   readonly isOver?: boolean;
 }
@@ -77,7 +77,7 @@ export class WriteBatches {
   add(command: Uint8Array, { timeoutMs, limitMs }: Wait, call: Origin, done: Write['done']): void {
     const nowMs = this.#options.clock.now();
     const write: Write = {
-      client: call.account ?? call.client ?? null,
+      client: call.account ?? call.sender ?? null,
       // The overhead also limits the writes in a batch, and in the log behind a snapshot.
       cost: command.length + requestOverheadBytes,
       startMs: nowMs - (call.elapsedMs ?? 0),

@@ -30,7 +30,7 @@ import { compareTargets, rangeOf, sortOrders, sortTargets } from '../../mvcc/req
 import { stepByStep } from '../../mvcc/steps.ts';
 import type { LeaseTimes } from '../leases/lease-times.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
-import type { Member } from '../member/member.ts';
+import type { Answering, Member } from '../member/member.ts';
 import { interrupted } from '../member/outage.ts';
 import { sharedPauses } from '../pauses.ts';
 import type { Watch, WatchHub } from '../watches/watch-hub.ts';
@@ -45,6 +45,8 @@ export interface LocksOptions {
   readonly identity?: Identity | undefined;
   /** The call that they are for. */
   readonly client?: object;
+  /** See `Answering`. */
+  readonly sender?: object | undefined;
 }
 
 /** A client's key in the queue of a lock or an election. */
@@ -74,8 +76,13 @@ export class Locks {
   }
 
   /** Returns locks that act for a call, with the rights of its user. */
-  as(client: Pick<LocksOptions, 'identity'>): Locks {
-    return new Locks({ ...this.#options, identity: client.identity, client });
+  as(client: Pick<Answering, 'identity' | 'account'>): Locks {
+    return new Locks({
+      ...this.#options,
+      identity: client.identity,
+      client,
+      sender: client.account,
+    });
   }
 
   /**
@@ -93,10 +100,12 @@ export class Locks {
       candidacy = await this.#enter(name, granted, value);
       return { wonAt: await this.#waitUntilFirst(name, candidacy, signal), ...candidacy };
     } catch (error) {
-      if (lease === 0n) this.#revoke(granted).catch(() => {});
+      // Without a sender, the cleanup is not shed under overload. A key that stays would block all other clients.
+      const cleanup = new Locks({ ...this.#options, sender: undefined });
+      if (lease === 0n) cleanup.#revoke(granted).catch(() => {});
       // Another call with the same lease may have recreated the key, so delete it only at this revision.
       else if (candidacy !== null && signal.reason !== interrupted)
-        this.resign(candidacy).catch(() => {});
+        cleanup.resign(candidacy).catch(() => {});
       throw error;
     } finally {
       stopRenewing();
@@ -239,8 +248,8 @@ export class Locks {
     request: Uint8Array,
   ): Promise<{ readonly body: Uint8Array; readonly revision: number }> {
     return new Promise((resolve, reject) => {
-      const { identity, client } = this.#options;
-      const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: reject, identity, client };
+      const { identity, client, sender } = this.#options;
+      const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: reject, identity, client, sender };
       this.#options.member.command(kind, request, call, (body, revision) =>
         resolve({ body, revision }),
       );

@@ -78,6 +78,8 @@ export interface Answering {
   readonly account?: Account;
   /** The call for which the operation is done, unless this is that call itself. */
   readonly client?: object | undefined;
+  /** Without an account: the connection with whose writes a command waits. A command with neither is never shed. */
+  readonly sender?: object | undefined;
   metadata?(name: string): string | undefined;
   fail(error: { readonly code: number; readonly message: string }): void;
 }

@@ -14,6 +14,7 @@ import {
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
+import { Locks, type LocksOptions } from '../../../../src/store/server/locks/locks.ts';
 import {
   BatchResult,
   batchOf,
@@ -101,7 +102,7 @@ function setUp({ isNew = true, applyDelayMs = 0 } = {}) {
   const commitAll = async (): Promise<void> => {
     while ((await sizes()).length > committed) log[committed++]?.commit();
   };
-  return { machine, log, time, write, put, sizes, commitAll };
+  return { member, machine, log, time, write, put, sizes, commitAll };
 }
 
 test('writes of all kinds share a command, and each has its own result', async () => {
@@ -194,6 +195,28 @@ test('a small write does not overtake a medium one that was sent just before it'
   const answers = Promise.all([put({ key: 'a', value: 'x'.repeat(50_000) }), put({ key: 'a' })]);
   await commitAll();
   assert.deepEqual(await answers, [2, 3]);
+});
+
+test('the cleanup of a failed Lock call passes the writes that its connection has queued', async (t) => {
+  const { member, machine, log, put, sizes } = setUp();
+  machine.apply(commandOf(commandKinds.leaseGrant, leaseGrantRequest.encode({ ID: 7n, TTL: 60 })));
+  t.mock.method(member, 'query', (_: unknown, call: Answering) =>
+    call.fail({ code: 14, message: timedOut }),
+  );
+  const from = { account: accountOf(clientsOf()) };
+  const locks = new Locks({ member } as LocksOptions).as(from);
+  const failing = assert.rejects(locks.win('lock', 7n, '', new AbortController().signal));
+  await sizes();
+  for (let count = 0; count < 5000; count++) void put({ key: 'a' }, from);
+  const lockKeys = (): number => machine.leases.get(7n)?.keys.size ?? 0;
+  log[0]?.commit();
+  assert.equal(lockKeys(), 1);
+  await failing;
+  for (let at = 1; at <= 3; at++) {
+    await sizes();
+    log[at]?.commit();
+  }
+  assert.equal(lockKeys(), 0);
 });
 
 test('any number of writes make batches within the limit', async () => {

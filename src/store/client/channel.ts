@@ -8,7 +8,7 @@ import type { GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, type GrpcError } from '../../rpc/grpc/status.ts';
 import type { Headers } from '../../rpc/http2/header-table.ts';
 import { type Answer, Call, type CallOptions } from './call.ts';
-import type { Endpoint } from './endpoints.ts';
+import type { Endpoint } from './endpoint.ts';
 import { StoreError } from './errors.ts';
 import { Lane } from './lane.ts';
 import { type Credentials, Login } from './login.ts';

@@ -9,7 +9,7 @@ import { after, monotonicMs } from '../../common/timers.ts';
 import { GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import { frames } from '../../rpc/http2/protocol.ts';
-import type { Endpoint } from './endpoints.ts';
+import type { Endpoint, TlsDialer } from './endpoint.ts';
 import { keepAlive } from './keepalive.ts';
 import type { Tls } from './tls-options.ts';
 import { connectSecurely, Distrust, unknownIssuer } from './trusting.ts';
@@ -82,7 +82,7 @@ async function connectTo(endpoint: Endpoint, closed: AbortSignal): Promise<GrpcC
   const { path } = address;
   const name = addressText(address);
   return new Promise((resolve, reject) => {
-    const socket = tls ? connectSecurely(address, tls) : connectTcp({ lookup, ...address });
+    const socket = tls ? tls.connect(address) : connectTcp({ lookup, ...address });
     addAbortSignal(closed, socket);
     const fail = (code: number, text: string, Fault = GrpcError): void => {
       cancelTimer();
@@ -97,7 +97,7 @@ async function connectTo(endpoint: Endpoint, closed: AbortSignal): Promise<GrpcC
     };
     socket.once('connect', nextStep).once('secureConnect', nextStep);
     socket.on('error', (error: Error & { readonly code?: string }) => {
-      const cause = tls && lastingCauseOf(error, tls);
+      const cause = tls?.lastingCauseOf(error) ?? null;
       if (cause !== null) fail(codes.failedPrecondition, cause);
       else if (error.code !== 'ECONNRESET') fail(codes.unavailable, messageOf(error));
     });
@@ -138,3 +138,8 @@ function lastingCauseOf(error: Error & { readonly code?: string }, tls: Tls): st
   if (/^(ERR_SSL|ERR_OSSL)_/.test(code)) return `TLS has failed (${code})`;
   return /^(ERR_TLS|CERT)_/.test(code) ? message : null;
 }
+
+export const dialerOf = (tls: Tls): TlsDialer => ({
+  connect: (address) => connectSecurely(address, tls),
+  lastingCauseOf: (error) => lastingCauseOf(error, tls),
+});

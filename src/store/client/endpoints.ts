@@ -1,21 +1,12 @@
-/** The addresses of servers. */
+/** Parses the addresses of servers. */
 
 import type { ConnectionOptions } from 'node:tls';
-import {
-  type SocketAddress,
-  systemHost,
-  unixAddress,
-  urlAddress,
-  zoneHint,
-} from '../../common/socket-address.ts';
+import { systemHost, unixAddress, urlAddress, zoneHint } from '../../common/socket-address.ts';
 import { notA } from './arguments.ts';
+import { dialerOf } from './connecting.ts';
+import type { Endpoint, TlsDialer } from './endpoint.ts';
 import { forms } from './forms.ts';
-import { readTls, type Tls, type TlsNames } from './tls-options.ts';
-
-export interface Endpoint extends SocketAddress {
-  /** How to encrypt the connection; null: not at all. */
-  readonly tls: Tls | null;
-}
+import { readTls, type TlsNames } from './tls-options.ts';
 
 /** @throws TypeError when an address cannot be used */
 export function parseEndpoints(
@@ -24,18 +15,21 @@ export function parseEndpoints(
   names?: TlsNames,
 ): readonly Endpoint[] {
   if (!endpoints?.length) throw new TypeError('endpoints: name at least one server');
-  const options = tls && readTls(tls, names);
+  const options = tls && dialerOf(readTls(tls, names));
   return endpoints.map((endpoint) => parse(endpoint, options, names));
 }
 
-function parse(endpoint: string, tls: Tls | undefined, names?: TlsNames): Endpoint {
+function parse(endpoint: string, tls: TlsDialer | undefined, names?: TlsNames): Endpoint {
   if (typeof endpoint !== 'string')
     throw notA(forms.connect, 'each endpoint', 'a string', endpoint);
   // `unix:2379` is a host and its port.
   const unix = /^unixs?:\d+$/.test(endpoint) ? null : unixAddress(endpoint);
   // As in etcd's clients, the option tls also counts for unix://.
   if (unix !== null)
-    return { ...unix, tls: tls ?? (/^unixs/i.test(endpoint) ? readTls({}, names) : null) };
+    return {
+      ...unix,
+      tls: tls ?? (/^unixs/i.test(endpoint) ? dialerOf(readTls({}, names)) : null),
+    };
   if (endpoint.includes('@')) {
     throw new TypeError('endpoints: names and passwords belong to the option auth');
   }
@@ -56,6 +50,6 @@ function parse(endpoint: string, tls: Tls | undefined, names?: TlsNames): Endpoi
   return {
     host: systemHost(address.host),
     port: address.port ?? 2379,
-    tls: scheme === 'https' ? (tls ?? readTls({}, names)) : null,
+    tls: scheme === 'https' ? (tls ?? dialerOf(readTls({}, names))) : null,
   };
 }

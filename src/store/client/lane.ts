@@ -4,7 +4,7 @@ import { CallNotBegun, type GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, type GrpcError } from '../../rpc/grpc/status.ts';
 import { isApiError } from '../api/errors.ts';
 import { connectToAny } from './connecting.ts';
-import type { Endpoint } from './endpoints.ts';
+import type { Endpoint } from './endpoint.ts';
 
 export interface LaneOptions {
   readonly endpoints: readonly Endpoint[];

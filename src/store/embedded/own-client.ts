@@ -11,10 +11,12 @@ import {
 } from '../api/auth.ts';
 import { isApiError } from '../api/errors.ts';
 import { Channel } from '../client/channel.ts';
-import { type Endpoint, parseEndpoints } from '../client/endpoints.ts';
+import { dialerOf } from '../client/connecting.ts';
+import type { Endpoint, TlsDialer } from '../client/endpoint.ts';
+import { parseEndpoints } from '../client/endpoints.ts';
 import { StoreClient, StoreError } from '../client/index.ts';
 import { settingsOf } from '../client/settings.ts';
-import { readTls, type Tls } from '../client/tls-options.ts';
+import { readTls } from '../client/tls-options.ts';
 import type { MemberThread } from './member-thread.ts';
 import type { Access } from './messages.ts';
 import type { ClusterOptions } from './options.ts';
@@ -40,13 +42,13 @@ function endpointOf({ endpoints, tls }: Access): Endpoint {
   if (tls === null) return endpoint;
   return {
     ...endpoint,
-    get tls(): Tls {
+    get tls(): TlsDialer {
       try {
         const [cert, key, ca] = [tls.cert, tls.key, tls.ca ?? tls.cert].map((it) =>
           readFileSync(it),
         );
         // The member in this process listens here, and its certificate need not name the loopback.
-        return readTls({ cert, key, ca, checkServerIdentity: () => undefined });
+        return dialerOf(readTls({ cert, key, ca, checkServerIdentity: () => undefined }));
       } catch (error) {
         // The error may be transient, because the files are not all replaced at once.
         throw new GrpcError(codes.unavailable, messageOf(error));

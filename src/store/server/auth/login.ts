@@ -12,7 +12,7 @@ import { tokenNote } from '../machine/token-note.ts';
 import { queryAfterRestore } from '../member/after-restore.ts';
 import type { Isolation } from '../member/isolation.ts';
 import type { Member } from '../member/member.ts';
-import { isFromGoClient, rejectionOf } from '../member/outage.ts';
+import { isFromGoClient, rejectionOf, retriedByGo } from '../member/outage.ts';
 import { hasOwnCopy, noOwnCopy } from '../member/own-copy.ts';
 import { grpcErrorOf } from '../net/unary.ts';
 import type { PasswordQueue } from './password-queue.ts';
@@ -52,15 +52,20 @@ export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): vo
     const onError = options.member.outage === null ? fail : rejectInOutage;
     logInAlone(options, login, call).then(rejectInOutage, onError);
   };
-  if (options.member.outage !== null)
-    return mayUseOthers(call) ? rejectInOutage() : withoutMajority();
+  const redirect = (): void => call.fail(retriedByGo);
+  const isOut = options.member.outage !== null;
+  const isAlone = isOut || options.isolation.isIsolated;
+  if (isAlone && mayUseOthers(call)) return redirect();
+  if (isOut) return withoutMajority();
   // The call gets whichever answer comes first.
   const withMajority = (): void => void logInWithMajority(options, login, call).catch(fail);
   queryAfterRestore(options.member, withMajority, call);
-  options.isolation.during(call, withoutMajority);
+  options.isolation.during(call, () =>
+    !isAlone && mayUseOthers(call) ? redirect() : withoutMajority(),
+  );
 }
 
-/** How often each connection has tried to log in during an outage. */
+/** How often each connection has tried to log in while the member was isolated. */
 const attempts = new WeakMap<Account, number>();
 const attemptsPerLocalLogin = 10;
 

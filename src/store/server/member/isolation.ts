@@ -13,12 +13,14 @@ const timeouts = 2.5;
 const leaderlessMs = 1000;
 
 export class Isolation {
+  isIsolated = false;
   readonly #waiting = new Map<Pick<UnaryCall, 'isOver'>, () => void>();
 
   constructor(member: Member, clock: Clock, health: { durationMs(condition: 'leader'): number }) {
     clock.every(leaderlessMs / 4, () => {
       const limitMs = Math.max(leaderlessMs, timeouts * member.replica.patienceMs());
       const isIsolated = health.durationMs('leader') >= limitMs || member.outage !== null;
+      this.isIsolated = isIsolated;
       // An action may register its call again.
       for (const [call, action] of [...this.#waiting]) {
         if (isIsolated || call.isOver) this.#waiting.delete(call);

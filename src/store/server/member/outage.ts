@@ -17,7 +17,10 @@ export const interrupted: GrpcError = new GrpcError(
 );
 
 /** etcd's Go client sends calls to all members in turn, and retries a write only after such a text. */
-const retriedByGo = new GrpcError(codes.unavailable, 'there is no connection available');
+export const retriedByGo: GrpcError = new GrpcError(
+  codes.unavailable,
+  'there is no connection available',
+);
 
 export const isFromGoClient = (call: UnaryCall): boolean =>
   call.metadata('client-api-version') !== undefined;

@@ -42,7 +42,8 @@ export class Health {
       fullMs = successors.length > 0 ? fullMs + lookMs : 0;
       if (fullMs > 1.5 * repeatMs) this.#handOver('the disk is full', successors);
       else if (logDisk.isBehindMajority) this.#handOver('the disk stalls');
-      else if (stalls.isStalled) this.#handOver('the log is not applied');
+      else if (stalls.isStalled && logDisk.slowness === null)
+        this.#handOver('the log is not applied');
     });
   }
 

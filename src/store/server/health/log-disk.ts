@@ -37,6 +37,7 @@ export class LogDisk {
   /** Whether this disk stalls, while a majority writes the same entries several times faster. */
   isBehindMajority = false;
   #behindAtMs = Number.NEGATIVE_INFINITY;
+  #stalledAtMs = Number.NEGATIVE_INFINITY;
   #waiting: Waiting[] = [];
   #slowSyncs = 0;
   #sign: { readonly cause: string; readonly atMs: number } | null = null;
@@ -85,7 +86,9 @@ export class LogDisk {
     const limits = waiting.map(({ majorityMs }) => worseFactor * majorityMs);
     this.isBehindMajority = ownMs >= Math.max(stallMs, electionMs, ...limits);
     if (this.isBehindMajority) this.#behindAtMs = this.#clock.now();
-    if (ownMs >= stallMs) this.#note(`a write to the log has stalled for ${ownMs / 1000} s`);
+    if (ownMs < stallMs) return;
+    this.#stalledAtMs = this.#clock.now();
+    this.#note(`a write to the log has stalled for ${ownMs / 1000} s`);
   }
 
   #note(cause: string): void {
@@ -94,6 +97,11 @@ export class LogDisk {
 
   get wasRecentlyBehind(): boolean {
     return this.#clock.now() - this.#behindAtMs < calmMs;
+  }
+
+  /** Whether this disk has stalled recently, and those of the majority were about as slow. */
+  get isStallShared(): boolean {
+    return this.#clock.now() - this.#stalledAtMs < calmMs && !this.wasRecentlyBehind;
   }
 
   /** Why the disk counts as slow, or null. */

@@ -32,7 +32,7 @@ export interface StallDetectorOptions {
   readonly member: Member;
   readonly peers: Pick<Peers, 'guard' | 'isStopped'>;
   readonly intake: Pick<Intake, 'lack' | 'snapshotIndex'>;
-  readonly logDisk: Pick<LogDisk, 'wasRecentlyBehind'>;
+  readonly logDisk: Pick<LogDisk, 'wasRecentlyBehind' | 'isStallShared'>;
   readonly clock: Clock;
   /** Calls `receive` at another member. The message may be lost. */
   readonly notify: (node: string) => void;
@@ -148,10 +148,12 @@ export class StallDetector {
   }
 
   #mayOthersServe({ id, leader, membership }: RaftStatus): boolean {
-    const { peers } = this.#options;
+    const { peers, logDisk } = this.#options;
     const mayServe = (node: string): boolean =>
       node !== id && !this.hasNoticeFrom(node) && !peers.isStopped(node);
     if (leader === null) return hasQuorum(membership, mayServe);
+    // On equally slow disks, members stall in turn, so their notices need not overlap.
+    if (logDisk.isStallShared && !this.isStalled) return false;
     const isRunning = (node: string): boolean =>
       node === leader || peers.guard.connectedMs(node) !== null;
     return membership.voters.some((node) => mayServe(node) && isRunning(node));

@@ -41,8 +41,8 @@ test('a call does not begin when its client has gone before its user is known', 
 
 test('a certificate tells the user of a stream that has begun before users are checked', () => {
   const access = new AccessControl();
-  const { leases } = keyspaceInMemory();
-  const machine = { access, leases, roster: { corrupt: new Set() } };
+  const { leases, thresholds } = keyspaceInMemory();
+  const machine = { access, leases, thresholds, roster: { corrupt: new Set() } };
   const member = new Member({
     node: 'n1',
     cluster: 'c',

@@ -36,8 +36,8 @@ export async function strandWatches(
   await writeAndCompact(reader);
   const reconnect = cutOff();
   await writeAndCompact(writer);
-  // The connections break, and lose what they have not delivered.
-  await world.sleep(5000);
+  // The connections break, and lose what they have not delivered. After 3 s, the follower would end its watches.
+  await world.sleep(2000);
   reconnect();
   const { error } = await reader.read(range(rangeRequest.create({ key })));
   if (!error) await world.within('a watch beside a stalled one', limitMs, stream.catchUp());

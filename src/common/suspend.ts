@@ -3,8 +3,8 @@
  * but leases expire on other machines.
  */
 
-import os from 'node:os';
 import { fakeTimers } from './fake-timers.ts';
+import { os } from './node-os.ts';
 import { timeOfDayMs } from './time-of-day.ts';
 import { after } from './timers.ts';
 
@@ -21,7 +21,7 @@ let totalMs = 0;
  * set. It is slow to read, so it is read only after the time of day has jumped.
  */
 export function suspendedMs(): number {
-  if (fakeTimers() !== null) return totalMs;
+  if (os === undefined || fakeTimers() !== null) return totalMs;
   const dateLeadMs = timeOfDayMs() - performance.now();
   if (Math.abs(dateLeadMs - lastDateLeadMs) < minJumpMs) return totalMs;
   lastDateLeadMs = dateLeadMs;

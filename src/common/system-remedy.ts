@@ -1,6 +1,6 @@
 /** What a person can do about an error of the operating system. */
 
-import { constants } from 'node:os';
+import { os } from './node-os.ts';
 import { phrase, type Text } from './phrase.ts';
 import { isError } from './realm.ts';
 
@@ -55,7 +55,7 @@ const unnamedText =
   /(Unknown system error -\d+): \1|Unknown system error -\d+|\bUNKNOWN\b(: unknown error)?/g;
 
 /** Node.js lacks Linux's EUCLEAN, with which ext4 and XFS report corruption. */
-const errnos = Object.entries({ ...constants.errno, EUCLEAN: 117 });
+const errnos = Object.entries({ ...os?.constants.errno, EUCLEAN: 117 });
 
 const descriptions: { readonly [code: string]: string } = {
   EDQUOT: 'disk quota exceeded',

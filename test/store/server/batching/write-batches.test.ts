@@ -244,7 +244,8 @@ integrationTest(
       assert.equal(await put({ key: 'b', value }, greedy), 'etcdserver: too many requests');
       const [first] = await Promise.all([put({ key: 'b', value }, modest), commitAll()]);
       const [second] = await Promise.all([put({ key: 'b', value }, greedy), commitAll()]);
-      assert.deepEqual([typeof first, second], ['number', Number(first) + 1]);
+      assert.ok(Number(first) < most / 2, 'the other connection does not wait for all of them');
+      assert.ok(Number(second) > most);
       assert.equal(greedy.account.requests.pool.heldBytes, 0);
     }
   },

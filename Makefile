@@ -21,7 +21,7 @@ NETWORK_TESTS := rpc search/fuzz/http search/fuzz/transport store/server/http st
   store/server/cluster/unix-sockets store/server/cluster/link-problems \
   store/client/client store/client/failures store/client/tls store/x509
 
-.PHONY: help run maelstrom test tools unit integration laptop newest fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum course-comparison course-mutants bench profile bench-storage torture clean
+.PHONY: help run play maelstrom test tools unit integration laptop newest fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum course-comparison course-mutants bench profile bench-storage torture clean
 
 help: ## show this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1	/' | expand -t 26
@@ -29,6 +29,9 @@ help: ## show this list
 run: build ## five nodes, twenty seconds, a failover and partitions: is it linearizable?
 	bin/raftwright test -w lin-kv --bin bin/lin-kv --node-count 5 --time-limit 20 --rate 100 \
 	  --concurrency 4n --isolate-leader --nemesis partition --nemesis-interval 4
+
+play: build ## start five nodes, and inject faults by hand in your browser
+	bin/raftwright test --play --bin bin/lin-kv
 
 maelstrom: build ## under the real Maelstrom: each workload, and lin-kv twice more, some eight minutes; ARGS='hard ring'
 	maelstrom/run $(or $(ARGS),default)

@@ -3,6 +3,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { print } from '../../cli/print.ts';
 import { ProgressLine } from '../../cli/progress.ts';
@@ -10,14 +11,15 @@ import { escapeControls } from '../../common/escape-controls.ts';
 import { isWindows } from '../../common/is-windows.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { realClock } from '../../replica/clock.ts';
+import type { Rule } from '../check/wire/mistake.ts';
+import { rules as clusterRules } from '../check/wire/rules.ts';
 import { ChildProgram } from '../teach/course/child-program.ts';
-import { rules as clusterRules } from '../teach/course/cluster/rules.ts';
 import { failureDiagram } from '../teach/course/failure-diagram.ts';
-import { failureText, wrap } from '../teach/course/failure-text.ts';
+import { failureText, type Showing, wrap } from '../teach/course/failure-text.ts';
 import { ownCommand, pagePath } from '../teach/course/files.ts';
 import { type Launch, launchOf } from '../teach/course/launch.ts';
 import { realTimeMistake } from '../teach/course/real-time.ts';
-import type { Failure, Rule, Stage } from '../teach/course/stage.ts';
+import type { Failure, Stage } from '../teach/course/stage.ts';
 import { failureOfPreVotes, preVote } from '../teach/course/stages/14-pre-vote.ts';
 import { stages } from '../teach/course/stages.ts';
 import { LaunchFault } from '../teach/course/tools.ts';
@@ -129,23 +131,26 @@ class Check {
       columns: columns(),
       hints,
       again: again(`--stage ${stage.number} --hint ${hints + 1}`),
-      diagram: this.#draw(stage, failure),
+      ...this.#draw(stage, failure),
     });
     print(`\n${text}`);
     if (chosen.length > 1) print(`Stages passed: ${passed} of ${chosen.length}.`);
   }
 
-  #draw(stage: Stage, failure: Failure): string | null {
-    if (!failure.story.some(({ kind }) => kind === 'message')) return null;
+  #draw(stage: Stage, failure: Failure): Pick<Showing, 'diagram' | 'cluster'> {
+    if (!failure.story.some(({ kind }) => kind === 'message')) return { diagram: null };
     const name = `stage-${String(stage.number).padStart(2, '0')}.html`;
     const path = this.#flags.diagram ?? join('store', 'course', name);
     const page = failureDiagram(stage, failure);
     try {
       mkdirSync(dirname(path), { recursive: true });
       writeFileSync(path, page);
-      return path;
+      return {
+        diagram: path,
+        ...(failure.replay && { cluster: `${pathToFileURL(path)}#cluster` }),
+      };
     } catch (error) {
-      return `not written (${messageOf(error)}); name another file with --diagram`;
+      return { diagram: `not written (${messageOf(error)}); name another file with --diagram` };
     }
   }
 
@@ -173,6 +178,8 @@ class Check {
       ),
       `  ${ownCommand()} ${test}`,
       `  maelstrom ${test}\n`,
+      'Or break it by hand, in your browser:',
+      `  ${ownCommand()} test --play --bin ${bin}\n`,
       `Next: ${realThing}`,
     ].join('\n');
   }

@@ -18,6 +18,7 @@ import { samplesAsOpenMetrics } from '../run/recorded/samples-openmetrics.ts';
 import { storeCallsName } from '../run/store/report.ts';
 import type { RunRecord } from '../show/runs/run-record.ts';
 import { writeRunPages } from '../show/runs/write-run-pages.ts';
+import { describeInvariants } from './test-summary.ts';
 
 export const reportHelp = `Usage: raftwright report DIR [--output DIR] [--openmetrics FILE]
 
@@ -69,6 +70,7 @@ export function reportCommand(args: readonly string[]): number {
   for (const warning of run.warnings) print(`WARNING: ${warning}`);
   for (const problem of run.samples?.problems ?? []) print(problem);
   for (const reason of run.reasons) print(reason);
+  for (const line of describeInvariants(run.traced?.invariants ?? null, output)) print(line);
   for (const name of writePages(output, run)) print(join(output, name));
   if (values.openmetrics !== undefined) exportSamples(run, found.directory, values.openmetrics);
   print(`\n${run.verdict.toUpperCase()}: ${run.statistics.all.invoked} operations`);

@@ -4,8 +4,7 @@
  */
 
 import { randomInt } from 'node:crypto';
-import { accessSync, constants, existsSync, realpathSync, statSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { accessSync, constants, realpathSync, statSync } from 'node:fs';
 import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, integerFlag, numberFlag, parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
@@ -14,17 +13,17 @@ import { FileSink } from '../../observe/trace/index.ts';
 import { workloads } from '../check/workloads/index.ts';
 import { topologyNames } from '../check/workloads/topology.ts';
 import { type FaultKind, faultKinds } from '../ground/faults/nemesis.ts';
-import type { AnswersAlone, AvailabilityBound } from '../ground/history/availability-bound.ts';
 import { latencyDistributions } from '../ground/network/latency.ts';
 import { runBench } from '../run/bench/bench.ts';
-import type { BenchOptions, BenchResult } from '../run/bench/bench-options.ts';
+import type { BenchOptions } from '../run/bench/bench-options.ts';
 import { ClusterFailure } from '../run/bench/cluster.ts';
-import { percent } from '../show/pages/report/words.ts';
+import { maxDrawnNodes } from '../show/runs/traced-cluster.ts';
 import { findProgram, splitCommandLine } from './find-program.ts';
 import { interruptible } from './interruptible.ts';
 import { demandResultsDirectory } from './results-directory.ts';
 import { storeTestCommand } from './store-test-command.ts';
-import { figuresLines, parseWorkloadFlags, workloadFlagDefinitions } from './workload-flags.ts';
+import { announce, printResult } from './test-summary.ts';
+import { parseWorkloadFlags, workloadFlagDefinitions } from './workload-flags.ts';
 
 export const testHelp: string = `Usage: raftwright test --bin FILE [flags] [-- ARGUMENTS OF THE NODE PROGRAM]
 
@@ -54,7 +53,9 @@ ${workloadList()}
                               end to the next start; default 10
       --isolate-leader        force a failover before those faults: isolate the leader until another
                               node is elected. Needs three nodes or more, and a node program that
-                              traces its roles, as lin-kv and raft-node do
+                              uses the course's wire format, or traces its roles as lin-kv does
+      --play                  inject faults and send requests yourself, from a page on 127.0.0.1. For
+                              lin-kv. --time-limit then defaults to 1800. See docs/learn/play.md
       --quiet-time S          seconds from the end of all faults to the final reads, for workloads
                               with final reads; default 10
       --availability WHAT     total: every operation must end ok; or the required share, 0 to 1
@@ -112,12 +113,28 @@ export async function testCommand(args: readonly string[]): Promise<number> {
     process.stdout.write(testHelp);
     return exitStatus.valid;
   }
+  if (options.play === true) checkPlayFlags(options, testCount);
   if (options.trace !== null) demandWritable(options.trace);
   demandResultsDirectory(options.store);
   for (let run = 0; ; run++) {
     const status = await runOnce({ ...options, seed: options.seed + run });
     if (status !== exitStatus.valid || run + 1 === testCount) return status;
   }
+}
+
+function checkPlayFlags(
+  { workload, faults, isolateLeader, nodes }: BenchOptions,
+  testCount: number,
+): void {
+  if (workload.name !== 'lin-kv') throw new UsageError('--play supports only the workload lin-kv');
+  if (faults.length > 0 || isolateLeader === true) {
+    throw new UsageError(
+      '--play cannot be combined with --nemesis or --isolate-leader: you inject the faults',
+    );
+  }
+  if (testCount > 1) throw new UsageError('--play cannot be combined with --test-count');
+  if (nodes.length > maxDrawnNodes)
+    throw new UsageError(`--play supports at most ${maxDrawnNodes} nodes`);
 }
 
 async function runOnce(options: BenchOptions): Promise<number> {
@@ -141,7 +158,7 @@ const flagDefinitions = {
   bin: { type: 'string' },
   'node-count': { type: 'string' },
   nodes: { type: 'string' },
-  'time-limit': { type: 'string', default: '60' },
+  'time-limit': { type: 'string' },
   rate: { type: 'string', default: '5' },
   latency: { type: 'string', default: '0' },
   'latency-dist': { type: 'string', default: 'constant' },
@@ -149,6 +166,7 @@ const flagDefinitions = {
   nemesis: { type: 'string', default: '' },
   'nemesis-interval': { type: 'string', default: '10' },
   'isolate-leader': { type: 'boolean', default: false },
+  play: { type: 'boolean', default: false },
   trace: { type: 'string' },
   'log-stderr': { type: 'boolean', default: false },
   'log-net-send': { type: 'boolean', default: false },
@@ -184,7 +202,12 @@ export function parseTestFlags(
       bin: values.help ? '' : parseBin(values.bin),
       args: [...positionals, ...(separator < 0 ? [] : args.slice(separator + 1))],
       nodes,
-      timeLimitSeconds: numberFlag('time-limit', values['time-limit'], 0.1, 1_000_000),
+      timeLimitSeconds: numberFlag(
+        'time-limit',
+        values['time-limit'] ?? (values.play ? '1800' : '60'),
+        0.1,
+        1_000_000,
+      ),
       rate: numberFlag('rate', values.rate, 0, 1_000_000),
       latency: {
         meanMs: numberFlag('latency', values.latency, 0, 1_000_000),
@@ -193,6 +216,7 @@ export function parseTestFlags(
       messageCostMs: numberFlag('message-cost', values['message-cost'], 0, 10),
       faults: parseFaults(values.nemesis),
       isolateLeader: values['isolate-leader'],
+      play: values.play,
       nemesisIntervalSeconds: numberFlag(
         'nemesis-interval',
         values['nemesis-interval'],
@@ -282,90 +306,4 @@ function parseFaults(text: string): FaultKind[] {
     .filter((fault) => fault !== '' && fault !== 'none')
     .map((fault) => choiceFlag('nemesis', fault, faultKinds));
   return faultKinds.filter((kind) => wanted.includes(kind));
-}
-
-function announce(options: BenchOptions): string {
-  const { nodes, concurrency, rate, timeLimitSeconds, faults, latency, messageCostMs, seed } =
-    options;
-  const kinds = faults.map((kind) => `${kind}s`).join(', ');
-  const first = options.isolateLeader === true ? 'leader isolation, then ' : '';
-  return [
-    `${options.workload.name}: ${nodes.length === 1 ? '1 node' : `${nodes.length} nodes`}, ${concurrency} clients, ${rate} operations a second for ${timeLimitSeconds} s`,
-    first +
-      (faults.length > 0 ? `${kinds} every ${options.nemesisIntervalSeconds} s` : 'no faults'),
-    ...(latency.meanMs > 0 ? [`latency ${latency.meanMs} ms, ${latency.distribution}`] : []),
-    ...(messageCostMs > 0 ? [`${messageCostMs} ms of processor time for each message`] : []),
-    `seed ${seed}`,
-  ].join('; ');
-}
-
-function printResult(result: BenchResult, { workload, consistencyModels }: BenchOptions): void {
-  const { all, longestWithoutOkMs, faults, messages } = result.statistics;
-  const { latencyMs } = all;
-  print('');
-  for (const warning of result.warnings) print(`WARNING: ${warning}`);
-  for (const reason of result.reasons) print(reason);
-  for (const line of describeEnds(result)) print(line);
-  for (const line of describeBound(
-    result.bound,
-    workload.answersAlone?.(consistencyModels) ?? false,
-  ))
-    print(line);
-  for (const line of figuresLines(result.figures)) print(line);
-  if (latencyMs !== null) {
-    const { median, p99, max } = latencyMs;
-    print(`latency of ok operations: median ${median} ms, p99 ${p99} ms, longest ${max} ms`);
-  }
-  print(`longest time without an operation that ended ok: ${longestWithoutOkMs.toFixed(0)} ms`);
-  const { kills, pauses, restarts, restartMs } = faults;
-  if (kills + pauses > 0) print(`nodes killed: ${kills}, paused: ${pauses}`);
-  if (restartMs !== null) {
-    const { median, max } = restartMs;
-    print(
-      `nodes started again: ${restarts}; until init was answered: median ${median.toFixed(0)} ms, longest ${max.toFixed(0)} ms`,
-    );
-  }
-  print(
-    `messages between servers: ${messages.servers}, ${messages.serverMessagesPerOperation} for each operation; ${messages.lost} lost to faults`,
-  );
-  if (result.failover !== null) print(result.failover);
-  const directory = relative(process.cwd(), result.directory);
-  print(`report: ${directory}/report.html`);
-  if (existsSync(join(result.directory, 'counterexample.html'))) {
-    print(`why it is not linearizable: ${directory}/counterexample.html`);
-  }
-  print(`\n${verdictLine(result)}`);
-}
-
-/** Counts a compare-and-set that found another value as answered; histories call it `fail`. */
-function describeEnds({ statistics, bound }: BenchResult): string[] {
-  const { invoked, ok, fail, info } = statistics.all;
-  const { attained, unattainable, uncertain } = bound;
-  const answered = attained + unattainable.answered + uncertain.answered;
-  const no = answered - ok;
-  const share = percent(answered / Math.max(1, invoked));
-  if (no === 0)
-    return [`${invoked} operations: ${ok} ok, ${fail} fail, ${info} info`, `${share} ok`];
-  return [
-    `${invoked} operations: ${ok} ok, ${no} answered no, ${fail - no} fail, ${info} info`,
-    `${share} answered; no means that the key held another value, or was not there`,
-  ];
-}
-
-function describeBound(bound: AvailabilityBound, answersAlone: AnswersAlone): string[] {
-  const { attainable, attained, attainedShare, unattainable } = bound;
-  if (attainable === 0) return ['under these faults no operation could have been answered'];
-  const lines = [
-    `${percent(attainedShare)} answered of what could be answered: ${attained} of ${attainable}`,
-  ];
-  if (unattainable.answered > 0) {
-    const why = `${answersAlone === false ? 'lease reads, or ' : ''}a fault of the bench`;
-    const what = `answered although no protocol could: ${why}`;
-    lines.push(`${unattainable.answered} ${what}`);
-  }
-  return lines;
-}
-
-function verdictLine({ verdict, claim }: BenchResult): string {
-  return verdict === 'valid' ? `VALID: ${claim}.` : `${verdict.toUpperCase()}: see above.`;
 }

@@ -10,6 +10,8 @@ import { renderPage } from './page.ts';
 const chapters = [
   '02-terms-and-elections.md',
   '03-the-log.md',
+  '04-commitment.md',
+  '05-reads.md',
   '06-snapshots.md',
   '08-durability.md',
   '09-time.md',

@@ -12,15 +12,23 @@ import { drawTarget, type Target } from './targets.ts';
 export const faultKinds = ['partition', 'kill', 'pause'] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
+/** Who chose a fault that is not random. Such a kill or pause hits one node, and may overlap with others. */
+export const choosers = ['manual', 'grader'] as const;
+type Chooser = (typeof choosers)[number];
+
 /** The names of events are Jepsen's. `nodes` are the affected nodes. */
 export type FaultEvent =
   | {
       readonly f: 'start-partition';
-      readonly shape: PartitionShape | 'leader';
+      readonly shape: PartitionShape | 'leader' | Chooser;
       readonly grudge: Grudge;
     }
   | { readonly f: 'stop-partition' }
-  | { readonly f: 'kill' | 'pause'; readonly target: Target; readonly nodes: readonly string[] }
+  | {
+      readonly f: 'kill' | 'pause';
+      readonly target: Target | Chooser;
+      readonly nodes: readonly string[];
+    }
   | { readonly f: 'start' | 'resume'; readonly nodes: readonly string[] }
   /** A node has answered `init` again, `tookMs` after its restart began. */
   | { readonly f: 'restarted'; readonly node: string; readonly tookMs: number }
@@ -175,6 +183,14 @@ export function describeGrudge(grudge: Grudge, nodes: readonly string[]): string
   if (views.size === 1) return 'nobody is cut off';
   const isSplit = [...views].join(' ').split(' ').length === nodes.length;
   if (isSplit) return [...views].sort((a, b) => a.length - b.length).join(' | ');
+  const oneWay = nodes.some((node) => heardBy(node).some((other) => grudge.get(other)?.has(node)));
+  const cuts = nodes.flatMap((node, position) =>
+    nodes
+      .slice(position + 1)
+      .filter((other) => grudge.get(node)?.has(other))
+      .map((other) => `${node} ↔ ${other}`),
+  );
+  if (!oneWay && cuts.length < nodes.length - 1) return `${cuts.join(', ')} cut`;
   if (nodes.length > maxListedNodes) {
     const counts = nodes.map((node) => heardBy(node).length - 1);
     const range = new Set([Math.min(...counts), Math.max(...counts)]);

@@ -1,6 +1,6 @@
 /** Finds in a history when faults were in force. The report shades and lists these times. */
 
-import { describeGrudge, type FaultKind, transitionOf } from '../faults/nemesis.ts';
+import { choosers, describeGrudge, type FaultKind, transitionOf } from '../faults/nemesis.ts';
 import type { HistoryEvent, NemesisEvent } from './history.ts';
 
 export interface FaultBand {
@@ -14,11 +14,12 @@ export interface FaultBand {
 /** In the order in which they began. A fault without an end lasts until the end of the run. */
 export function faultBands(events: readonly HistoryEvent[], durationMs: number): FaultBand[] {
   const bands: FaultBand[] = [];
-  const open = new Map<FaultKind, Omit<FaultBand, 'toMs'>>();
-  const close = (kind: FaultKind, toMs: number): void => {
-    const band = open.get(kind);
+  /** By kind. A chosen kill or pause ends independently of others, so its key also has the node. */
+  const open = new Map<string, Omit<FaultBand, 'toMs'>>();
+  const close = (key: string, toMs: number): void => {
+    const band = open.get(key);
     if (band !== undefined) bands.push({ ...band, toMs: Math.min(toMs, durationMs) });
-    open.delete(kind);
+    open.delete(key);
   };
   for (const event of events) {
     const transition = event.process === 'nemesis' ? transitionOf(event.f) : null;
@@ -26,9 +27,14 @@ export function faultBands(events: readonly HistoryEvent[], durationMs: number):
     const { kind } = transition;
     const fromMs = event.time / 1e6;
     close(kind, fromMs);
-    if (transition.isBeginning) open.set(kind, { kind, fromMs, who: whoIsHit(event) });
+    const value = event.f === 'stop-partition' ? null : event.value;
+    const nodes = value && 'nodes' in value ? value.nodes : [];
+    for (const node of nodes) close(`${kind} ${node}`, fromMs);
+    if (!transition.isBeginning) continue;
+    const isChosen = value && 'target' in value && choosers.some((it) => it === value.target);
+    open.set(isChosen ? `${kind} ${nodes[0]}` : kind, { kind, fromMs, who: whoIsHit(event) });
   }
-  for (const kind of open.keys()) close(kind, durationMs);
+  for (const key of open.keys()) close(key, durationMs);
   return bands.sort((a, b) => a.fromMs - b.fromMs);
 }
 

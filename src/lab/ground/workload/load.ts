@@ -62,6 +62,13 @@ interface Worker<B extends AnyBody> {
   isOutdated: boolean;
 }
 
+/** The clients of manual requests have numbers above those of all other clients. */
+const firstManualProcess = 3_000_000;
+
+export function isManualClient(name: string): boolean {
+  return Number(name.slice(1)) >= firstManualProcess;
+}
+
 export class Load<Operation, Completion extends Ending, B extends AnyBody> {
   readonly counts: LoadCounts = { invoked: 0, ok: 0, fail: 0, no: 0, info: 0 };
   readonly #options: LoadOptions<Operation, Completion, B>;
@@ -73,6 +80,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
   /** Waiting for the callback of `beforeStart`. */
   #isStarting = false;
   #isOver = false;
+  #manualCount = 0;
   #cancelNext: Cancel = () => {};
   #onAllFree: () => void = () => {};
 
@@ -122,6 +130,19 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
       workers.map(async (worker) => {
         for (const operation of operationsOf(worker.number)) await this.#ask(worker, operation);
       }),
+    );
+  }
+
+  /** Sends one operation to a node from a new client, in addition to the load. `finish` does not wait for it. */
+  async askManually(node: string, operation: Operation): Promise<void> {
+    const { nodes, concurrency } = this.#options;
+    const number = nodes.indexOf(node);
+    // Readers of a history derive the node from the process number.
+    const round = Math.ceil(firstManualProcess / concurrency) + this.#manualCount++;
+    const process = round * concurrency + number;
+    await this.#ask(
+      { number, node, process, client: this.#openClient(process), isOutdated: false },
+      operation,
     );
   }
 

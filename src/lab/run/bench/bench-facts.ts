@@ -13,6 +13,7 @@ export interface BenchFactsSource {
   readonly faults: readonly string[];
   readonly nemesisIntervalSeconds: number;
   readonly isolateLeader?: boolean;
+  readonly play?: boolean;
   readonly timeLimitSeconds: number;
   readonly seed: number;
 }
@@ -28,7 +29,7 @@ export function benchFacts(options: BenchFactsSource): (readonly [string, string
     ['clients', String(concurrency)],
     ['rate', `${rate} operations a second, for ${timeLimitSeconds} s`],
     ['latency between servers', `${latency.meanMs} ms, ${latency.distribution}`],
-    ['faults', first + (kinds.length > 0 ? faults : 'none')],
+    ['faults', options.play === true ? 'manual' : first + (kinds.length > 0 ? faults : 'none')],
     ['seed', String(seed)],
   ];
 }

@@ -7,6 +7,8 @@ import type { FaultKind } from '../../ground/faults/nemesis.ts';
 import type { AvailabilityBound } from '../../ground/history/availability-bound.ts';
 import type { Statistics } from '../../ground/history/statistics.ts';
 import type { Latency } from '../../ground/network/latency.ts';
+import { maxLatencyMs } from '../../show/pages/play/protocol.ts';
+import type { InvariantResult } from '../../show/runs/traced-cluster.ts';
 
 export interface BenchOptions {
   readonly workload: BenchWorkload;
@@ -27,6 +29,8 @@ export interface BenchOptions {
   readonly nemesisIntervalSeconds: number;
   /** Whether to force one failover before `faults` begin. */
   readonly isolateLeader?: boolean;
+  /** Whether the user injects the faults, from a page. */
+  readonly play?: boolean;
   /** Time from the end of all faults to the final phase, for workloads that have one. */
   readonly quietSeconds: number;
   /** The operations that must end ok; null when this is not checked. */
@@ -65,15 +69,24 @@ export interface BenchResult {
   readonly bound: AvailabilityBound;
   /** The observed result of `isolateLeader`, as a line of the summary; null without that option. */
   readonly failover: string | null;
+  /** Null unless the nodes use the course's wire format. It does not affect the verdict. */
+  readonly invariants: InvariantResult | null;
   readonly directory: string;
 }
 
-/** How long clients wait; the same as in Maelstrom. */
+/** A forwarded write takes four latencies, and the play page can raise the latency to `maxLatencyMs`. */
+const playTimeoutMs = 6 * maxLatencyMs;
+
+/** How long clients wait. Without `play`, it is the same as in Maelstrom. */
 export function timeoutOf({
   workload,
   latency,
-}: Pick<BenchOptions, 'workload' | 'latency'>): number {
-  return clientTimeoutMs(workload.name, latency.meanMs);
+  play,
+}: Pick<BenchOptions, 'workload' | 'latency' | 'play'>): number {
+  return Math.max(
+    clientTimeoutMs(workload.name, latency.meanMs),
+    play === true ? playTimeoutMs : 0,
+  );
 }
 
 /**
@@ -93,6 +106,12 @@ export function replacesClients({
  * had another value. Only this catches a node that loses all its data when it is killed, because
  * no read then returns an old value.
  */
-export function isStrict({ faults }: Pick<BenchOptions, 'faults'>): boolean {
-  return faults.includes('kill');
+export function isStrict({ faults, play }: Pick<BenchOptions, 'faults' | 'play'>): boolean {
+  return play === true || faults.includes('kill');
+}
+
+export function verdictLine({ verdict, claim }: BenchResult, whereReasons: string): string {
+  return verdict === 'valid'
+    ? `VALID: ${claim}.`
+    : `${verdict.toUpperCase()}: see ${whereReasons}.`;
 }

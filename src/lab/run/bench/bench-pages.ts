@@ -5,7 +5,7 @@ import type { HistoryEvent } from '../../ground/history/history.ts';
 import { noTraceOfNodes, recordOfHistory } from '../../show/runs/history-record.ts';
 import { openRunTrace } from '../../show/runs/open-trace.ts';
 import { readSamples } from '../../show/runs/read-samples.ts';
-import type { RunTrace } from '../../show/runs/run-record.ts';
+import type { RunRecord, RunTrace } from '../../show/runs/run-record.ts';
 import { writeRunPages } from '../../show/runs/write-run-pages.ts';
 import { benchFacts } from './bench-facts.ts';
 import type { BenchOptions } from './bench-options.ts';
@@ -16,8 +16,8 @@ export function writeBenchPages(
   options: BenchOptions,
   events: readonly HistoryEvent[],
   judged: JudgedRun,
-): void {
-  const write = (trace: RunTrace | null): void => {
+): RunRecord {
+  const write = (trace: RunTrace | null): RunRecord => {
     const { workload, nodes, timeLimitSeconds } = options;
     const { judgement, ...found } = judged;
     const record = recordOfHistory({
@@ -38,12 +38,13 @@ export function writeBenchPages(
       omitted: [],
     });
     writeRunPages(directory, record);
+    return record;
   };
   try {
-    write(openRunTrace(directory));
+    return write(openRunTrace(directory));
   } catch (error) {
     // A missing trace changes neither the verdict nor the report.
     options.print(`no diagram: ${(error as Error).message}`);
-    write(null);
+    return write(null);
   }
 }

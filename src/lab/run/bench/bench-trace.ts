@@ -11,6 +11,7 @@ import { exchangeQuotes } from '../../../maelstrom/transport/peer-packets.ts';
 import { encodeHeader, jsonOf, roundMs } from '../../../observe/trace/encode.ts';
 import {
   type Happening,
+  type TraceEvent,
   type TraceHeader,
   traceFormat,
   traceVersion,
@@ -32,6 +33,8 @@ export interface BenchTraceOptions {
   /** Milliseconds since this process began. */
   readonly nowMs: () => number;
   readonly isClient: (name: string) => boolean;
+  /** Receives each event as a reader of the file would. */
+  readonly onEvent?: ((event: TraceEvent) => void) | undefined;
 }
 
 /** Events from before the first request. */
@@ -62,7 +65,7 @@ export class BenchTrace {
     const format = { format: traceFormat, version: traceVersion } as const;
     const what = { source: 'bench', level: 'roles', nodes, startedAtMs, about } as const;
     file.push(encodeHeader({ ...format, ...what }));
-    for (const early of this.#early) file.push(lineOf(early.nowMs - nowMs, early.members));
+    for (const early of this.#early) this.#write(early.nowMs - nowMs, early.members);
     this.#early = [];
   }
 
@@ -100,6 +103,16 @@ export class BenchTrace {
     if (traced !== null) this.#emit(traced);
   }
 
+  latency(meanMs: number): void {
+    this.#emit({
+      kind: 'fault',
+      fault: 'latency',
+      phase: 'moment',
+      nodes: [],
+      text: `${meanMs} ms`,
+    });
+  }
+
   #emit(event: Happening): void {
     this.#put(membersOf(event));
   }
@@ -108,12 +121,14 @@ export class BenchTrace {
   #put(members: string): void {
     const nowMs = this.#options.nowMs();
     if (this.#originMs === null) this.#early.push({ nowMs, members });
-    else this.#options.file.push(lineOf(nowMs - this.#originMs, members));
+    else this.#write(nowMs - this.#originMs, members);
   }
-}
 
-function lineOf(timeMs: number, members: string): string {
-  return `{"timeMs":${roundMs(timeMs)},${members}`;
+  #write(timeMs: number, members: string): void {
+    const line = `{"timeMs":${roundMs(timeMs)},${members}`;
+    this.#options.file.push(line);
+    this.#options.onEvent?.(JSON.parse(line));
+  }
 }
 
 /** Each operation has two client events, so these are built by hand for speed. */

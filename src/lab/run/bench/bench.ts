@@ -6,6 +6,8 @@
  */
 
 import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { messageOf } from '../../../common/message-of.ts';
 import { type Json, stringifyJson } from '../../../machine/json.ts';
 import type { Body } from '../../../maelstrom/message.ts';
 import { removeRun } from '../../../maelstrom/quirks/run-data.ts';
@@ -15,6 +17,7 @@ import {
   mergeTraces,
   nodeTracesName,
   readPlacedTrace,
+  type TraceEvent,
   type TraceHeader,
   tracesAt,
   withoutPlaces,
@@ -26,7 +29,7 @@ import { TimerScope } from '../../../replica/timer-scope.ts';
 import type { WorkloadSetup } from '../../check/workloads/bench-workload.ts';
 import { startLeaderIsolation } from '../../ground/faults/leader-isolation.ts';
 import { type FaultEvent, faultKinds, startNemesis } from '../../ground/faults/nemesis.ts';
-import { History, type HistoryEvent, silencedIn } from '../../ground/history/history.ts';
+import { History, type HistoryEvent } from '../../ground/history/history.ts';
 import {
   type Envelope,
   MaelstromNetwork,
@@ -35,22 +38,25 @@ import {
 import type { ClientOperation, Completion } from '../../ground/workload/client-operation.ts';
 import { Load } from '../../ground/workload/load.ts';
 import type { Workload } from '../../ground/workload/workload.ts';
+import { maxDrawnNodes, TracedCluster } from '../../show/runs/traced-cluster.ts';
 import {
   type BenchOptions,
   type BenchResult,
   isStrict,
   replacesClients,
   timeoutOf,
+  verdictLine,
 } from './bench-options.ts';
 import { writeBenchPages } from './bench-pages.ts';
 import { showProgress } from './bench-progress.ts';
 import { BenchTrace } from './bench-trace.ts';
 import { type BadLine, Cluster, ClusterFailure } from './cluster.ts';
 import { textOf } from './envelope-text.ts';
-import { describeFailover, readLeaders, type TimedLeader } from './failover.ts';
+import { describeFailover, inferLeaders, readLeaders, type TimedLeader } from './failover.ts';
 import { FaultsInForce } from './faults-in-force.ts';
 import { type JudgedRun, judgeRun } from './judge-run.ts';
 import { MessageCost } from './message-cost.ts';
+import { Play } from './play/play.ts';
 import { RunDirectory } from './run-directory.ts';
 import { addServices } from './services.ts';
 import { setUpNodes } from './set-up.ts';
@@ -59,6 +65,8 @@ import { setUpNodes } from './set-up.ts';
 export async function runBench(options: BenchOptions): Promise<BenchResult> {
   return await new Bench(options).run();
 }
+
+type BenchLoad = Load<ClientOperation, Completion, Body>;
 
 class Bench {
   readonly #options: BenchOptions;
@@ -77,18 +85,31 @@ class Bench {
   #originMs: number;
   readonly #faultsInForce: FaultsInForce;
   #isolatedLeader: TimedLeader | null = null;
+  /** Follows the nodes' messages during the run, but only for `play` and `isolateLeader`. */
+  readonly #traced: TracedCluster;
+  #play: Play | null = null;
+  /** How long the load ran: less than the time limit if the run was stopped early, and 0 if it was aborted. */
+  #loadSeconds = 0;
 
   constructor(options: BenchOptions) {
     this.#options = options;
     this.#originMs = this.#clock.now();
     this.#faultsInForce = new FaultsInForce(options.nodes);
     this.#directory = new RunDirectory(options.store, options.workload.name, new Date());
+    this.#traced = new TracedCluster(options.nodes);
+    const onEvent = (event: TraceEvent): void => {
+      this.#traced.note(event);
+      this.#play?.note(event);
+    };
+    const isFollowed =
+      (options.play || options.isolateLeader) && options.nodes.length <= maxDrawnNodes;
     this.#trace = new BenchTrace({
       file: this.#directory.openJsonLines(benchTraceName),
       nodes: options.nodes,
       about: aboutRun(options),
       nowMs: () => this.#clock.now(),
       isClient: (name) => this.#network.kindOf(name) === 'client',
+      onEvent: isFollowed ? onEvent : undefined,
     });
     const { messageCostMs, nodes } = options;
     this.#messageCost =
@@ -122,6 +143,20 @@ class Bench {
   }
 
   async run(): Promise<BenchResult> {
+    try {
+      const result = await this.#runAndJudge();
+      const report = pathToFileURL(this.#directory.file('report.html'));
+      await this.#play?.close(
+        `The run has ended. ${verdictLine(result, 'the report')}\nReport: ${report}`,
+      );
+      return result;
+    } catch (error) {
+      await this.#play?.close(`The run was aborted: ${messageOf(error)}`);
+      throw error;
+    }
+  }
+
+  async #runAndJudge(): Promise<BenchResult> {
     addServices(this.#network, createRandom(this.#options.seed + 1), (service, client, type) =>
       this.#noteUnknownType(service, client, type),
     );
@@ -149,17 +184,48 @@ class Bench {
     this.#trace.begin(this.#originMs);
     const drawn = workload.create(this.#setupWith(3));
     const load = this.#createLoad(drawn);
+    const timeLimit = this.#wait(timeLimitSeconds * 1000);
+    if (this.#options.play === true) {
+      await this.#startPlay(load).run(timeLimit);
+      return await this.#finishLoad(load);
+    }
     const stopFaults = this.#startFaults();
     const faults = this.#faultsInForce;
     const stopProgress = showProgress({ clock: this.#clock, counts: load.counts, faults, print });
-    await this.#wait(timeLimitSeconds * 1000);
+    await timeLimit;
     stopFaults();
-    await load.finish();
+    await this.#finishLoad(load);
     stopProgress();
     if (workload.final === undefined || this.#options.interrupt?.aborted === true) return;
     await this.#recover();
     const ask = workload.final(this.#setupWith(8), drawn);
     await load.askAll((client) => asFinal(ask(client)));
+  }
+
+  #finishLoad(load: BenchLoad): Promise<void> {
+    this.#loadSeconds = Math.min(
+      this.#options.timeLimitSeconds,
+      Math.ceil(this.#elapsedMs / 100) / 10,
+    );
+    return load.finish();
+  }
+
+  #startPlay(load: BenchLoad): Play {
+    this.#play = new Play({
+      ...this.#options,
+      clock: this.#clock,
+      originMs: this.#originMs,
+      directory: this.#directory.path,
+      network: this.#network,
+      cluster: this.#cluster,
+      traced: this.#traced,
+      events: this.#history.events,
+      protocolFaults: this.#protocolFaults,
+      ask: (node, operation) => load.askManually(node, operation),
+      onFault: (event) => this.#noteFaultEvent(event),
+      onLatency: (meanMs) => this.#trace.latency(meanMs),
+    });
+    return this.#play;
   }
 
   async #setUpNodes(): Promise<void> {
@@ -180,9 +246,7 @@ class Bench {
     return { nodes, concurrency, random: createRandom(seed + stream), options };
   }
 
-  #createLoad(
-    drawn: Workload<ClientOperation, Completion>,
-  ): Load<ClientOperation, Completion, Body> {
+  #createLoad(drawn: Workload<ClientOperation, Completion>): BenchLoad {
     const { workload, concurrency, seed } = this.#options;
     const asked = this.#trace.clients<ClientOperation, Completion>(concurrency);
     return new Load({
@@ -216,7 +280,8 @@ class Bench {
       clock: this.#clock,
       network: this.#network,
       nodes: this.#options.nodes,
-      leaders: () => readLeaders(this.#directory.file(nodeTracesName)),
+      leaders: () =>
+        readLeaders(this.#directory.file(nodeTracesName)) ?? inferLeaders(this.#traced),
       onEvent: (event) => this.#noteFaultEvent(event),
       onIsolated: ({ node, term }) => {
         this.#isolatedLeader = { node, term, fromMs: this.#elapsedMs };
@@ -342,15 +407,30 @@ class Bench {
     const judged = judgeRun(this.#options, run);
     const { verdict, reasons, claim, statistics, bound, judgement } = judged;
     this.#writeResults(verdict, reasons, judged);
-    writeBenchPages(this.#directory.path, this.#options, events, judged);
+    const options = { ...this.#options, timeLimitSeconds: this.#loadSeconds };
+    const { warnings, traced } = writeBenchPages(this.#directory.path, options, events, judged);
+    const invariants = traced?.invariants ?? null;
     const { figures } = judgement;
     const directory = this.#directory.path;
-    const warnings = silencedIn(events).map(({ why }) => why);
     const failover =
       this.#options.isolateLeader === true
-        ? describeFailover(this.#isolatedLeader, readLeaders(directory))
+        ? describeFailover(
+            this.#isolatedLeader,
+            readLeaders(directory) ?? inferLeaders(this.#traced),
+          )
         : null;
-    return { verdict, reasons, warnings, claim, figures, statistics, bound, failover, directory };
+    return {
+      verdict,
+      reasons,
+      warnings,
+      claim,
+      figures,
+      statistics,
+      bound,
+      failover,
+      invariants,
+      directory,
+    };
   }
 
   #writeResults(
@@ -369,6 +449,7 @@ class Bench {
       figures,
       run: this.#directory.runName,
       strict: isStrict(this.#options),
+      loadSeconds: this.#loadSeconds,
       clientTimeoutMs: timeoutOf(this.#options),
       options: { workload: workload.name, ...others },
     };
@@ -398,6 +479,6 @@ function aboutRun(options: BenchOptions): TraceHeader['about'] {
     'processor time for a message': `${messageCostMs} ms`,
     faults:
       [...(options.isolateLeader === true ? ['leader isolation'] : []), ...faults].join(', ') ||
-      'none',
+      (options.play === true ? 'manual' : 'none'),
   };
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { type Json, stringifyJson } from '../../../machine/json.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Processes } from '../../ground/faults/nemesis.ts';
+import type { Condition } from '../../ground/history/situations.ts';
 import type { MaelstromNetwork } from '../../ground/network/maelstrom-network.ts';
 import { Client } from '../../ground/workload/client.ts';
 import { NodeProcess, type NodeProcessOptions } from './node-process.ts';
@@ -52,7 +53,7 @@ interface Member {
   /** The client that sends `init`. Each restart of the node gets a new one. */
   client: Client;
   process: NodeProcess;
-  state: 'starting' | 'up' | 'paused' | 'down';
+  state: Condition;
   /** Counts kills, so that a restart notices when another kill has overtaken it. */
   kills: number;
 }
@@ -87,6 +88,10 @@ export class Cluster implements Processes {
     return this.#members.map(({ process }) => process.pid);
   }
 
+  conditionOf(node: string): Condition {
+    return this.#members.find(({ name }) => name === node)?.state ?? 'down';
+  }
+
   /** Starts all nodes and resolves when each has answered `init`. */
   async start(): Promise<void> {
     process.on('exit', this.#leaveNobodyBehind);
@@ -119,7 +124,11 @@ export class Cluster implements Processes {
   }
 
   startAll(): string[] {
-    const down = this.#those(({ state }) => state === 'down');
+    return this.restart(this.#options.nodes);
+  }
+
+  restart(nodes: readonly string[]): string[] {
+    const down = this.#those(({ state, name }) => state === 'down' && nodes.includes(name));
     for (const member of down) {
       member.state = 'starting';
       const restart = this.#restart(member)
@@ -145,7 +154,11 @@ export class Cluster implements Processes {
   }
 
   resumeAll(): string[] {
-    const paused = this.#those(({ state }) => state === 'paused');
+    return this.resume(this.#options.nodes);
+  }
+
+  resume(nodes: readonly string[]): string[] {
+    const paused = this.#those(({ state, name }) => state === 'paused' && nodes.includes(name));
     for (const member of paused) {
       member.state = 'up';
       member.process.resume();

@@ -8,6 +8,8 @@ import {
 } from '../../../observe/trace/index.ts';
 import { type Leader, successorOf } from '../../ground/faults/leader-isolation.ts';
 import { RoleSpans, reigns } from '../../show/pages/report/lanes.ts';
+import { lanesOf } from '../../show/runs/from-history.ts';
+import type { TracedCluster } from '../../show/runs/traced-cluster.ts';
 
 /** A leader, and the time of its election or isolation. */
 export interface TimedLeader extends Leader {
@@ -33,13 +35,20 @@ export function readLeaders(directory: string): readonly TimedLeader[] | null {
   return roles.size === 0 ? null : reigns(Array.from(roles, ([node, roles]) => ({ node, roles })));
 }
 
+/** Like `readLeaders`, from the messages of nodes that use the course's wire format. */
+export function inferLeaders(traced: TracedCluster): readonly TimedLeader[] | null {
+  return traced.hasStates
+    ? reigns(lanesOf(traced.history, new Map(), Number.POSITIVE_INFINITY))
+    : null;
+}
+
 /** One line for the summary of a run. */
 export function describeFailover(
   isolated: TimedLeader | null,
   leaders: readonly TimedLeader[] | null,
 ): string {
   if (leaders === null) {
-    return 'no failover observed: --isolate-leader needs a readable trace of roles from the node program; see docs/testing/bench.md';
+    return 'no failover observed: --isolate-leader needs the course’s wire format, or a readable trace of roles from the node program; see docs/testing/bench.md';
   }
   if (isolated === null) return 'no failover observed: the run ended before a leader was isolated';
   const at = ({ fromMs }: TimedLeader): string => `at ${(fromMs / 1000).toFixed(2)} s`;

@@ -46,6 +46,10 @@ export function readBenchResults(files: RunFiles): BenchResults | null {
     throw new RunFault(`${path}: reasons are not texts`);
   }
   const messages = isObject(statistics) ? statistics['messages'] : null;
+  // A run that was stopped early did not reach its time limit.
+  const { loadSeconds } = json;
+  const actual =
+    isNumber(loadSeconds) && verdict !== 'crashed' ? { timeLimitSeconds: loadSeconds } : {};
   return {
     verdict: verdict as BenchResults['verdict'],
     reasons,
@@ -53,7 +57,7 @@ export function readBenchResults(files: RunFiles): BenchResults | null {
     strict: strict === true,
     clientTimeoutMs: typeof clientTimeoutMs === 'number' ? clientTimeoutMs : null,
     statistics: isMessages(messages) ? { messages } : null,
-    options: isOptions(options) ? { consistencyModels: [], ...options } : null,
+    options: isOptions(options) ? { consistencyModels: [], ...options, ...actual } : null,
   };
 }
 

@@ -75,7 +75,8 @@ function readRun(files: RunFiles): RunRecord {
       ? benchFacts(results.options)
       : Object.entries(trace?.header.about ?? {}),
     nodes,
-    leastDurationMs: 1000 * (results?.options?.timeLimitSeconds ?? 0),
+    leastDurationMs:
+      results?.verdict === 'crashed' ? 0 : 1000 * (results?.options?.timeLimitSeconds ?? 0),
     events,
     operations,
     statistics: { ...statistics, messages: messages === null ? null : statistics.messages },

@@ -1,46 +1,33 @@
 /** Derives the cluster's history of a finished run. */
 
-import { type ClusterHistory, clusterHistory } from '../../../observe/pages/cluster/history.ts';
-import { carrying, cut, idle, type LinkStates } from '../../../observe/pages/cluster/links.ts';
-import { type Situation, situationsIn } from '../../ground/history/situations.ts';
+import {
+  type ClusterHistory,
+  clusterHistory,
+  downsample,
+} from '../../../observe/pages/cluster/history.ts';
+import { withRelaying } from '../../../observe/pages/cluster/relaying.ts';
+import { situationsIn } from '../../ground/history/situations.ts';
+import { withRecordedCuts } from './link-traffic.ts';
 import type { RunRecord } from './run-record.ts';
 
-/** The cluster's history, or undefined if the nodes have left no samples. */
-export function clusterOfRun({
-  samples,
-  durationMs,
-  events,
-  nodes,
-}: RunRecord): ClusterHistory | undefined {
+/** Uses the nodes' samples if there are any, and otherwise their messages. Undefined if the run has neither. */
+export function clusterOfRun(run: RunRecord): ClusterHistory | undefined {
+  const { samples, durationMs, traced } = run;
   const { byNode, zeroMs = null } = samples ?? {};
-  if (byNode === undefined || byNode.size === 0 || zeroMs === null) return undefined;
-  const history = clusterHistory(byNode, Math.round(zeroMs), { fromMs: 0, toMs: durationMs });
-  // An aborted run may have no record of its faults.
-  if (events.every(({ process }) => process !== 'nemesis')) return history;
-  return { ...history, links: withRecordedCuts(history, situationsIn(events, nodes)) };
+  if (byNode !== undefined && byNode.size > 0 && zeroMs !== null) {
+    const history = clusterHistory(byNode, Math.round(zeroMs), { fromMs: 0, toMs: durationMs });
+    const story = [...history.story, ...(traced?.userStory ?? [])];
+    return withRelaying(withExactLinks({ ...history, story }, run));
+  }
+  const history = traced?.history;
+  return history && withExactLinks({ ...history, states: downsample(history.states) }, run);
 }
 
-/** Replaces the cuts that were inferred from samples with those that the nemesis recorded. */
-function withRecordedCuts(
-  { nodes, links }: ClusterHistory,
-  situations: readonly Situation[],
-): LinkStates[] {
-  const times = [
-    ...links.map(({ atMs }) => atMs),
-    ...situations.map(({ fromMs }) => Math.max(0, fromMs)),
-  ];
-  return [...new Set(times)]
-    .sort((a, b) => a - b)
-    .map((atMs) => {
-      const seen = links.findLast((it) => it.atMs <= atMs)?.marks;
-      const grudge = situations.findLast(({ fromMs }) => fromMs <= atMs)?.grudge;
-      const marks = nodes.map((from, sender) => {
-        const outgoing = nodes.map((to, receiver) => {
-          if (grudge?.get(to)?.has(from)) return cut;
-          return seen?.[sender]?.[receiver] === carrying ? carrying : idle;
-        });
-        return outgoing.join('');
-      });
-      return { atMs, marks };
-    });
+function withExactLinks(history: ClusterHistory, { events, nodes }: RunRecord): ClusterHistory {
+  // An aborted run may have no record of its faults.
+  if (events.every(({ process }) => process !== 'nemesis')) return history;
+  return {
+    ...history,
+    links: withRecordedCuts(history.nodes, history.links, situationsIn(events, nodes)),
+  };
 }

@@ -1,6 +1,9 @@
 /** Finds in a history when nodes were down, paused, or separated from every majority. */
 
-import type { ConditionSpan } from '../../../observe/pages/timeline.ts';
+import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
+import { rolesOf } from '../../../observe/pages/cluster/observed.ts';
+import type { ConditionSpan, Fault, NodeLane } from '../../../observe/pages/timeline.ts';
+import { faultBands } from '../../ground/history/fault-bands.ts';
 import type { HistoryEvent } from '../../ground/history/history.ts';
 import { type Condition, type Situation, situationsIn } from '../../ground/history/situations.ts';
 import type { Grudge } from '../../ground/network/maelstrom-network.ts';
@@ -11,6 +14,25 @@ const words: { readonly [C in Exclude<Condition, 'up'>]: string } = {
   down: 'killed, and not started again yet',
   starting: 'started again, has not answered init yet',
 };
+
+export function faultsIn(events: readonly HistoryEvent[], durationMs: number): Fault[] {
+  return faultBands(events, durationMs).map(({ who: text, ...band }) => ({ ...band, text }));
+}
+
+/** Combines the nodes' conditions with the roles in their states. */
+export function lanesOf(
+  { nodes, states }: ClusterHistory,
+  conditionsByNode: ReadonlyMap<string, readonly ConditionSpan[]>,
+  durationMs: number,
+): NodeLane[] {
+  return nodes.map((node, position) => {
+    const conditions = conditionsByNode.get(node) ?? [];
+    const roles = rolesOf(states[position] ?? [], conditions)
+      .map((span) => ({ ...span, toMs: Math.min(span.toMs, durationMs) }))
+      .filter(({ fromMs, toMs }) => fromMs < toMs);
+    return { node, roles, conditions };
+  });
+}
 
 /** By node, in order. */
 export function conditionsIn(

@@ -2,12 +2,11 @@
  * Creates the record of a run from a history that includes its faults: of the bench or Maelstrom.
  */
 
-import type { Fault } from '../../../observe/pages/timeline.ts';
-import { faultBands } from '../../ground/history/fault-bands.ts';
 import { type HistoryEvent, silencedIn } from '../../ground/history/history.ts';
 import { TraceReading } from '../pages/report/from-trace.ts';
-import { conditionsIn } from './from-history.ts';
+import { conditionsIn, faultsIn, lanesOf } from './from-history.ts';
 import type { RunRecord } from './run-record.ts';
+import { maxDrawnNodes, TracedCluster } from './traced-cluster.ts';
 
 /** The fields of the record that are not in a history. */
 export type HistoryRun = Omit<
@@ -25,16 +24,28 @@ export function recordOfHistory({ leastDurationMs, ...run }: HistoryRun): RunRec
     Math.max(leastDurationMs, lastMs(events)),
   );
   const reading = new TraceReading(nodes);
-  if (trace !== null) for (const event of trace.events) reading.note(event);
+  const isDrawn = trace?.header.source === 'bench' && nodes.length <= maxDrawnNodes;
+  const traced = isDrawn ? new TracedCluster(nodes) : undefined;
+  for (const event of trace?.events ?? []) {
+    reading.note(event);
+    traced?.note(event);
+  }
   const found = reading.finish(durationMs);
-  const warnings = [...run.warnings, ...silencedIn(events).map(({ why }) => why)];
-  const record = { ...run, ...found, warnings, durationMs };
   // If a run was aborted before its history was written, the faults come from the trace.
-  if (events.every(({ process }) => process !== 'nemesis')) return record;
-  const faults = faultBands(events, durationMs).map(
-    ({ kind, fromMs, toMs, who: text }): Fault => ({ kind, fromMs, toMs, text }),
-  );
-  return { ...record, faults, conditions: conditionsIn(events, nodes, durationMs) };
+  const hasFaults = events.some(({ process }) => process === 'nemesis');
+  const faults = hasFaults ? faultsIn(events, durationMs) : found.faults;
+  const conditions = hasFaults ? conditionsIn(events, nodes, durationMs) : found.conditions;
+  const roles = traced?.hasStates
+    ? new Map(
+        lanesOf(traced.history, conditions, durationMs).map(({ node, roles }) => [node, roles]),
+      )
+    : found.roles;
+  const warnings = [
+    ...run.warnings,
+    ...silencedIn(events).map(({ why }) => why),
+    ...(traced?.invariants?.warnings ?? []),
+  ];
+  return { ...run, sends: found.sends, faults, conditions, roles, traced, warnings, durationMs };
 }
 
 function lastMs(events: readonly HistoryEvent[]): number {
@@ -43,4 +54,4 @@ function lastMs(events: readonly HistoryEvent[]): number {
 
 /** The reason why the report has no roles for a node program. */
 export const noTraceOfNodes =
-  'These nodes have written no trace, so their roles and terms are not known. The lanes show what was done to them.';
+  'The roles and terms of these nodes are unknown. The lanes show the injected faults.';

@@ -13,6 +13,7 @@ import type { HistoryEvent } from '../../ground/history/history.ts';
 import type { CompletedOperation, Statistics } from '../../ground/history/statistics.ts';
 import type { SendTimes } from '../pages/report/input.ts';
 import type { RunSamples } from './read-samples.ts';
+import type { TracedCluster } from './traced-cluster.ts';
 
 export interface RunRecord {
   readonly title: string;
@@ -57,6 +58,8 @@ export interface RunRecord {
   readonly trace: RunTrace | null;
   /** Only runs of node programs have samples. */
   readonly samples?: RunSamples;
+  /** Only runs of the test harness record the nodes' messages. */
+  readonly traced?: TracedCluster | undefined;
   /** Notes on what the pages leave out. */
   readonly omitted: readonly string[];
 }

@@ -4,11 +4,12 @@ import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:chil
 import { isWindows } from '../../../common/is-windows.ts';
 import { type Line, LineReader } from '../../../maelstrom/lines.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
-import type { Message, NodeProcess } from './program.ts';
-import { Mistake } from './stage.ts';
-import { WireCheck } from './wire.ts';
-import { excerpt, mistakeIn } from './wire-line.ts';
-import * as rules from './wire-rules.ts';
+import type { Message } from '../../check/wire/mistake.ts';
+import { Mistake } from '../../check/wire/mistake.ts';
+import { WireCheck } from '../../check/wire/wire.ts';
+import { excerpt, mistakeIn } from '../../check/wire/wire-line.ts';
+import * as rules from '../../check/wire/wire-rules.ts';
+import type { NodeProcess } from './program.ts';
 
 /** How to start a program. */
 export interface Command {

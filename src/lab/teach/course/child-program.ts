@@ -1,7 +1,8 @@
 /** The learner's program as processes of the operating system. */
 
+import type { Message } from '../../check/wire/mistake.ts';
 import { ChildProcess, type ProcessOptions } from './child-process.ts';
-import type { Message, NodeProcess, Program } from './program.ts';
+import type { NodeProcess, Program } from './program.ts';
 
 /** The input of a process is kept up to this many messages. */
 const maxKeptMessages = 10_000;

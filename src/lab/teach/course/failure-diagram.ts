@@ -3,8 +3,12 @@
  * has a cell of a grid to itself, so none can cover another.
  */
 
+import { momentSection, momentStyle } from '../../../observe/pages/cluster/section.ts';
+import { renderGuide } from '../../../observe/pages/guide.ts';
 import { escapeHtml } from '../../../observe/pages/html.ts';
 import { renderPage } from '../../../observe/pages/page.ts';
+import { timelineStyle } from '../../../observe/pages/plot-style.ts';
+import type { ReplayData } from '../../show/pages/replay.ts';
 import { type Arrow, lanesOf, type Row, rowsOf, type Standing } from './failure-rows.ts';
 import { failureStyle } from './failure-style.ts';
 import type { Failure, Stage } from './stage.ts';
@@ -17,6 +21,7 @@ lost message. A dashed arrow is under way: it arrives in a later row, or not bef
 export function failureDiagram(stage: Stage, failure: Failure): string {
   const { rule, expected, came } = failure.mistake;
   const title = `Stage ${stage.number}: ${stage.title}`;
+  const { replay } = failure;
   const lanes = lanesOf(failure);
   const names = lanes.map((lane, at) => part('name', at, escapeHtml(lane)));
   const body = [
@@ -26,6 +31,9 @@ export function failureDiagram(stage: Stage, failure: Failure): string {
     fact('Expected', expected),
     fact('Came', came),
     fact('Harm', rule.harm),
+    replay === undefined
+      ? ''
+      : `<div id="cluster"><h2>The cluster at the failure</h2>${momentSection()}</div>`,
     '<h2>The steps</h2>',
     legend,
     `<div class="steps" style="--lanes:${lanes.length}">`,
@@ -34,7 +42,14 @@ export function failureDiagram(stage: Stage, failure: Failure): string {
     `<p class="broken">The check fails here: ${escapeHtml(rule.name)}</p>`,
     '</div>',
   ];
-  return renderPage({ title, style: failureStyle, body: body.join('\n') });
+  const page = { title, style: failureStyle, body: body.join('\n') };
+  if (replay === undefined) return renderPage(page);
+  return renderPage({
+    ...page,
+    style: timelineStyle + momentStyle + failureStyle,
+    script: new URL('../../show/pages/browser/replay.js', import.meta.url),
+    data: { ...replay, guide: renderGuide() } satisfies ReplayData,
+  });
 }
 
 function fact(name: string, text: string): string {

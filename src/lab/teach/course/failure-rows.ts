@@ -3,9 +3,9 @@
  * a node. So a lane has a role only at a step that shows it, and between two that show the same.
  */
 
-import { describe } from './failure-text.ts';
-import type { Message } from './program.ts';
-import type { Failure, Happening } from './stage.ts';
+import { describe } from '../../check/wire/event-text.ts';
+import type { Happening, Message } from '../../check/wire/mistake.ts';
+import type { Failure } from './stage.ts';
 
 export interface Standing {
   readonly lane: string;

@@ -3,6 +3,7 @@
 export const failureStyle = `
 body { max-width: 1600px; }
 p { margin: .3rem 0; max-width: 64rem; }
+#cluster { max-width: 72rem; }
 .fact { display: grid; grid-template-columns: 6.2rem minmax(0, 1fr); gap: .5rem; margin: .15rem 0;
   white-space: pre-wrap; overflow-wrap: anywhere; }
 .fact > span { color: var(--soft); }

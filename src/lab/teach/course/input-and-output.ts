@@ -1,7 +1,9 @@
 /** Stage 0: the program reads and writes messages. Every skeleton passes it. */
 
-import type { Message, Program } from './program.ts';
-import { type Failure, type Happening, Mistake, type Rule, type Stage } from './stage.ts';
+import type { Message } from '../../check/wire/mistake.ts';
+import { type Happening, Mistake, type Rule } from '../../check/wire/mistake.ts';
+import type { Program } from './program.ts';
+import type { Failure, Stage } from './stage.ts';
 
 const answerInit: Rule = {
   name: 'answer-init',

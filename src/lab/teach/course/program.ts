@@ -1,12 +1,6 @@
 /** The learner's program, as the grader sees it. docs/learn/course/wire.md describes the messages. */
 
-/** A message in Maelstrom's envelope. */
-export interface Message {
-  readonly src: string;
-  readonly dest: string;
-  readonly body: { readonly type: string; readonly [field: string]: unknown };
-}
-
+import type { Message } from '../../check/wire/mistake.ts';
 /** One process of the program. */
 export interface NodeProcess {
   /**

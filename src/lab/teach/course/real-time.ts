@@ -4,9 +4,10 @@
  */
 
 import type { Clock } from '../../../replica/index.ts';
-import type { Message, Program } from './program.ts';
-import { Mistake } from './stage.ts';
-import { ticksOnly } from './wire-rules.ts';
+import type { Message } from '../../check/wire/mistake.ts';
+import { Mistake } from '../../check/wire/mistake.ts';
+import { ticksOnly } from '../../check/wire/wire-rules.ts';
+import type { Program } from './program.ts';
 
 /** The longest election timeout that the grader accepts. */
 const pauseMs = 2000;

@@ -4,15 +4,16 @@ import { sampleIntervalMs } from '../../samples/sample.ts';
 import type { ClusterHead } from '../cluster/answer.ts';
 import { answersOf } from '../cluster/graphs.ts';
 import { type ClusterHistory, clusterHistory } from '../cluster/history.ts';
-import { clusterAt, type NodeAtMoment } from '../cluster/moment.ts';
+import { clusterAt, headline } from '../cluster/moment.ts';
 import { type Observed, observe } from '../cluster/observed.ts';
+import { withRelaying } from '../cluster/relaying.ts';
 import { withFaults } from '../cluster/story.ts';
 import { outcomeLooks } from '../outcomes.ts';
 import type { Span } from '../timeline.ts';
 import { clock, count } from '../words.ts';
 import { Feed, keptMs } from './cluster/feed.ts';
 import { graphPlots } from './cluster/graph-plots.ts';
-import { MomentView } from './cluster/moment-view.ts';
+import { guideUrlOf, MomentView } from './cluster/moment-view.ts';
 import { element } from './parts/data.ts';
 import { draw, shape } from './parts/shapes.ts';
 import { showTips, Tip } from './parts/tip.ts';
@@ -43,7 +44,7 @@ let guideUrl = 'guide.html';
 /** Copies the guide into the browser, so that its links work after the node has ended. */
 async function keepGuide(): Promise<void> {
   const response = await fetch(guideUrl);
-  if (response.ok) guideUrl = URL.createObjectURL(await response.blob());
+  if (response.ok) guideUrl = guideUrlOf(await response.text());
 }
 
 async function watch(): Promise<never> {
@@ -67,7 +68,7 @@ function update(head: ClusterHead): void {
   const firstMs = Math.min(...[...samples.values()].map(([first]) => first?.atMs ?? head.nowMs));
   const fromMs = Math.max(firstMs, head.nowMs - keptMs) - zeroMs;
   const range = { fromMs, toMs: Math.max(fromMs + 1, head.nowMs - zeroMs) };
-  const history = clusterHistory(samples, zeroMs, range);
+  const history = withRelaying(clusterHistory(samples, zeroMs, range));
   scene = { history, range, ...observe(history, samples, head, zeroMs) };
   element('main').hidden = false;
   showPages(history.nodes);
@@ -93,18 +94,6 @@ function show(): void {
   element('#live').textContent = heldMs === null ? 'Hold' : 'Back to now';
   momentView.show({ atMs, range, nodes, story, guideUrl });
   showPlots(scene, atMs);
-}
-
-function headline(nodes: readonly NodeAtMoment[]): string {
-  const leader = nodes.find(
-    (it) => it.state?.role === 'leader' && !it.isDeposed && it.absence === null,
-  );
-  const deposed = nodes
-    .filter(({ isDeposed }) => isDeposed)
-    .map(({ node, state }) => `; ${node} still believes that it leads term ${state?.term}`);
-  const leads =
-    leader === undefined ? 'No leader' : `${leader.node} leads term ${leader.state?.term}`;
-  return leads + deposed.join('');
 }
 
 function showPlots({ history, lanes, faults, range }: Scene, atMs: number): void {

@@ -27,6 +27,8 @@ export interface Graph {
   readonly curves: readonly Curve[];
 }
 
+export const noGraphs: Graphs = { stretches: [], ofClients: [], ofNodes: [] };
+
 const stretchesMax = 300;
 
 /** Two consecutive samples of one process. */

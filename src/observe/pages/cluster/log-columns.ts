@@ -19,9 +19,17 @@ const singlesMax = 8;
 /** Narrower columns cannot be told apart. Wider entries look like groups. */
 const unitPx = { least: 5, readable: 16, most: 26 };
 
-/** The oldest entries are left out if they do not fit. */
-export function logColumns(nodes: readonly NodeAtMoment[], widthPx: number): Column[] {
-  const groups = groupsOf(nodes);
+/**
+ * The oldest entries are left out if they do not fit.
+ *
+ * @param markedIndex an entry that gets a column of its own
+ */
+export function logColumns(
+  nodes: readonly NodeAtMoment[],
+  widthPx: number,
+  markedIndex = 0,
+): Column[] {
+  const groups = groupsOf(nodes, markedIndex);
   const singles = groups.flatMap((group) => (sizeOf(group) <= singlesMax ? split(group) : [group]));
   const ranges = unitsOf(singles) * unitPx.readable <= widthPx ? singles : groups;
   while (unitsOf(ranges) * unitPx.least > widthPx) ranges.shift();
@@ -35,7 +43,7 @@ export function logColumns(nodes: readonly NodeAtMoment[], widthPx: number): Col
 
 type Range = Pick<Column, 'firstIndex' | 'lastIndex'>;
 
-function groupsOf(nodes: readonly NodeAtMoment[]): Range[] {
+function groupsOf(nodes: readonly NodeAtMoment[], markedIndex: number): Range[] {
   const edges = nodes.flatMap(({ state, replaced }) => {
     if (state === null) return [];
     const runs = replaced === null ? state.log : [...state.log, replaced];
@@ -45,7 +53,9 @@ function groupsOf(nodes: readonly NodeAtMoment[]): Range[] {
       ...runs.flatMap(([, first, last]) => [first - 1, last]),
     ];
   });
-  const ends = [...new Set(edges)].filter((index) => index > 0).sort((a, b) => a - b);
+  const ends = [...new Set([...edges, markedIndex - 1, markedIndex])]
+    .filter((index) => index > 0)
+    .sort((a, b) => a - b);
   return ends.map((lastIndex, position) => ({
     firstIndex: (ends[position - 1] ?? 0) + 1,
     lastIndex,

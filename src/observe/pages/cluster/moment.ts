@@ -1,13 +1,13 @@
 /** The cluster at one moment of its history. */
 
-import type { NodeState, TermRun } from '../../samples/sample.ts';
+import type { TermRun } from '../../samples/sample.ts';
 import type { ConditionSpan, NodeLane } from '../timeline.ts';
-import type { ClusterHistory } from './history.ts';
+import type { ClusterHistory, ShownState } from './history.ts';
 
 export interface NodeAtMoment {
   readonly node: string;
   /** The last known state; null if there is none. */
-  readonly state: NodeState | null;
+  readonly state: ShownState | null;
   /** Null while the process runs. */
   readonly absence: Exclude<ConditionSpan['condition'], 'cut-off'> | null;
   readonly isCutOff: boolean;
@@ -53,7 +53,7 @@ export function clusterAt(
  * A follower's sample may be newer than its leader's, and would then seem to be ahead. But all
  * entries of a term come from its leader, and so does the news that they are committed.
  */
-function caughtUp(leader: NodeState, all: readonly NodeState[]): NodeState {
+function caughtUp(leader: ShownState, all: readonly ShownState[]): ShownState {
   const [term, firstIndex = 0] = leader.log.at(-1) ?? [];
   if (term !== leader.term) return leader;
   const alike = all.filter((state) => state.term === term && state.log.at(-1)?.[0] === term);
@@ -65,4 +65,25 @@ function caughtUp(leader: NodeState, all: readonly NodeState[]): NodeState {
     commitIndex,
     log: leader.log.with(-1, [term, firstIndex, lastIndex]),
   };
+}
+
+/** Names the leader, and any other node that acts as one. */
+export function headline(nodes: readonly NodeAtMoment[]): string {
+  const leaders = nodes
+    .filter((it) => it.state?.role === 'leader' && !it.isDeposed && it.absence === null)
+    .map(({ node, state }) => `${node} leads term ${state?.term}`);
+  const deposed = nodes
+    .filter(({ isDeposed }) => isDeposed)
+    .map(({ node, state }) => `${node} still believes that it leads term ${state?.term}`);
+  return [leaders.join(', and ') || 'No leader', ...deposed].join('; ');
+}
+
+export interface EntryId {
+  readonly index: number;
+  readonly term: number;
+}
+
+/** The term of a node's entry. Undefined if the node lacks the entry, or its term is unknown. */
+export function termAt({ log }: ShownState, index: number): number | undefined {
+  return log.find(([, first, last]) => first <= index && index <= last)?.[0];
 }

@@ -1,14 +1,9 @@
 /** Infers lanes and faults while a run goes on. A report takes them from the run's history instead. */
 
-import {
-  type NodeSample,
-  type NodeState,
-  type SamplesByNode,
-  sampleIntervalMs,
-} from '../../samples/sample.ts';
+import { type NodeSample, type SamplesByNode, sampleIntervalMs } from '../../samples/sample.ts';
 import type { ConditionSpan, Fault, NodeLane, RoleSpan } from '../timeline.ts';
 import type { ClusterHead, Reach } from './answer.ts';
-import type { ClusterHistory } from './history.ts';
+import type { ClusterHistory, ShownState } from './history.ts';
 import { partitionsOf } from './partitions.ts';
 
 /** A process that takes no sample for longer is paused, or gets no processor time. */
@@ -68,13 +63,21 @@ function absencesOf(samples: readonly NodeSample[], reach: Reach, nowMs: number)
   return [...spans, { condition: reach, fromMs, toMs: Infinity, text: '' }];
 }
 
-function rolesOf(states: readonly NodeState[], absences: readonly ConditionSpan[]): RoleSpan[] {
-  const ends = new Set(absences.filter((it) => it.condition !== 'paused').map((it) => it.fromMs));
+/** The last span has an infinite end. */
+export function rolesOf(
+  states: readonly ShownState[],
+  absences: readonly ConditionSpan[],
+): RoleSpan[] {
+  const ends = absences.filter(
+    ({ condition }) => condition === 'down' || condition === 'unreachable',
+  );
   const spans: RoleSpan[] = [];
   for (const [position, { atMs, role: kind, term, leader }] of states.entries()) {
-    if (kind === 'stopped' || ends.has(atMs)) continue;
+    if (kind === 'stopped' || kind === 'unknown') continue;
     const role = kind === 'preCandidate' ? 'pre-candidate' : kind;
-    const toMs = states[position + 1]?.atMs ?? Infinity;
+    const downMs = ends.find((it) => it.toMs > atMs)?.fromMs ?? Infinity;
+    if (downMs <= atMs) continue;
+    const toMs = Math.min(downMs, states[position + 1]?.atMs ?? Infinity);
     const last = spans.at(-1);
     const isSame = last?.role === role && last.term === term && last.leader === leader;
     if (isSame && last.toMs === atMs) spans[spans.length - 1] = { ...last, toMs };

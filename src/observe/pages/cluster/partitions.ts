@@ -36,7 +36,8 @@ type Marks = readonly string[];
 
 /**
  * A node is cut off if the known cuts keep it from a majority. A large cluster leaves many links
- * untried, so it is also enough that a majority exchanges messages without this node.
+ * untried, so it is also enough that a majority exchanges messages without this node, and that the node's links to
+ * at least two of its members are cut. A single cut link does not show which of its ends is cut off.
  */
 function cutOffNodes(
   last: Marks,
@@ -53,15 +54,25 @@ function cutOffNodes(
     }
     return reached.size > last.length / 2;
   };
-  const wasUsed = (from: number, to: number): boolean =>
-    later.some((marks) => marks[from]?.[to] === carrying || marks[to]?.[from] === carrying);
-  const isInMajority = last.map((_, node) => reachesMajority(node, wasUsed));
-  return last.map((outgoing, node) => {
-    const mayWork = (from: number, to: number): boolean =>
-      (from === node || !isAbsent[from]) && last[from]?.[to] !== cut;
-    const isLeftOut = isInMajority.includes(true) && !isInMajority[node] && !isAbsent[node];
-    const hasCut = outgoing.includes(cut) || last.some((marks) => marks[node] === cut);
-    return (isLeftOut && hasCut) || !reachesMajority(node, mayWork);
+  const isCut = (a: number, b: number): boolean => last[a]?.[b] === cut || last[b]?.[a] === cut;
+  const wasUsed = (a: number, b: number): boolean =>
+    later.some((marks) => marks[a]?.[b] === carrying || marks[b]?.[a] === carrying);
+  // Messages on a pair that is cut in either direction may be from before the partition.
+  const majority = [...last.keys()].filter((node) =>
+    reachesMajority(node, (a, b) => wasUsed(a, b) && !isCut(a, b)),
+  );
+  return last.map((_, node) => {
+    const mayRelay = (other: number): boolean => other === node || !isAbsent[other];
+    const maySend = reachesMajority(node, (from, to) => mayRelay(from) && last[from]?.[to] !== cut);
+    const mayReceive = reachesMajority(
+      node,
+      (to, from) => mayRelay(to) && last[from]?.[to] !== cut,
+    );
+    const isLeftOut =
+      !isAbsent[node] &&
+      !reachesMajority(node, wasUsed) &&
+      majority.filter((member) => isCut(node, member)).length >= 2;
+    return isLeftOut || !maySend || !mayReceive;
   });
 }
 

@@ -24,6 +24,11 @@ export const momentStyle = `
   overflow-wrap: anywhere; border-radius: .3rem; }
 #story a { white-space: nowrap; }
 #story li[aria-current] { background: var(--mark); }
+#story li > div { min-width: 0; }
+#story li.violation { border-left: 4px solid var(--down); }
+#story li.violation span { color: var(--down); font-weight: 600; }
+#story pre { margin: .3rem 0; font-size: 11px; white-space: pre-wrap; max-height: 9rem; overflow-y: auto; }
+#source { font-size: .85rem; margin: .4rem 0; }
 #story button { flex: none; min-width: 4.4rem; padding: 0 .4em; font-variant-numeric: tabular-nums; }
 .legend b { margin-right: .3em; } .legend b.carrying { color: var(--accent); }
 .legend b.cut { color: var(--down); }
@@ -47,6 +52,7 @@ export const absenceKeys = `<span><i class="down"></i>down, stopped or unreachab
 export function momentSection(controls = ''): string {
   return `<section id="moment">
 <div id="scrub"><input type="range" aria-label="The moment that is shown"><output></output>${controls}</div>
+<p id="source" class="soft" hidden></p>
 <div class="sides">
 <div><h3>Nodes and links</h3><svg id="picture" role="group" aria-label="Nodes and links"></svg>
 <p class="legend">${roleKeys}<span><i class="deposed"></i>deposed, and does not know it</span>
@@ -59,6 +65,6 @@ ${absenceKeys}<span><i class="isolated"></i>cut off from every majority</span>
 <p class="legend"><span>colours and numbers are terms; 2 × 40 is forty entries of term 2</span>
 <span><i class="committed"></i>committed</span><span><i class="uncommitted"></i>not known to be committed</span>
 <span><b>┃</b>commit index</span><span><i class="replaced"></i>replaced by a leader’s entries</span>
-<span><i class="compacted"></i>older terms, or a snapshot</span></p>
+<span><i class="compacted"></i>older terms, a snapshot, or unknown</span></p>
 </section>`;
 }

@@ -14,6 +14,12 @@ export const lessons = {
   'log repair': 'the-question-that-every-append-asks',
   snapshots: 'sending-one',
   durability: 'three-promises',
+  relaying: 'relaying-is-not-part-of-raft',
+  'election safety': 'why-there-is-only-one',
+  'log matching': 'two-entries-that-are-the-same-entry',
+  commitment: 'the-rule',
+  'leader completeness': 'an-argument-with-a-hole',
+  reads: 'what-a-read-must-see',
 } as const;
 
 export interface Sentence {
@@ -21,6 +27,8 @@ export interface Sentence {
   readonly atMs: number;
   readonly text: string;
   readonly lesson: keyof typeof lessons;
+  /** Present if the sentence reports a safety violation: the lines that prove it. */
+  readonly evidence?: readonly string[];
 }
 
 /** What the nodes did, in the order of time. */
@@ -101,6 +109,7 @@ export function withFaults(
   faults: readonly Fault[],
   endMs: number,
 ): Sentence[] {
+  const partitions = faults.filter((it) => it.kind === 'partition' && it.fromMs < it.toMs);
   const told = faults.flatMap(({ kind, fromMs, toMs, text }): Sentence[] => {
     if (kind === 'kill')
       return [{ atMs: fromMs, text: `Went down: ${text}.`, lesson: 'durability' }];
@@ -110,10 +119,13 @@ export function withFaults(
         { atMs: toMs, text: `The pause ended: ${text}.`, lesson: 'terms' },
       ];
     }
-    return [
-      { atMs: fromMs, text: `A partition began: ${text}.`, lesson: 'partitions' },
-      { atMs: toMs, text: 'The partition ended.', lesson: 'partitions' },
-    ];
+    if (kind !== 'partition') return [];
+    const verb = partitions.some((it) => it.toMs === fromMs)
+      ? 'The partition changed'
+      : 'A partition began';
+    const start: Sentence = { atMs: fromMs, text: `${verb}: ${text}.`, lesson: 'partitions' };
+    if (partitions.some((it) => it.fromMs === toMs)) return [start];
+    return [start, { atMs: toMs, text: 'The partition ended.', lesson: 'partitions' }];
   });
   return [...told.filter(({ atMs }) => atMs < endMs), ...story].sort((a, b) => a.atMs - b.atMs);
 }

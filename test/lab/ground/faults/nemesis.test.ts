@@ -121,7 +121,7 @@ test('one node, a minority, a majority and all are hit; and each node', async ()
   for (const kind of ['kill', 'pause'] as const) {
     const { events } = await run([kind]);
     const hits = events.flatMap((event) => (event.f === kind ? [event] : []));
-    const sizes = { one: 1, minority: 2, majority: 3, all: 5 };
+    const sizes: Record<string, number> = { one: 1, minority: 2, majority: 3, all: 5 };
     for (const { target, nodes } of hits) assert.equal(nodes.length, sizes[target], target);
     assert.equal(new Set(hits.map(({ target }) => target)).size, 4);
     const single = hits.filter(({ target }) => target === 'one').flatMap(({ nodes }) => nodes);

@@ -2,10 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Message } from '../../../../src/lab/check/wire/mistake.ts';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { ChildProcess } from '../../../../src/lab/teach/course/child-process.ts';
 import { ChildProgram } from '../../../../src/lab/teach/course/child-program.ts';
-import type { Message, Program } from '../../../../src/lab/teach/course/program.ts';
+import type { Program } from '../../../../src/lab/teach/course/program.ts';
 import { realTimeMistake } from '../../../../src/lab/teach/course/real-time.ts';
 
 const init: Message = {

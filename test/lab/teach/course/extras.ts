@@ -184,6 +184,15 @@ export const inOrder = (size: number): Replacement[] => [
   ],
 ];
 
+/** The follower does not reply to a chunk that meets the condition while its snapshot is incomplete. */
+const silentIf = (condition: string): Replacement[] => [
+  ...inOrder(32),
+  after(
+    'this.onInstallSnapshot(body);',
+    `if (${condition} && body.term === this.currentTerm && this.commitIndex < body.lastIncludedIndex) return;`,
+  ),
+];
+
 /** Other correct implementations of snapshots, each applied on top of `withSnapshots`. */
 export const snapshotVariants: { readonly [name: string]: readonly Replacement[] } = {
   '3 chunks at once': allAtOnce(3),
@@ -191,6 +200,10 @@ export const snapshotVariants: { readonly [name: string]: readonly Replacement[]
   'one chunk after the other': chunkByChunk,
   'chunks of 4 KB, which the follower takes only in order': inOrder(4096),
   'chunks of 32 bytes, which the follower takes only in order': inOrder(32),
+  'no reply to the last chunk while an earlier one is missing': silentIf('body.done'),
+  'no reply to any chunk that is out of order': silentIf(
+    'this.incoming?.text.length !== body.offset + body.data.length',
+  ),
   // Without the hint, the leader would step back, further into the snapshot.
   'a follower refuses a request that begins inside its snapshot': [
     [

@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { rules as clusterRules } from '../../../../src/lab/teach/course/cluster/rules.ts';
+import { rules as clusterRules } from '../../../../src/lab/check/wire/rules.ts';
 import { stages } from '../../../../src/lab/teach/course/stages.ts';
 import { wrongInCluster } from './cluster-mistakes.ts';
 import { mistakes } from './mistakes/index.ts';

@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { rules as clusterRules } from '../../../../src/lab/teach/course/cluster/rules.ts';
+import { rules as clusterRules } from '../../../../src/lab/check/wire/rules.ts';
+import * as wireRules from '../../../../src/lab/check/wire/wire-rules.ts';
 import * as stageRules from '../../../../src/lab/teach/course/stages/rules/index.ts';
 import { stages } from '../../../../src/lab/teach/course/stages.ts';
-import * as wireRules from '../../../../src/lab/teach/course/wire-rules.ts';
 import { anchorOf, sectionsOf } from '../../../docs/guide/markdown.ts';
 import { repositoryFile } from '../../../support/process.ts';
 

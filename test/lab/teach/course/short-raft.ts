@@ -3,10 +3,11 @@
 import { readFileSync } from 'node:fs';
 import { transformSync } from 'esbuild';
 import { connect } from '../../../../course/skeletons/typescript/wire.ts';
-import type { Message, NodeProcess, Program } from '../../../../src/lab/teach/course/program.ts';
-import { Mistake } from '../../../../src/lab/teach/course/stage.ts';
-import { WireCheck } from '../../../../src/lab/teach/course/wire.ts';
-import { keepRunning } from '../../../../src/lab/teach/course/wire-rules.ts';
+import type { Message } from '../../../../src/lab/check/wire/mistake.ts';
+import { Mistake } from '../../../../src/lab/check/wire/mistake.ts';
+import { WireCheck } from '../../../../src/lab/check/wire/wire.ts';
+import { keepRunning } from '../../../../src/lab/check/wire/wire-rules.ts';
+import type { NodeProcess, Program } from '../../../../src/lab/teach/course/program.ts';
 import { repositoryFile } from '../../../support/process.ts';
 
 /** A text that stands exactly once in the source, and what takes its place. */

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { Mistake } from '../../../../src/lab/teach/course/stage.ts';
-import { forms, WireCheck } from '../../../../src/lab/teach/course/wire.ts';
-import * as rules from '../../../../src/lab/teach/course/wire-rules.ts';
+import { Mistake } from '../../../../src/lab/check/wire/mistake.ts';
+import { forms, WireCheck } from '../../../../src/lab/check/wire/wire.ts';
+import * as rules from '../../../../src/lab/check/wire/wire-rules.ts';
 import { anchorOf, sectionsOf } from '../../../docs/guide/markdown.ts';
 import { repositoryFile } from '../../../support/process.ts';
 

@@ -89,6 +89,9 @@ function showPlots(): void {
   };
 
   new Pointer(box, view, tip, shown, latency, operations);
+  document.getElementById('violations')?.addEventListener('click', ({ target }) => {
+    if (target instanceof HTMLAnchorElement) element('#moment').scrollIntoView();
+  });
   element('#bar').hidden = false;
   element('#whole').addEventListener('click', () => view.showWhole());
   addEventListener('resize', drawSoon);

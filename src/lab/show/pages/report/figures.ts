@@ -10,7 +10,7 @@ import {
   type ReportInput,
   type ReportOperation,
 } from './input.ts';
-import { formatMs, outcomeWords, percent } from './words.ts';
+import { formatMs, outcomeWords, percent, whyAnsweredAnyway } from './words.ts';
 
 /** The figures that one looks for first. */
 export function tiles({ figures, bound, operations }: ReportInput): string {
@@ -105,7 +105,7 @@ function boundText(
   const wrong =
     unattainable.answered === 0
       ? ''
-      : ` <strong>${grouped(unattainable.answered)} of them ${unattainable.answered === 1 ? 'was' : 'were'} answered nevertheless</strong>: ${answersAlone === false ? 'reads by lease, or ' : ''}a fault of the bench.`;
+      : ` <strong>${grouped(unattainable.answered)} of them ${unattainable.answered === 1 ? 'was' : 'were'} answered nevertheless</strong>, ${whyAnsweredAnyway(answersAlone)}.`;
   const way =
     answersAlone === true
       ? 'was running'

@@ -27,6 +27,7 @@ export function renderReport(input: ReportInput): string {
       navigation(input.links),
       `<h1>${escapeHtml(title)} <span class="verdict ${verdict}">${escapeHtml(word)}</span></h1>`,
       ...input.warnings.map((it) => `<p class="warning">${escapeHtml(it)}</p>`),
+      violations(input),
       whyNot(input.links),
       ...input.reasons.map((it) => `<pre class="reason">${escapeHtml(it)}</pre>`),
       tiles(input),
@@ -60,6 +61,19 @@ function whyNot(links: readonly Link[]): string {
   const link = links.find(({ href }) => href === 'counterexample.html');
   if (link === undefined) return '';
   return `<p class="lead"><a href="${link.href}">Why it is not linearizable: the smallest part of the history that shows it</a></p>`;
+}
+
+/** Violations of Raft's invariants. They do not affect the verdict, which is about what clients saw. */
+function violations({ cluster }: ReportInput): string {
+  const items = (cluster?.story ?? [])
+    .filter(({ evidence }) => evidence !== undefined)
+    .map(
+      ({ atMs, text }) =>
+        `<li><a href="#ms=${atMs}">${(atMs / 1000).toFixed(2)} s</a>: ${escapeHtml(text)}</li>`,
+    );
+  if (items.length === 0) return '';
+  return `<div class="warning" id="violations">The nodes’ messages violate Raft’s invariants. The verdict above covers only what clients saw.
+<ul>${items.join('')}</ul></div>`;
 }
 
 /** The checker's figures. */

@@ -9,6 +9,7 @@ h1 .verdict { display: inline-block; }
   padding-left: .8em; max-height: 26rem; overflow-y: auto; }
 .warning { border: 2px solid var(--info); border-radius: .5rem; padding: .6rem .9rem;
   font-weight: 600; }
+.warning ul { margin: .3rem 0 0; font-weight: 400; }
 .lead { margin: .3rem 0; }
 .lead a { font-weight: 600; }
 .text { text-align: left; } .wrap { white-space: normal; min-width: 9rem; }

@@ -32,3 +32,10 @@ export function niceCeiling(value: number): number {
   const nice = [1, 2, 5, 10].map((factor) => factor * power);
   return nice.find((it) => it >= value * (1 - 1e-9)) ?? 10 * power;
 }
+
+/** Explains requests that succeeded although the injected faults left no way to serve them. */
+export function whyAnsweredAnyway(answersAlone: boolean | 'sometimes'): string {
+  return answersAlone === false
+    ? 'without a quorum. The usual bug is a leader that serves reads from its local state, which is safe only under a lease'
+    : 'although their node was not running, which indicates a bug in the test harness';
+}

@@ -1,13 +1,7 @@
 /** Tracks how far each follower's log reaches, from the requests that it has accepted. */
 
-import type { Line } from './journal.ts';
-import { requestOf } from './lines.ts';
-
-/** An index in the log of the leader of a term. */
-export interface Place {
-  readonly term: number;
-  readonly index: number;
-}
+import type { Line } from '../../../check/wire/journal.ts';
+import { type Place, requestOf } from '../../../check/wire/lines.ts';
 
 export class CatchUp {
   /** By link and `msg_id`: the furthest end of the requests that have arrived. */

@@ -13,13 +13,13 @@ import {
   type Value,
   whyNot,
 } from '../../../check/checker/index.ts';
+import { Breach, type Journal, type Line } from '../../../check/wire/journal.ts';
+import { isOfType, requestOf, showCommand } from '../../../check/wire/lines.ts';
+import type { Message } from '../../../check/wire/mistake.ts';
+import { Mistake } from '../../../check/wire/mistake.ts';
+import { rules } from '../../../check/wire/rules.ts';
 import { textOf } from '../../../check/workloads/value-text.ts';
-import type { Message } from '../program.ts';
-import { Mistake } from '../stage.ts';
-import { Breach, type Journal, type Line } from './journal.ts';
-import { isOfType, requestOf, showCommand } from './lines.ts';
 import type { Command } from './plan.ts';
-import { rules } from './rules.ts';
 
 export interface Call {
   /** The client is named `c` and this number. */

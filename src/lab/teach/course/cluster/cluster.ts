@@ -5,6 +5,13 @@
  */
 
 import { createRandom, nextInteger } from '../../../../raft/index.ts';
+import { Breach, Journal, type Line } from '../../../check/wire/journal.ts';
+import type { Message } from '../../../check/wire/mistake.ts';
+import { type Happening, Mistake } from '../../../check/wire/mistake.ts';
+import { rules } from '../../../check/wire/rules.ts';
+import { Watch } from '../../../check/wire/watch.ts';
+import { excerpt } from '../../../check/wire/wire-line.ts';
+import { answerSync, flushOutput, noFlood } from '../../../check/wire/wire-rules.ts';
 import { describeGrudge } from '../../../ground/faults/nemesis.ts';
 import type { Latency } from '../../../ground/network/latency.ts';
 import {
@@ -13,17 +20,12 @@ import {
   MaelstromNetwork,
 } from '../../../ground/network/maelstrom-network.ts';
 import { VirtualClock } from '../../../ground/time/virtual-clock.ts';
-import type { Message, Program } from '../program.ts';
-import { type Happening, Mistake } from '../stage.ts';
-import { excerpt } from '../wire-line.ts';
-import { answerSync, flushOutput, noFlood } from '../wire-rules.ts';
+import type { Program } from '../program.ts';
 import { CatchUp } from './catch-up.ts';
 import { type Call, Clients } from './clients.ts';
-import { Breach, Journal, type Line } from './journal.ts';
 import { Member, tickMs } from './member.ts';
 import type { Command, Weather } from './plan.ts';
-import { rules } from './rules.ts';
-import { Watch } from './watch.ts';
+import { Recording } from './recording.ts';
 
 /** A line in the network. It takes the link of the node that wrote it, even with a client as `src`. */
 interface Parcel {
@@ -60,6 +62,7 @@ export class Cluster {
   readonly journal: Journal = new Journal();
   readonly clients: Clients = new Clients(this.journal);
   readonly watch: Watch;
+  readonly recording: Recording;
   readonly catchUp: CatchUp = new CatchUp();
   /** When a node first wrote to another: about the program's election timeout. */
   firstMessageMs: number | null = null;
@@ -84,7 +87,10 @@ export class Cluster {
     this.#members = this.names.map(
       (name) => new Member(name, this.names, program, nextInteger(seeds, 0, 2 ** 31)),
     );
-    this.watch = new Watch(nodeCount, this.journal);
+    this.watch = new Watch(nodeCount, this.journal, (violation) => {
+      throw violation;
+    });
+    this.recording = new Recording(this.names);
     this.#network = new MaelstromNetwork<Parcel>({
       clock: this.#clock,
       random: this.#random,
@@ -122,18 +128,20 @@ export class Cluster {
 
   partition(grudge: Grudge): void {
     this.#network.partition(grudge);
+    this.recording.fault(this.nowMs, { f: 'start-partition', shape: 'grader', grudge });
     this.remark(`partition: ${describeGrudge(grudge, this.names)}`);
   }
 
   heal(): void {
     if (this.#network.isPartitioned) this.remark('the partition ends');
     this.#network.heal();
+    this.recording.fault(this.nowMs, { f: 'stop-partition' });
   }
 
   setWeather(weather: Weather, seed: number): void {
     const [text, , disturbance] = weathers[weather];
     if (weather !== this.#weather) this.remark(`the network ${text}`);
-    this.#weather = weather;
+    this.#recordWeather(weather);
     this.#random.state = seed;
     this.#network.disturb(latencyOf(weather), disturbance);
   }
@@ -142,6 +150,7 @@ export class Cluster {
     const member = this.#member(node);
     if (!member?.isUp) return;
     member.asleepUntilMs = this.nowMs + ms;
+    this.recording.paused(this.nowMs, node);
     this.remark(`${node} is paused for ${ms} ms`);
   }
 
@@ -151,6 +160,7 @@ export class Cluster {
     member.asleepUntilMs = this.nowMs + downMs;
     this.journal.event({ kind: 'crash', atMs: this.nowMs, node });
     this.watch.crashed(node);
+    this.recording.crashed(this.nowMs, node);
     await member.stop();
   }
 
@@ -171,10 +181,11 @@ export class Cluster {
     const isCalm = this.#weather === 'calm' && !this.#network.isPartitioned;
     const isAwake = this.#members.every((member) => member.asleepUntilMs <= this.nowMs);
     if (!isCalm || !isAwake) this.remark('all faults end');
-    this.#weather = 'calm';
+    this.#recordWeather('calm');
     // Messages keep their order, because a follower may take the chunks of a snapshot only in order.
     this.#network.disturb({ ...latencyOf('calm'), distribution: 'constant' }, null);
     this.#network.heal();
+    this.recording.fault(this.nowMs, { f: 'stop-partition' });
     this.#trap = null;
     for (const member of this.#members) member.asleepUntilMs = 0;
   }
@@ -192,6 +203,16 @@ export class Cluster {
 
   async stop(): Promise<void> {
     await Promise.all(this.#members.map((member) => member.stop()));
+  }
+
+  #recordWeather(weather: Weather): void {
+    if (weather === this.#weather) return;
+    this.#weather = weather;
+    this.recording.say({
+      atMs: this.nowMs,
+      text: `The network ${weathers[weather][0]}.`,
+      lesson: 'timeouts',
+    });
   }
 
   async #step(): Promise<void> {
@@ -218,9 +239,12 @@ export class Cluster {
     const { name } = member;
     if (!member.isUp) {
       this.work += workPerStart;
-      if (this.nowMs > tickMs)
+      if (this.nowMs > tickMs) {
         this.journal.event({ kind: 'restart', atMs: this.nowMs, node: name });
+        this.recording.restarted(this.nowMs, name);
+      }
     }
+    this.recording.running(this.nowMs, name);
     for (const line of member.inbox) this.journal.arrive(line, this.nowMs);
     try {
       const { output, read } = await member.turn(this.nowMs);
@@ -249,6 +273,7 @@ export class Cluster {
     if (body.type === 'InstallSnapshot') this.snapshotsSent += 1;
     this.#network.send({ src: member.name, dest, body: { type: body.type, line } });
     this.catchUp.sent(line);
+    this.recording.sent(line);
     this.watch.sent(line);
   }
 
@@ -268,6 +293,7 @@ export class Cluster {
     if (!member?.isUp) return;
     member.inbox.push(line);
     this.catchUp.arrived(line);
+    this.recording.arrived(this.nowMs, line);
     this.watch.arrived(line);
   }
 

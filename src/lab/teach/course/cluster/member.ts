@@ -1,8 +1,9 @@
 /** One node of the cluster: its process, its clock, its disk, and the messages that wait for it. */
 
 import { createRandom, nextInteger, type Random } from '../../../../raft/index.ts';
-import type { Message, NodeProcess, Program } from '../program.ts';
-import type { Line } from './journal.ts';
+import type { Line } from '../../../check/wire/journal.ts';
+import type { Message } from '../../../check/wire/mistake.ts';
+import type { NodeProcess, Program } from '../program.ts';
 
 export const tickMs = 10;
 

@@ -2,22 +2,24 @@
 
 import type { Json } from '../../../../machine/json.ts';
 import { createRandom } from '../../../../raft/index.ts';
+import { Breach } from '../../../check/wire/journal.ts';
+import { type Happening, Mistake } from '../../../check/wire/mistake.ts';
+import { rules } from '../../../check/wire/rules.ts';
 import { drawPartition } from '../../../ground/faults/partitions.ts';
 import { isAnswerOfRegister } from '../../../ground/workload/observation.ts';
+import type { Replay } from '../../../show/pages/replay.ts';
 import type { Program } from '../program.ts';
-import { type Happening, Mistake } from '../stage.ts';
 import type { Call } from './clients.ts';
 import { Cluster } from './cluster.ts';
-import { Breach } from './journal.ts';
 import { tickMs } from './member.ts';
 import type { Command, Plan, Step, Target } from './plan.ts';
-import { rules } from './rules.ts';
 
 export interface FailedRun {
   /** Without the steps that the run did not reach. */
   readonly plan: Plan;
   readonly mistake: Mistake;
   readonly story: readonly Happening[];
+  readonly replay: Replay;
 }
 
 export interface Outcome {
@@ -48,6 +50,7 @@ export async function runPlan(program: Program, plan: Plan): Promise<Outcome> {
       plan: { ...plan, steps },
       mistake: error.mistake,
       story: cluster.story(error),
+      replay: cluster.recording.finish(cluster.nowMs, error),
     };
     return { failure, work: cluster.work };
   } finally {

@@ -1,8 +1,9 @@
 /** Stage 12: a whole cluster of the learner's nodes, on virtual time, under faults from seeds. */
 
 import { isDeepStrictEqual } from 'node:util';
+import { Mistake } from '../../../check/wire/mistake.ts';
 import type { Program } from '../program.ts';
-import { type Failure, Mistake, type Stage } from '../stage.ts';
+import type { Failure, Stage } from '../stage.ts';
 import { drawPlan, type Plan } from './plan.ts';
 import { type FailedRun, type Outcome, runPlan } from './run.ts';
 import { shrink } from './shrink.ts';
@@ -58,7 +59,7 @@ async function firstFailure(
     if (failure === null) continue;
     if (Number.isFinite(work)) return explain(program, plan, failure, repeats(seed));
     const situation = `${plan.nodeCount} of your nodes form a cluster, under the faults of seed ${seed}.`;
-    return { situation, mistake: failure.mistake, story: failure.story };
+    return { situation, mistake: failure.mistake, story: failure.story, replay: failure.replay };
   }
   return null;
 }
@@ -70,7 +71,7 @@ async function explain(
   repeats: string,
 ): Promise<Failure> {
   const run = (plan: Plan): Promise<Outcome> => runPlan(program, plan);
-  const { plan, mistake, story } = await shrink(found, run, maxShrinkingWork);
+  const { plan, mistake, story, replay } = await shrink(found, run, maxShrinkingWork);
   const again = await run(plan);
   const situation = [
     `${plan.nodeCount} of your nodes form a cluster.`,
@@ -84,6 +85,7 @@ async function explain(
     situation: situation.join(' '),
     mistake: compacts ? ofSnapshots(mistake) : mistake,
     story,
+    replay,
   };
 }
 

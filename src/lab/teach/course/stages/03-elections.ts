@@ -1,7 +1,7 @@
 /** Stage 3: the node as a candidate. Nobody answers its AppendEntries yet. */
 
+import { indexFromOne } from '../../../check/wire/wire-rules.ts';
 import type { Stage } from '../stage.ts';
-import { indexFromOne } from '../wire-rules.ts';
 import * as rules from './rules/index.ts';
 import { withAlikeNames } from './scene/edges.ts';
 import {

@@ -1,7 +1,7 @@
 /** Stage 5: logs that only grow. No entry conflicts with another. */
 
+import { keepRunning } from '../../../check/wire/wire-rules.ts';
 import type { Stage } from '../stage.ts';
-import { keepRunning } from '../wire-rules.ts';
 import * as rules from './rules/index.ts';
 import { atEdge, longLog, withAlikeNames } from './scene/edges.ts';
 import { elect, nodeCampaigns, repeat } from './scene/elections.ts';

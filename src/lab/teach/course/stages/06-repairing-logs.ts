@@ -1,7 +1,7 @@
 /** Stage 6: logs that differ, with Figure 7 from both sides. */
 
+import { indexFromOne } from '../../../check/wire/wire-rules.ts';
 import type { Stage } from '../stage.ts';
-import { indexFromOne } from '../wire-rules.ts';
 import * as rules from './rules/index.ts';
 import { atEdge, longLog } from './scene/edges.ts';
 import { askForVote, elect, nodeCampaigns } from './scene/elections.ts';

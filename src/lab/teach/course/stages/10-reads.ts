@@ -1,6 +1,6 @@
 /** Stage 10: reads. The watchers know what each may return, however the node finds it out. */
 
-import type { Message } from '../program.ts';
+import type { Message } from '../../../check/wire/mistake.ts';
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
 import { elect, nodeCampaigns } from './scene/elections.ts';

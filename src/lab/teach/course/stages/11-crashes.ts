@@ -1,7 +1,7 @@
 /** Stage 11: the node is killed right after a promise, and must keep it. */
 
-import type { Message } from '../program.ts';
-import type { Rule, Stage } from '../stage.ts';
+import type { Message, Rule } from '../../../check/wire/mistake.ts';
+import type { Stage } from '../stage.ts';
 import { appendingChecks, storingCheck } from './05-appending.ts';
 import { deletingCheck } from './06-repairing-logs.ts';
 import { restrictionCheck } from './07-the-election-restriction.ts';

@@ -1,8 +1,9 @@
 /** Draws the logs of all nodes, one below the other. */
 
-import type { NodeState, TermRun } from '../../../samples/sample.ts';
+import type { TermRun } from '../../../samples/sample.ts';
+import type { ShownState } from '../../cluster/history.ts';
 import { type Column, logColumns, sizeOf } from '../../cluster/log-columns.ts';
-import type { NodeAtMoment } from '../../cluster/moment.ts';
+import { type EntryId, type NodeAtMoment, termAt } from '../../cluster/moment.ts';
 import { seriesColour } from '../../timeline.ts';
 import { count, shortened } from '../../words.ts';
 import { type Shape, shape } from '../parts/shapes.ts';
@@ -17,14 +18,22 @@ export function logsHeight(nodes: number): number {
   return top + nodes * rowHeight;
 }
 
-export function logsShapes(nodes: readonly NodeAtMoment[], width: number): Shape[] {
-  const columns = logColumns(nodes, width - left - 4);
+/** @param marked an entry to outline in each log that has it */
+export function logsShapes(
+  nodes: readonly NodeAtMoment[],
+  width: number,
+  marked: EntryId | null,
+): Shape[] {
+  const columns = logColumns(nodes, width - left - 4, marked?.index);
   return [
     shape('g', { transform: `translate(${left} 12)` }, indexShapes(columns, width - left)),
     ...nodes.map(({ node, state, replaced }, row) =>
       shape('g', { transform: `translate(${left} ${top + row * rowHeight})`, 'data-node': node }, [
         shape('text', { class: 'start', x: -left, y: 14 }, shortened(node, 7)),
-        ...(state === null ? [] : logShapes(state, columns)),
+        ...(state === null || state.isLogUnknown
+          ? [shape('text', { class: 'soft start', y: 14 }, 'unknown')]
+          : logShapes(state, columns)),
+        ...(state === null || marked === null ? [] : markShapes(state, marked, columns)),
         ...(replaced === null ? [] : replacedShapes(replaced, columns)),
       ]),
     ),
@@ -45,7 +54,7 @@ function indexShapes(columns: readonly Column[], width: number): Shape[] {
   return shapes;
 }
 
-function logShapes(state: NodeState, columns: readonly Column[]): Shape[] {
+function logShapes(state: ShownState, columns: readonly Column[]): Shape[] {
   const { lastIndex, commitIndex } = state;
   const committed = columns.findLast((column) => column.lastIndex <= commitIndex);
   return [
@@ -61,17 +70,17 @@ function logShapes(state: NodeState, columns: readonly Column[]): Shape[] {
   ];
 }
 
-function cellShape({ log, commitIndex }: NodeState, column: Column): Shape {
+function cellShape(state: ShownState, column: Column): Shape {
   const { firstIndex, lastIndex, x, width } = column;
   const box = { x: x + 1, width: width - 2, height: cellHeight, rx: 2 };
   const indices = indicesText(firstIndex, lastIndex);
-  const [term] = log.find(([, first, last]) => first <= firstIndex && firstIndex <= last) ?? [];
+  const term = termAt(state, firstIndex);
   if (term === undefined) {
-    const tip = `${indices}: older terms, or a snapshot`;
+    const tip = `${indices}: older terms, a snapshot, or unknown`;
     return shape('rect', { ...box, fill: 'var(--line)', 'data-tip': tip });
   }
   const colour = `var(--${seriesColour(term)})`;
-  const isCommitted = lastIndex <= commitIndex;
+  const isCommitted = lastIndex <= state.commitIndex;
   const open = {
     'fill-opacity': 0.2,
     stroke: colour,
@@ -85,6 +94,24 @@ function cellShape({ log, commitIndex }: NodeState, column: Column): Shape {
     shape('rect', { ...box, fill: colour, ...(isCommitted ? {} : open) }),
     shape('text', { class: isCommitted ? 'on' : '', x: x + width / 2, y: 14 }, text),
   ]);
+}
+
+function markShapes(
+  state: ShownState,
+  { index, term }: EntryId,
+  columns: readonly Column[],
+): Shape[] {
+  const outline = {
+    y: -2,
+    height: cellHeight + 4,
+    rx: 5,
+    fill: 'none',
+    stroke: 'var(--pre-candidate)',
+    'stroke-width': 3,
+  };
+  return columns
+    .filter(({ firstIndex }) => firstIndex === index && termAt(state, index) === term)
+    .map(({ x, width }) => shape('rect', { class: 'marked', x, width, ...outline }));
 }
 
 function replacedShapes([term, first, last]: TermRun, columns: readonly Column[]): Shape[] {

@@ -1,6 +1,6 @@
 /** Shows the cluster at one moment (cluster/section.ts), and lets the reader choose the moment. */
 
-import type { NodeAtMoment } from '../../cluster/moment.ts';
+import type { EntryId, NodeAtMoment } from '../../cluster/moment.ts';
 import { lessons, type Sentence } from '../../cluster/story.ts';
 import type { Span } from '../../timeline.ts';
 import { element } from '../parts/data.ts';
@@ -18,6 +18,10 @@ export interface Moment {
   readonly nodes: readonly NodeAtMoment[];
   readonly story: readonly Sentence[];
   readonly guideUrl: string;
+  /** See `ClusterHistory.note`. */
+  readonly note?: string | undefined;
+  /** An entry to outline in the logs. */
+  readonly marked?: EntryId | null;
 }
 
 export class MomentView {
@@ -37,7 +41,10 @@ export class MomentView {
     });
   }
 
-  show({ atMs, range, nodes, story, guideUrl }: Moment): void {
+  show({ atMs, range, nodes, story, guideUrl, note = '', marked = null }: Moment): void {
+    const source = element('#source');
+    source.hidden = note === '';
+    if (source.textContent !== note) source.textContent = note;
     this.#slider.min = String(Math.ceil(range.fromMs));
     this.#slider.max = String(range.toMs);
     this.#slider.valueAsNumber = atMs;
@@ -45,7 +52,9 @@ export class MomentView {
     drawSvg(element('#picture'), pictureHeight(nodes.length), (width) =>
       pictureShapes(nodes, width, this.#pageOf),
     );
-    drawSvg(element('#logs'), logsHeight(nodes.length), (width) => logsShapes(nodes, width));
+    drawSvg(element('#logs'), logsHeight(nodes.length), (width) =>
+      logsShapes(nodes, width, marked),
+    );
     this.#showStory(story, atMs, guideUrl);
   }
 
@@ -70,17 +79,27 @@ export class MomentView {
 }
 
 function sentenceShape(
-  { atMs, text, lesson }: Sentence,
+  { atMs, text, lesson, evidence }: Sentence,
   isCurrent: boolean,
   guideUrl: string,
 ): Shape {
   const link = { href: `${guideUrl}#${lessons[lesson]}`, target: '_blank' };
-  return shape('li', isCurrent ? { 'aria-current': 'time' } : {}, [
+  const proof = evidence?.length ? [shape('pre', { tabindex: 0 }, evidence.join('\n'))] : [];
+  const attributes = {
+    ...(isCurrent && { 'aria-current': 'time' }),
+    ...(evidence && { class: 'violation' }),
+  };
+  return shape('li', attributes, [
     shape('button', { type: 'button', value: atMs, title: 'Show this moment' }, timeText(atMs)),
-    shape('div', {}, [shape('span', {}, `${text} `), shape('a', link, lesson)]),
+    shape('div', {}, [shape('span', {}, `${text} `), shape('a', link, lesson), ...proof]),
   ]);
 }
 
 function timeText(ms: number): string {
   return `${(ms / 1000).toFixed(2)} s`;
+}
+
+/** A URL for a copy of the guide in the browser, which needs neither a server nor a second file. */
+export function guideUrlOf(html: string): string {
+  return URL.createObjectURL(new Blob([html], { type: 'text/html' }));
 }

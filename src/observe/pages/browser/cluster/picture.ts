@@ -11,7 +11,7 @@ const labelledMax = 9;
 /** As pale as in the lanes. */
 const followerFill = 'color-mix(in srgb, var(--follower) 45%, var(--panel))';
 
-interface Place {
+export interface Place {
   readonly x: number;
   readonly y: number;
   /** From the middle of the ring, in radians. */
@@ -39,9 +39,7 @@ export function pictureShapes(
       placed
         .filter((_, to) => from.node.links[to] === mark)
         .filter((to) => from.node.absence === null && to.node.absence === null)
-        .map((to) =>
-          linkShape(`${from.node.node} → ${to.node.node}`, from, to, mark === cut, isLarge),
-        ),
+        .map((to) => linkShape([from.node.node, to.node.node], from, to, mark === cut, isLarge)),
     );
   return [
     shape('defs', {}, [hatching('down'), hatching('pause')]),
@@ -50,7 +48,7 @@ export function pictureShapes(
   ];
 }
 
-function placeOf(position: number, nodes: number, width: number): Place {
+export function placeOf(position: number, nodes: number, width: number): Place {
   const height = pictureHeight(nodes);
   const angle = (2 * Math.PI * position) / nodes - Math.PI / 2;
   const radius = nodes > labelledMax ? Math.min(20, (1.1 * Math.min(width, height)) / nodes) : 28;
@@ -64,7 +62,13 @@ function placeOf(position: number, nodes: number, width: number): Place {
 }
 
 /** Each direction keeps to its right. A cut link ends in a cross before the middle. */
-function linkShape(name: string, from: Place, to: Place, isCut: boolean, isThin: boolean): Shape {
+function linkShape(
+  [sender, receiver]: readonly [string, string],
+  from: Place,
+  to: Place,
+  isCut: boolean,
+  isThin: boolean,
+): Shape {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
   const degrees = (Math.atan2(to.y - from.y, to.x - from.x) * 180) / Math.PI;
   const start = from.radius + 5;
@@ -77,11 +81,19 @@ function linkShape(name: string, from: Place, to: Place, isCut: boolean, isThin:
     stroke: isCut ? 'var(--down)' : 'var(--accent)',
     'stroke-width': isThin ? 1 : 1.8,
     opacity: isThin && isCut ? 0.4 : 1,
-    'data-tip': `${name}: ${isCut ? 'cut' : 'messages arrive'}`,
+    'data-from': sender,
+    'data-to': receiver,
+    'data-tip': `${sender} → ${receiver}: ${isCut ? 'cut' : 'messages arrive'}`,
   };
   return shape('g', attributes, [
     shape('path', { d: `M${start} 0H${end}`, 'stroke-dasharray': isCut ? '4 4' : 'none' }),
     shape('path', { d: tip }),
+    // A wider target for the pointer.
+    shape('path', {
+      d: `M${start} 0H${end}`,
+      stroke: 'transparent',
+      'stroke-width': isThin ? 4 : 10,
+    }),
   ]);
 }
 
@@ -105,19 +117,20 @@ function nodeShape(
 ): Shape {
   const { node, state, absence, isCutOff, isDeposed } = shown;
   const { x, y, angle, radius } = place;
-  const isRunning =
-    state !== null && state.role !== 'stopped' && (absence ?? 'paused') === 'paused';
-  const role = isRunning ? roleWords[state.role] : null;
+  const kind = state?.role ?? 'unknown';
+  const isRunning = kind !== 'stopped' && (absence ?? 'paused') === 'paused';
+  const role = isRunning && kind !== 'unknown' ? roleWords[kind] : null;
   const words = [isDeposed ? 'deposed leader' : role, absence].filter((word) => word !== null);
-  const says = words.join(', ') || (state === null ? 'no samples' : 'stopped');
+  const says = words.join(', ') || (isRunning ? 'role unknown' : 'stopped');
   const ink =
     role === null || role === 'follower' ? '' : role.endsWith('candidate') ? 'on-bright' : 'on';
-  const term = state === null ? '' : `term ${state.term}`;
+  const term =
+    state === null || (kind === 'unknown' && state.term === 0) ? '' : `term ${state.term}`;
   const ring = (r: number, attributes: Shape['attributes']): Shape =>
     shape('circle', { r, fill: 'none', ...attributes });
   const fill = role === 'follower' ? followerFill : `var(--${role ?? 'panel'})`;
-  const parts = [ring(radius, { fill })];
-  if (role === null || absence !== null) {
+  const parts = [ring(radius, { fill, stroke: role === null ? 'var(--soft)' : 'none' })];
+  if (!isRunning || absence !== null) {
     const colour = absence === 'paused' ? 'pause' : 'down';
     parts.push(
       ring(radius, {
@@ -141,7 +154,7 @@ function nodeShape(
     shape('text', { class: `strong ${ink}`, y: -2 }, shortened(node, 7)),
     shape('text', { class: `small ${ink}`, y: 10 }, radius < 20 ? String(state?.term ?? '') : term),
   );
-  if (!isSmall || role === 'leader' || role === null || absence !== null) {
+  if (!isSmall || role === 'leader' || !isRunning || absence !== null) {
     const label = {
       class: isDeposed ? 'strong alarm' : '',
       // In a crowded ring, only the outside has room.

@@ -9,8 +9,9 @@ import type { ReportData } from '../../report/data.ts';
 /** Returns a function that shows the cluster at a given time. For null, it picks the most instructive moment. */
 export function clusterViewer(
   history: ClusterHistory,
-  { lanes, faults, durationMs }: ReportData,
+  { lanes, faults, durationMs }: Pick<ReportData, 'lanes' | 'faults' | 'durationMs'>,
   onChosen: (atMs: number) => void,
+  guideUrl = 'guide.html',
 ): (atMs: number | null) => void {
   const view = new MomentView(onChosen, () => null);
   const story = withFaults(history.story, faults, durationMs);
@@ -18,13 +19,15 @@ export function clusterViewer(
   // The logs differ during the last fault before a log repair.
   const repairMs = story.find(({ lesson }) => lesson === 'log repair')?.atMs ?? durationMs;
   const { fromMs, toMs } = faults.findLast((fault) => fault.fromMs < repairMs) ?? range;
+  const violationMs = story.find(({ evidence }) => evidence !== undefined)?.atMs;
   return (chosenMs) => {
-    const atMs = chosenMs ?? (fromMs + toMs) / 2;
+    const atMs = chosenMs ?? violationMs ?? (fromMs + toMs) / 2;
     view.show({
       atMs,
       range,
       story,
-      guideUrl: 'guide.html',
+      guideUrl,
+      note: history.note,
       nodes: clusterAt(history, lanes, atMs),
     });
   };

@@ -1,6 +1,6 @@
 /** Cases in which clients ask a node that follows, or knows no leader. */
 
-import type { Message } from '../../program.ts';
+import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 import { type Call, isRefused } from '../scene/client-watcher.ts';
 import { campaignsDespite, elect, nodeCampaigns, rivalCampaigns } from '../scene/elections.ts';

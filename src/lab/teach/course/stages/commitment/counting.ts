@@ -1,6 +1,6 @@
 /** Cases in which the node leads, and must count the copies of its entries. */
 
-import type { Message } from '../../program.ts';
+import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 import type { Call } from '../scene/client-watcher.ts';
 import { elect } from '../scene/elections.ts';

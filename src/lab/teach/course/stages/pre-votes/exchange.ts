@@ -1,5 +1,4 @@
-import type { Message } from '../../program.ts';
-import type { Rule } from '../../stage.ts';
+import type { Message, Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 import { candidacy, noAnswer } from '../scene/elections.ts';
 import { type Body, type BodyOf, is } from '../scene/messages.ts';

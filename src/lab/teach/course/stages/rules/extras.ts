@@ -1,21 +1,9 @@
 /** The rules of snapshots and pre-vote: extras 13 and 14. */
 
+import { snapshotRule } from '../../../../check/wire/rules.ts';
 import type { StageRule } from './rule.ts';
 
-export const takeSnapshot: StageRule = {
-  name: 'take-snapshot',
-  stage: 13,
-  text: 'On `compact`, a node replaces its applied entries by a snapshot, with the index and term of the last one.',
-  harm: 'Without snapshots the log fills the disk, and one with a wrong index loses writes. One without `compact` harms no client, but the grader cannot follow it.',
-  paper: '§7',
-  guide: 'guide/06-snapshots.md#taking-one',
-  hints: [
-    'Handle the message `compact` from `disk`.',
-    'The map is the state at `lastApplied`, and the log may be longer.',
-    '`lastIncludedTerm` is the term of the entry at `lastApplied`: neither your current term, nor that of your last entry.',
-    'If the snapshot is right, look at what uses it: its index and term stand in for the last deleted entry, and the length of the log is no index.',
-  ],
-};
+export const takeSnapshot: StageRule = { ...snapshotRule, stage: 13 };
 
 export const copyTheMap: StageRule = {
   name: 'copy-the-map',

@@ -1,4 +1,4 @@
-import type { Rule } from '../../stage.ts';
+import type { Rule } from '../../../../check/wire/mistake.ts';
 
 /** A rule that the grader watches from the stage on that teaches it. */
 export interface StageRule extends Rule {

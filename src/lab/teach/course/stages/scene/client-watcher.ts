@@ -1,6 +1,6 @@
 /** Watches in every check that what the node tells its clients is true. */
 
-import type { Message } from '../../program.ts';
+import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 import type { Judge } from './judge.ts';
 import type { LogWatcher } from './log-watcher.ts';

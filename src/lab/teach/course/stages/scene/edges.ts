@@ -3,7 +3,7 @@
  * initial log, called its *past*, or starts a disturbance that continues during the other cases.
  */
 
-import type { Rule } from '../../stage.ts';
+import type { Rule } from '../../../../check/wire/mistake.ts';
 import { candidacy } from './elections.ts';
 import { giveLog, letApply } from './leaders.ts';
 import { type Entry, showLog } from './messages.ts';

@@ -1,7 +1,6 @@
 /** What checks do in elections: peers ask the node for votes, and give it theirs. */
 
-import type { Message } from '../../program.ts';
-import type { Rule } from '../../stage.ts';
+import type { Message, Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 import { type Body, type BodyOf, is, showLog } from './messages.ts';
 import type { Peer } from './peer.ts';

@@ -1,6 +1,6 @@
 /** What checks do with clients and followers, while the node leads. */
 
-import type { Rule } from '../../stage.ts';
+import type { Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 import { type Call, isRefused } from './client-watcher.ts';
 import { type Body, hasEntries, showLog } from './messages.ts';

@@ -1,6 +1,6 @@
 /** What checks do with the requests that the node forwards to a played leader. */
 
-import type { Message } from '../../program.ts';
+import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 import type { Call } from './client-watcher.ts';
 import { commit, giveLog, keepLeading, probe } from './leaders.ts';

@@ -1,6 +1,6 @@
 /** What all watchers of a scene share: the cluster, the time, and the choice of the rule to blame. */
 
-import { Mistake, type Rule } from '../../stage.ts';
+import { Mistake, type Rule } from '../../../../check/wire/mistake.ts';
 import type { StageRule } from '../rules/rule.ts';
 
 export class Judge {

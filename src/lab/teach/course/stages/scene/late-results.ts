@@ -1,7 +1,7 @@
 /** Results for the node's requests arrive in a later term, in each form that the wire allows. */
 
-import type { Message } from '../../program.ts';
-import { indexFromOne, keepRunning } from '../../wire-rules.ts';
+import type { Message } from '../../../../check/wire/mistake.ts';
+import { indexFromOne, keepRunning } from '../../../../check/wire/wire-rules.ts';
 import * as rules from '../rules/index.ts';
 import { elect, expectVictory, nodeCampaigns, voteOf } from './elections.ts';
 import { expectCopies, propose } from './followers.ts';

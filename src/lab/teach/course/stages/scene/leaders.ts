@@ -1,6 +1,6 @@
 /** What checks do with a peer that leads, while the node follows. */
 
-import type { Rule } from '../../stage.ts';
+import type { Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 import { hasMovedOn, noAnswer } from './elections.ts';
 import { type BodyOf, type Entry, hasEntry, is, showLog } from './messages.ts';

@@ -1,6 +1,6 @@
 /** Works out the node's log from its messages, and watches what it says of it in every check. */
 
-import type { Message } from '../../program.ts';
+import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 import type { Judge } from './judge.ts';
 import {

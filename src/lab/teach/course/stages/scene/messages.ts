@@ -1,6 +1,6 @@
 /** The bodies of docs/learn/course/wire.md. `NodeProcess` has checked the form of what a node sends. */
 
-import type { Message } from '../../program.ts';
+import type { Message } from '../../../../check/wire/mistake.ts';
 
 export type Body = Message['body'];
 

@@ -1,6 +1,6 @@
 /** A node that the grader plays. By itself it is only a follower; a check tells it all else. */
 
-import type { Message } from '../../program.ts';
+import type { Message } from '../../../../check/wire/mistake.ts';
 import {
   type Body,
   type BodyOf,

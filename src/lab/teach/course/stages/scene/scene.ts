@@ -1,8 +1,10 @@
 /** One node of the learner's program, and the network, the clock and the disk around it. */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Message, NodeProcess, Program } from '../../program.ts';
-import { type Failure, Mistake } from '../../stage.ts';
+import type { Message } from '../../../../check/wire/mistake.ts';
+import { Mistake } from '../../../../check/wire/mistake.ts';
+import type { NodeProcess, Program } from '../../program.ts';
+import type { Failure } from '../../stage.ts';
 import { type Call, ClientWatcher } from './client-watcher.ts';
 import { Judge } from './judge.ts';
 import { LogWatcher } from './log-watcher.ts';

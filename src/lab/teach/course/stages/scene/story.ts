@@ -1,7 +1,6 @@
 /** Records a check, and picks the few happenings that explain a mistake. */
 
-import type { Message } from '../../program.ts';
-import type { Happening } from '../../stage.ts';
+import type { Happening, Message } from '../../../../check/wire/mistake.ts';
 import { isCommand, show } from './store.ts';
 
 /** How many messages a long story keeps of its beginning, and of its end. */

@@ -1,6 +1,6 @@
 /** Rules that a node seems to break when it has lost a part of its state. */
 
-import type { Rule } from '../../stage.ts';
+import type { Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 
 export const ofTerm: readonly Rule[] = [

@@ -1,6 +1,6 @@
 /** Watches the node's terms, votes and elections in every check. */
 
-import type { Message } from '../../program.ts';
+import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 import type { StageRule } from '../rules/rule.ts';
 import type { Judge } from './judge.ts';

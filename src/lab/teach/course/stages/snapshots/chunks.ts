@@ -1,8 +1,8 @@
 /** A follower must install one whole snapshot, whatever happens to the chunks on their way. */
 
+import { keepRunning } from '../../../../check/wire/wire-rules.ts';
 import type { Program } from '../../program.ts';
 import type { Failure } from '../../stage.ts';
-import { keepRunning } from '../../wire-rules.ts';
 import * as rules from '../rules/index.ts';
 import { compact } from '../scene/edges.ts';
 import { elect } from '../scene/elections.ts';
@@ -14,7 +14,7 @@ import { playChecks } from '../scene/stage-of.ts';
 import { read, write } from '../scene/store.ts';
 import { ofLog, ofMap } from '../scene/symptoms.ts';
 import { patienceMs } from '../scene/timing.ts';
-import { fetchSnapshot, install, type Snapshot } from './transfer.ts';
+import { chunksFrom, fetchSnapshot, install, type Snapshot } from './transfer.ts';
 
 /** The grader tries larger maps until the program sends one in chunks. The last has 66 KB. */
 const keyCounts = [8, 32, 128];
@@ -97,7 +97,8 @@ async function assembles(
   const n2 = crown(scene, scene.peer(2), snapshot.log);
   commit(scene, n2);
   scene.judge.suspect(rules.keepChunksApart, keepRunning, ...ofLog, ...ofMap);
-  await install(scene, n2, { ...snapshot, chunks });
+  // A result cannot say that a chunk is missing, so a follower may stay silent to make its leader send again.
+  for (const chunk of chunksFrom(n2, { ...snapshot, chunks })) await scene.send(n2, chunk);
   await install(scene, n2, snapshot);
   scene.peer(3).log = [...snapshot.log];
   await elect(scene);

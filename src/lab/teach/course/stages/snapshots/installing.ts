@@ -1,6 +1,6 @@
 /** Cases in which the node installs another process's snapshot, of `pastLog` and two writes of a later term. */
 
-import type { Rule } from '../../stage.ts';
+import type { Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 import { compact, pastLog } from '../scene/edges.ts';
 import {

@@ -1,6 +1,6 @@
 /** Cases in which the node takes snapshots, and sends them as a leader. */
 
-import type { Message } from '../../program.ts';
+import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 import { compact, pastLog } from '../scene/edges.ts';
 import { campaignsBeyond, elect } from '../scene/elections.ts';

@@ -2,8 +2,9 @@
  * Gets snapshots from the node, and sends them to it. Their format is the program's own, so the grader cannot make one.
  */
 
+import type { Rule } from '../../../../check/wire/mistake.ts';
 import type { Program } from '../../program.ts';
-import type { Failure, Rule } from '../../stage.ts';
+import type { Failure } from '../../stage.ts';
 import * as rules from '../rules/index.ts';
 import { compact, pastLog } from '../scene/edges.ts';
 import { elect, noAnswer } from '../scene/elections.ts';

@@ -27,3 +27,9 @@ export function showCommand(command: unknown): string {
   if (command === null || command === undefined) return 'no command';
   return JSON.stringify(command, ['type', 'key', 'value', 'from', 'to']).slice(0, 100);
 }
+
+/** An index in the log of the leader of a term. */
+export interface Place {
+  readonly term: number;
+  readonly index: number;
+}

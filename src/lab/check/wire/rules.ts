@@ -1,6 +1,6 @@
 /** The rules of a whole cluster. The earlier stages check their causes; these are the effects. */
 
-import type { Rule } from '../stage.ts';
+import type { Rule } from './mistake.ts';
 
 type Name =
   | 'vote'
@@ -151,4 +151,19 @@ export const rules: Readonly<Record<Name, Rule>> = {
       'After a result, send again only to that follower, and only if it still lacks entries.',
     ],
   },
+};
+
+/** Introduced by stage 13, and checked in a cluster too. */
+export const snapshotRule: Rule = {
+  name: 'take-snapshot',
+  text: 'On `compact`, a node replaces its applied entries by a snapshot, with the index and term of the last one.',
+  harm: 'Without snapshots the log fills the disk, and one with a wrong index loses writes. One without `compact` harms no client, but the grader cannot follow it.',
+  paper: '§7',
+  guide: 'guide/06-snapshots.md#taking-one',
+  hints: [
+    'Handle the message `compact` from `disk`.',
+    'The map is the state at `lastApplied`, and the log may be longer.',
+    '`lastIncludedTerm` is the term of the entry at `lastApplied`: neither your current term, nor that of your last entry.',
+    'If the snapshot is right, look at what uses it: its index and term stand in for the last deleted entry, and the length of the log is no index.',
+  ],
 };

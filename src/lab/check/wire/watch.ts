@@ -1,14 +1,13 @@
 /**
- * Checks the properties of Figure 3 on the messages between nodes. A broken one shows here long
- * before a client sees the harm. Each check holds for every correct Raft, whatever it keeps inside.
+ * Checks the safety properties of Figure 3 on the messages between nodes. A violation appears here long before a client
+ * notices it. Each check holds for every correct Raft, regardless of its internal design.
  */
 
-import { type Happening, Mistake, type Rule } from '../stage.ts';
-import { takeSnapshot } from '../stages/rules/index.ts';
-import type { Place } from './catch-up.ts';
 import { Breach, type Journal, type Line } from './journal.ts';
+import type { Place } from './lines.ts';
 import { type AppendEntries, isOfType, requestOf, showCommand, termOf } from './lines.ts';
-import { rules } from './rules.ts';
+import { type Happening, Mistake, type Rule } from './mistake.ts';
+import { rules, snapshotRule } from './rules.ts';
 
 /** A place in a leader's log: the term of its entry, and the first line that shows it. */
 interface Slot {
@@ -22,6 +21,8 @@ interface Leadership {
   readonly term: number;
   readonly first: Line;
   readonly log: Map<number, Slot>;
+  /** The part of `log` that this leader has not declared committed yet. */
+  readonly uncommitted: Map<number, Slot>;
 }
 
 interface Entry extends Place {
@@ -40,7 +41,10 @@ interface Commitment {
 export class Watch {
   readonly #nodeCount: number;
   readonly #journal: Journal;
-  readonly #leaderships = new Map<number, Leadership>();
+  readonly #onViolation: (violation: Breach) => void;
+  readonly #reportedChecks = new Set<string>();
+  /** By term. A term has several only after a violation. */
+  readonly #leaderships = new Map<number, Leadership[]>();
   /** By node and term: its granted vote, or its own request for votes. */
   readonly #votes = new Map<string, Line>();
   /** By candidate and term: the votes that have reached it, by voter. */
@@ -53,14 +57,19 @@ export class Watch {
   readonly #entries = new Map<string, Entry>();
   readonly #committed = new Map<number, Commitment>();
 
-  constructor(nodeCount: number, journal: Journal) {
+  /** @param onViolation is called for the first violation of each check. It may throw to end the run */
+  constructor(nodeCount: number, journal: Journal, onViolation: (violation: Breach) => void) {
+    this.#onViolation = onViolation;
     this.#nodeCount = nodeCount;
     this.#journal = journal;
   }
 
   /** The leaders so far, in the order of their terms. */
   get leaders(): readonly string[] {
-    return [...this.#leaderships.values()].sort((a, b) => a.term - b.term).map(({ node }) => node);
+    return [...this.#leaderships.values()]
+      .flat()
+      .sort((a, b) => a.term - b.term)
+      .map(({ node }) => node);
   }
 
   /** The first entry with this command that a leader has sent. */
@@ -69,7 +78,6 @@ export class Watch {
     return [...this.#entries.values()].find((it) => it.command === text);
   }
 
-  /** @throws Breach */
   sent(line: Line): void {
     const { src, dest, body } = line.message;
     if (!/^(RequestVote|PreVote|AppendEntries|InstallSnapshot)/.test(body.type)) return;
@@ -101,6 +109,13 @@ export class Watch {
     }
   }
 
+  /** A broken node repeats a violation with every heartbeat, and collecting the evidence is expensive. */
+  #report(check: string, describe: () => Breach): void {
+    if (this.#reportedChecks.has(check)) return;
+    this.#reportedChecks.add(check);
+    this.#onViolation(describe());
+  }
+
   #checkTerm(line: Line): void {
     const { src, body } = line.message;
     const term = termOf(line);
@@ -108,7 +123,8 @@ export class Watch {
     if (before !== undefined && term < termOf(before)) {
       const expected = `term ${termOf(before)} or higher from ${src}, which had agreed to a request of that term`;
       const evidence = [before, line, ...this.#journal.lastCrashOf(src)];
-      throw breach(rules.term, expected, `after its restart it sent term ${term}`, evidence);
+      const came = `after its restart it sent term ${term}`;
+      this.#report('term', () => breach(rules.term, expected, came, evidence));
     }
     const latest = this.#promises.get(src);
     const isVote = body.type === 'RequestVoteResult' && body['voteGranted'] === true;
@@ -123,17 +139,27 @@ export class Watch {
     if (chosen === candidate) return;
     const expected = `at most one vote from ${src} in term ${termOf(line)}`;
     const came = `it voted for ${chosen}, and then for ${candidate}`;
-    throw breach(rules.vote, expected, came, [first, line]);
+    this.#report('vote', () => breach(rules.vote, expected, came, [first, line]));
   }
 
   /** The leadership during which a request was sent. */
   #leadershipOf(line: Line): Leadership {
-    const term = termOf(line);
-    const leader = this.#leaderships.get(term) ?? this.#elect(line);
-    if (leader.node === line.message.src) return leader;
-    const came = `both ${leader.node} and ${line.message.src} sent the requests of a leader in it`;
-    const evidence = [leader.first, line, ...this.#votesIn(term)];
-    throw breach(rules.leader, `at most one leader in term ${term}`, came, evidence);
+    const [node, term] = [line.message.src, termOf(line)];
+    const leaders = remember(this.#leaderships, term, []);
+    const known = leaders.find((it) => it.node === node);
+    if (known !== undefined) return known;
+    const [rival] = leaders;
+    if (rival !== undefined) {
+      const expected = `at most one leader in term ${term}`;
+      const came = `both ${rival.node} and ${node} acted as its leader`;
+      const evidence = [rival.first, line, ...this.#votesIn(term)];
+      this.#report('two leaders', () => breach(rules.leader, expected, came, evidence));
+    }
+    const leader = { node, term, first: line, log: new Map(), uncommitted: new Map() };
+    leaders.push(leader);
+    this.#journal.election(line.atMs, node, term);
+    this.#checkElection(leader);
+    return leader;
   }
 
   /** The entry reached a majority before any snapshot had it, so a snapshot adds no holder that counts. */
@@ -151,9 +177,10 @@ export class Watch {
           ? 'no majority has such an entry'
           : `the entry there has term ${known.term}`;
       const came = `it ends at index ${index} with term ${slot.term}, but ${fact}`;
-      throw breach(takeSnapshot, expected, came, [line, known.line, ...holders.values()]);
+      const evidence = [line, known.line, ...holders.values()];
+      return this.#report('snapshot', () => breach(snapshotRule, expected, came, evidence));
     }
-    remember(leader.log, index, slot);
+    rememberSlot(leader, index, slot);
     this.#checkCommitments(leader, index, line);
   }
 
@@ -170,16 +197,15 @@ export class Watch {
   }
 
   #checkCommitments(leader: Leadership, lastIndex: number, line: Line): void {
-    for (const [index, slot] of leader.log) {
-      if (index <= lastIndex) this.#checkCommitment(index, { slot, by: leader, line });
+    for (const [index, slot] of leader.uncommitted) {
+      if (index > lastIndex) continue;
+      leader.uncommitted.delete(index);
+      this.#checkCommitment(index, { slot, by: leader, line });
     }
   }
 
-  #elect(line: Line): Leadership {
-    const [node, term] = [line.message.src, termOf(line)];
-    const leader = { node, term, first: line, log: new Map() };
-    this.#leaderships.set(term, leader);
-    this.#journal.election(line.atMs, node, term);
+  #checkElection(leader: Leadership): void {
+    const { node, term, first: line } = leader;
     const votes = this.#voters.get(`${node} ${term}`) ?? new Map<string, Line>();
     const voters = new Set([node, ...votes.keys()]);
     const candidacy = this.#votes.get(`${node} ${term}`);
@@ -189,38 +215,35 @@ export class Watch {
       const results = ['RequestVoteResult', 'PreVoteResult'].flatMap((type) =>
         this.#resultsFor(node, type),
       );
-      throw breach(rules.leader, expected, came, [
-        line,
-        candidacy ?? line,
-        ...votes.values(),
-        ...results,
-      ]);
+      const evidence = [line, candidacy ?? line, ...votes.values(), ...results];
+      this.#report('quorum of votes', () => breach(rules.leader, expected, came, evidence));
     }
     const lastIndex = Number(candidacy?.message.body['lastLogIndex'] ?? Number.POSITIVE_INFINITY);
     for (const [index, commitment] of this.#committed) {
       if (index <= lastIndex || commitment.by.term > term) continue;
-      throw this.#lost(index, commitment, leader, `its log ended at index ${lastIndex}`, [
-        line,
-        candidacy ?? line,
-      ]);
+      const came = `its log ended at index ${lastIndex}`;
+      const proof = [line, candidacy ?? line];
+      return this.#report('missing entry', () =>
+        this.#lost(index, commitment, leader, came, proof),
+      );
     }
-    return leader;
   }
 
   #checkSlot(leader: Leadership, index: number, slot: Slot): void {
-    const known = remember(leader.log, index, slot);
+    const known = rememberSlot(leader, index, slot);
     if (known.term !== slot.term) {
       const expected = `that ${leader.node} keeps its entries while it leads term ${leader.term}`;
       const came = `its entry at index ${index} had term ${known.term}, and then term ${slot.term}`;
-      throw breach(rules.matching, expected, came, [known.line, slot.line]);
+      this.#report('append only', () =>
+        breach(rules.matching, expected, came, [known.line, slot.line]),
+      );
     }
     const commitment = this.#committed.get(index);
     if (commitment === undefined || commitment.slot.term === slot.term) return;
     // The leader of an earlier term may still send entries that are replaced already.
     if (commitment.by.term > leader.term) return;
-    throw this.#lost(index, commitment, leader, `it has one of term ${slot.term} there`, [
-      slot.line,
-    ]);
+    const came = `it has one of term ${slot.term} there`;
+    this.#report('other entry', () => this.#lost(index, commitment, leader, came, [slot.line]));
   }
 
   #checkCommand(index: number, entry: AppendEntries['entries'][number], line: Line): void {
@@ -231,7 +254,7 @@ export class Watch {
     if (known.command === command) return;
     const expected = `the same command in every entry with index ${index} and term ${entry.term}`;
     const came = `one holds ${known.command}, and another ${command}`;
-    throw breach(rules.matching, expected, came, [known.line, line]);
+    this.#report('command', () => breach(rules.matching, expected, came, [known.line, line]));
   }
 
   #checkCommitment(index: number, commitment: Commitment): void {
@@ -239,7 +262,7 @@ export class Watch {
     const known = remember(this.#committed, index, commitment);
     if (known.slot.term !== slot.term) {
       const came = `it has committed one of term ${slot.term} there`;
-      throw this.#lost(index, known, by, came, [line, slot.line]);
+      this.#report('other entry', () => this.#lost(index, known, by, came, [line, slot.line]));
     }
     const holders = this.#holdersOf(index, slot.term);
     const nodes = new Set([by.node, ...holders.keys()]);
@@ -249,13 +272,11 @@ export class Watch {
       ? `leaderCommit ${requestOf(line).leaderCommit}`
       : 'a snapshot';
     const came = `it sent ${deed} when the entry had reached only ${[...nodes].join(' and ')}`;
-    const results = this.#resultsFor(by.node, 'AppendEntriesResult');
-    throw breach(rules.majority, expected, came, [
-      line,
-      slot.line,
-      ...holders.values(),
-      ...results,
-    ]);
+    this.#report('quorum of copies', () => {
+      const results = this.#resultsFor(by.node, 'AppendEntriesResult');
+      const evidence = [line, slot.line, ...holders.values(), ...results];
+      return breach(rules.majority, expected, came, evidence);
+    });
   }
 
   #holdersOf(index: number, term: number): Entry['holders'] {
@@ -304,6 +325,11 @@ export class Watch {
 function remember<Key, Value>(map: Map<Key, Value>, key: Key, value: NoInfer<Value>): Value {
   if (!map.has(key)) map.set(key, value);
   return map.get(key) ?? value;
+}
+
+function rememberSlot(leader: Leadership, index: number, slot: Slot): Slot {
+  if (!leader.log.has(index)) leader.uncommitted.set(index, slot);
+  return remember(leader.log, index, slot);
 }
 
 function breach(

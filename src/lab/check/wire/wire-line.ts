@@ -1,7 +1,7 @@
 /** Reads a line of a node's stdout as JSON, or says what it is instead. */
 
 import { isJsonObject, type Json } from '../../../machine/json.ts';
-import { Mistake, type Rule } from './stage.ts';
+import { Mistake, type Rule } from './mistake.ts';
 import { jsonLines } from './wire-rules.ts';
 
 export type JsonObject = { readonly [field: string]: Json };

@@ -1,6 +1,6 @@
 /** The rules of input and output, which hold in every stage. */
 
-import type { Rule } from './stage.ts';
+import type { Rule } from './mistake.ts';
 
 function rule(name: string, section: string, rest: Pick<Rule, 'text' | 'harm' | 'hints'>): Rule {
   return { name, paper: null, guide: `course/wire.md#${section}`, ...rest };

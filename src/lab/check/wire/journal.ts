@@ -1,7 +1,6 @@
 /** All that has happened in a run, and the choice of the few happenings that explain a failure. */
 
-import type { Message } from '../program.ts';
-import type { Happening, Mistake } from '../stage.ts';
+import type { Happening, Message, Mistake } from './mistake.ts';
 
 /** A line that a node or a client has written. */
 export interface Line {
@@ -39,6 +38,11 @@ export class Journal {
     const line: Line = { kind: 'message', atMs, message, arrivesMs: null };
     this.#happenings.push(line);
     return line;
+  }
+
+  /** Keeps between `count` and twice as many of the latest events, to bound the memory of a long run. */
+  trim(count: number): void {
+    if (this.#happenings.length > 2 * count) this.#happenings.splice(0, count);
   }
 
   /** A second arrival becomes a line of its own, so that a story can show the duplicate. */

@@ -2,8 +2,7 @@
 
 import { nearest } from '../../../common/options.ts';
 import { isJsonObject, type Json } from '../../../machine/json.ts';
-import type { Message } from './program.ts';
-import type { Rule } from './stage.ts';
+import type { Message, Rule } from './mistake.ts';
 import { excerpt, type JsonObject, mistakeIn, parseLine } from './wire-line.ts';
 import { addresses, indexFromOne, inReplyTo, messageForm } from './wire-rules.ts';
 

@@ -1,0 +1,235 @@
+/** Infers the role, term, log and commit index of one node from the messages that it sends. */
+
+import type { ShownState } from '../../../observe/pages/cluster/history.ts';
+import type { TermRun } from '../../../observe/samples/sample.ts';
+import type { Line } from './journal.ts';
+import { type AppendEntries, isOfType, type Place, requestOf, termOf } from './lines.ts';
+import { type LogTree, root } from './log-tree.ts';
+
+/** Within each interval of this length, only the last growth of the log is kept. */
+const resolutionMs = 100;
+
+/** A leader may step down without a message. The course lets it pause its requests for less than a second. */
+const maxLeaderSilenceMs = 1500;
+
+const maxPendingRequests = 10_000;
+
+/** A follower accepted a request that conflicts with an entry which it knew to be committed. */
+export interface Overwrite {
+  readonly index: number;
+  readonly evidence: readonly Line[];
+}
+
+export class InferredNode {
+  /** Oldest first. */
+  readonly states: ShownState[] = [];
+  readonly #tree: LogTree;
+  #role: ShownState['role'] = 'unknown';
+  #term = 0;
+  #leader: string | null = null;
+  /** Null until a message reveals the log. */
+  #last: Place | null = null;
+  #commitIndex = 0;
+  /** The request that last raised the commit index. */
+  #committedBy: Line | null = null;
+  /** The leaders' requests that have arrived and have no response yet. */
+  #pending: Line[] = [];
+  #lastActiveMs = 0;
+  /** Whether the last state only recorded the growth of the log, so that the next may replace it. */
+  #canCoalesce = false;
+  /** `unverified` lasts from the first message after a crash until a message shows whether the log survived. */
+  #persistence: 'intact' | 'crashed' | 'unverified' | 'lost' = 'intact';
+
+  constructor(tree: LogTree) {
+    this.#tree = tree;
+  }
+
+  /** Whether the node may have restarted without its persistent state. Raft guarantees nothing after that. */
+  get mayHaveLostState(): boolean {
+    return this.#persistence === 'unverified' || this.#persistence === 'lost';
+  }
+
+  arrived(line: Line): void {
+    if (!isOfType(line, 'AppendEntries') && !isOfType(line, 'InstallSnapshot')) return;
+    if (this.#pending.push(line) > maxPendingRequests) this.#pending.shift();
+  }
+
+  sent(line: Line): Overwrite | null {
+    const { src, body } = line.message;
+    const term = termOf(line);
+    if (this.#persistence === 'crashed') this.#persistence = 'unverified';
+    switch (body.type) {
+      case 'PreVote':
+      case 'RequestVote':
+        if (body.type === 'PreVote') this.#become('preCandidate', this.#term, null);
+        else this.#become('candidate', term, null);
+        this.#last = { index: Number(body['lastLogIndex']), term: Number(body['lastLogTerm']) };
+        this.#noteFirstLog(this.#last.index);
+        break;
+      case 'AppendEntries':
+      case 'InstallSnapshot':
+        this.#become('leader', term, src);
+        this.#lastActiveMs = Math.max(this.#lastActiveMs, line.atMs);
+        if (body.type === 'AppendEntries') this.#replicated(line);
+        break;
+      case 'PreVoteResult':
+      case 'RequestVoteResult':
+        // A granted pre-vote may carry the candidate's future term.
+        if (body.type === 'RequestVoteResult' || !body['voteGranted']) this.#revealTerm(term);
+        break;
+      case 'AppendEntriesResult':
+      case 'InstallSnapshotResult':
+        return this.#responded(line);
+      default:
+        return null;
+    }
+    this.#record(line.atMs);
+    return null;
+  }
+
+  /** Forgets everything, because only later messages can show what the node has persisted. */
+  crashed(atMs: number): void {
+    this.#persistence = this.mayHaveLostState ? 'lost' : 'crashed';
+    this.#become('unknown', 0, null);
+    this.#last = null;
+    this.#commitIndex = 0;
+    this.#pending = [];
+    this.#lastActiveMs = atMs;
+    this.#record(atMs);
+  }
+
+  /** A paused leader is silent without stepping down. `untilMs` may be infinite, and be corrected later. */
+  paused(untilMs: number): void {
+    this.#lastActiveMs = untilMs;
+  }
+
+  /** Marks the role of a leader as unknown if it has stopped sending. */
+  advance(nowMs: number): void {
+    if (this.#role !== 'leader' || nowMs < this.#lastActiveMs + maxLeaderSilenceMs) return;
+    this.#become('unknown', this.#term, null);
+    this.#record(nowMs);
+  }
+
+  #become(role: ShownState['role'], term: number, leader: string | null): void {
+    this.#role = role;
+    this.#term = term;
+    this.#leader = leader;
+  }
+
+  #revealTerm(term: number): void {
+    if (term > this.#term) this.#become('follower', term, null);
+  }
+
+  /** @param lastIndex an index that the log is known to reach. The first after a restart shows whether the log survived */
+  #noteFirstLog(lastIndex: number): void {
+    if (this.#persistence === 'unverified') this.#persistence = lastIndex > 0 ? 'intact' : 'lost';
+  }
+
+  #replicated(line: Line): void {
+    const request = requestOf(line);
+    this.#tree.add(request);
+    const end = endOf(request, Number.POSITIVE_INFINITY);
+    if (this.#last === null || end.index > this.#last.index) this.#last = end;
+    this.#commit(Math.min(request.leaderCommit, this.#last.index), line);
+  }
+
+  #commit(index: number, request: Line): void {
+    if (index <= this.#commitIndex) return;
+    this.#commitIndex = index;
+    this.#committedBy = request;
+  }
+
+  #responded(response: Line): Overwrite | null {
+    const { dest, body } = response.message;
+    const request = this.#takeRequest(response);
+    const term = termOf(response);
+    this.#revealTerm(term);
+    if (request !== null && termOf(request) === term) this.#become('follower', term, dest);
+    // This response does not say whether the snapshot was installed. The next accepted request will.
+    if (body.type === 'InstallSnapshotResult') this.#noteFirstLog(0);
+    else if (request !== null && body['success'] === true) return this.#accepted(request, response);
+    this.#record(response.atMs);
+    return null;
+  }
+
+  /** Requests without a `msg_id` are matched in order. */
+  #takeRequest(response: Line): Line | null {
+    const { dest, body } = response.message;
+    const id = body['in_reply_to'] ?? null;
+    const fits = ({ message }: Line): boolean =>
+      message.src === dest &&
+      `${message.body.type}Result` === body.type &&
+      (message.body['msg_id'] ?? id) === id;
+    let position = this.#pending.findIndex((it) => fits(it) && termOf(it) === termOf(response));
+    if (position < 0)
+      position = this.#pending.findIndex((it) => fits(it) && id === it.message.body['msg_id']);
+    return position < 0 ? null : (this.#pending.splice(position, 1)[0] ?? null);
+  }
+
+  /** Applies steps 3 to 5 of the receiver of `AppendEntries` in Figure 2. */
+  #accepted(line: Line, response: Line): Overwrite | null {
+    const request = requestOf(line);
+    const end = endOf(
+      request,
+      Number(response.message.body['matchIndex'] ?? Number.POSITIVE_INFINITY),
+    );
+    const last = this.#last ?? root;
+    const common = this.#tree.commonIndex(last, end);
+    const hasAll = common === null ? last.term > end.term : common >= end.index;
+    this.#noteFirstLog(request.prevLogIndex);
+    this.#last = hasAll ? last : end;
+    let replaced: TermRun | undefined;
+    let overwrite: Overwrite | null = null;
+    if (!hasAll && common !== null && common < last.index) {
+      replaced = [last.term, common + 1, last.index];
+      if (common < this.#commitIndex) {
+        overwrite = { index: common + 1, evidence: [this.#committedBy ?? line, line, response] };
+        this.#commitIndex = common;
+      }
+    }
+    this.#commit(Math.min(request.leaderCommit, end.index), line);
+    this.#record(response.atMs, replaced);
+    return overwrite;
+  }
+
+  #record(atMs: number, replaced?: TermRun): void {
+    const [role, term, leader, commitIndex] = [
+      this.#role,
+      this.#term,
+      this.#leader,
+      this.#commitIndex,
+    ];
+    const last = this.#last ?? root;
+    const isLogUnknown = this.#last === null;
+    const before = this.states.at(-1);
+    const isGrowth =
+      replaced === undefined &&
+      before?.role === role &&
+      before.term === term &&
+      before.leader === leader &&
+      (before.isLogUnknown ?? false) === isLogUnknown;
+    if (isGrowth && before.lastIndex === last.index && before.commitIndex === commitIndex) return;
+    const interval = (ms: number): number => Math.floor(ms / resolutionMs);
+    if (isGrowth && this.#canCoalesce && interval(before.atMs) === interval(atMs))
+      this.states.pop();
+    this.#canCoalesce = isGrowth;
+    const log = this.#tree.runsOf(last);
+    this.states.push({
+      atMs,
+      role,
+      term,
+      leader,
+      lastIndex: last.index,
+      commitIndex,
+      log,
+      ...(replaced && { replaced }),
+      ...(isLogUnknown && { isLogUnknown }),
+    });
+  }
+}
+
+/** The last entry of a request up to `maxIndex`, or the entry before the request. */
+function endOf({ prevLogIndex, prevLogTerm, entries }: AppendEntries, maxIndex: number): Place {
+  const count = Math.max(0, Math.min(entries.length, maxIndex - prevLogIndex));
+  return { index: prevLogIndex + count, term: entries[count - 1]?.term ?? prevLogTerm };
+}

@@ -1,0 +1,55 @@
+/**
+ * Reconstructs logs from `AppendEntries` requests. By the Log Matching Property, the index and term of an entry determine
+ * all entries before it. So all logs are paths in one tree, and it is enough to know where each term branches off.
+ */
+
+import type { TermRun } from '../../../observe/samples/sample.ts';
+import type { AppendEntries, Place } from './lines.ts';
+
+/** The end of an empty log. */
+export const root: Place = { index: 0, term: 0 };
+
+/** Older terms are left out of a reconstructed log. */
+const maxRuns = 8;
+
+export class LogTree {
+  /** By term: the entry before the term's first entry. */
+  readonly #parents = new Map<number, Place>();
+
+  add({ prevLogIndex, prevLogTerm, entries }: AppendEntries): void {
+    let previous: Place = { index: prevLogIndex, term: prevLogTerm };
+    for (const { term } of entries) {
+      if (term > previous.term && !this.#parents.has(term)) this.#parents.set(term, previous);
+      previous = { index: previous.index + 1, term };
+    }
+  }
+
+  /** The newest terms of the log that ends with `last`, as far as they are known. */
+  runsOf(last: Place): TermRun[] {
+    const runs: TermRun[] = [];
+    let end: Place | null = last;
+    while (end !== null && end.index > 0 && runs.length < maxRuns) {
+      const parent = this.#parentOf(end);
+      runs.unshift([end.term, parent === null ? end.index : parent.index + 1, end.index]);
+      end = parent;
+    }
+    return runs;
+  }
+
+  /** The last index at which two logs agree, or null if that is unknown. */
+  commonIndex(first: Place, second: Place): number | null {
+    let a: Place | null = first;
+    let b: Place | null = second;
+    while (a !== null && b !== null) {
+      if (a.term === b.term) return Math.min(a.index, b.index);
+      if (a.term > b.term) a = this.#parentOf(a);
+      else b = this.#parentOf(b);
+    }
+    return null;
+  }
+
+  #parentOf({ index, term }: Place): Place | null {
+    const parent = this.#parents.get(term);
+    return parent !== undefined && parent.index < index ? parent : null;
+  }
+}

@@ -1,0 +1,45 @@
+/** The rules of the course, their violations, and the events that prove one. */
+
+/** A message in Maelstrom's envelope. */
+export interface Message {
+  readonly src: string;
+  readonly dest: string;
+  readonly body: { readonly type: string; readonly [field: string]: unknown };
+}
+
+/** A rule that a stage teaches. */
+export interface Rule {
+  /** The rule's id, such as `one-vote-per-term`. */
+  readonly name: string;
+  /** The rule in one sentence. */
+  readonly text: string;
+  /** What goes wrong for a client without it. */
+  readonly harm: string;
+  /** The section of the paper, such as `§5.2`, or null if the paper does not have the rule. */
+  readonly paper: string | null;
+  /** The page and section that explain the rule, below docs/learn: `guide/02-terms-and-elections.md#votes`. */
+  readonly guide: string;
+  /** From a nudge to the place of the error. None gives the code. */
+  readonly hints: readonly string[];
+}
+
+/** Something that has happened in a check, at a virtual time in milliseconds. */
+export type Happening = { readonly atMs: number } & (
+  | { readonly kind: 'message'; readonly message: Message; readonly arrivesMs: number | null }
+  | { readonly kind: 'crash' | 'restart'; readonly node: string }
+  | { readonly kind: 'remark'; readonly text: string }
+);
+
+/** The program has broken a rule. */
+export class Mistake extends Error {
+  readonly rule: Rule;
+  readonly expected: string;
+  readonly came: string;
+
+  constructor(rule: Rule, expected: string, came: string) {
+    super(`${rule.name}: expected ${expected}, but ${came}`);
+    this.rule = rule;
+    this.expected = expected;
+    this.came = came;
+  }
+}

@@ -1,0 +1,124 @@
+/**
+ * Applies the course's message checks to a run of any node program, and infers the nodes' states.
+ *
+ * Unlike the grader, it cannot assume that the program uses the course's wire format, starts empty, or has a disk. The
+ * checks end as soon as one of these assumptions fails, so that a correct Raft is never blamed.
+ */
+
+import { InferredNode, type Overwrite } from './inferred-node.ts';
+import { type Breach, Journal, type Line } from './journal.ts';
+import { LogTree } from './log-tree.ts';
+import { type Happening, type Message, Mistake, type Rule } from './mistake.ts';
+import { Watch } from './watch.ts';
+import { WireCheck } from './wire.ts';
+
+export interface Violation {
+  readonly atMs: number;
+  readonly mistake: Mistake;
+  /** The most important events come first. */
+  readonly evidence: readonly Happening[];
+}
+
+/** Evidence may include this many of the latest messages, besides those that the checks refer to. */
+const journalLength = 2000;
+
+/** The grader checks the causes of this violation in stages 4 to 8. */
+const keepCommitted: Rule = {
+  name: 'state-machine-safety',
+  text: 'A node never overwrites a committed entry.',
+  harm: 'Nodes apply different commands at the same index.',
+  paper: '§5.4.3',
+  guide: 'guide/04-commitment.md#the-rule',
+  hints: [],
+};
+
+export class WireMonitor {
+  readonly nodes: ReadonlyMap<string, InferredNode>;
+  /** The first violation of each check, in order. */
+  readonly violations: Violation[] = [];
+  /** `course` from the first valid `AppendEntries`; `foreign` if an invalid message precedes it. */
+  format: 'undecided' | 'course' | 'foreign' = 'undecided';
+  /** When and why the checks ended. Null while they run. */
+  end: { readonly atMs: number; readonly reason: string } | null = null;
+  readonly #journal = new Journal();
+  readonly #formats = new Map<string, WireCheck>();
+  readonly #watch: Watch;
+  #nowMs = 0;
+
+  constructor(names: readonly string[]) {
+    const tree = new LogTree();
+    this.nodes = new Map(names.map((name) => [name, new InferredNode(tree)]));
+    this.#watch = new Watch(names.length, this.#journal, (breach) => this.#report(breach));
+    for (const name of names) {
+      const check = new WireCheck();
+      check.told({ src: 'c0', dest: name, body: { type: 'init', node_id: name, node_ids: names } });
+      this.#formats.set(name, check);
+    }
+  }
+
+  /** Takes a message between two nodes. Returns the argument for `arrived`, or null if the message is invalid. */
+  sent(atMs: number, message: Message): Line | null {
+    this.#nowMs = atMs;
+    if (this.format === 'foreign' || !this.#isValid(message)) return null;
+    if (message.body.type === 'AppendEntries') this.format = 'course';
+    if (this.format === 'undecided' && Number(message.body['lastLogIndex']) > 0) {
+      this.#endChecks(`${message.src} started with entries in its log`);
+    }
+    this.#journal.trim(journalLength);
+    const line = this.#journal.line(atMs, message);
+    const overwrite = this.nodes.get(message.src)?.sent(line) ?? null;
+    if (this.end === null) this.#watch.sent(line);
+    if (overwrite !== null) this.#reportOverwrite(message.src, overwrite);
+    return line;
+  }
+
+  arrived(atMs: number, line: Line): void {
+    const { dest } = line.message;
+    line.arrivesMs = atMs;
+    this.#formats.get(dest)?.told(line.message);
+    this.nodes.get(dest)?.arrived(line);
+    if (this.end === null) this.#watch.arrived(line);
+  }
+
+  crashed(atMs: number, node: string): void {
+    this.nodes.get(node)?.crashed(atMs);
+    this.#watch.crashed(node);
+  }
+
+  /** The nodes that restarted, and have not shown that their state survived. */
+  get nodesWithLostState(): string[] {
+    return [...this.nodes].filter(([, node]) => node.mayHaveLostState).map(([name]) => name);
+  }
+
+  #isValid(message: Message): boolean {
+    try {
+      this.#formats.get(message.src)?.read(JSON.stringify(message));
+      return true;
+    } catch (error) {
+      if (!(error instanceof Mistake)) throw error;
+      if (this.format === 'undecided') this.format = 'foreign';
+      const [got] = error.came.split(':\n');
+      this.#endChecks(
+        `${message.src} sent an invalid message (expected ${error.expected}; got ${got})`,
+      );
+      return false;
+    }
+  }
+
+  #reportOverwrite(node: string, { index, evidence }: Overwrite): void {
+    if (this.violations.some(({ mistake }) => mistake.rule === keepCommitted)) return;
+    const expected = `that ${node} keeps its committed entry at index ${index}`;
+    const came = 'it accepted a request that overwrites this entry';
+    this.#report({ mistake: new Mistake(keepCommitted, expected, came), evidence });
+  }
+
+  #report({ mistake, evidence }: Pick<Breach, 'mistake' | 'evidence'>): void {
+    const [node] = this.nodesWithLostState;
+    if (node !== undefined) this.#endChecks(`${node} may have lost its state in a restart`);
+    if (this.end === null) this.violations.push({ atMs: this.#nowMs, mistake, evidence });
+  }
+
+  #endChecks(reason: string): void {
+    this.end ??= { atMs: this.#nowMs, reason };
+  }
+}

@@ -1,0 +1,120 @@
+/** What `raftwright test` prints before and after a run. */
+
+import { existsSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { print } from '../../cli/print.ts';
+import { lessons } from '../../observe/pages/cluster/story.ts';
+import type { AnswersAlone, AvailabilityBound } from '../ground/history/availability-bound.ts';
+import { type BenchOptions, type BenchResult, verdictLine } from '../run/bench/bench-options.ts';
+import { percent, whyAnsweredAnyway } from '../show/pages/report/words.ts';
+import type { InvariantResult } from '../show/runs/traced-cluster.ts';
+import { figuresLines } from './workload-flags.ts';
+
+export function announce(options: BenchOptions): string {
+  const { nodes, concurrency, rate, timeLimitSeconds, faults, latency, messageCostMs, seed } =
+    options;
+  const kinds = faults.map((kind) => `${kind}s`).join(', ');
+  const first = options.isolateLeader === true ? 'leader isolation, then ' : '';
+  return [
+    `${options.workload.name}: ${nodes.length === 1 ? '1 node' : `${nodes.length} nodes`}, ${concurrency} clients, ${rate} operations a second for ${timeLimitSeconds} s`,
+    options.play === true
+      ? 'manual faults'
+      : first +
+        (faults.length > 0 ? `${kinds} every ${options.nemesisIntervalSeconds} s` : 'no faults'),
+    ...(latency.meanMs > 0 ? [`latency ${latency.meanMs} ms, ${latency.distribution}`] : []),
+    ...(messageCostMs > 0 ? [`${messageCostMs} ms of processor time for each message`] : []),
+    `seed ${seed}`,
+  ].join('; ');
+}
+
+export function printResult(
+  result: BenchResult,
+  { workload, consistencyModels }: BenchOptions,
+): void {
+  const { all, longestWithoutOkMs, faults, messages } = result.statistics;
+  const { latencyMs } = all;
+  print('');
+  for (const warning of result.warnings) print(`WARNING: ${warning}`);
+  for (const reason of result.reasons) print(reason);
+  for (const line of describeEnds(result)) print(line);
+  for (const line of describeBound(
+    result.bound,
+    workload.answersAlone?.(consistencyModels) ?? false,
+  ))
+    print(line);
+  for (const line of figuresLines(result.figures)) print(line);
+  if (latencyMs !== null) {
+    const { median, p99, max } = latencyMs;
+    print(`latency of ok operations: median ${median} ms, p99 ${p99} ms, longest ${max} ms`);
+  }
+  print(`longest time without an operation that ended ok: ${longestWithoutOkMs.toFixed(0)} ms`);
+  const { kills, pauses, restarts, restartMs } = faults;
+  if (kills + pauses > 0) print(`nodes killed: ${kills}, paused: ${pauses}`);
+  if (restartMs !== null) {
+    const { median, max } = restartMs;
+    print(
+      `nodes started again: ${restarts}; until init was answered: median ${median.toFixed(0)} ms, longest ${max.toFixed(0)} ms`,
+    );
+  }
+  print(
+    `messages between servers: ${messages.servers}, ${messages.serverMessagesPerOperation} for each operation; ${messages.lost} lost to faults`,
+  );
+  if (result.failover !== null) print(result.failover);
+  const directory = relative(process.cwd(), result.directory);
+  for (const line of describeInvariants(result.invariants, directory)) print(line);
+  print(`report: ${directory}/report.html`);
+  if (existsSync(join(result.directory, 'counterexample.html'))) {
+    print(`why it is not linearizable: ${directory}/counterexample.html`);
+  }
+  print('');
+  if (result.verdict === 'valid' && result.invariants?.violations.length) {
+    print('WARNING: the nodes violated Raft’s invariants (see above), although no client noticed.');
+  }
+  print(verdictLine(result, 'above'));
+}
+
+/** Counts a compare-and-set that found another value as answered; histories call it `fail`. */
+function describeEnds({ statistics, bound }: BenchResult): string[] {
+  const { invoked, ok, fail, info } = statistics.all;
+  const { attained, unattainable, uncertain } = bound;
+  const answered = attained + unattainable.answered + uncertain.answered;
+  const no = answered - ok;
+  const share = percent(answered / Math.max(1, invoked));
+  if (no === 0)
+    return [`${invoked} operations: ${ok} ok, ${fail} fail, ${info} info`, `${share} ok`];
+  return [
+    `${invoked} operations: ${ok} ok, ${no} answered no, ${fail - no} fail, ${info} info`,
+    `${share} answered; no means that the key held another value, or was not there`,
+  ];
+}
+
+function describeBound(bound: AvailabilityBound, answersAlone: AnswersAlone): string[] {
+  const { attainable, attained, attainedShare, unattainable } = bound;
+  if (attainable === 0) return ['under these faults no operation could have been answered'];
+  const lines = [
+    `${percent(attainedShare)} answered of what could be answered: ${attained} of ${attainable}`,
+  ];
+  if (unattainable.answered > 0) {
+    lines.push(`${unattainable.answered} answered ${whyAnsweredAnyway(answersAlone)}`);
+  }
+  return lines;
+}
+
+/** @param directory the directory that has the run's pages */
+export function describeInvariants(
+  invariants: InvariantResult | null,
+  directory: string,
+): string[] {
+  if (invariants === null) return [];
+  if (invariants.violations.length === 0)
+    return ['Raft’s invariants: held in all checked messages'];
+  const blocks = invariants.violations.flatMap(({ atMs, text, evidence = [], lesson }) => [
+    '',
+    `${(atMs / 1000).toFixed(2)} s: ${text}`,
+    ...evidence.map((line) => `  ${line}`),
+    `  cluster: ${pathToFileURL(join(directory, 'report.html'))}#ms=${atMs}`,
+    `  guide: ${pathToFileURL(join(directory, 'guide.html'))}#${lessons[lesson]}`,
+  ]);
+  return [...blocks, ''];
+}

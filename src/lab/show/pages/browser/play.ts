@@ -1,0 +1,134 @@
+/** The script of the play page (../play/page.ts). It polls the test harness, which computes all that is shown. */
+
+import { guideUrlOf, MomentView } from '../../../../observe/pages/browser/cluster/moment-view.ts';
+import { element, readData } from '../../../../observe/pages/browser/parts/data.ts';
+import { draw, shape } from '../../../../observe/pages/browser/parts/shapes.ts';
+import { showTips } from '../../../../observe/pages/browser/parts/tip.ts';
+import { Brush } from '../../../../observe/pages/browser/plots/brush.ts';
+import { LanesPlot } from '../../../../observe/pages/browser/plots/lanes-plot.ts';
+import { headline } from '../../../../observe/pages/cluster/moment.ts';
+import type { Action, PlayData, PlayState } from '../play/protocol.ts';
+import { pollIntervalMs } from '../play/protocol.ts';
+import { Controls } from './play/controls.ts';
+import { Experiments } from './play/experiments.ts';
+import { Flights } from './play/flights.ts';
+
+const guideUrl = guideUrlOf(readData<PlayData>().guide);
+const view = new MomentView(hold, () => null);
+const controls = new Controls(perform);
+const experiments = new Experiments(perform);
+const flights = new Flights();
+let state: PlayState | null = null;
+/** The moment that the user has chosen. Null while the page shows the present. */
+let heldMs: number | null = null;
+
+function hold(atMs: number | null): void {
+  heldMs = atMs;
+  element('#live').textContent = atMs === null ? 'Hold' : 'Back to now';
+}
+
+async function perform(...actions: Action[]): Promise<void> {
+  hold(null);
+  const request = {
+    method: 'POST',
+    headers: { 'Content-Type': 'application/json' },
+    body: JSON.stringify(actions),
+  };
+  element('#error').textContent = await fetch('actions', request).then(
+    (response) => response.text(),
+    () => 'The test harness does not respond.',
+  );
+}
+
+/** Null if the harness has exited. */
+async function fetchState(atMs: number | null): Promise<PlayState | null> {
+  try {
+    return await (await fetch(atMs === null ? 'state' : `state?at=${atMs}`)).json();
+  } catch {
+    return null;
+  }
+}
+
+async function poll(): Promise<void> {
+  for (;;) {
+    const atMs = heldMs;
+    const next = await fetchState(atMs);
+    const result =
+      'The test harness does not respond. If the run has ended, its terminal has the verdict and the report.';
+    state = next ?? (state && { ...state, result });
+    const hasEnded = next !== null && next.result !== null;
+    // A response for an earlier choice would move the slider back.
+    if (atMs === heldMs || hasEnded) show();
+    if (hasEnded) return;
+    await new Promise((resolve) => setTimeout(resolve, (next === null ? 10 : 1) * pollIntervalMs));
+  }
+}
+
+function show(): void {
+  if (state === null) return;
+  const { shown, range, story, note, lanes, faults, requests, result } = state;
+  const hasRoles = shown.nodes.some((node) => node.state !== null);
+  element('h1').textContent = hasRoles ? headline(shown.nodes) : 'Roles are unknown';
+  const marked = requests.find(({ entry }) => entry !== null)?.entry ?? null;
+  view.show({ ...shown, range, story, note, guideUrl, marked });
+  const rows = requests.map(({ request, outcome, entry, entryStatus }) =>
+    shape('li', { class: entry !== null && entry === marked ? 'marked' : '' }, [
+      shape('strong', {}, `${request}: `),
+      shape('span', {}, `${outcome}. `),
+      shape('span', { class: 'soft' }, `(${entryStatus})`),
+    ]),
+  );
+  draw(
+    element('#requests'),
+    rows.length > 0
+      ? rows
+      : [
+          shape(
+            'li',
+            { class: 'soft' },
+            'None yet. The entry of your latest request will be outlined in the logs.',
+          ),
+        ],
+  );
+  const plot = new LanesPlot(lanes, faults);
+  plot.draw(new Brush(element<HTMLCanvasElement>('canvas'), plot.heightPx, range));
+  showAlerts(state);
+  controls.show(state);
+  experiments.show(state);
+  flights.show(heldMs === null && result === null ? state : null);
+  for (const control of document.querySelectorAll(
+    '#controls, header button, #scrub > *, #story button',
+  )) {
+    control.toggleAttribute('disabled', result !== null);
+  }
+}
+
+function showAlerts({ story, warnings, result }: PlayState): void {
+  const [first, ...others] = story.filter(({ evidence }) => evidence !== undefined);
+  const alerts = warnings.map((text) => shape('p', {}, text));
+  if (first !== undefined) {
+    const more = others.length > 0 ? `“What happened” lists ${others.length} more. ` : '';
+    const button = shape('button', { type: 'button', value: first.atMs }, 'Show that moment');
+    alerts.unshift(
+      shape('p', { class: 'violation' }, [
+        shape('strong', {}, `${first.text} `),
+        shape('span', {}, more),
+        ...(result === null ? [button] : []),
+      ]),
+    );
+  }
+  draw(
+    element('#alerts'),
+    result === null ? alerts : [shape('p', { class: 'result' }, result), ...alerts],
+  );
+}
+
+element('#alerts').addEventListener('click', ({ target }) => {
+  if (target instanceof HTMLButtonElement) hold(Number(target.value));
+});
+element('#live').addEventListener('click', () =>
+  hold(heldMs === null ? (state?.range.toMs ?? null) : null),
+);
+addEventListener('resize', show);
+showTips();
+void poll();

@@ -1,0 +1,20 @@
+/** The script of the cluster view on the page of a failed course stage. It opens at the failure. */
+
+import { guideUrlOf } from '../../../../observe/pages/browser/cluster/moment-view.ts';
+import { readData } from '../../../../observe/pages/browser/parts/data.ts';
+import { showTips } from '../../../../observe/pages/browser/parts/tip.ts';
+import type { ReplayData } from '../replay.ts';
+import { clusterViewer } from './report/cluster.ts';
+
+const data = readData<ReplayData>();
+const show = clusterViewer(data.history, data, choose, guideUrlOf(data.guide));
+let chosenMs: number | null = null;
+
+function choose(atMs: number): void {
+  chosenMs = atMs;
+  show(atMs);
+}
+
+addEventListener('resize', () => show(chosenMs));
+showTips();
+show(chosenMs);

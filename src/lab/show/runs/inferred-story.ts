@@ -1,0 +1,65 @@
+/** Describes inferred node states and safety violations as sentences of the cluster view. */
+
+import type { ShownState } from '../../../observe/pages/cluster/history.ts';
+import type { Sentence } from '../../../observe/pages/cluster/story.ts';
+import { count } from '../../../observe/pages/words.ts';
+import { describe } from '../../check/wire/event-text.ts';
+import type { InferredNode } from '../../check/wire/inferred-node.ts';
+import type { Violation } from '../../check/wire/wire-monitor.ts';
+
+export const inferenceNote =
+  'Inferred from the nodes’ messages: a change appears when the node next sends one, and a follower is assumed to store and commit what it acknowledges.';
+
+const maxEvidence = 6;
+
+const lessonsByRule: { readonly [rule: string]: Sentence['lesson'] } = {
+  'no-second-vote': 'election safety',
+  'election-safety': 'election safety',
+  'term-never-falls': 'durability',
+  'log-matching': 'log matching',
+  'leader-completeness': 'leader completeness',
+  'take-snapshot': 'snapshots',
+  linearizability: 'reads',
+  progress: 'timeouts',
+  'followers-catch-up': 'log repair',
+};
+
+export function inferredStory(nodes: ReadonlyMap<string, InferredNode>): Sentence[] {
+  return [...nodes].flatMap(([node, { states }]) => [...storyOfNode(node, states)]);
+}
+
+function* storyOfNode(node: string, states: readonly ShownState[]): Generator<Sentence> {
+  let before: ShownState | null = null;
+  let ledTerm: number | null = null;
+  for (const state of states) {
+    const { atMs, role, term, replaced } = state;
+    if (role === 'leader' && term !== ledTerm) {
+      ledTerm = term;
+      yield { atMs, text: `${node} became leader of term ${term}.`, lesson: 'elections' };
+    }
+    if (before?.role === 'leader' && role === 'follower' && term > before.term) {
+      const text = `${node} still led term ${before.term}, learned of term ${term}, and stepped down.`;
+      yield { atMs, text, lesson: 'terms' };
+    } else if (before?.role === 'leader' && role !== 'leader' && role !== 'unknown') {
+      yield { atMs, text: `${node} no longer leads term ${before.term}.`, lesson: 'terms' };
+    }
+    if (replaced !== undefined) {
+      const [, first, last] = replaced;
+      const kind = first > (before?.commitIndex ?? 0) ? 'uncommitted ' : '';
+      const entries = first === last ? `entry of ${node} was` : `entries of ${node} were`;
+      const text = `${count(last - first + 1)} ${kind}${entries} replaced, from index ${count(first)}.`;
+      yield { atMs, text, lesson: 'log repair' };
+    }
+    before = state;
+  }
+}
+
+export function violationSentence({ atMs, mistake, evidence }: Violation): Sentence {
+  const events = [...new Set(evidence)].slice(0, maxEvidence).sort((a, b) => a.atMs - b.atMs);
+  return {
+    atMs,
+    text: `Violation of ${mistake.message}.`,
+    lesson: lessonsByRule[mistake.rule.name] ?? 'commitment',
+    evidence: events.map((event) => describe(event, mistake).join('  ')),
+  };
+}

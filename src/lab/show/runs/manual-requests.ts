@@ -1,0 +1,143 @@
+/** Follows the requests that a user sent by hand through a trace: their log entries, and their outcomes. */
+
+import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
+import { type EntryId, termAt } from '../../../observe/pages/cluster/moment.ts';
+import type { Sentence } from '../../../observe/pages/cluster/story.ts';
+import { shortened } from '../../../observe/pages/words.ts';
+import type { TraceEvent } from '../../../observe/trace/format.ts';
+import { isManualClient } from '../../ground/workload/load.ts';
+import { isAnswerOfRegister } from '../../ground/workload/observation.ts';
+import type { RequestRow } from '../pages/play/protocol.ts';
+
+type Invocation = Extract<TraceEvent, { kind: 'invoke' }>;
+type Completion = Extract<TraceEvent, { kind: 'complete' }>;
+
+interface Request {
+  readonly invocation: Invocation;
+  completion: Completion | null;
+  entry: EntryId | null;
+}
+
+export class ManualRequests {
+  /** By operation number, oldest first. */
+  readonly #requests = new Map<number, Request>();
+  /** By term: the highest index that was sent. Retransmitted entries cannot belong to a new request. */
+  readonly #lastIndexes = new Map<number, number>();
+
+  note(event: TraceEvent): void {
+    if (event.kind === 'invoke' && isManualClient(event.client)) {
+      this.#requests.set(event.operation, { invocation: event, completion: null, entry: null });
+    } else if (event.kind === 'complete') {
+      const request = this.#requests.get(event.operation);
+      if (request !== undefined) request.completion = event;
+    } else if (event.kind === 'send') {
+      for (const { command, ...entry } of entriesIn(event.body)) this.#noteEntry(entry, command);
+    }
+  }
+
+  get story(): Sentence[] {
+    return [...this.#requests.values()].map(({ invocation, completion, entry }) => {
+      const logged = entry === null ? '' : ` (${entryText(entry)})`;
+      return {
+        atMs: invocation.timeMs,
+        text: `You sent ${requestText(invocation)}${logged}: ${outcomeText(invocation, completion)}.`,
+        lesson: invocation.f === 'read' ? 'reads' : 'commitment',
+      };
+    });
+  }
+
+  /** The latest requests, newest first. */
+  rows(count: number, states: ClusterHistory['states']): RequestRow[] {
+    return [...this.#requests.values()]
+      .slice(-count)
+      .reverse()
+      .map(({ invocation, completion, entry }) => ({
+        request: requestText(invocation),
+        outcome: outcomeText(invocation, completion),
+        isComplete: completion !== null,
+        entry,
+        entryStatus:
+          entry === null ? 'no log entry seen' : `${entryText(entry)}: ${statusOf(entry, states)}`,
+      }));
+  }
+
+  /** Entries do not name their clients, so a new entry is attributed to the oldest open request with its command. */
+  #noteEntry(entry: EntryId, command: Fields): void {
+    if (!(entry.index > (this.#lastIndexes.get(entry.term) ?? 0))) return;
+    this.#lastIndexes.set(entry.term, entry.index);
+    const candidates = [...this.#requests.values()].filter(
+      (it) => it.entry === null && isCommandOf(it.invocation, command),
+    );
+    const request =
+      candidates.find(({ completion }) => completion === null) ??
+      candidates.findLast(
+        ({ invocation, completion }) => invocation.f !== 'read' && completion?.type !== 'fail',
+      );
+    if (request !== undefined) request.entry = entry;
+  }
+}
+
+interface Fields {
+  readonly [name: string]: unknown;
+}
+
+const fieldsOf = (value: unknown): Fields =>
+  typeof value === 'object' && value !== null ? (value as Fields) : {};
+const itemsOf = (value: unknown): Fields[] => (Array.isArray(value) ? value.map(fieldsOf) : []);
+
+/** Reads the course's `AppendEntries`, and lin-kv's `appendRequest`, which may be bundled and has sessions. */
+export function* entriesIn(body: Fields): Generator<EntryId & { readonly command: Fields }> {
+  for (const part of body['type'] === 'bundle' ? itemsOf(body['parts']) : [body]) {
+    const { prevLogIndex, prevIndex, entries } =
+      part['type'] === 'relay' ? fieldsOf(part['message']) : part;
+    for (const [offset, { term, command }] of itemsOf(entries).entries()) {
+      const index = Number(prevLogIndex ?? prevIndex) + 1 + offset;
+      yield {
+        index,
+        term: Number(term),
+        command: fieldsOf(fieldsOf(command)['command'] ?? command),
+      };
+    }
+  }
+}
+
+function isCommandOf(request: Invocation, { type, kind, key, value, from, to }: Fields): boolean {
+  if (request.f !== (type ?? kind) || request.key !== key) return false;
+  return (
+    request.f === 'read' ||
+    JSON.stringify(request.value) === JSON.stringify(request.f === 'cas' ? [from, to] : value)
+  );
+}
+
+/** The status of an entry according to the node with the highest term that has committed its index. */
+function statusOf({ index, term }: EntryId, states: ClusterHistory['states']): string {
+  const [state] = states
+    .flatMap(
+      (own) =>
+        own.findLast((it) => it.commitIndex >= index && termAt(it, index) !== undefined) ?? [],
+    )
+    .sort((a, b) => b.term - a.term);
+  if (state === undefined) return 'not committed';
+  const committedTerm = termAt(state, index);
+  return committedTerm === term
+    ? 'committed'
+    : `lost; an entry of term ${committedTerm} is committed there`;
+}
+
+const show = (value: unknown): string => shortened(JSON.stringify(value ?? null), 80);
+const entryText = ({ index, term }: EntryId): string => `index ${index}, term ${term}`;
+
+function requestText({ f, key, value, node }: Invocation): string {
+  const values = f === 'read' ? [] : [value].flat();
+  return `${f}(${[key, ...values].map(show).join(', ')}) to ${node}`;
+}
+
+function outcomeText({ f }: Invocation, completion: Completion | null): string {
+  if (completion === null) return 'waiting for a reply';
+  const { type, value, error } = completion;
+  if (type === 'ok') return f === 'read' ? `ok, the value is ${show(value)}` : 'ok';
+  const reason =
+    error === 'net-timeout' ? 'timed out' : shortened(`error ${[error].flat().join(', ')}`, 200);
+  if (f === 'read' || isAnswerOfRegister(error)) return reason;
+  return `${reason}; ${type === 'info' ? 'the client cannot know whether it took effect' : 'it did not take effect'}`;
+}

@@ -1,0 +1,154 @@
+/** Derives the cluster view from the test harness's trace, during a run or afterwards. It needs no help from the nodes. */
+
+import { noGraphs } from '../../../observe/pages/cluster/graphs.ts';
+import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
+import type { Sentence } from '../../../observe/pages/cluster/story.ts';
+import { sampleIntervalMs } from '../../../observe/samples/sample.ts';
+import type { FaultTraceEvent, TraceEvent } from '../../../observe/trace/format.ts';
+import type { Line } from '../../check/wire/journal.ts';
+import { WireMonitor } from '../../check/wire/wire-monitor.ts';
+import { inferenceNote, inferredStory, violationSentence } from './inferred-story.ts';
+import { LinkTraffic } from './link-traffic.ts';
+import { ManualRequests } from './manual-requests.ts';
+
+/** A larger cluster is not drawn, because the number of links grows quadratically. */
+export const maxDrawnNodes = 50;
+
+const foreignNote =
+  'To see roles, terms and logs, and to have Raft’s invariants checked, let the nodes exchange the messages of docs/learn/course/wire.md.';
+
+/** The result of checking Raft's invariants on the messages of a run. */
+export interface InvariantResult {
+  readonly violations: readonly Sentence[];
+  /** Why the checks ended early, and which nodes lost their state. */
+  readonly warnings: readonly string[];
+}
+
+export class TracedCluster {
+  readonly requests: ManualRequests = new ManualRequests();
+  readonly #nodes: readonly string[];
+  readonly #monitor: WireMonitor;
+  readonly #traffic: LinkTraffic;
+  /** Messages between nodes, by ID. */
+  readonly #inFlight = new Map<number, { from: string; to: string; line: Line | null }>();
+  readonly #latencyChanges: Sentence[] = [];
+  readonly #killed = new Set<string>();
+  readonly #restarts: Sentence[] = [];
+
+  constructor(nodes: readonly string[]) {
+    this.#nodes = nodes;
+    this.#monitor = new WireMonitor(nodes);
+    this.#traffic = new LinkTraffic(nodes, sampleIntervalMs);
+  }
+
+  /** Takes the next event, in the order of time. */
+  note(event: TraceEvent): void {
+    const atMs = Math.max(0, Math.round(event.timeMs));
+    const { nodes } = this.#monitor;
+    this.requests.note(event);
+    if (event.kind === 'send' && nodes.has(event.from) && nodes.has(event.to)) {
+      const { id, from, to, body } = event;
+      this.#inFlight.set(id, {
+        from,
+        to,
+        line: this.#monitor.sent(atMs, { src: from, dest: to, body }),
+      });
+    } else if (event.kind === 'send' && event.body.type === 'init') {
+      // Output of a killed process may follow the kill in the trace, but never the `init` of its successor.
+      if (this.#killed.delete(event.to)) this.#monitor.crashed(atMs, event.to);
+    } else if (event.kind === 'receive' || event.kind === 'lose') {
+      this.#noteArrival(atMs, event.id, event.kind === 'receive');
+    } else if (event.kind === 'fault') this.#noteFault(atMs, event);
+    this.advance(atMs);
+  }
+
+  advance(nowMs: number): void {
+    this.#traffic.advance(nowMs);
+    for (const node of this.#monitor.nodes.values()) node.advance(nowMs);
+  }
+
+  /** Whether the nodes have exchanged messages, and those have the course's wire format. */
+  get hasStates(): boolean {
+    const { format, nodes } = this.#monitor;
+    return (
+      format !== 'foreign' &&
+      [...nodes.values()].some(({ states }) => states.some(({ role }) => role !== 'unknown'))
+    );
+  }
+
+  /** The user's requests and changes of the latency. */
+  get userStory(): Sentence[] {
+    return [...this.requests.story, ...this.#latencyChanges];
+  }
+
+  /** The story is not sorted. A link counts as cut while it loses all messages. */
+  get history(): ClusterHistory {
+    const common = { nodes: this.#nodes, links: this.#traffic.states, graphs: noGraphs };
+    const story = [...this.userStory, ...this.#restarts];
+    if (!this.hasStates)
+      return { ...common, states: this.#nodes.map(() => []), story, note: foreignNote };
+    const { nodes } = this.#monitor;
+    return {
+      ...common,
+      states: [...nodes.values()].map(({ states }) => states),
+      story: [...story, ...inferredStory(nodes), ...this.#violations()],
+      note: inferenceNote,
+    };
+  }
+
+  /** Null if the nodes do not use the course's wire format. */
+  get invariants(): InvariantResult | null {
+    if (!this.hasStates) return null;
+    const { end, nodesWithLostState: lost } = this.#monitor;
+    const warnings: string[] = [];
+    if (lost.length > 0) {
+      warnings.push(
+        `${lost.join(', ')} restarted, apparently without persistent state. After that, even a correct Raft can lose writes.`,
+      );
+    }
+    if (end !== null) {
+      warnings.push(
+        `Raft’s invariants were not checked after ${(end.atMs / 1000).toFixed(2)} s, because ${end.reason}.`,
+      );
+    }
+    return { violations: this.#violations(), warnings };
+  }
+
+  #violations(): Sentence[] {
+    const inFlight = new Set<unknown>([...this.#inFlight.values()].map(({ line }) => line));
+    return this.#monitor.violations.map(({ evidence, ...violation }) =>
+      violationSentence({
+        ...violation,
+        // Without an arrival time, a message in flight would be described as lost.
+        evidence: [...new Set(evidence)].map((it) =>
+          inFlight.has(it) ? { ...it, arrivesMs: Infinity } : it,
+        ),
+      }),
+    );
+  }
+
+  #noteArrival(atMs: number, id: number, isDelivered: boolean): void {
+    const message = this.#inFlight.get(id);
+    if (message === undefined) return;
+    this.#inFlight.delete(id);
+    this.#traffic.add(atMs, message.from, message.to, isDelivered);
+    if (isDelivered && message.line !== null) this.#monitor.arrived(atMs, message.line);
+  }
+
+  #noteFault(atMs: number, { fault, phase, nodes, text }: FaultTraceEvent): void {
+    if (fault === 'latency') {
+      this.#latencyChanges.push({
+        atMs,
+        text: `You set the latency to ${text}.`,
+        lesson: 'timeouts',
+      });
+    }
+    for (const node of nodes) {
+      if (fault === 'pause')
+        this.#monitor.nodes.get(node)?.paused(phase === 'begin' ? Infinity : atMs);
+      if (fault === 'kill' && phase === 'begin') this.#killed.add(node);
+      if (fault === 'restarted')
+        this.#restarts.push({ atMs, text: `${node} restarted.`, lesson: 'durability' });
+    }
+  }
+}

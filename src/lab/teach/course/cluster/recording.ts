@@ -1,0 +1,103 @@
+/** Records a run of the grader's cluster for the cluster view. */
+
+import { noGraphs } from '../../../../observe/pages/cluster/graphs.ts';
+import { downsample } from '../../../../observe/pages/cluster/history.ts';
+import type { Sentence } from '../../../../observe/pages/cluster/story.ts';
+import { InferredNode } from '../../../check/wire/inferred-node.ts';
+import type { Breach, Line } from '../../../check/wire/journal.ts';
+import { LogTree } from '../../../check/wire/log-tree.ts';
+import type { FaultEvent } from '../../../ground/faults/nemesis.ts';
+import { History } from '../../../ground/history/history.ts';
+import { situationsIn } from '../../../ground/history/situations.ts';
+import type { Replay } from '../../../show/pages/replay.ts';
+import { conditionsIn, faultsIn, lanesOf } from '../../../show/runs/from-history.ts';
+import {
+  inferenceNote,
+  inferredStory,
+  violationSentence,
+} from '../../../show/runs/inferred-story.ts';
+import { LinkTraffic, withRecordedCuts } from '../../../show/runs/link-traffic.ts';
+
+/** The longest interval between heartbeats that the course allows. */
+const linkStepMs = 100;
+
+export class Recording {
+  readonly #nodes: ReadonlyMap<string, InferredNode>;
+  readonly #traffic: LinkTraffic;
+  readonly #history = new History();
+  readonly #paused = new Set<string>();
+  readonly #story: Sentence[] = [];
+
+  constructor(names: readonly string[]) {
+    const tree = new LogTree();
+    this.#nodes = new Map(names.map((name) => [name, new InferredNode(tree)]));
+    this.#traffic = new LinkTraffic(names, linkStepMs);
+  }
+
+  sent(line: Line): void {
+    this.#nodes.get(line.message.src)?.sent(line);
+  }
+
+  arrived(atMs: number, line: Line): void {
+    const { src, dest } = line.message;
+    this.#nodes.get(dest)?.arrived(line);
+    this.#traffic.add(atMs, src, dest, true);
+  }
+
+  fault(atMs: number, event: FaultEvent): void {
+    this.#history.fault(atMs, event);
+  }
+
+  say(sentence: Sentence): void {
+    this.#story.push(sentence);
+  }
+
+  paused(atMs: number, node: string): void {
+    this.#paused.add(node);
+    this.fault(atMs, { f: 'pause', target: 'grader', nodes: [node] });
+  }
+
+  crashed(atMs: number, node: string): void {
+    this.running(atMs, node);
+    this.fault(atMs, { f: 'kill', target: 'grader', nodes: [node] });
+  }
+
+  restarted(atMs: number, node: string): void {
+    this.#nodes.get(node)?.crashed(atMs);
+    this.fault(atMs, { f: 'start', nodes: [node] });
+    this.fault(atMs, { f: 'restarted', node, tookMs: 0 });
+    this.say({ atMs, text: `${node} restarted with its saved state.`, lesson: 'durability' });
+  }
+
+  /** Called on each tick that a node gets. */
+  running(atMs: number, node: string): void {
+    if (this.#paused.delete(node)) {
+      this.#nodes.get(node)?.paused(atMs);
+      this.fault(atMs, { f: 'resume', nodes: [node] });
+    }
+    this.#nodes.get(node)?.advance(atMs);
+  }
+
+  /** The run up to its failure. */
+  finish(atMs: number, { mistake, evidence }: Breach): Replay {
+    const { events } = this.#history;
+    const nodes = [...this.#nodes.keys()];
+    // Spans exclude their end, and the faults are still active at the failure.
+    const durationMs = atMs + 1;
+    this.#traffic.endStep();
+    const history = {
+      nodes,
+      states: downsample([...this.#nodes.values()].map(({ states }) => states)),
+      links: withRecordedCuts(nodes, this.#traffic.states, situationsIn(events, nodes)),
+      story: [
+        ...this.#story,
+        ...inferredStory(this.#nodes),
+        violationSentence({ atMs, mistake, evidence }),
+      ],
+      graphs: noGraphs,
+      note: inferenceNote,
+    };
+    const lanes = lanesOf(history, conditionsIn(events, nodes, durationMs), durationMs);
+    return { history, lanes, faults: faultsIn(events, durationMs), durationMs };
+  }
+}

@@ -1,4 +1,4 @@
-/** A rule of the protocol does not hold. The cause is a bug here or in the driver, never a peer. */
+/** A protocol invariant was violated. The cause is a bug in the core or its driver, never a peer's message. */
 export class InvariantViolation extends Error {
   override readonly name: string = 'InvariantViolation';
 }
@@ -8,7 +8,7 @@ export function assert(condition: boolean, rule: string): asserts condition {
   if (!condition) violated(rule);
 }
 
-/** Throws InvariantViolation. Use it when building the text costs something. */
+/** Throws InvariantViolation. Use it instead of `assert` when the message is expensive to build. */
 export function violated(rule: string): never {
   throw new InvariantViolation(rule);
 }

@@ -1,4 +1,4 @@
-/** Decides when an entry is committed, and hands committed entries out. (Paper 5.3, 5.4.2) */
+/** Advances the commit index and passes committed entries to the driver. (Paper 5.3, 5.4.2) */
 
 import { assert, violated } from './assert.ts';
 import type { Effect } from './contract.ts';
@@ -10,7 +10,7 @@ import { hasQuorum, quorumValue } from './quorum.ts';
 import type { Leader, RaftState } from './state.ts';
 import { asLogIndex, type LogIndex, type NodeId } from './types.ts';
 
-/** Up to here the voter's log is durable and equal to the leader's, as far as the leader knows. */
+/** The highest index up to which the voter's log is known to be durable and to match the leader's. */
 export function matchIndexOf(state: RaftState<unknown>, leader: Leader, voter: NodeId): LogIndex {
   // The leader's own log counts only as far as it is on disk. (Dissertation 10.2.1)
   if (voter === state.id) return state.durability.durableIndex;
@@ -18,10 +18,10 @@ export function matchIndexOf(state: RaftState<unknown>, leader: Leader, voter: N
 }
 
 /**
- * Commits what a majority of the voters has, if it is of the leader's own term. Entries of older
- * terms are committed only together with a later entry of the leader's term. They must not be
- * committed by counting copies: a leader of a term in between could still replace them, even if a
- * majority has them. (Paper 5.4.2, Figure 8)
+ * Commits the highest entry stored on a majority of voters, if it is from the leader's own term. Entries from older
+ * terms are committed only together with a later entry from the leader's term. Counting their replicas is not enough: a
+ * node with an entry from an intermediate term could still be elected and overwrite them, even if a majority stores
+ * them. (Paper 5.4.2, Figure 8)
  */
 export function commitByQuorum(state: RaftState<unknown>, leader: Leader): void {
   if (state.commitIndex === lastIndex(state.log)) return;
@@ -31,7 +31,7 @@ export function commitByQuorum(state: RaftState<unknown>, leader: Leader): void 
   if (index <= state.commitIndex || termAt(state.log, index) !== state.currentTerm) return;
   assert(
     hasQuorum(membership, (voter) => matchIndex(voter) >= index),
-    'what is committed is durable at a quorum',
+    'a committed entry must be durable on a quorum',
   );
   const first = asLogIndex(state.commitIndex + 1);
   commitTo(state, index);
@@ -47,7 +47,7 @@ export function knowsCommitted(state: RaftState<unknown>, leader: Leader): boole
 /** Moves the commit index forward; it never moves back. */
 export function commitTo(state: RaftState<unknown>, index: LogIndex): void {
   if (index <= state.commitIndex) return;
-  assert(index <= lastIndex(state.log), 'only what is in the log is committed');
+  assert(index <= lastIndex(state.log), 'the commit index must not exceed the last index');
   state.commitIndex = index;
 }
 
@@ -75,7 +75,9 @@ export function takeApply<Command>(
 /** The driver reports that its state machine has applied everything up to `index`. */
 export function noteApplied(state: RaftState<unknown>, index: LogIndex): void {
   if (index < state.appliedIndex || index > state.applyingIndex) {
-    violated(`applied ${index}, but only ${state.applyingIndex} was handed out`);
+    violated(
+      `the driver reported index ${index} as applied, but was given entries up to ${state.applyingIndex}`,
+    );
   }
   state.appliedIndex = index;
 }

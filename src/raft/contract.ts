@@ -13,7 +13,7 @@ import type {
   WriteToken,
 } from './types.ts';
 
-/** What a driver passes to a core by `step`: time, messages, requests, and results of effects. */
+/** An event that the driver passes to `step`: a tick, a message, a request, or the result of an effect. */
 export type Input<Command> =
   /**
    * One unit of time has passed. The driver chooses its length. `lateTicks` says by how many units
@@ -36,9 +36,8 @@ export type Input<Command> =
       readonly consistency: ReadConsistency;
     }
   /**
-   * Replace the voters and learners by these. The leader takes all steps in between. Answered by
-   * `apply` with the request's id, or by `refuse`. New voters first receive the log as learners,
-   * which may take long.
+   * Change the membership to these voters and learners. The leader performs all intermediate steps. Answered by `apply`
+   * with the request's id, or by `refuse`. New voters first catch up as learners, which may take a long time.
    */
   | {
       readonly kind: 'changeMembership';
@@ -46,7 +45,7 @@ export type Input<Command> =
       readonly voters: readonly NodeId[];
       readonly learners: readonly NodeId[];
     }
-  /** Hand leadership to this voter, or to the best one. Answered by `transferred` or `refuse`. */
+  /** Transfer leadership to `target`, or to the best voter if null. Answered by `transferred` or `refuse`. */
   | {
       readonly kind: 'transferLeadership';
       readonly requestId: RequestId;
@@ -59,27 +58,27 @@ export type Input<Command> =
   /** The state machine has applied everything up to and including this index. */
   | { readonly kind: 'applied'; readonly index: LogIndex }
   /**
-   * Makes a snapshot due. It is taken when an entry after the last snapshot has been applied. An urgent one does not
-   * wait while the last one is being sent.
+   * Requests a snapshot. It is taken once an entry after the previous snapshot has been applied. An urgent request is
+   * not deferred while the previous snapshot is being sent to a follower.
    */
   | { readonly kind: 'snapshotWanted'; readonly isUrgent?: boolean }
-  /** A follower has no room for the entries that it lacks. It gets the latest snapshot, if that covers any of them. */
+  /** A follower lacks disk space for its missing entries. Send it the latest snapshot, if that covers any of them. */
   | { readonly kind: 'snapshotPreferred'; readonly peer: NodeId }
   /** The snapshot that `takeSnapshot` asked for is durable. */
   | { readonly kind: 'snapshotTaken'; readonly index: LogIndex }
   /** The snapshot was not taken. The log stays complete, and the core asks again later. */
   | { readonly kind: 'snapshotFailed'; readonly index: LogIndex }
-  /** The part of a snapshot that `readSnapshot` asked for. */
+  /** The snapshot chunk that `readSnapshot` asked for. */
   | {
       readonly kind: 'snapshotRead';
       readonly peer: NodeId;
       readonly chunk: Omit<SnapshotChunk, 'snapshot'> & { readonly snapshotIndex: LogIndex };
     }
-  /** The snapshot that `readSnapshot` asked for is gone, replaced by a newer one. */
+  /** The snapshot that `readSnapshot` asked for has been replaced by a newer one. */
   | { readonly kind: 'snapshotLost'; readonly peer: NodeId; readonly snapshotIndex: LogIndex }
   /**
    * The driver already has the bytes `from` to `to` of the snapshot that is arriving. They follow
-   * the part that it has just written, and the leader need not send them.
+   * the chunk that it has just written, and the leader need not send them.
    */
   | {
       readonly kind: 'snapshotKnown';
@@ -87,11 +86,11 @@ export type Input<Command> =
       readonly from: number;
       readonly to: number;
     }
-  /** The connection to a peer was lost, perhaps with messages on their way. */
+  /** The connection to a peer was lost, and messages in flight may have been lost with it. */
   | { readonly kind: 'peerUnreachable'; readonly peer: NodeId }
-  /** A long message from a peer, or to it, is still moving. So the peer is alive. */
+  /** The transfer of a large message to or from this peer is making progress, so the peer is alive. */
   | { readonly kind: 'peerAlive'; readonly peer: NodeId }
-  /** An answer of this peer may take this many ticks, because of its link. 0 clears the measurement. */
+  /** The response timeout that the driver measured for this peer's link, in ticks. 0 clears the measurement. */
   | { readonly kind: 'linkMeasured'; readonly peer: NodeId; readonly ticks: number };
 
 /**
@@ -106,18 +105,18 @@ export type Input<Command> =
 export type ReadConsistency = 'linearizable' | 'linearizableByLease';
 
 /**
- * What a core asks its driver to do, returned by `drain`.
+ * An action that the driver must execute, returned by `drain`.
  *
- * A driver calls `step(input)` for each event, as often as it likes, then `drain()`. It carries out
+ * A driver calls `step(input)` for each event, as often as it likes, then `drain()`. It executes
  * the effects in their order, and drains again until there are none. The driver must follow three
  * rules:
  *
- * - carry out the writes of `persist` effects in order, and report `persisted` in order;
+ * - execute the writes of `persist` effects in order, and report `persisted` in order;
  * - send the messages inside a `persist` effect only after its write is durable;
  * - apply `apply` and `restore` effects in order, and report `applied`; take a snapshot at
  *   `takeSnapshot`, when exactly the effects before it are applied.
  *
- * Everything else may be late, lost or repeated without harm to safety.
+ * All other effects may be delayed, lost or duplicated without affecting safety.
  */
 export type Effect<Command> =
   /** Send this message. It need not wait for any write. */
@@ -139,7 +138,7 @@ export type Effect<Command> =
   | { readonly kind: 'restore'; readonly snapshot: SnapshotMeta }
   /**
    * Take a snapshot of the state machine as it is after all earlier effects, make it durable, and
-   * report `snapshotTaken`. Later effects may be carried out while it is being taken.
+   * report `snapshotTaken`. Later effects may be executed while it is being taken.
    */
   | { readonly kind: 'takeSnapshot'; readonly snapshot: SnapshotMeta }
   /** Entries up to this index are no longer needed: the store may delete them. */
@@ -149,46 +148,44 @@ export type Effect<Command> =
       readonly kind: 'readSnapshot';
       readonly peer: NodeId;
       readonly snapshotIndex: LogIndex;
-      /** Where the part begins, in bytes. */
+      /** Where the chunk begins, in bytes. */
       readonly offset: number;
       readonly maxBytes: number;
     }
   /** The transfer succeeded: this node has stepped down for a later term. */
   | { readonly kind: 'transferred'; readonly requestId: RequestId }
-  /** The read may be answered from any state that has applied `index`, which earlier effects cover. */
+  /** The read may be served once `index` is applied. Earlier effects contain all entries up to `index`. */
   | { readonly kind: 'readReady'; readonly requestId: RequestId; readonly index: LogIndex }
   | { readonly kind: 'refuse'; readonly requestId: RequestId; readonly refusal: Refusal }
   | RoleChange
-  /** A message was ignored. The reason is for metrics and for people. */
+  /** A message was ignored. The reason is for metrics and diagnostics. */
   | {
       readonly kind: 'drop';
       readonly from: NodeId;
       readonly message: MessageKind;
       readonly reason: DropReason;
     }
-  /** The core has stopped permanently. It refuses all later requests. */
+  /** The core has stopped permanently. It rejects all later requests. */
   | { readonly kind: 'halt'; readonly reason: string };
 
 /**
- * One write, and the messages that may be sent only once it is durable. The parts are written in
- * this order: term and vote, snapshot, truncation, entries. A write without any part is a barrier:
- * its messages wait for the earlier writes.
+ * One write, and the messages that may be sent only once it is durable. Its contents are written in this order: term
+ * and vote, snapshot, truncation, entries. An empty write is a barrier: its messages wait for the earlier writes.
  */
 export interface PersistEffect<Command> {
   readonly kind: 'persist';
-  /** The driver reports it by `persisted`. */
+  /** Identifies the write. The driver passes it back in the `persisted` input. */
   readonly token: WriteToken;
   /** The new term and vote, or null if they have not changed. */
   readonly hardState: HardState | null;
   /**
-   * A part of a snapshot that this node is receiving, or null. The store keeps the parts of this
-   * snapshot until the last one. The last part completes it: in one step, the snapshot then
-   * replaces any older snapshot and *all* entries in the store.
+   * A chunk of a snapshot that this node is receiving, or null. The store accumulates the chunks. With the last chunk,
+   * the snapshot atomically replaces any older snapshot and *all* entries in the store.
    */
   readonly snapshotChunk: SnapshotChunk | null;
   /** Delete this entry and all after it, or null. */
   readonly truncateFrom: LogIndex | null;
-  /** Append these entries. The first one follows the last entry that is left. */
+  /** Entries to append. They follow the last entry that remains after truncation. */
   readonly entries: readonly Entry<Command>[];
   /** Send these messages once the write is durable, not before. */
   readonly messages: readonly Message<Command>[];
@@ -222,8 +219,8 @@ export interface RoleChange {
 }
 
 /**
- * Why a request was refused. If `definite` is true, it had no effect and never will, so it is safe
- * to retry it or to report its failure. A proposal whose outcome is still open is not refused: it
+ * Why a request was rejected. If `definite` is true, it had no effect and never will, so it is safe
+ * to retry it or to report its failure. A proposal whose outcome is still open is not rejected: it
  * stays undecided until the log shows the outcome.
  */
 export type Refusal =
@@ -231,9 +228,9 @@ export type Refusal =
   | { readonly kind: 'notLeader'; readonly definite: true; readonly leader: NodeId | null }
   /** Too many requests are waiting. This one was not started. */
   | { readonly kind: 'overloaded'; readonly definite: true }
-  /** This leader is handing over, and accepts no new requests meanwhile. */
+  /** A leadership transfer is in progress, during which the leader accepts no new requests. */
   | { readonly kind: 'transferring'; readonly definite: true; readonly target: NodeId }
-  /** Another leader's entry was committed at this proposal's index, or a later term's before it. */
+  /** Another leader's entry was committed at the proposal's index, or an entry of a later term at a lower index. */
   | { readonly kind: 'superseded'; readonly definite: true }
   /** The leader stepped down before the request had any effect. */
   | { readonly kind: 'leadershipLost'; readonly definite: true }
@@ -248,18 +245,18 @@ export type Refusal =
   | { readonly kind: 'invalid'; readonly definite: true; readonly problem: string }
   /** A new voter did not catch up with the log; it stays a learner. (Dissertation 4.2.1) */
   | { readonly kind: 'learnerTooSlow'; readonly definite: true; readonly learner: NodeId }
-  /** A snapshot has replaced the entry, and does not tell which request the entry came from. */
+  /** A snapshot replaced the entry at the proposal's index, so it is unknown whether the proposal was committed. */
   | { readonly kind: 'outcomeUnknown'; readonly definite: false }
-  /** The target did not take over in time. It still may. */
+  /** The target did not become leader in time. It may still do so later. */
   | { readonly kind: 'transferTimedOut'; readonly definite: false }
   /** The core has halted, because the store failed. Used only for requests made after that. */
   | { readonly kind: 'halted'; readonly definite: true };
 
 /** Why a message was dropped. */
 export type DropReason =
-  /** The message belongs to something that is over: an older term, campaign or leadership. */
+  /** The message belongs to an earlier term, campaign or leadership. */
   | 'stale'
-  /** A vote request while a leader is heard. Its term is ignored too. (Dissertation 4.2.3) */
+  /** A vote request arrived while this node has a live leader. Its term is not adopted. (Dissertation 4.2.3) */
   | 'leaderIsAlive'
   /** No correct node sends this in this state; acting on it could break safety. */
   | 'impossible';

@@ -1,5 +1,5 @@
 /**
- * The handler of each message in each role: an overview of the protocol.
+ * Maps each role and message kind to a handler. The table doubles as an overview of the protocol.
  *
  * Terms are compared first (paper 5.1), so the table deals only with messages of the current term.
  * It does not compile if a cell is missing.
@@ -111,7 +111,7 @@ export function receive<Command>(state: RaftState<Command>, message: Message<Com
   if (term > state.currentTerm) adoptTerm(state, term);
   if (term === state.currentTerm) return dispatch(state, message, kind);
 
-  // Figure 2, step 1 of each RPC: refuse an older term. Only a pre-vote may be granted by a node
+  // Figure 2, step 1 of each RPC: reject an older term. Only a pre-vote may be granted by a node
   // of an older term.
   if (kind === 'preVoteResponse') return dispatch(state, message, kind);
   refuseOldTerm(state, message);
@@ -124,7 +124,7 @@ function protectsLeader(state: RaftState<unknown>, request: VoteRequest): boolea
   return request.term > state.currentTerm && protectsLeaderFrom(state, request.from);
 }
 
-/** Tells the sender of a request from an older term the current one. (Paper 5.1) */
+/** Replies to a request from an older term with the current term. (Paper 5.1) */
 function refuseOldTerm(state: RaftState<unknown>, message: Message<unknown>): void {
   switch (message.kind) {
     case 'voteRequest':

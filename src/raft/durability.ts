@@ -59,8 +59,8 @@ export function isHardStateDurable(state: RaftState<unknown>): boolean {
 }
 
 /**
- * Whether too many entries wait for this node's disk. A leader must then refuse proposals, even if
- * the followers commit them without it. Otherwise its memory would fill.
+ * Whether too many entries are waiting to be written to this node's disk. A leader must then reject proposals
+ * (backpressure), even if the followers can commit them without it. Otherwise it would run out of memory.
  */
 export function isDiskBehind({ durability, log, settings }: RaftState<unknown>): boolean {
   return (
@@ -134,7 +134,7 @@ function acknowledged(message: Message<unknown>): number {
 }
 
 /**
- * Replaces the log by a snapshot, whose last part is in the next write. Until that write is
+ * Replaces the log by a snapshot, whose last chunk is in the next write. Until that write is
  * durable, only the entries that were committed or verified here count as durable.
  */
 export function installInLog(state: RaftState<unknown>, chunk: SnapshotChunk): void {
@@ -189,7 +189,7 @@ export function takePersist<Command>(state: RaftState<Command>): PersistEffect<C
   return effect;
 }
 
-/** A received snapshot is durable, so it may be restored. */
+/** Records that a received snapshot is durable, so that it can be restored. */
 function noteInstalled(state: RaftState<unknown>, snapshot: SnapshotMeta): void {
   const { snapshots } = state;
   snapshots.latest = snapshot;
@@ -206,7 +206,7 @@ function isInFlight({ inFlight }: Durability, token: WriteToken): boolean {
 export function notePersisted(state: RaftState<unknown>, token: WriteToken): void {
   const { durability } = state;
   if (!isInFlight(durability, token)) {
-    violated(`write ${token} was never handed out, or was reported before`);
+    violated(`write ${token} was never issued, or was already reported as persisted`);
   }
   let write = durability.inFlight.shift();
   while (write !== undefined) {

@@ -4,7 +4,7 @@
  * A follower that has not heard from a leader for its election timeout becomes a pre-candidate and
  * asks whether a majority would vote for it (dissertation 9.6). Only if so does it raise its term
  * and campaign as a candidate (paper 5.2). A candidate with votes from a majority becomes leader. A
- * term has at most one leader, because each voter grants at most one vote a term and remembers it
+ * term has at most one leader, because each voter grants at most one vote per term and remembers it
  * on disk.
  *
  * The first part of this file is Figure 2. The second part is the pre-vote, which the paper lacks.
@@ -49,7 +49,7 @@ import { asTerm, type NodeId } from './types.ts';
 
 /** Handles a request for this node's vote, in the two steps of Figure 2. (Paper 5.2, 5.4.1) */
 export function answerVote(state: RaftState<unknown>, message: VoteRequest): void {
-  // 1. Refuse a request of an older term. `receive` in dispatch.ts has done this already.
+  // 1. Reject a request of an older term. `receive` in dispatch.ts has done this already.
   assert(message.term === state.currentTerm, 'a vote belongs to the current term');
 
   // 2. Vote for the first candidate that asks, if its log has every entry that may be committed.
@@ -93,7 +93,7 @@ export function tickElection(
   }
 }
 
-/** A single voter need not wait for its timeout, unless a leader was heard or has a lease. */
+/** A sole voter need not wait for its election timeout, unless a leader is still live or may hold a lease. */
 function canWinAlone(state: RaftState<unknown>, role: Role): boolean {
   const isFree = role.kind === 'follower' && !hearsLeader(state) && !isBoundByLease(state);
   return isFree && isSameGroup(membersThatDecide(membershipInEffect(state)), [state.id]);
@@ -122,7 +122,7 @@ function createCandidate(isTransfer: boolean): Candidate {
   };
 }
 
-/** Asks all voters that have not answered yet. */
+/** Sends RequestVote to all voters that have not responded yet. */
 function requestVotes(state: RaftState<unknown>, role: Candidate): void {
   for (const voter of membersThatDecide(membershipInEffect(state))) {
     const hasAnswered = role.granted.includes(voter) || role.refused.includes(voter);
@@ -164,12 +164,12 @@ function countVotes(state: RaftState<unknown>, role: Candidate): void {
     startLeading(state, role);
 }
 
-/** Adds a node to a set, so that a repeated answer counts once. */
+/** Adds a node to a set, so that a duplicate response counts once. */
 function addOnce(nodes: NodeId[], node: NodeId): void {
   if (!nodes.includes(node)) nodes.push(node);
 }
 
-// ---- Beyond Figure 2: match hints, and the transfer of leadership ----
+// ---- Beyond Figure 2: match hints and leadership transfer ----
 
 /** Records how far a voter's log can agree with this one. A new leader starts to replicate there. */
 function noteMatchHint(state: RaftState<unknown>, role: Candidate, message: VoteResponse): void {
@@ -179,7 +179,7 @@ function noteMatchHint(state: RaftState<unknown>, role: Candidate, message: Vote
   role.matchHints.push({ peer: from, index });
 }
 
-/** The leader hands over to this node, which campaigns at once. (Dissertation 3.10) */
+/** Handles a leadership transfer to this node by starting an election immediately. (Dissertation 3.10) */
 export function takeOver(state: RaftState<unknown>, role: Follower, message: TimeoutNow): void {
   const mayVote = membershipInEffect(state).voters.includes(state.id);
   if (mayVote && role.leader === message.from) startCampaign(state, true);
@@ -204,7 +204,7 @@ function startPreVote(state: RaftState<unknown>): void {
   countPreVotes(state, role);
 }
 
-/** Asks the voters that have not granted their pre-vote yet; in a trial, only one of them. */
+/** Sends pre-vote requests to the voters that have not granted one yet; while probing, to only one of them. */
 function requestPreVotes(state: RaftState<unknown>, role: PreCandidate): void {
   startPreVoteRound(state);
   for (const voter of chooseVoters(state, role)) {
@@ -221,10 +221,9 @@ function requestPreVotes(state: RaftState<unknown>, role: PreCandidate): void {
 }
 
 /**
- * Grants a pre-vote under the conditions of a real vote: the term is new and the sender's log is up
- * to date. In addition, this node must not hear a leader, unless that leader is the sender. The
- * answer carries the current term. So a node that is behind catches up, and two nodes of different
- * terms cannot refuse each other for ever.
+ * Grants a pre-vote under the conditions of a real vote: the term is new and the sender's log is up to date. In
+ * addition, this node must have no live leader, unless that leader is the sender. The response carries the current
+ * term, so a node with an older term catches up, and two nodes in different terms cannot reject each other forever.
  */
 export function answerPreVote(state: RaftState<unknown>, message: PreVoteRequest): void {
   const granted =

@@ -23,11 +23,11 @@ export function acceptAppend<Command>(
   if (isImpossibleAppend(state, message)) return drop(state, message, 'impossible');
   followElectionTicks(state, message);
 
-  // 1. Refuse a request of an older term. `receive` in dispatch.ts has done this already.
+  // 1. Reject a request of an older term. `receive` in dispatch.ts has done this already.
   // So the sender leads this term: follow it, and reset the election timer. (Paper 5.2)
   hearLeader(state, message.from);
 
-  // 2. Refuse if the log has no entry at `prevIndex` whose term is `prevTerm`.
+  // 2. Reject if the log has no entry at `prevIndex` whose term is `prevTerm`.
   if (!hasPrevEntry(log, message)) return answerAppend(state, message, refusalOf(log, message));
 
   // 3. If an entry conflicts with a new one, delete it and all that follow it. Delete only on a
@@ -74,7 +74,7 @@ function firstConflict(log: Log<unknown>, entries: readonly Entry<unknown>[]): L
   return entry !== undefined && entry.index <= lastIndex(log) ? entry.index : null;
 }
 
-/** The entries without those at the start that the log already has. */
+/** Returns `entries` without the prefix that the log already contains. */
 function missingEntries<Command>(
   log: Log<Command>,
   entries: readonly Entry<Command>[],
@@ -94,8 +94,8 @@ function conflictsWithBase(
 }
 
 /**
- * Records that the log equals the leader's up to `index`. The leader's commit index applies to this
- * node only that far. The rest of it takes effect as later messages verify more of the log.
+ * Records that the log matches the leader's up to `index`, and advances the commit index to the leader's, but no
+ * further than the verified prefix. It advances again as later messages verify more of the log.
  */
 export function verifyTo(state: RaftState<unknown>, index: LogIndex, leaderCommit: LogIndex): void {
   state.leaderCommit = later(state.leaderCommit, leaderCommit);
@@ -123,7 +123,7 @@ function answerAppend(
   );
 }
 
-/** Notes that the leader is alive and how far it has committed, and responds. (Paper 5.2) */
+/** Records contact with the leader, advances the commit index, and responds. (Paper 5.2) */
 export function acceptHeartbeat(state: RaftState<unknown>, message: HeartbeatRequest): void {
   if (isSecondLeader(state, message.from)) return drop(state, message, 'impossible');
   followElectionTicks(state, message);
@@ -140,7 +140,7 @@ export function acceptHeartbeat(state: RaftState<unknown>, message: HeartbeatReq
   });
 }
 
-/** Notes that the leader is alive and how far it has committed. Sends no response. */
+/** Records contact with the leader and advances the commit index. Sends no response. */
 export function acceptCommitHint(state: RaftState<unknown>, message: CommitHint): void {
   if (isSecondLeader(state, message.from)) return drop(state, message, 'impossible');
   followElectionTicks(state, message);

@@ -8,11 +8,11 @@
  * const id = asNodeId('n1');
  * const core = Raft.create<string>({ id, membership: membershipOf([id]), seed: 17 });
  *
- * // For each input: a tick of a timer, a message, a request, the report of a write.
- * export function drive(carryOut: (effect: Effect<string>) => void): void {
+ * // For each input: a timer tick, a message, a request, or a completed write.
+ * export function drive(execute: (effect: Effect<string>) => void): void {
  *   core.step({ kind: 'tick' });
  *   for (let effects = core.drain(); effects.length > 0; effects = core.drain()) {
- *     for (const effect of effects) carryOut(effect);
+ *     for (const effect of effects) execute(effect);
  *   }
  * }
  * ```

@@ -40,7 +40,7 @@ export function createMarks(state: RaftState<unknown>): Marks {
 }
 
 /**
- * Checks the state after a step against the marks of the state before, then updates the marks.
+ * Checks the state after a step against the values saved before it, then saves the new values.
  *
  * @throws InvariantViolation naming the rule that does not hold.
  */
@@ -69,35 +69,41 @@ function checkInvariants(state: RaftState<unknown>, before: Marks): void {
   assert(currentTerm >= before.currentTerm, 'the term never decreases');
   if (currentTerm === before.currentTerm) {
     const isVoteKept = before.votedFor === null || votedFor === before.votedFor;
-    assert(isVoteKept, 'within a term the vote is given once');
+    assert(isVoteKept, 'a vote must not change within a term');
     const isLeaderKept = before.termLeader === null || termLeader === before.termLeader;
     assert(isLeaderKept, 'within a term there is one leader');
     const isLogKept = !before.isLeader || last >= before.lastIndex;
     assert(isLogKept, 'a leader never deletes from its log');
   }
   assert(commitIndex >= before.commitIndex, 'the commit index never decreases');
-  assert(applyingIndex >= before.applyingIndex, 'nothing is handed out to be applied twice');
+  assert(
+    applyingIndex >= before.applyingIndex,
+    'an entry must not be passed to the state machine twice',
+  );
   assert(appliedIndex >= before.appliedIndex, 'the applied index never decreases');
   const isKept = durableIndex >= before.durableIndex || durableIndex >= before.commitIndex;
-  assert(isKept, 'what is committed and durable stays so');
+  assert(isKept, 'a committed, durable entry must remain durable');
 
-  // applied ≤ applying ≤ commit ≤ last, and the rest within the log.
-  assert(appliedIndex <= applyingIndex, 'only what was handed out is applied');
-  assert(applyingIndex <= commitIndex, 'only what is committed is applied');
-  assert(commitIndex <= last, 'only what is in the log is committed');
-  assert(state.verifiedIndex <= last, 'only what is in the log is verified');
-  assert(durableIndex <= last, 'only what is in the log is durable');
-  assert(durability.submittedIndex <= last, 'only what is in the log is written');
-  assert(termOfLast <= currentTerm, 'no entry is of a later term than the current one');
+  // applied ≤ applying ≤ commit ≤ last. The other indices must also lie within the log.
+  assert(appliedIndex <= applyingIndex, 'the applied index must not exceed the applying index');
+  assert(applyingIndex <= commitIndex, 'the applying index must not exceed the commit index');
+  assert(commitIndex <= last, 'the commit index must not exceed the last index');
+  assert(state.verifiedIndex <= last, 'the verified index must not exceed the last index');
+  assert(durableIndex <= last, 'the durable index must not exceed the last index');
+  assert(durability.submittedIndex <= last, 'the submitted index must not exceed the last index');
+  assert(termOfLast <= currentTerm, 'the last log term must not exceed the current term');
   assert(latestMembership(state).index <= last, 'the membership in effect is in the log');
 
-  // A snapshot covers what the log lacks, and never goes beyond what is committed.
+  // A snapshot covers all compacted entries, and only committed ones.
   const { latest, installing } = snapshots;
   const covered = installing?.snapshot.index ?? latest?.index ?? 0;
-  assert(log.baseIndex <= covered, 'a snapshot covers what the log lacks');
-  assert(latest === null || latest.index <= commitIndex, 'a snapshot is of committed entries');
+  assert(log.baseIndex <= covered, 'a snapshot must cover all compacted entries');
+  assert(
+    latest === null || latest.index <= commitIndex,
+    'a snapshot must cover only committed entries',
+  );
 
-  // What must hold in each role.
+  // Role-specific invariants.
   if (role.kind === 'leader' || role.kind === 'candidate') {
     assert(votedFor === state.id, 'a candidate or leader has voted for itself');
   }

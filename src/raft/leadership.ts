@@ -75,7 +75,7 @@ function createLeader(state: RaftState<unknown>, { matchHints }: Candidate): Lea
 }
 
 /**
- * Appends a client's command to the log, or refuses it. The `apply` effect later tells the driver
+ * Appends a client's command to the log, or rejects it. The `apply` effect later tells the driver
  * which request to answer. (Figure 2, leaders)
  */
 export function propose<Command>(
@@ -84,7 +84,8 @@ export function propose<Command>(
   command: Command,
   bytes: number,
 ): void {
-  if (!Number.isSafeInteger(bytes) || bytes < 0) violated(`bytes must be a whole number: ${bytes}`);
+  if (!Number.isSafeInteger(bytes) || bytes < 0)
+    violated(`bytes must be a non-negative integer: ${bytes}`);
   const leader = admit(state, requestId);
   if (leader === null) return;
   if (isOverloaded(state, leader)) {
@@ -116,7 +117,7 @@ export function tickLeader(state: RaftState<unknown>, leader: Leader, lateTicks:
   tickProgress(state, leader, lateTicks);
   if (!hasRecentQuorum(state, leader)) {
     becomeFollower(state, null, 'quorumLost');
-    // Followers that still hear this node learn from its pre-vote that it has stepped down.
+    // Start a pre-vote at the next tick. Followers that still receive from this node then learn that it stepped down.
     expireElectionTimer(state);
     return;
   }
@@ -135,7 +136,7 @@ export function advanceLeader(state: RaftState<unknown>, leader: Leader): void {
 /**
  * Sends the messages that are due. A new leader sends nothing in the drain that reports its
  * election, so that waiting requests can be part of its first append. A leader whose removal is
- * committed tells the others, hands over and steps down.
+ * committed sends the commit index to its followers, transfers leadership and steps down.
  */
 export function lead<Command>(state: RaftState<Command>, leader: Leader): void {
   if (!leader.isAnnounced) {
@@ -155,9 +156,8 @@ export function lead<Command>(state: RaftState<Command>, leader: Leader): void {
 }
 
 /**
- * Whether a quorum was heard within an election timeout, counted from when the leader began to ask.
- * A leader without one must step down: the others may have elected a new leader, and its clients
- * would wait in vain. (Dissertation 6.2)
+ * Check-quorum: whether a quorum has been in contact within `silenceLimit`. A leader without a quorum must step down,
+ * because the others may have elected a new leader and its clients would wait in vain. (Dissertation 6.2)
  */
 function hasRecentQuorum(state: RaftState<unknown>, leader: Leader): boolean {
   const isRecent = (voter: NodeId): boolean => {

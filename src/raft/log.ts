@@ -66,7 +66,7 @@ export function entriesBetween<Command>(
   return stretch(log, from - log.baseIndex - 1, to - log.baseIndex);
 }
 
-/** Copies a part of the entries. Most copies are of one entry, for which `slice` is slow. */
+/** Copies a range of entries. Most copies are of one entry, for which `slice` is slow. */
 function stretch<Command>({ entries }: Log<Command>, start: number, end: number): Entry<Command>[] {
   const first = entries[start];
   return end - start === 1 && first !== undefined ? [first] : entries.slice(start, end);
@@ -113,7 +113,10 @@ export function bytesOf(entries: readonly Entry<unknown>[]): number {
 
 /** The total size of the entries from `from` to `to`, both included, in bytes. */
 export function bytesBetween(log: Log<unknown>, from: LogIndex, to: LogIndex): number {
-  assert(from > log.baseIndex && to <= lastIndex(log), 'only entries that exist are weighed');
+  assert(
+    from > log.baseIndex && to <= lastIndex(log),
+    'the range to measure must be within the log',
+  );
   let bytes = 0;
   for (let index = from - log.baseIndex - 1; index < to - log.baseIndex; index++) {
     bytes += log.entries[index]?.bytes ?? 0;
@@ -121,7 +124,7 @@ export function bytesBetween(log: Log<unknown>, from: LogIndex, to: LogIndex): n
   return bytes;
 }
 
-/** Steps back from `index` over at most `maxEntries` and `maxBytes`, and returns the position. */
+/** Returns the lowest index such that the entries after it, up to `index`, fit in `maxEntries` and `maxBytes`. */
 export function indexBefore(
   log: Log<unknown>,
   index: LogIndex,
@@ -139,7 +142,10 @@ export function indexBefore(
 
 /** Deletes the entry at `index` and all after it. */
 export function truncateFrom(log: Log<unknown>, index: LogIndex): void {
-  assert(index > log.baseIndex && index <= lastIndex(log), 'only what exists is truncated');
+  assert(
+    index > log.baseIndex && index <= lastIndex(log),
+    'the truncation index must be within the log',
+  );
   log.entries.length = index - log.baseIndex - 1;
 }
 
@@ -147,7 +153,7 @@ export function truncateFrom(log: Log<unknown>, index: LogIndex): void {
 export function compactTo(log: Log<unknown>, index: LogIndex): void {
   if (index <= log.baseIndex) return;
   const term = termAt(log, index);
-  assert(term !== null, 'only what exists is compacted');
+  assert(term !== null, 'the compaction index must be within the log');
   log.entries.splice(0, index - log.baseIndex);
   log.baseIndex = index;
   log.baseTerm = term;

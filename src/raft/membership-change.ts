@@ -26,7 +26,7 @@ import type { CatchUp, Leader, MembershipChange, RaftState } from './state.ts';
 import { linkTicks, patienceFor } from './timing/links.ts';
 import type { NodeId, RequestId } from './types.ts';
 
-/** Starts a membership change, or refuses it. */
+/** Starts a membership change, or rejects it. */
 export function changeMembership(
   state: RaftState<unknown>,
   requestId: RequestId,
@@ -91,8 +91,8 @@ function decide(state: RaftState<unknown>, leader: Leader, change: MembershipCha
 }
 
 /**
- * A new voter has caught up when it received everything that the log had at the round's start in
- * less than an election timeout. It then lacks too little to delay commitment.
+ * A new voter has caught up once it completes a catch-up round in less than an election timeout. A round replicates the
+ * entries that the log held when the round began. The remaining lag is then too small to delay commits.
  */
 function isCaughtUp(state: RaftState<unknown>, leader: Leader, catchUp: CatchUp): boolean {
   const progress = progressOf(leader, catchUp.peer);
@@ -104,7 +104,7 @@ function isCaughtUp(state: RaftState<unknown>, leader: Leader, catchUp: CatchUp)
   return false;
 }
 
-/** Gives up a change if a new voter is unreachable or cannot keep up. */
+/** Aborts the membership change if a new voter is unreachable or cannot keep up. */
 export function tickChange(state: RaftState<unknown>, leader: Leader): void {
   const { change } = leader;
   if (change === null) return;
@@ -124,14 +124,14 @@ export function tickChange(state: RaftState<unknown>, leader: Leader): void {
   }
 }
 
-/** Notices a learner that is alive but makes no progress, for example because its disk is stuck. */
+/** Detects a learner that is alive but makes no progress, for example because its disk is stuck. */
 function noteReached(catchUp: CatchUp, { matchIndex, mode }: Progress): void {
   const reached = matchIndex + (mode.kind === 'snapshot' ? mode.offset : 0);
   catchUp.idleTicks = reached === catchUp.reached ? catchUp.idleTicks + 1 : 0;
   catchUp.reached = reached;
 }
 
-/** Refuses the waiting change of a leader that steps down. */
+/** Rejects the waiting change of a leader that steps down. */
 export function refuseChange(state: RaftState<unknown>, leader: Leader): void {
   if (leader.change === null) return;
   refuse(state, leader.change.requestId, { kind: 'leadershipLost', definite: true });

@@ -2,7 +2,7 @@
  * The membership in effect is the last one in the log, committed or not. (Paper 6, dissertation
  * 4.1: "each server adopts a configuration as soon as it is added to its log")
  *
- * `state.memberships` holds what the log says about it, oldest first:
+ * `state.memberships` lists the memberships in the log, oldest first:
  *
  * - it is never empty: the first is the membership at the log's start, from the snapshot or from
  *   the cluster's creation;

@@ -1,8 +1,8 @@
 /**
  * The messages that nodes exchange: a request and a response for each RPC of the paper.
  *
- * Every message carries the sender's term. Every response repeats a part of its request (a round,
- * the refused `prevIndex`), so that the receiver recognises a late response. The network may lose,
+ * Every message carries the sender's term. Every response echoes fields of its request (a round,
+ * the rejected `prevIndex`), so that the receiver recognises a late response. The network may lose,
  * duplicate, delay and reorder messages.
  *
  * A field that has another name in the paper cites that name.
@@ -11,7 +11,7 @@
 import type { Entry, LogIndex, NodeId, SnapshotChunk, SnapshotMeta, Term } from './types.ts';
 
 interface Envelope {
-  /** The sender. (Figures 2 and 13: `leaderId`, or `candidateId` in a request for a vote) */
+  /** The sender. (Figures 2 and 13: `leaderId`, or `candidateId` in a vote request) */
   readonly from: NodeId;
   /** The receiver. */
   readonly to: NodeId;
@@ -19,17 +19,17 @@ interface Envelope {
 
 /**
  * Asks whether the receiver would vote for the sender in a new term. The receiver changes no state,
- * so a node that cannot win does not disturb the cluster by raising terms. (Dissertation 9.6)
+ * so a node that cannot win does not disrupt the cluster by raising terms. (Dissertation 9.6)
  */
 export interface PreVoteRequest extends Envelope {
   readonly kind: 'preVoteRequest';
   /** The term of the planned campaign: the sender's current term + 1. */
   readonly term: Term;
-  /** Counts the sender's pre-votes. The response repeats it, so late responses do not count. */
+  /** The sender's pre-vote counter. The response echoes it, so that stale responses can be ignored. */
   readonly round: number;
   /** Index of the last entry in the sender's log. */
   readonly lastLogIndex: LogIndex;
-  /** The term of that entry. */
+  /** The term of the entry at `lastLogIndex`. */
   readonly lastLogTerm: Term;
 }
 
@@ -51,9 +51,9 @@ export interface VoteRequest extends Envelope {
   readonly term: Term;
   /** Index of the last entry in the sender's log. (5.4.1) */
   readonly lastLogIndex: LogIndex;
-  /** The term of that entry. */
+  /** The term of the entry at `lastLogIndex`. */
   readonly lastLogTerm: Term;
-  /** The leader asked for this campaign, so its followers may vote. (3.10, 4.2.3) */
+  /** Set for a leadership transfer, in which nodes may vote even though they have a live leader. (3.10, 4.2.3) */
   readonly isTransfer: boolean;
 }
 
@@ -66,14 +66,14 @@ export interface VoteResponse extends Envelope {
   readonly granted: boolean;
   /** Index of the last entry in the voter's log. A new leader starts to replicate there. */
   readonly lastLogIndex: LogIndex;
-  /** The term of that entry. */
+  /** The term of the entry at `lastLogIndex`. */
   readonly lastLogTerm: Term;
 }
 
 /**
- * Answers a request of an older term: there is a newer term. (Paper 5.1; Figure 2: "reply false if
- * term < currentTerm") It is a message of its own, not a refusal, because its receiver may lead the
- * newer term by now and must not mistake it for a response to a request of that term.
+ * The reply to any request from an older term. (Paper 5.1; Figure 2: "reply false if term < currentTerm") It is a
+ * separate message type rather than a negative response, because its receiver may lead the newer term by now and must
+ * not mistake it for a response to a request from that term.
  */
 export interface NewerTerm extends Envelope {
   readonly kind: 'newerTerm';
@@ -81,13 +81,13 @@ export interface NewerTerm extends Envelope {
   readonly term: Term;
 }
 
-/** AppendEntries. It has no entries when the leader only looks for where the logs agree. (5.3) */
+/** AppendEntries. It has no entries when the leader only probes for where the logs agree. (5.3) */
 export interface AppendRequest<Command> extends Envelope {
   readonly kind: 'appendRequest';
   /** The leader's term. */
   readonly term: Term;
   /**
-   * The index of the entry just before `entries`. The receiver refuses the request if its log lacks
+   * The index of the entry just before `entries`. The receiver rejects the request if its log lacks
    * that entry. (Figure 2: `prevLogIndex`)
    */
   readonly prevIndex: LogIndex;
@@ -97,13 +97,13 @@ export interface AppendRequest<Command> extends Envelope {
   readonly entries: readonly Entry<Command>[];
   /** The leader's commit index. It may lie beyond `entries`. (Figure 2: `leaderCommit`) */
   readonly commitIndex: LogIndex;
-  /** The leader's current round of confirmation. The response repeats it. */
+  /** The leader's current round, used to confirm its leadership for reads. The response echoes it. */
   readonly round: number;
   /** The leader's shortest election timeout, in ticks; see timing/adaptive-timeout.ts. */
   readonly electionTicks: number;
 }
 
-/** A follower's answer to an append. (Figure 2: `success` is true for `accepted`) */
+/** A follower's response to an append. (Figure 2: `success` is true for `accepted`) */
 export type AppendResult =
   /** Both logs agree up to `matchIndex`, and the follower has all of it on disk. */
   | { readonly kind: 'accepted'; readonly matchIndex: LogIndex }
@@ -139,7 +139,7 @@ export interface HeartbeatRequest extends Envelope {
   readonly term: Term;
   /** The leader's commit index. The follower's log may end before it. (Figure 2: `leaderCommit`) */
   readonly commitIndex: LogIndex;
-  /** The leader's round of confirmation. The response repeats it. */
+  /** The leader's current round, used to confirm its leadership for reads. The response echoes it. */
   readonly round: number;
   /** The leader's shortest election timeout, in ticks; see timing/adaptive-timeout.ts. */
   readonly electionTicks: number;
@@ -151,7 +151,7 @@ export interface HeartbeatResponse extends Envelope {
   readonly term: Term;
   /** Echo of the request's round. */
   readonly round: number;
-  /** Up to here the follower's log is durable and verified to equal the leader's. */
+  /** The highest index up to which the follower's log is durable and verified to match the leader's. */
   readonly matchIndex: LogIndex;
   /** The follower's priority when a leader chooses a successor; see transfer.ts. */
   readonly priority: number;
@@ -171,20 +171,20 @@ export interface CommitHint extends Envelope {
   readonly electionTicks: number;
 }
 
-/** InstallSnapshot: one part of a snapshot. (Paper 7, Figure 13) */
+/** InstallSnapshot: one snapshot chunk. (Paper 7, Figure 13) */
 export interface SnapshotRequest extends Envelope, SnapshotChunk {
   readonly kind: 'snapshotRequest';
   readonly term: Term;
-  /** The leader's round of confirmation. The response repeats it. */
+  /** The leader's current round, used to confirm its leadership for reads. The response echoes it. */
   readonly round: number;
 }
 
-/** A follower's answer to a part of a snapshot. */
+/** A follower's response to a snapshot chunk. */
 export type SnapshotResult =
-  /** The next part that the follower can use begins at this offset, in bytes. */
+  /** The next chunk that the follower can use begins at this offset, in bytes. */
   | {
       readonly kind: 'expects';
-      /** In bytes. */
+      /** The byte offset of the expected chunk. */
       readonly offset: number;
     }
   /** The follower's log is durable and equal to the leader's up to the snapshot's end. */
@@ -198,36 +198,36 @@ export interface SnapshotResponse extends Envelope {
   readonly round: number;
   /** The last entry that the snapshot covers. (Figure 13: the request's `lastIncludedIndex`) */
   readonly snapshotIndex: SnapshotMeta['index'];
-  /** Where the answered part began, in bytes. */
+  /** The byte offset of the chunk that this message responds to. */
   readonly offset: number;
   readonly result: SnapshotResult;
 }
 
-/** Asks the leader for an index at which reads of the sender are linearizable. (6.4) */
+/** Asks the leader for a read index, so that a follower can serve linearizable reads. (6.4) */
 export interface ReadIndexRequest extends Envelope {
   readonly kind: 'readIndexRequest';
   readonly term: Term;
-  /** Numbers the sender's requests. The response repeats it. */
+  /** The sender's request counter. The response echoes it. */
   readonly sequence: number;
 }
 
-/** The leader's answer: a read may be served from any state that has applied `index`. (6.4) */
+/** The leader's response: a read may be served from any state that has applied `index`. (6.4) */
 export interface ReadIndexResponse extends Envelope {
   readonly kind: 'readIndexResponse';
   readonly term: Term;
   /** Echo of the request's sequence. */
   readonly sequence: number;
-  /** Null when the leader has too many reads waiting already. */
+  /** The read index, or null if the leader has too many pending reads. */
   readonly index: LogIndex | null;
 }
 
-/** Asks the receiver to campaign at once, because the sender hands over its leadership. (3.10) */
+/** Asks the target of a leadership transfer to start an election immediately. (3.10) */
 export interface TimeoutNow extends Envelope {
   readonly kind: 'timeoutNow';
   readonly term: Term;
 }
 
-/** Every message that nodes exchange to keep their logs equal. */
+/** Any Raft message between two nodes. */
 export type Message<Command> =
   | PreVoteRequest
   | PreVoteResponse

@@ -5,7 +5,7 @@ import type { Message } from './messages.ts';
 import type { RaftState } from './state.ts';
 import type { RequestId } from './types.ts';
 
-/** Takes the collected effects. */
+/** Removes and returns the queued effects. */
 export function takeEffects<Command>({ outbox }: RaftState<Command>): Effect<Command>[] {
   const { effects } = outbox;
   if (effects.length === 0) return shortList();
@@ -13,7 +13,7 @@ export function takeEffects<Command>({ outbox }: RaftState<Command>): Effect<Com
   return effects;
 }
 
-/** Takes the messages that must wait for the next write. */
+/** Removes and returns the messages that must wait for the next write. */
 export function takeGated<Command>({ outbox }: RaftState<Command>): readonly Message<Command>[] {
   const { gated } = outbox;
   if (gated.length === 0) return [];
@@ -21,13 +21,13 @@ export function takeGated<Command>({ outbox }: RaftState<Command>): readonly Mes
   return gated;
 }
 
-/** An empty list that grows in small steps. The first push to `[]` allocates room for seventeen. */
+/** An empty array with a small initial capacity. In V8, the first push to `[]` allocates 17 slots. */
 function shortList<T>(): T[] {
   // biome-ignore lint/style/useArrayLiterals: `[]` would allocate more on the first push
   return new Array<T>();
 }
 
-/** Sends a message without waiting for a write. For the others, see `sendWhenDurable`. */
+/** Sends a message without waiting for a write. Messages that depend on a write use `sendWhenDurable`. */
 export function send<Command>(state: RaftState<Command>, message: Message<Command>): void {
   state.outbox.effects.push({ kind: 'send', message });
 }

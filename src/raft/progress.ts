@@ -1,26 +1,26 @@
 /**
- * A leader's record of one follower's log, and of the appends that are not answered yet.
+ * The leader's replication progress for one follower: its log position and the appends in flight.
  *
  * The leader *probes* a follower while it does not know where the logs agree: it sends one append
  * at a time. Once an append is accepted, it *replicates*: it sends appends without waiting for
  * answers, within a window of messages and bytes. (Paper 5.3; dissertation 10.2.2) If the follower
- * lacks entries that the leader has compacted, it first gets a *snapshot*, part by part. (Paper 7)
+ * lacks entries that the leader has compacted, it first gets a *snapshot*, chunk by chunk. (Paper 7)
  */
 
 import { assert } from './assert.ts';
 import type { Settings } from './settings.ts';
 import { asLogIndex, type LogIndex, later, type NodeId, type SnapshotMeta } from './types.ts';
 
-/** Appends and parts of snapshots up to this size, in bytes, are cheap to send twice. */
+/** Appends and snapshot chunks up to this size, in bytes, are cheap to retransmit. */
 export const lightBytes = 4096;
 
 /**
- * A window begins with this many bytes, and grows by each large append that is accepted, as in TCP's slow start. This
- * keeps the queue short on a thin link, where queued data would be wasted after a change of leader.
+ * The initial size of the in-flight window. It grows by the size of each large append that is accepted, as in TCP slow
+ * start. This keeps queues short on a low-bandwidth link, where queued data is wasted after a leader change.
  */
 const firstWindowBytes = 256 * 1024;
 
-/** An append that was sent and is not answered yet. */
+/** An append that was sent but not yet acknowledged. */
 export interface InflightAppend {
   /** The entry before those in the append. */
   readonly prevIndex: LogIndex;
@@ -38,29 +38,29 @@ export interface ProbeMode {
   readonly kind: 'probe';
   /** The round in which the unanswered append was sent, or null. */
   sentRound: number | null;
-  /** The next append carries no entries, because the follower may have them already. */
+  /** Whether the probe is empty: it carries no entries, because the follower may already have them. */
   readonly isBare: boolean;
 }
 
-/** Sends appends without waiting for answers, within a window. (Dissertation 10.2.2) */
+/** Sends appends without waiting for responses, within a window. (Dissertation 10.2.2) */
 export interface ReplicateMode {
   readonly kind: 'replicate';
-  /** In the order of the log. */
+  /** The unacknowledged appends, in log order. */
   readonly inflight: InflightAppend[];
   inflightBytes: number;
   /** How much the window has grown; see `firstWindowBytes`. */
   grownBytes: number;
 }
 
-/** Sends one part at a time: reads it through the driver, sends it, waits for the answer. */
+/** Sends one chunk at a time: reads it through the driver, sends it, waits for the response. */
 export interface SnapshotMode {
   readonly kind: 'snapshot';
   readonly snapshot: SnapshotMeta;
-  /** Where the current part begins, in bytes. */
+  /** Where the current chunk begins, in bytes. */
   offset: number;
-  /** The current part must be requested, is being read by the driver, or was sent. */
+  /** The current chunk must be requested, is being read by the driver, or was sent. */
   phase: 'idle' | 'reading' | 'sent';
-  /** Whether a large part at `offset` was sent, which may still be on its way. */
+  /** Whether a large chunk at `offset` was sent, which may still be in flight. */
   isLargeSent: boolean;
   /** Ticks since the phase began. */
   ticks: number;
@@ -73,14 +73,14 @@ export interface Progress {
   // Replication: the two indices of Figure 2, and what this implementation adds to them.
   /** The next entry to send. (Figure 2) */
   nextIndex: LogIndex;
-  /** Up to here the follower's log is durable and equal to the leader's. (Figure 2) */
+  /** The highest index up to which the follower's log is durable and matches the leader's. (Figure 2) */
   matchIndex: LogIndex;
   mode: ProgressMode;
-  /** The round echoed by the answer that last confirmed `matchIndex`. */
+  /** The round echoed by the response that last confirmed `matchIndex`. */
   matchRound: number;
-  /** Refusals from before this round are ignored, because their entries were sent again. */
+  /** Rejections from before this round are ignored, because their entries were sent again. */
   resentRound: number;
-  /** The commit index that the follower was last told. */
+  /** The commit index last sent to the follower. */
   toldCommit: LogIndex;
 
   // Reads; see reads.ts.
@@ -88,17 +88,17 @@ export interface Progress {
   ackedRound: number;
 
   // Timing; see timing/heartbeats.ts and timing/round-trips.ts.
-  /** Ticks since the last message that shows that the follower accepts this leader. */
+  /** Ticks since the leader last heard from this follower in the current term. */
   ticksSinceContact: number;
   /** Ticks since the last response. */
   ticksSinceAnswer: number;
-  /** Ticks since the last message that tells the follower that its leader is alive. */
+  /** Ticks since the leader last sent a message that resets the follower's election timer. */
   ticksSinceSent: number;
-  /** Ticks since the last message that needs a response. */
+  /** Ticks since the leader last sent a message that requires a response. */
   ticksSinceAsked: number;
-  /** Ticks since an append was accepted, the window was empty, or a snapshot part was sent. */
+  /** Ticks since an append was accepted, the window was empty, or a snapshot chunk was sent. */
   ticksSinceAccept: number;
-  /** The election timeout, in ticks, that the follower was last told. */
+  /** The election timeout last sent to the follower, in ticks. */
   toldElectionTicks: number;
   /** The append whose round trip is being measured: its last entry, and when it was sent. */
   timedAppend: { readonly lastIndex: LogIndex; readonly ticks: number } | null;
@@ -106,7 +106,7 @@ export interface Progress {
   roundTrip: number | null;
 
   // Changes of membership and of leadership.
-  /** No longer a member. It is dropped once it was told that its removal is committed. */
+  /** Whether the peer was removed from the cluster. It is tracked until it has been sent the commit of its removal. */
   isDeparting: boolean;
   /** The follower's priority as a successor, or null until the follower reports it. */
   priority: number | null;
@@ -168,14 +168,14 @@ export function noteSent(progress: Progress, sent: InflightAppend, round: number
     progress.ticksSinceAccept = 0;
     return;
   }
-  assert(mode.kind === 'replicate', 'no append is sent while a snapshot is');
+  assert(mode.kind === 'replicate', 'appends must not be sent during a snapshot transfer');
   if (mode.inflight.length === 0) progress.ticksSinceAccept = 0;
   mode.inflight.push(sent);
   mode.inflightBytes += sent.bytes;
   progress.nextIndex = asLogIndex(sent.lastIndex + 1);
 }
 
-/** Whether an append or a part of a snapshot still waits for its answer. */
+/** Whether an append or a snapshot chunk still waits for its response. */
 export function hasUnanswered({ mode }: Progress): boolean {
   switch (mode.kind) {
     case 'probe':
@@ -187,9 +187,9 @@ export function hasUnanswered({ mode }: Progress): boolean {
   }
 }
 
-/** The follower has everything up to `matchIndex`. `round` is the round in its response. */
+/** Records that the follower's log matches up to `matchIndex`. `round` is the round echoed in its response. */
 export function noteMatch(progress: Progress, matchIndex: LogIndex, round: number): void {
-  if (matchIndex < progress.matchIndex) return; // an answer that was overtaken
+  if (matchIndex < progress.matchIndex) return; // a stale, reordered response
   if (matchIndex > progress.matchIndex) progress.ticksSinceAccept = 0;
   progress.matchIndex = matchIndex;
   progress.nextIndex = later(progress.nextIndex, asLogIndex(matchIndex + 1));
@@ -205,18 +205,17 @@ export function becomeReplicate(progress: Progress, matchIndex: LogIndex): void 
   progress.nextIndex = asLogIndex(later(progress.matchIndex, matchIndex) + 1);
 }
 
-/** Looks for where the logs agree, backwards from `nextIndex`. */
+/** Switches to probing, which searches backwards from `nextIndex` for the last matching entry. */
 export function becomeProbe(progress: Progress, nextIndex: LogIndex, isBare = false): void {
-  assert(nextIndex > progress.matchIndex, 'what a follower has accepted is not sent again');
+  assert(nextIndex > progress.matchIndex, 'nextIndex must be greater than matchIndex');
   progress.mode = createProbe(isBare);
   progress.nextIndex = nextIndex;
   if (!isBare) progress.timedAppend = null;
 }
 
 /**
- * Handles unanswered appends, which may be lost or only late. If they are small, it sends them
- * again at once. If they are large, that would make a slow link slower, so it first asks the
- * follower whether it has the last of them.
+ * Handles unacknowledged appends, which may be lost or merely delayed. Small ones are retransmitted immediately.
+ * Retransmitting large ones would congest a slow link further, so an empty probe first checks whether they arrived.
  */
 export function doubtWindow(progress: Progress): void {
   const { mode, nextIndex, matchIndex } = progress;
@@ -240,8 +239,8 @@ export function becomeSnapshot(progress: Progress, snapshot: SnapshotMeta): void
 }
 
 /**
- * Sends again from `matchIndex + 1`, in the next round. It is used when an append was refused
- * because an earlier append was lost or overtaken. All appends after the lost one will be refused
+ * Retransmits from `matchIndex + 1`, in the next round. It is used when an append was rejected
+ * because an earlier append was lost or overtaken. All appends after the lost one will be rejected
  * too. No probe is needed, because the leader knows where the logs agree.
  */
 export function rewindToMatch(progress: Progress, nextRound: number): void {
@@ -255,7 +254,7 @@ export function rewindToMatch(progress: Progress, nextRound: number): void {
   progress.nextIndex = asLogIndex(progress.matchIndex + 1);
 }
 
-/** Whether this refusal answers an append, begun at `prevIndex`, that still waits for an answer. */
+/** Whether a rejection with this `prevIndex` and `round` refers to an append that is still in flight. */
 export function isAwaited(progress: Progress, prevIndex: LogIndex, round: number): boolean {
   const { mode } = progress;
   if (round < progress.resentRound) return false;
@@ -266,7 +265,7 @@ export function isAwaited(progress: Progress, prevIndex: LogIndex, round: number
   return mode.inflight.some((append) => append.prevIndex === prevIndex);
 }
 
-/** Removes the answered appends, those up to `matchIndex`, from the window. */
+/** Removes the acknowledged appends, those up to `matchIndex`, from the window. */
 function dropInflight(mode: ReplicateMode, matchIndex: LogIndex): void {
   const { inflight } = mode;
   for (let first = inflight[0]; first !== undefined; first = inflight[0]) {

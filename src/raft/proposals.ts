@@ -1,7 +1,7 @@
 /**
  * The entries that a leader appends, and the outcome of each proposal.
  *
- * A leader accepts requests unless it is handing over, and it only appends to its own log. (Paper
+ * A leader accepts requests unless it is transferring leadership, and it only appends to its own log. (Paper
  * 5.3, leader append-only)
  *
  * A deposed leader cannot know whether its proposals will be committed, because the next leader may
@@ -37,7 +37,7 @@ export function trackProposal(state: RaftState<unknown>, requestId: RequestId): 
   const term = termAt(state.log, index);
   assert(term === state.currentTerm, 'a leader proposes in its own term');
   const run = state.proposals.at(-1);
-  // Membership entries that the leader appends by itself can separate two runs.
+  // A membership entry that the leader appends without a request leaves a gap, which starts a new run.
   if (run?.term === term && run.firstIndex + run.requestIds.length === index) {
     run.requestIds.push(requestId);
   } else {
@@ -48,7 +48,7 @@ export function trackProposal(state: RaftState<unknown>, requestId: RequestId): 
 /**
  * Decides the proposals at the indices `from` to `to`, which have just been committed. Returns for
  * each index the proposal that became that entry, or null. A proposal whose index holds another
- * leader's entry is refused.
+ * leader's entry is rejected.
  */
 export function settleProposals(
   state: RaftState<unknown>,
@@ -75,7 +75,7 @@ export function settleProposals(
   return settled;
 }
 
-/** Whether exactly one run fills these indices, the usual case while the leader does not change. */
+/** Whether one `ProposalRun` covers exactly these indices, which is the usual case under a stable leader. */
 function isOneRun({ proposals, log }: RaftState<unknown>, from: LogIndex, to: LogIndex): boolean {
   const run = proposals[0];
   if (run === undefined || proposals.length > 1) return false;
@@ -98,7 +98,7 @@ function takeUpTo(run: ProposalRun, to: LogIndex): readonly RequestId[] {
   return run.requestIds.splice(0, count);
 }
 
-/** Refuses the proposals of terms before `committedTerm`. They cannot follow an entry of that term. */
+/** Rejects the proposals of terms before `committedTerm`. They cannot follow an entry of that term. */
 function refuseOutdated(state: RaftState<unknown>, committedTerm: Term): void {
   for (const { term, requestIds } of state.proposals) {
     if (term >= committedTerm) continue;
@@ -114,8 +114,8 @@ function dropDecided(state: RaftState<unknown>): void {
 }
 
 /**
- * Gives up the proposals that a snapshot covers, because it has replaced these entries. It contains
- * their effects, but does not tell whether an entry was this node's proposal.
+ * Fails the proposals that a received snapshot covers with `outcomeUnknown`. The snapshot has replaced the entries at
+ * their indices, and does not record whether those entries were this node's proposals.
  */
 export function abandonProposals(
   state: RaftState<unknown>,
@@ -130,7 +130,7 @@ export function abandonProposals(
   dropDecided(state);
 }
 
-/** Returns the leader's role if this node can accept the request. Otherwise refuses it. */
+/** Returns the leader's role if this node can accept the request. Otherwise rejects it. */
 export function admit(state: RaftState<unknown>, requestId: RequestId): Leader | null {
   const { role } = state;
   if (role.kind !== 'leader') {
@@ -177,7 +177,7 @@ export function appendMembership(
 
 /**
  * Tracks the progress of every other member. A removed member still receives the log until it has
- * been told of its removal; see replication.ts.
+ * been notified of its removal; see replication.ts.
  */
 function followMembers(state: RaftState<unknown>, leader: Leader, membership: Membership): void {
   const members = membersOf(membership);

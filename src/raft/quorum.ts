@@ -9,7 +9,7 @@
 
 import type { Membership, NodeId } from './types.ts';
 
-/** A membership that is not in the middle of a change. */
+/** Creates a simple (non-joint) membership. */
 export function membershipOf(
   voters: readonly NodeId[],
   learners: readonly NodeId[] = [],
@@ -17,7 +17,7 @@ export function membershipOf(
   return { voters, outgoing: [], learners };
 }
 
-/** Whether a change is under way, in which old and new voters decide together. */
+/** Whether this is a joint configuration, which needs majorities of both the old and the new voters. */
 export function isJoint(membership: Membership): boolean {
   return membership.outgoing.length > 0;
 }
@@ -27,14 +27,14 @@ export function isVoter(membership: Membership, node: NodeId): boolean {
   return membership.voters.includes(node) || membership.outgoing.includes(node);
 }
 
-/** Every voter of the old and the new group, once. */
+/** The union of the old and the new voters. */
 export function membersThatDecide(membership: Membership): readonly NodeId[] {
   return isJoint(membership)
     ? [...new Set([...membership.voters, ...membership.outgoing])]
     : membership.voters;
 }
 
-/** Every node that receives the log, once. */
+/** All voters and learners, without duplicates. */
 export function membersOf(membership: Membership): readonly NodeId[] {
   return [...new Set([...membership.voters, ...membership.outgoing, ...membership.learners])];
 }
@@ -55,12 +55,12 @@ export function membershipFault(
   return repeated === undefined ? null : `${repeated} is named twice`;
 }
 
-/** The smallest number of voters for which any two such groups share a member. */
+/** The size of a majority. Any two groups of this size have a voter in common. */
 export function majority(voterCount: number): number {
   return Math.floor(voterCount / 2) + 1;
 }
 
-/** Whether a majority of the voters satisfies `agrees`. During a change, of both groups. */
+/** Whether a majority of the voters satisfies `agrees`. A joint configuration needs a majority of both groups. */
 export function hasQuorum(membership: Membership, agrees: (voter: NodeId) => boolean): boolean {
   const { voters, outgoing } = membership;
   return hasMajority(voters, agrees) && (outgoing.length === 0 || hasMajority(outgoing, agrees));

@@ -14,7 +14,7 @@
  * majority.
  *
  * The core does no I/O. Inputs go in by `step`, effects come out by `drain` (contract.ts), and a
- * driver carries them out. One table says how each role handles each message (dispatch.ts), and one
+ * driver executes them. One table says how each role handles each message (dispatch.ts), and one
  * plain structure holds the whole state (state.ts).
  *
  * The names are those of Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm
@@ -76,13 +76,13 @@ import {
   type SnapshotMeta,
 } from './types.ts';
 
-/** The initial data of a core: of a new cluster, or from the store of a restarted node. */
+/** The initial state of a core, either for a new cluster or recovered from storage after a restart. */
 export interface RaftOptions<Command> {
   /** This node's id. */
   readonly id: NodeId;
   /**
-   * The first membership of the cluster, the same on all its first nodes. A node that joins later
-   * gets one that does not name it, or the one that it will join. Later ones come from the log.
+   * The bootstrap membership, identical on all initial members. For a node that joins later, pass either a membership
+   * that does not include it or the one that it will join. Later memberships are read from the log.
    */
   readonly membership: Membership;
   /** Seed of this core's random generator. Use a different one for each node and for each start. */
@@ -101,12 +101,12 @@ export interface RaftOptions<Command> {
  * Raft for one node, as a deterministic state machine: the same inputs give the same effects. It
  * has no clock, randomness or I/O of its own.
  *
- * A driver passes each event to `step`, calls `drain`, and carries out the effects in order.
+ * A driver passes each event to `step`, calls `drain`, and executes the effects in order.
  * `Effect` states the rules for drivers. `Replica` of `raftwright/replica` is such a driver.
  */
 export class Raft<Command> {
   readonly #state: RaftState<Command>;
-  /** The marks of the state after the last step or drain. */
+  /** Values saved after the last step or drain, for the invariant checks. */
   readonly #marks: Marks;
 
   private constructor(state: RaftState<Command>) {
@@ -115,9 +115,9 @@ export class Raft<Command> {
   }
 
   /**
-   * Creates a core in its first state: a follower that knows no leader.
+   * Creates a core in its initial state: a follower that knows no leader.
    *
-   * @throws InvariantViolation when the options do not fit together
+   * @throws InvariantViolation when the options are inconsistent
    */
   static create<Command>(options: RaftOptions<Command>): Raft<Command> {
     return new Raft(createState(options));
@@ -154,7 +154,7 @@ export class Raft<Command> {
   }
 
   /**
-   * Returns the effects since the last drain, in the order in which to carry them out. They contain
+   * Returns the effects since the last drain, in the order in which to execute them. They contain
    * at most one write, and at most one append for each peer within its window.
    *
    * @throws InvariantViolation because of a bug in the core
@@ -189,25 +189,25 @@ export class Raft<Command> {
    */
   get idleTicks(): number {
     const { role, settings } = this.#state;
-    // A leader without peers has nobody to send to, and nobody to lose.
+    // A leader without peers sends no heartbeats and cannot lose its quorum.
     if (role.kind === 'leader' && role.progress.length === 0)
       return settings.electionTimeoutTicks.min;
     return role.kind === 'follower' ? idleTicksOf(this.#state, role) : 1;
   }
 
-  /** The state of this core, not copied, for checks and traces of each step. */
+  /** A live, read-only view of the core's state, for checkers and tracing. It is not a copy. */
   get view(): RaftView {
     return this.#state as RaftView;
   }
 
-  /** A summary of this node's state, for people and metrics. It does not change later. */
+  /** Returns a point-in-time summary of this node's state, for diagnostics and metrics. */
   status(): RaftStatus {
     return statusOf(this.#state);
   }
 
   /**
    * Explains in plain text what this node is waiting for, and why. With an index, it explains
-   * why that index is not committed. With the length of a tick, times are in milliseconds.
+   * why that index is not committed. If `tickMs` is given, times are in milliseconds.
    */
   explain(index?: LogIndex, tickMs?: number): string {
     return explain(this.#state, index, tickMs);
@@ -223,7 +223,10 @@ function createState<Command>(options: RaftOptions<Command>): RaftState<Command>
   const problem = membershipFault(membership.voters, membership.learners);
   assert(problem === null || membersOf(membership).length === 0, problem ?? '');
   const log = createLogAfter(snapshot, options.entries ?? []);
-  assert(lastTerm(log) <= hardState.currentTerm, 'no entry is of a later term than the current');
+  assert(
+    lastTerm(log) <= hardState.currentTerm,
+    'the last log term must not exceed the current term',
+  );
   const appliedIndex = snapshot?.index ?? asLogIndex(0);
   const random = createRandom(seed);
   const firstNumber = drawLife(random) * numbersPerLife;
@@ -273,7 +276,7 @@ function createState<Command>(options: RaftOptions<Command>): RaftState<Command>
   return state;
 }
 
-/** Builds the log from the store. Entries that lead up to the snapshot stay, for followers that are behind. */
+/** Rebuilds the log from storage. Entries that lead up to the snapshot are kept for lagging followers. */
 function createLogAfter<Command>(
   snapshot: SnapshotMeta | null,
   entries: readonly Entry<Command>[],
@@ -359,7 +362,7 @@ function act<Command>(state: RaftState<Command>, input: Input<Command>): void {
 }
 
 function tick(state: RaftState<unknown>, lateTicks: number): void {
-  if (!(lateTicks >= 0)) violated(`lateTicks must be a number from 0 on: ${lateTicks}`);
+  if (!(lateTicks >= 0)) violated(`lateTicks must be a non-negative number: ${lateTicks}`);
   state.ticks++;
   noteStall(state, lateTicks);
   if (state.role.kind === 'follower') tickFollowerReads(state, state.role);
@@ -375,7 +378,7 @@ function idleTicksOf(state: RaftState<unknown>, follower: Follower): number {
   return Math.max(1, Math.min(untilTimeout, ticksToReadRequest(state, follower)));
 }
 
-/** Stops the core. After a failed write, no waiting effect or message may be handed out. */
+/** Stops the core and discards the queued effects, which must not be executed after a failed write. */
 function halt(state: RaftState<unknown>, reason: string): void {
   state.haltReason = reason;
   state.outbox.effects = [{ kind: 'halt', reason }];

@@ -1,6 +1,6 @@
 /**
  * The state of a small seeded random generator. It is part of a core's state, so the same seed and
- * inputs give the same run. Not for secrets.
+ * inputs give the same run. It is not cryptographically secure.
  *
  * A counter advances by the golden ratio (Weyl sequence) and is scrambled by the finalizer of
  * MurmurHash3. This is SplitMix's construction (Steele, Lea, Flood 2014), at 32 bits.
@@ -15,7 +15,7 @@ export function createRandom(seed: number): Random {
   return { state: seed | 0 };
 }
 
-/** A number in [0, 1), uniformly. */
+/** Returns a uniformly distributed number in [0, 1). */
 export function nextFraction(random: Random): number {
   random.state = (random.state + 0x9e3779b9) | 0;
   let bits = random.state;
@@ -24,7 +24,7 @@ export function nextFraction(random: Random): number {
   return ((bits ^ (bits >>> 16)) >>> 0) / 2 ** 32;
 }
 
-/** A whole number in [min, max), uniformly. */
+/** Returns a uniformly distributed integer in [min, max). */
 export function nextInteger(random: Random, min: number, max: number): number {
   return min + Math.floor(nextFraction(random) * (max - min));
 }

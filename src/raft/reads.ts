@@ -13,19 +13,18 @@
  * One round confirms every read that waits for it. A follower asks the leader for a read index,
  * with one request for all its reads, and waits until it has applied that index.
  *
- * A follower's request also counts as its answer for condition 3. An answer shows that its sender
- * was in no later term than the leader when the read had arrived, and so had not voted for a later
- * leader. If a majority shows this, no later leader existed, because each needs votes from a
- * majority. The follower's request shows the same: it was sent after its reads arrived, in the
- * leader's term. A late or repeated request is safe too, because only the time of sending matters.
- * So is a request from before a restart, because votes are durable. The request counts only for the
- * reads it was sent for, and only if the follower is a voter (in a joint membership, in each group
- * that has it as a voter). If the leader and this follower are no quorum, others must still answer.
+ * A follower's request also counts as its acknowledgement for condition 3. An acknowledgement proves that, after the
+ * read arrived, its sender was in no later term than the leader, and so had not voted for a later leader. If this holds
+ * for a majority, no later leader existed. The follower's request proves the same, because it was sent in the leader's
+ * term after its reads arrived. A delayed or duplicated request is safe too, because only the time of sending matters.
+ * So is a request from before a restart, because votes are durable. The request counts only for the reads it was sent
+ * for, and only if the follower is a voter (in a joint membership, in each group that has it as a voter). If the leader
+ * and this follower do not form a quorum, other voters must still acknowledge.
  *
  * With a *lease*, a clock replaces condition 3: a quorum has answered a round that began less than
  * an election timeout ago, and a voter that has answered elects no other leader for that long. The
  * lease counts from when the round *began*, and ends a little before the timeout, because clocks
- * differ. It is void once the leader has told another node to campaign. (6.4.1)
+ * drift. It is invalid once the leader has told another node to campaign. (6.4.1)
  */
 
 import { knowsCommitted } from './commitment.ts';
@@ -43,7 +42,7 @@ import { ticksToRepeat } from './timing/backoff.ts';
 import { roundStart } from './timing/round-trips.ts';
 import type { LogIndex, NodeId, RequestId } from './types.ts';
 
-/** A lease lasts this share of the time for which a voter refuses votes, because clocks differ. */
+/** A lease lasts this fraction of the time for which a voter withholds its vote, to allow for clock drift. */
 const leaseShare = 7 / 8;
 
 /** Starts a read that this node's driver requested. */
@@ -109,8 +108,8 @@ function hasLease(state: RaftState<unknown>, leader: Leader): boolean {
   if (!isPossible || !knowsCommitted(state, leader)) return false;
   const start = roundStart(leader, confirmedRound(state, leader, null));
   if (start === null) return false;
-  // Ticks are whole numbers. Up to one more tick may have passed here. A voter may have counted two
-  // ticks that took almost no time: a delayed one, and the one during which it heard the leader.
+  // Allow for tick granularity. Up to one more tick may have elapsed on this node. A voter may have counted two ticks
+  // that took almost no time: a delayed one, and the one during which it heard from the leader.
   const mostPassed = state.ticks - start + 1;
   const leastBound = electionTimeoutTicks.min - 2;
   return mostPassed <= leaseShare * leastBound;
@@ -172,7 +171,7 @@ function answer(
   if (progress !== null) progress.ticksSinceSent = 0;
 }
 
-/** Answers a follower's request for a read index, which also shows that it follows this leader. */
+/** Handles a follower's read index request, which also counts as contact for check-quorum. */
 export function answerReadIndex(
   state: RaftState<unknown>,
   leader: Leader,
@@ -193,7 +192,7 @@ export function answerReadIndex(
   else enqueueRead(state, leader, origin);
 }
 
-/** Takes the reads whose read index has been handed out to be applied. */
+/** Removes and returns the reads whose read index has been passed to the driver to apply. */
 export function takeReadsReady(
   state: RaftState<unknown>,
 ): readonly { readonly requestId: RequestId; readonly index: LogIndex }[] {
@@ -230,7 +229,7 @@ function sendReadIndexRequest(state: RaftState<unknown>, follower: Follower): vo
   });
 }
 
-/** Repeats the latest request, in case it or its response was lost. It covers all earlier ones. */
+/** Retransmits the latest read index request, in case it or its response was lost. It covers all earlier requests. */
 export function tickFollowerReads(state: RaftState<unknown>, follower: Follower): void {
   if (follower.reads.length === 0) return;
   if (ticksToReadRequest(state, follower) === 1) sendReadIndexRequest(state, follower);
@@ -243,12 +242,12 @@ export function ticksToReadRequest(state: RaftState<unknown>, follower: Follower
   return ticksToRepeat(follower.ticksSinceReadRequest, retryInterval(state));
 }
 
-/** The leader has confirmed an index. It is valid for every read up to the answered request. */
+/** Handles the leader's read index. It is valid for the reads of the echoed request and of all earlier requests. */
 export function acceptReadIndex(state: RaftState<unknown>, message: ReadIndexResponse): void {
   if (isSecondLeader(state, message.from)) return drop(state, message, 'impossible');
   const reads = state.role.kind === 'follower' ? state.role.reads : [];
   hearLeader(state, message.from);
-  // A read index is committed, so the read need not wait for another message to say so.
+  // A read index is always committed, so advance the commit index without waiting for another message.
   if (message.index !== null) verifyTo(state, state.verifiedIndex, message.index);
   const answered = reads.filter(
     ({ sequence }) => sequence !== null && sequence <= message.sequence,

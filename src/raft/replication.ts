@@ -62,7 +62,7 @@ export function replicate<Command>(state: RaftState<Command>, leader: Leader): v
 
   leader.hintDue = false;
   dropDeparted(state, leader);
-  // A leader that is the only voter can confirm reads without any answer.
+  // A leader that is the only voter can confirm reads without any response.
   confirmReads(state, leader);
 }
 
@@ -92,7 +92,7 @@ function replicateTo<Command>(
 function sendAppend<Command>(state: RaftState<Command>, leader: Leader, progress: Progress): void {
   const prevIndex = asLogIndex(progress.nextIndex - 1);
   const prevTerm = termAt(state.log, prevIndex);
-  assert(prevTerm !== null, 'the leader knows the entry before the next');
+  assert(prevTerm !== null, 'the log must know the term of the entry before nextIndex');
   const entries = nextEntries(state, progress);
   send(state, {
     kind: 'appendRequest',
@@ -140,7 +140,7 @@ export function acceptAppendResponse(
   noteAppendAnswered(state, progress, result);
 
   if (result.kind === 'accepted') {
-    // If successful, update `nextIndex` and `matchIndex`. Then commit what a majority has.
+    // If successful, update `nextIndex` and `matchIndex`. Then advance the commit index.
     noteMatch(progress, result.matchIndex, message.round);
     commitByQuorum(state, leader);
     foundMatch(state, progress, result.matchIndex);
@@ -153,7 +153,7 @@ export function acceptAppendResponse(
 }
 
 /**
- * Moves `nextIndex` back after a refusal. Figure 2 moves it by one entry. Here the follower's
+ * Moves `nextIndex` back after a rejection. Figure 2 moves it by one entry. Here the follower's
  * conflict hint and the leader's own log both limit where the logs can agree, so each exchange
  * skips at least one whole term in one of the logs. (Paper 5.3)
  */
@@ -180,7 +180,7 @@ function backtrack(
 // ---- Beyond Figure 2: flow control, rounds, snapshots, removed members ----
 
 /**
- * The entries of the next append. A probe may be refused or repeated, so it carries only a few small
+ * The entries of the next append. A probe may be rejected or repeated, so it carries only a few small
  * ones, and none if the follower may have them already.
  */
 function nextEntries<Command>(
@@ -213,9 +213,9 @@ function sendCommitHint(state: RaftState<unknown>, progress: Progress): void {
 }
 
 /**
- * Begins a round. Requests carry its number, and responses repeat it; see reads.ts.
+ * Begins a round. Requests carry its number, and responses echo it; see reads.ts.
  *
- * @param isBroadcast ask every follower, because reads wait or resent appends need a new round
+ * @param isBroadcast whether to contact every follower, because pending reads or retransmitted appends need a new round
  */
 function beginRound(state: RaftState<unknown>, leader: Leader, isBroadcast: boolean): void {
   leader.round++;
@@ -229,11 +229,14 @@ function beginRound(state: RaftState<unknown>, leader: Leader, isBroadcast: bool
 /** Starts to send a snapshot, because the follower lacks entries that were compacted. (Paper 7) */
 function sendSnapshot(state: RaftState<unknown>, progress: Progress): void {
   const { latest } = state.snapshots;
-  assert(latest !== null && latest.index >= state.log.baseIndex, 'a snapshot covers what is gone');
+  assert(
+    latest !== null && latest.index >= state.log.baseIndex,
+    'a snapshot must cover all compacted entries',
+  );
   becomeSnapshot(progress, latest);
 }
 
-/** Drops removed peers once they were told that their removal is committed, or are unreachable. */
+/** Stops tracking removed peers once they have been sent the commit of their removal, or are unreachable. */
 function dropDeparted(state: RaftState<unknown>, leader: Leader): void {
   if (!leader.progress.some((progress) => progress.isDeparting)) return;
   const { index } = latestMembership(state);
@@ -255,7 +258,7 @@ function isImpossibleResponse(
     : result.hintIndex > result.prevIndex;
 }
 
-/** Records an answer of this term, which shows that the follower accepts this leader. */
+/** Records a response in the current term, which proves that the follower accepts this leader. */
 function noteContact(
   state: RaftState<unknown>,
   leader: Leader,
@@ -272,9 +275,9 @@ function noteContact(
 }
 
 /**
- * Changes from probing to replicating, because the logs agree up to `matchIndex`. There are two
- * exceptions. The entries after it may be compacted. Or a probe without entries is asking how much
- * the follower has, and a response to an earlier append does not tell that.
+ * Switches from probing to replicating, now that the logs are known to match up to `matchIndex`. It does not switch if
+ * the following entries are compacted, or if an empty probe for a higher index is pending: a response to an earlier
+ * append does not reveal how many entries the follower has by now.
  */
 function foundMatch(state: RaftState<unknown>, progress: Progress, matchIndex: LogIndex): void {
   const { mode, nextIndex } = progress;
@@ -283,9 +286,9 @@ function foundMatch(state: RaftState<unknown>, progress: Progress, matchIndex: L
 }
 
 /**
- * A heartbeat response also tells about the follower's log. It confirms entries whose own responses
- * were lost. It shows that a probe was lost. And it shows that a restarted follower no longer knows
- * how far its log is verified, so the leader must probe again.
+ * Handles a heartbeat response, which carries the follower's match index. The leader uses it to confirm entries whose
+ * append responses were lost, and to detect a lost probe. It also detects a restarted follower, which no longer knows
+ * how much of its log is verified and must be probed again.
  */
 export function acceptHeartbeatResponse(
   state: RaftState<unknown>,
@@ -308,7 +311,7 @@ export function acceptHeartbeatResponse(
   }
   const { mode } = progress;
   if (mode.kind === 'probe') {
-    // On a measured link, a heartbeat may overtake a probe.
+    // A heartbeat may overtake a probe, so wait for the link's measured timeout before treating the probe as lost.
     const isOverdue = progress.ticksSinceAccept >= linkTicks(state, progress.peer);
     if (isOverdue && mode.sentRound !== null && round > mode.sentRound) mode.sentRound = null;
   } else if (
@@ -321,7 +324,7 @@ export function acceptHeartbeatResponse(
   }
 }
 
-/** A follower has stored a part of a snapshot, or the whole snapshot. (Paper 7) */
+/** Handles a follower's acknowledgement of a snapshot chunk or of the whole snapshot. (Paper 7) */
 export function acceptSnapshotResponse(
   state: RaftState<unknown>,
   leader: Leader,
@@ -351,13 +354,13 @@ export function notePeerUnreachable(leader: Leader, peer: NodeId): void {
 
 /**
  * Advances the timers of each follower. Entries that were not answered for an election timeout may
- * be lost. Without this check, a window full of lost appends would stay full for ever.
+ * be lost. Without this check, a window full of lost appends would stay full forever.
  */
 export function tickProgress(state: RaftState<unknown>, leader: Leader, lateTicks: number): void {
   for (const progress of leader.progress) {
     progress.ticksSinceContact++;
     progress.ticksSinceAnswer++;
-    // Followers kept waiting while this process was stalled.
+    // The followers' election timers kept running while this process was stalled.
     progress.ticksSinceSent += 1 + lateTicks;
     progress.ticksSinceAsked++;
     progress.ticksSinceAccept++;

@@ -36,7 +36,7 @@ export function changeRole<Command>(
   });
 }
 
-/** Refuses the waiting reads, because the leader that was asked is no longer this node's leader. */
+/** Rejects a follower's pending reads, because it no longer follows the leader that it asked for a read index. */
 function refuseFollowerReads(state: RaftState<unknown>, follower: Follower): void {
   for (const { requestId } of follower.reads) {
     refuse(state, requestId, { kind: 'leadershipLost', definite: true });
@@ -59,7 +59,7 @@ export function hearsLeader(state: RaftState<unknown>): boolean {
 }
 
 /**
- * Whether a live leader would be deposed if `asker` won a later term. A leader that asks for votes
+ * Whether a live leader would be deposed if `requester` won a later term. A leader that asks for votes
  * itself has given up its term and needs no protection.
  */
 export function protectsLeaderFrom(state: RaftState<unknown>, asker: NodeId): boolean {
@@ -67,7 +67,7 @@ export function protectsLeaderFrom(state: RaftState<unknown>, asker: NodeId): bo
 }
 
 /**
- * Whether a leader's lease may depend on this node: it heard a leader within the least election
+ * Whether a leader's lease may depend on this node: it heard from a leader within the minimum election
  * timeout, so it must not elect another one. This holds in any role and term. It also holds after a
  * restart, because the node may have forgotten the leader. (Dissertation 6.4.1)
  */
@@ -128,8 +128,8 @@ export function enterTerm(state: RaftState<unknown>, term: Term, votedFor: NodeI
 }
 
 /**
- * A message from the leader of the current term has arrived. A candidate becomes its follower, and
- * the election timer restarts. (Figure 2, followers and candidates)
+ * Records a message from the leader of the current term: a candidate reverts to follower, and the election timer is
+ * reset. (Figure 2, followers and candidates)
  */
 export function hearLeader(state: RaftState<unknown>, leader: NodeId): void {
   const { role } = state;

@@ -5,57 +5,57 @@ import { assert } from './assert.ts';
 /** The settings of a core. Bad values make it slow, but never unsafe, except for `leaseReads`. */
 export interface Settings {
   /**
-   * The range in which the election timeout adapts to the network, in ticks. A node asks for votes
-   * when it has heard no leader for a random time from [T, 4/3 T), or up to `max` after failed
-   * campaigns and among many voters. T is at least `min`, and 2T is at most `max`. A follower that
-   * heard its leader within T grants no vote, and a leader that has lost contact with a quorum steps
-   * down. If leases are used, `min` must be the same on all nodes.
+   * The bounds of the adaptive election timeout, in ticks. The current base timeout, T, is at least `min` and at most
+   * half of `max`. A node starts an election when it has not heard from a leader for a random time in [T, 4/3 T), or up
+   * to `max` after failed elections and in large clusters. A follower that heard from its leader within T grants no
+   * vote, and a leader that has lost contact with a quorum steps down. If leases are used, `min` must be the same on
+   * all nodes.
    */
   readonly electionTimeoutTicks: { readonly min: number; readonly max: number };
   /**
-   * The longest time between a busy leader's messages to a follower while T is `min`, in ticks. An
-   * idle leader may send up to three times less often, and T then grows by the added time.
+   * The maximum interval between a busy leader's messages to a follower, in ticks, at the minimum election timeout. An
+   * idle leader may send up to three times less often, and the election timeout then grows by the added time.
    */
   readonly heartbeatTicks: number;
   /**
-   * How long a follower may be silent, while T is `min`, before the leader asks it for an answer,
-   * in ticks. Until then, the leader sends commit hints, which have no answer. 0: it asks every
-   * `heartbeatTicks`, as it always does with leases.
+   * How long a follower may be silent before the leader sends it a heartbeat, in ticks, at the minimum election
+   * timeout. Until then, the leader sends commit hints, which need no response. With 0, or with lease reads, it sends a
+   * heartbeat every `heartbeatTicks`.
    */
   readonly quietTicks: number;
-  /** The most entries in one append. An entry larger than `maxAppendBytes` is sent alone. */
+  /** The maximum number of entries in one append. */
   readonly maxAppendEntries: number;
-  /** See `maxAppendEntries`; in bytes. */
+  /** The maximum size of the entries in one append, in bytes. A larger entry is sent alone. */
   readonly maxAppendBytes: number;
-  /** The most appends that may be on their way to one follower without an answer. */
+  /** The maximum number of unacknowledged appends per follower. */
   readonly maxInflightAppends: number;
-  /** See `maxInflightAppends`; in bytes. */
+  /** The maximum total size of the unacknowledged appends per follower, in bytes. */
   readonly maxInflightBytes: number;
-  /** A leader refuses proposals when this many entries are uncommitted, or not on its own disk. */
+  /** A leader rejects proposals when this many entries are uncommitted, or not on its own disk. */
   readonly maxUncommittedEntries: number;
-  /** See `maxUncommittedEntries`; in bytes. */
+  /** A leader rejects proposals when this many bytes are uncommitted, or not on its own disk. */
   readonly maxUncommittedBytes: number;
-  /** The most reads that may wait for confirmation at once. */
+  /** The maximum number of reads waiting for confirmation. */
   readonly maxPendingReads: number;
   /** A snapshot is due when this many entries were applied since the last one. */
   readonly snapshotEntries: number;
-  /** See `snapshotEntries`; in bytes. */
+  /** A snapshot is due when this many bytes of entries were applied since the last one. */
   readonly snapshotBytes: number;
   /**
    * The number of entries kept before a snapshot's end, for followers that are a little behind.
    * Fewer are kept if their total size would exceed `trailingBytes`.
    */
   readonly trailingEntries: number;
-  /** See `trailingEntries`. Default: `snapshotBytes`. */
+  /** The maximum total size of the `trailingEntries`, in bytes. Default: `snapshotBytes`. */
   readonly trailingBytes?: number;
-  /** The most bytes in one part of a snapshot. */
+  /** The maximum size of a snapshot chunk, in bytes. */
   readonly maxSnapshotChunkBytes: number;
   /**
-   * The number of rounds in which a new voter may catch up before it is refused. (Dissertation
+   * The number of rounds in which a new voter may catch up before it is rejected. (Dissertation
    * 4.2.1)
    */
   readonly maxCatchUpRounds: number;
-  /** A leader hands over to a healthy voter of higher priority. */
+  /** This node's leadership priority. A leader transfers leadership to a healthy voter with a higher priority. */
   readonly priority: number;
   /**
    * Whether reads may use the leader's lease. It must be the same on all nodes, and is safe only if
@@ -64,7 +64,7 @@ export interface Settings {
    */
   readonly leaseReads: boolean;
   /**
-   * Whether followers are told at once that entries are committed, also when the leader has nothing
+   * Whether followers are notified immediately that entries are committed, also when the leader has nothing
    * else to send. This costs a message, and helps clients that wait for changes at a follower.
    * Default: they learn it from the next message.
    */
@@ -72,8 +72,7 @@ export interface Settings {
 }
 
 /**
- * Settings that work without tuning from a single machine up to a network of 100 ms, with ticks of
- * 10 ms.
+ * Settings that, with 10 ms ticks, need no tuning on anything from a single machine to a network with 100 ms latency.
  */
 export const defaultSettings: Settings = {
   electionTimeoutTicks: { min: 14, max: 400 },
@@ -95,18 +94,17 @@ export const defaultSettings: Settings = {
   leaseReads: false,
 };
 
-/** The default times are made for clusters of up to this many nodes. */
+/** The default timeouts and intervals suit clusters of up to this many nodes. */
 export const smallClusterSize = 7;
 
-/** A node's number of peers, divided by that in a cluster of `smallClusterSize`; at least 1. */
+/** The factor that scales timeouts in a large cluster: its peer count relative to `smallClusterSize`, at least 1. */
 export function crowding(size: number): number {
   return Math.max(1, (size - 1) / (smallClusterSize - 1));
 }
 
 /**
- * The settings for a cluster of this size. Beyond seven nodes, all times grow with the number of
- * peers, so that a node sends no more heartbeats or requests for votes a second than in a cluster
- * of seven.
+ * Scales the settings to a cluster size. Beyond seven nodes, timeouts and intervals grow with the number of peers, so
+ * that a node sends no more heartbeats or vote requests per second than in a cluster of seven.
  */
 export function settingsForSize(settings: Settings, size: number): Settings {
   if (size <= smallClusterSize) return settings;
@@ -120,13 +118,16 @@ export function settingsForSize(settings: Settings, size: number): Settings {
   };
 }
 
-/** @throws InvariantViolation naming the first setting that cannot work. */
+/** @throws InvariantViolation naming the first invalid setting. */
 export function checkSettings(settings: Settings): void {
   const { electionTimeoutTicks, priority, trailingEntries, quietTicks, ...others } = settings;
   const { leaseReads, promptCommits = false, ...numbers } = others;
   const { min, max } = electionTimeoutTicks;
   for (const [name, value] of Object.entries({ priority, trailingEntries, quietTicks })) {
-    assert(Number.isSafeInteger(value) && value >= 0, `${name} must be a whole number: ${value}`);
+    assert(
+      Number.isSafeInteger(value) && value >= 0,
+      `${name} must be a non-negative integer: ${value}`,
+    );
   }
   for (const [name, value] of Object.entries({ leaseReads, promptCommits })) {
     assert(typeof value === 'boolean', `${name} must be true or false: ${value}`);
@@ -137,10 +138,7 @@ export function checkSettings(settings: Settings): void {
       `${name} must be a positive integer: ${value}`,
     );
   }
-  assert(
-    max >= 2 * min,
-    `electionTimeoutTicks: T is at most half of max, so max ${max} must be at least ${2 * min}`,
-  );
+  assert(max >= 2 * min, `electionTimeoutTicks.max ${max} must be at least ${2 * min} (twice min)`);
   assert(
     settings.heartbeatTicks < min,
     `heartbeatTicks ${settings.heartbeatTicks} must be below electionTimeoutTicks.min ${min}`,

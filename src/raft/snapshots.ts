@@ -6,14 +6,14 @@
  * core compacts the log, but keeps some entries before the snapshot's end for followers that are a
  * little behind.
  *
- * A follower receives a snapshot in parts, and answers each part once it is durable. After the last
- * part, the snapshot replaces the log. If the log already has the snapshot's last entry, it also
+ * A follower receives a snapshot in chunks, and answers each chunk once it is durable. After the last
+ * chunk, the snapshot replaces the log. If the log already has the snapshot's last entry, it also
  * has everything before that (log matching property). Then nothing is replaced, and later entries
  * stay.
  *
- * The leader reads one part through its driver, sends it, and waits for the answer before it reads
- * the next. So a slow follower delays no other follower and no heartbeat. Each answer names the
- * offset that the follower expects. If the follower lost or missed a part, the leader continues
+ * The leader reads one chunk through its driver, sends it, and waits for the response before it reads
+ * the next. So a slow follower delays no other follower and no heartbeat. Each response names the
+ * offset that the follower expects. If the follower lost or missed a chunk, the leader continues
  * from there. (Figure 13)
  */
 
@@ -61,7 +61,8 @@ export function createSnapshots(latest: SnapshotMeta | null): Snapshots {
 }
 
 /**
- * While a snapshot is being sent, the limits for the next one grow by this factor, because it would replace the first.
+ * While a snapshot is being sent, the snapshot thresholds are multiplied by this factor, because a new snapshot would
+ * replace the one in transit.
  */
 const patienceWhileSending = 8;
 
@@ -75,7 +76,7 @@ function isSending(state: RaftState<unknown>): boolean {
   );
 }
 
-/** Whether enough was handed out to be applied since the last snapshot. */
+/** Whether the entries passed to the driver since the last snapshot reach either snapshot threshold. */
 function isDue(
   { snapshots, settings, applyingIndex }: RaftState<unknown>,
   patience: number,
@@ -92,7 +93,7 @@ export function wantSnapshot({ snapshots, settings }: RaftState<unknown>, isUrge
   snapshots.bytesSince = Math.max(snapshots.bytesSince, dueBytes);
 }
 
-/** Asks for a snapshot of what has just been handed out to be applied, if one is due. */
+/** Requests a snapshot at `applyingIndex`, if one is due. */
 export function takeSnapshot(
   state: RaftState<unknown>,
 ): Extract<Effect<unknown>, { kind: 'takeSnapshot' }> | null {
@@ -101,13 +102,13 @@ export function takeSnapshot(
   if (applyingIndex <= (snapshots.latest?.index ?? 0)) return null;
   if (isSending(state) && !isDue(state, patienceWhileSending)) return null;
   if (snapshots.taking !== null || snapshots.installing !== null) return null;
-  // A snapshot must contain only what survives a crash of this node.
+  // A snapshot must cover only entries that are durable on this node.
   if (state.durability.durableIndex < applyingIndex || !isHardStateDurable(state)) return null;
   const term = termAt(state.log, applyingIndex);
-  assert(term !== null, 'what was handed out to be applied is in the log');
+  assert(term !== null, 'the applying index must be within the log');
   const snapshot = { index: applyingIndex, term, membership: membershipAt(state, applyingIndex) };
   snapshots.taking = snapshot;
-  // If a snapshot that is due by bytes fails, its entries still count towards `snapshotEntries`.
+  // If a snapshot triggered by `snapshotBytes` fails, its entries still count towards `snapshotEntries`.
   if (applyingIndex - snapshots.askedIndex >= state.settings.snapshotEntries) {
     snapshots.askedIndex = applyingIndex;
   }
@@ -115,7 +116,7 @@ export function takeSnapshot(
   return { kind: 'takeSnapshot', snapshot };
 }
 
-/** The requested snapshot is durable, so the log can drop entries well before its end. */
+/** Records that the requested snapshot is durable, and compacts the log except for the trailing entries. */
 export function noteSnapshotTaken(state: RaftState<unknown>, index: LogIndex): void {
   const { snapshots, settings, log } = state;
   const { taking } = snapshots;
@@ -140,7 +141,7 @@ export function noteSnapshotFailed(state: RaftState<unknown>, index: LogIndex): 
 }
 
 /**
- * Handles a part of a snapshot from the current term's leader. The numbers are the steps of Figure
+ * Handles a snapshot chunk from the current term's leader. The numbers are the steps of Figure
  * 13. Step 6 comes early here, so that a follower need not receive a snapshot of entries that it has.
  */
 export function acceptSnapshot(state: RaftState<unknown>, message: SnapshotRequest): void {
@@ -151,11 +152,11 @@ export function acceptSnapshot(state: RaftState<unknown>, message: SnapshotReque
   const isCovered =
     snapshot.index <= state.commitIndex ||
     (snapshot.index > log.baseIndex && termAt(log, snapshot.index) === snapshot.term);
-  // Up to here the log equals the leader's, so a snapshot with another entry there is impossible.
+  // The log matches the leader's up to `verifiedIndex`, so a correct snapshot cannot conflict with that prefix.
   const contradicts = !isCovered && snapshot.index <= state.verifiedIndex;
   if (contradicts) return drop(state, message, 'impossible');
 
-  // 1. Refuse a request of an older term. `receive` in dispatch.ts has done this already.
+  // 1. Reject a request of an older term. `receive` in dispatch.ts has done this already.
   hearLeader(state, message.from);
 
   // 6. If the log has the snapshot's last entry, keep the log and respond.
@@ -166,10 +167,10 @@ export function acceptSnapshot(state: RaftState<unknown>, message: SnapshotReque
     return sendWhenDurable(state, installed, snapshot.index);
   }
 
-  // A write holds only one part. If the next write has one already, the leader must send this again.
+  // A write holds only one chunk. If the next write has one already, the leader must send this again.
   if (durability.snapshotChunk !== null) return drop(state, message, 'stale');
 
-  // 2. A new snapshot begins at offset 0, and each later part must follow the one before.
+  // 2. A new snapshot begins at offset 0, and each later chunk must follow the one before.
   const { receiving } = snapshots;
   const isSame =
     receiving?.snapshot.index === snapshot.index && receiving.snapshot.term === snapshot.term;
@@ -179,7 +180,7 @@ export function acceptSnapshot(state: RaftState<unknown>, message: SnapshotReque
     return sendWhenDurable(state, expects);
   }
 
-  // 3, 4. Write the data. If it is not the last part, respond and wait for more.
+  // 3, 4. Write the data. If it is not the last chunk, respond and wait for more.
   const chunk = { snapshot, offset, data, isLast };
   if (!isLast) {
     const nextOffset = offset + data.length;
@@ -196,7 +197,7 @@ export function acceptSnapshot(state: RaftState<unknown>, message: SnapshotReque
 
 /**
  * Skips bytes that the follower already has from an earlier snapshot. Under load, the leader may
- * replace a large snapshot before all of it has arrived. Without this, it would start again for ever.
+ * replace a large snapshot before all of it has arrived. Without this, the transfer could restart forever.
  */
 export function skipKnown(
   { snapshots }: RaftState<unknown>,
@@ -248,7 +249,7 @@ export function takeRestore(
   return { kind: 'restore', snapshot };
 }
 
-/** Asks the driver to read the next part, if the last one was answered. */
+/** Asks the driver to read the next chunk, if the last one was answered. */
 export function requestPart(state: RaftState<unknown>, progress: Progress): void {
   const { mode, peer } = progress;
   if (mode.kind !== 'snapshot' || mode.phase !== 'idle') return;
@@ -258,12 +259,13 @@ export function requestPart(state: RaftState<unknown>, progress: Progress): void
     peer,
     snapshotIndex: mode.snapshot.index,
     offset: mode.offset,
-    // One byte is enough to ask which offset the follower expects, whether it has the large part or not.
+    // Instead of retransmitting a large chunk, send one byte. The response reports the offset that the follower
+    // expects.
     maxBytes: mode.isLargeSent ? 1 : state.settings.maxSnapshotChunkBytes,
   });
 }
 
-/** The driver has read a part. Sends it if it is still needed. */
+/** The driver has read a chunk. Sends it if it is still needed. */
 export function sendPart(
   state: RaftState<unknown>,
   leader: Leader,
@@ -311,7 +313,7 @@ export function preferSnapshot(state: RaftState<unknown>, leader: Leader, peer: 
   if (modeOf(progress, latest.index) === null) becomeSnapshot(progress, latest);
 }
 
-/** Records the offset that a follower expects. False if the answer is stale. */
+/** Records the offset that a follower expects. False if the response is stale. */
 export function notePartAnswered(progress: Progress, message: SnapshotResponse): boolean {
   const { mode } = progress;
   const isAwaited =
@@ -327,8 +329,8 @@ export function notePartAnswered(progress: Progress, message: SnapshotResponse):
 }
 
 /**
- * Reads and sends a part again if no answer comes in time; for a large part, only its first byte. The wait is longer if
- * the follower has answered nothing else sent since then, because the part may still be on its way.
+ * Retransmits a chunk that is not acknowledged in time; for a large chunk, only its first byte. The timeout is extended
+ * while the follower has not responded to any later message, because the chunk may still be in transit.
  */
 export function tickSnapshot(
   { ticksSinceAnswer }: Progress,

@@ -28,15 +28,15 @@ import type {
 /** Follows the leader of the current term. */
 export interface Follower {
   readonly kind: 'follower';
-  /** The leader of the current term, or null before it was heard. */
+  /** The leader of the current term, or null until a message from it arrives. */
   leader: NodeId | null;
   /** This node's reads that wait for a read index from the leader; see reads.ts. */
   readonly reads: FollowerRead[];
-  /** Ticks since the latest request was first sent. */
+  /** Ticks since the latest read index request was first sent. */
   ticksSinceReadRequest: number;
 }
 
-/** A follower's read. The leader's answer to request `sequence` or to a later one completes it. */
+/** A follower's read. The leader's response to request `sequence` or to a later one completes it. */
 export interface FollowerRead {
   readonly requestId: RequestId;
   sequence: number | null;
@@ -49,7 +49,7 @@ export interface PreCandidate {
   readonly firstRound: number;
   /** The nodes that would vote for this one, itself included. */
   readonly granted: NodeId[];
-  /** Whether the node asks one voter at a time, until one answers; see timing/trials.ts. */
+  /** Whether the node is probing: asking one voter at a time until one responds. See timing/trials.ts. */
   isTrial?: boolean;
   ticksSinceRequest: number;
 }
@@ -57,11 +57,11 @@ export interface PreCandidate {
 /** Asks for votes in the current term. (Paper 5.2) */
 export interface Candidate {
   readonly kind: 'candidate';
-  /** Whether the leader asked for this campaign. */
+  /** Whether this election was started by a leadership transfer. */
   readonly isTransfer: boolean;
   /** The nodes that voted for this one. Its own vote is added once it is durable. */
   readonly granted: NodeId[];
-  /** The nodes that refused their vote. */
+  /** The nodes that denied this candidate their vote. */
   readonly refused: NodeId[];
   /** Each voter's *match hint*: the last index at which its log can agree with this one. */
   readonly matchHints: { readonly peer: NodeId; readonly index: LogIndex }[];
@@ -79,7 +79,7 @@ export interface Leader {
   readonly termStart: LogIndex;
   /** Size of the uncommitted entries, in bytes. */
   uncommittedBytes: number;
-  /** Whether the driver was told that this node leads. It then passes on waiting requests. */
+  /** Whether the election win has been reported to the driver, which then submits its queued requests. */
   isAnnounced: boolean;
   /** Whether the next drain sends commit hints to followers that lack only the commit index. */
   hintDue: boolean;
@@ -87,17 +87,17 @@ export interface Leader {
   // Reads, and the rounds that confirm them; see reads.ts.
   /** Reads that wait for confirmation, in order of arrival. */
   readonly reads: PendingRead[];
-  /** Counts rounds. A response to round r shows that this node was leader after r began. */
+  /** The round counter. A response to round r proves that its sender still followed this leader after r began. */
   round: number;
-  /** Whether the next drain begins a round that asks every follower. */
+  /** Whether the next drain starts a round that contacts every follower. */
   broadcastDue: boolean;
   /** When the latest rounds began, oldest first, to measure round trips and leases. */
   readonly roundStarts: RoundStart[];
-  /** Another node was told to campaign in this term, so leases are no longer safe. */
+  /** Set once TimeoutNow has been sent in this term, after which lease reads are unsafe. */
   isLeaseVoid: boolean;
 
   // Timing; see timing/heartbeats.ts and timing/adaptive-timeout.ts.
-  /** Ticks since the last round that asked every follower. */
+  /** Ticks since the last round that contacted every follower. */
   ticksSinceBroadcast: number;
   /** The commit hint interval: the longest time without a message to a follower, in ticks. */
   intervalTicks: number;
@@ -111,7 +111,7 @@ export interface Leader {
   // Changes of membership and of leadership.
   /** The membership change that waits for new voters to catch up; see membership-change.ts. */
   change: MembershipChange | null;
-  /** The transfer of leadership under way, or null; see transfer.ts. */
+  /** The leadership transfer in progress, or null; see transfer.ts. */
   transfer: Transfer | null;
   /** When the last transfer ended, or leadership began, in ticks. */
   transferEndTicks: number;
@@ -135,21 +135,21 @@ export type ReadOrigin =
 export interface RoundStart {
   /** The round's number. */
   readonly round: number;
-  /** The value of `RaftState.ticks` then. */
+  /** The value of `RaftState.ticks` when the round began. */
   readonly ticks: number;
 }
 
-/** A change of membership before it is in the log. */
+/** A requested membership change that has not been appended to the log yet. */
 export interface MembershipChange {
   readonly requestId: RequestId;
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
-  /** New voters whose logs are not complete enough yet. */
+  /** New voters that have not caught up yet. */
   readonly catchUps: CatchUp[];
 }
 
 /**
- * A new voter's progress. It catches up in rounds, each up to the log's end at its start. (4.2.1)
+ * A new voter's catch-up progress. Each round replicates the entries that the log held when the round began. (4.2.1)
  */
 export interface CatchUp {
   readonly peer: NodeId;
@@ -164,21 +164,21 @@ export interface CatchUp {
   idleTicks: number;
 }
 
-/** A transfer of leadership under way. */
+/** A leadership transfer in progress. */
 export interface Transfer {
-  /** Null when the leader itself decided to hand over. */
+  /** Null if the leader started the transfer on its own initiative. */
   readonly requestId: RequestId | null;
   readonly target: NodeId;
   /** Ticks since the transfer began. */
   ticks: number;
-  /** Ticks since the target was told to campaign; null while it lacks entries. */
+  /** Ticks since TimeoutNow was sent to the target; null while the target is catching up. */
   ticksSinceTold: number | null;
 }
 
 /** A node's role, with the data of that role. (Paper 5.1) */
 export type Role = Follower | PreCandidate | Candidate | Leader;
 
-/** Undecided proposals of one leadership, at consecutive indices; see proposals.ts. */
+/** Pending proposals from one term, at consecutive indices; see proposals.ts. */
 export interface ProposalRun {
   readonly term: Term;
   /** The index of the first of `requestIds`. */
@@ -190,9 +190,9 @@ export interface ProposalRun {
 export interface Write {
   readonly token: WriteToken;
   readonly hardState: HardState | null;
-  /** The log is durable up to here once this write is, unless it is truncated before that. */
+  /** The durable index once this write completes. It is lowered if the log is truncated in the meantime. */
   lastIndex: LogIndex;
-  /** The size of its entries. */
+  /** The size of the write's entries, in bytes. */
   readonly bytes: number;
   /** The snapshot, received from the leader, that this write completes, or null. */
   readonly installs: SnapshotMeta | null;
@@ -201,20 +201,20 @@ export interface Write {
 /** The durable state and the writes in flight; see durability.ts. */
 export interface Durability {
   nextToken: WriteToken;
-  /** Oldest first. */
+  /** The writes not yet reported as durable, oldest first. */
   readonly inFlight: Write[];
-  /** The size of the entries in them. */
+  /** The total size of the entries in `inFlight`, in bytes. */
   inFlightBytes: number;
   durableHardState: HardState;
-  /** The current log is durable up to here. */
+  /** The highest index of the current log that is durable. */
   durableIndex: LogIndex;
-  /** The newest term and vote that were handed to the driver. */
+  /** The latest term and vote submitted to the driver for writing. */
   handedHardState: HardState;
-  /** Entries up to here were handed to the driver. */
+  /** The highest index submitted to the driver for writing. */
   submittedIndex: LogIndex;
-  /** The next write must first delete the entries from here on; or null. */
+  /** The index from which the next write must first delete entries, or null. */
   truncateFrom: LogIndex | null;
-  /** The part of a snapshot that the next write contains, or null. */
+  /** The snapshot chunk that the next write contains, or null. */
   snapshotChunk: SnapshotChunk | null;
 }
 
@@ -225,19 +225,19 @@ export interface Snapshots {
   /** The snapshot that the driver was asked to take, or null. */
   taking: SnapshotMeta | null;
   /**
-   * `snapshotEntries` counts from here: the end of the last snapshot that was taken or received, or
-   * that was requested because of `snapshotEntries`.
+   * The index from which `snapshotEntries` is counted: the end of the last snapshot that was taken, received, or
+   * requested because of `snapshotEntries`.
    */
   askedIndex: LogIndex;
-  /** Size of the entries applied since the last one was requested or received, in bytes. */
+  /** Size of the entries applied since the last snapshot was requested or received, in bytes. */
   bytesSince: number;
   /** The snapshot that the leader is sending, and the next expected offset. */
   receiving: {
     readonly snapshot: SnapshotMeta;
-    /** In bytes. */
+    /** The byte offset of the next expected chunk. */
     nextOffset: number;
   } | null;
-  /** A complete snapshot that is not durable yet, or not yet handed out to be restored. */
+  /** A complete snapshot that is not durable yet, or not yet passed to the driver to restore. */
   installing: { readonly snapshot: SnapshotMeta; isDurable: boolean } | null;
 }
 
@@ -246,7 +246,7 @@ export interface Outbox<Command> {
   effects: Effect<Command>[];
   /** Messages that wait until all writes so far are durable. */
   gated: Message<Command>[];
-  /** Reads with a known index, which wait until that index is handed out to be applied. */
+  /** Reads with a known index, which wait until that index is passed to the driver to apply. */
   readonly readsReady: { readonly requestId: RequestId; readonly index: LogIndex }[];
 }
 
@@ -269,22 +269,22 @@ export interface RaftState<Command> {
   readonly durability: Durability;
   readonly snapshots: Snapshots;
 
-  // The volatile state of Figure 2. That of a leader is in `role`.
+  // The volatile state of Figure 2. Leader-only state is in `role`.
   /** The highest entry known to be committed. */
   commitIndex: LogIndex;
   /**
-   * The highest entry handed out to be applied. (Figure 2: `lastApplied`, which is two fields here,
+   * The highest entry passed to the driver to apply. (Figure 2: `lastApplied`, which is two fields here,
    * because the driver may apply entries later)
    */
   applyingIndex: LogIndex;
   /** The highest entry that the driver has reported as applied. (Figure 2: `lastApplied`) */
   appliedIndex: LogIndex;
 
-  // What this node knows of the current term's leader.
-  /** The leader of the current term, even if it is no longer heard. */
+  // State about the current term's leader.
+  /** The leader of the current term, even if contact with it has been lost. */
   termLeader: NodeId | null;
   /**
-   * Up to here the log is known to equal that of the current leader. Entries beyond it may be left
+   * The highest index known to match the current leader's log. Entries beyond it may be left
    * over from an older term, so the leader's commit index says nothing about them. (Figure 2:
    * "index of last new entry", here the greatest one of the term)
    */
@@ -296,35 +296,35 @@ export interface RaftState<Command> {
   role: Role;
 
   // Time; see timing/.
-  /** Ticks since a leader was heard, a vote was granted, or a campaign began. */
+  /** Ticks since this node heard from a leader, granted a vote, or started an election. */
   electionElapsedTicks: number;
-  /** A new random value for each wait, so that nodes rarely campaign together. (Paper 5.2) */
+  /** The randomized timeout, chosen anew at each timer reset so that split votes are rare. (Paper 5.2) */
   electionTimeoutTicks: number;
   /**
-   * How often this node has begun a pre-vote, or let another node go first, since it last knew a
-   * leader; see timing/backoff.ts.
+   * The number of pre-votes that this node has started, or yielded to another node, since it last knew a leader; see
+   * timing/backoff.ts.
    */
   campaigns: number;
-  /** The requests for pre-votes since the last answer in time; see timing/trials.ts. */
+  /** The number of pre-vote requests sent since the last timely response; see timing/trials.ts. */
   unansweredPreVotes: number;
   /** T, the shortest election timeout, adapted to the network; see timing/adaptive-timeout.ts. */
   electionTicks: number;
-  /** How long an answer of each peer may take, as the driver has reported; see timing/links.ts. */
+  /** Per-peer response timeouts reported by the driver; see timing/links.ts. */
   links: { readonly peer: NodeId; readonly ticks: number }[];
   /** The longest recent stall of this process. It decays; see timing/adaptive-timeout.ts. */
   stallTicks: number;
-  /** The least T that seems to prevent false alarms. It decays; see timing/adaptive-timeout.ts. */
+  /** A decaying lower bound on `electionTicks`, raised by spurious timeouts; see timing/adaptive-timeout.ts. */
   alarmTicks: number;
   /** When the latest pre-votes began, oldest first, to measure round trips. */
   readonly preVoteStarts: RoundStart[];
   /** Ticks since this node was started. This is the core's clock. */
   ticks: number;
-  /** When a leader of any term was last heard. A restart counts as such, because of leases. */
+  /** The tick of the last contact with a leader of any term. A restart counts as contact, to keep leases safe. */
   leaderHeardTicks: number;
 
-  /** Numbers this node's requests for a read index. */
+  /** The sequence number of this node's latest read index request. */
   readSequence: number;
-  /** Numbers this node's pre-votes and their repetitions. */
+  /** The round number of this node's latest pre-vote request. Retries increment it too. */
   preVoteRound: number;
   readonly random: Random;
 

@@ -1,9 +1,9 @@
 /**
- * Handing over leadership. (Dissertation 3.10)
+ * Leadership transfer. (Dissertation 3.10)
  *
- * The leader stops accepting proposals, brings the target's log up to date, and tells the target to
- * campaign at once. The other nodes may vote for it although they hear a leader. If the target has
- * not taken over within an election timeout, the leader continues as before.
+ * The leader stops accepting proposals, brings the target's log up to date, and sends it TimeoutNow, so that it starts
+ * an election immediately. The other nodes may vote for it even though they have a live leader. If the target has not
+ * become leader within an election timeout, the transfer is aborted.
  */
 
 import { isDiskBehind } from './durability.ts';
@@ -17,10 +17,10 @@ import { silenceLimit } from './timing/heartbeats.ts';
 import { linkTicks } from './timing/links.ts';
 import type { NodeId, RequestId } from './types.ts';
 
-/** After an election or a transfer, a leader waits this many T before it hands over by itself. */
+/** After an election or a transfer, a leader waits this many election timeouts before an automatic transfer. */
 const timeoutsBetweenTransfers = 4;
 
-/** Hands over to the given voter, or to the best one if `wanted` is null; or refuses. */
+/** Starts a transfer to the requested voter, or to the best one if `requested` is null. Rejects an invalid target. */
 export function transferLeadership(
   state: RaftState<unknown>,
   requestId: RequestId,
@@ -31,7 +31,7 @@ export function transferLeadership(
   const invalid = (problem: string): void =>
     refuse(state, requestId, { kind: 'invalid', definite: true, problem });
   const target = wanted ?? bestSuccessor(state, leader);
-  if (target === null) return invalid('there is no voter to hand over to');
+  if (target === null) return invalid('there is no voter to transfer leadership to');
   if (target === state.id) return invalid(`${target} is the leader already`);
   const { voters } = membershipInEffect(state);
   if (!voters.includes(target)) return invalid(`${target} is not a voter`);
@@ -63,7 +63,7 @@ function bestSuccessor(state: RaftState<unknown>, leader: Leader): NodeId | null
   return readySuccessor(state, leader) ?? closest?.peer ?? null;
 }
 
-/** Tells the target to campaign once it has the complete log. With a shorter log, it could not win. */
+/** Sends TimeoutNow once the target has the complete log. With a shorter log, it could not win. */
 export function advanceTransfer(state: RaftState<unknown>, leader: Leader): void {
   const { transfer } = leader;
   if (transfer === null || transfer.ticksSinceTold !== null) return;
@@ -83,7 +83,7 @@ function sendTimeoutNow(state: RaftState<unknown>, leader: Leader, transfer: Tra
   });
 }
 
-/** Repeats the message to the target, and gives up after an election timeout. */
+/** Retransmits TimeoutNow, and aborts the transfer after an election timeout. */
 export function tickTransfer(state: RaftState<unknown>, leader: Leader): void {
   const { transfer } = leader;
   if (transfer === null) return preferSuccessor(state, leader);
@@ -122,7 +122,7 @@ export function settleTransfer(
 }
 
 /**
- * Hands leadership to a healthy voter of higher priority, or to any healthy one if this node's disk
+ * Transfers leadership to a healthy voter of higher priority, or to any healthy one if this node's disk
  * delays the clients. The voter must be reachable and have all committed entries, and the leader
  * tries this rarely, so that a preference never costs availability.
  */
@@ -134,7 +134,7 @@ function preferSuccessor(state: RaftState<unknown>, leader: Leader): void {
   if (preferred !== undefined) startTransfer(leader, null, preferred.peer);
 }
 
-/** Whether most entries that wait for this node's disk are committed: other disks are faster. */
+/** Whether this node's disk is the bottleneck: most of its unwritten entries are already committed by faster peers. */
 function isDiskSlowest(state: RaftState<unknown>, leader: Leader): boolean {
   const { maxUncommittedEntries, maxUncommittedBytes } = state.settings;
   return (

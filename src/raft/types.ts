@@ -1,7 +1,7 @@
 /**
  * The vocabulary of the protocol: terms, indices, node ids, log entries.
  *
- * Numbers that mean different things are branded, so that the compiler refuses a term where an
+ * Numbers that mean different things are branded, so that the compiler rejects a term where an
  * index is meant. A brand costs nothing at run time.
  */
 
@@ -19,12 +19,12 @@ export type LogIndex = number & { readonly [brand]: 'LogIndex' };
 export type NodeId = string & { readonly [brand]: 'NodeId' };
 
 /**
- * Names one request that a driver handed to its core. The driver chooses the id and the core only
+ * Identifies one request that a driver handed to its core. The driver chooses the id and the core only
  * returns it. An id must not be used again while its first request is undecided.
  */
 export type RequestId = number & { readonly [brand]: 'RequestId' };
 
-/** Names one `persist` effect. Later writes have greater tokens. */
+/** Identifies one `persist` effect. Later writes have greater tokens. */
 export type WriteToken = number & { readonly [brand]: 'WriteToken' };
 
 /** Converts a number to a term, without a check. */
@@ -39,14 +39,14 @@ export const asRequestId = (value: number): RequestId => value as RequestId;
 export const asWriteToken = (value: number): WriteToken => value as WriteToken;
 
 /**
- * The earlier of two log positions. It and `later` avoid `Math.min` and `Math.max`, whose result V8
+ * The smaller of two log indices. It and `maxIndex` avoid `Math.min` and `Math.max`, whose result V8
  * may store as a double. Once a field has held a double, every access to it costs more.
  */
 export const earlier = (a: LogIndex, b: LogIndex): LogIndex => (a < b ? a : b);
 export const later = (a: LogIndex, b: LogIndex): LogIndex => (a > b ? a : b);
 
 /**
- * The same whole number, stored as a V8 small integer if it fits. Arithmetic with large numbers boxes
+ * Returns the same integer, stored as a V8 small integer if it fits. Arithmetic with large numbers boxes
  * even small results, and a field that once gets a boxed number boxes all later ones. So one boxed
  * index would spread to every entry and message.
  */
@@ -54,13 +54,13 @@ export function unboxed(whole: number): number {
   return Math.trunc(whole);
 }
 
-/** A client's command at its place in the log. */
+/** A log entry that carries a client's command. */
 export interface CommandEntry<Command> {
   readonly kind: 'command';
   readonly index: LogIndex;
-  /** The term of the leader that created the entry. Together with the index it names the entry. */
+  /** The term of the leader that created the entry. Together with the index it identifies the entry. */
   readonly term: Term;
-  /** The input of the state machine. The core never looks into it. */
+  /** The input of the state machine. It is opaque to the core. */
   readonly command: Command;
   /** Size of the command on the wire and on disk, in bytes, for flow control. */
   readonly bytes: number;
@@ -121,14 +121,14 @@ export interface SnapshotMeta {
   readonly membership: MembershipAt;
 }
 
-/** A part of a snapshot: the paper's "chunk". Only the driver knows what the bytes mean. */
+/** A chunk of a snapshot. Its bytes are opaque to the core. */
 export interface SnapshotChunk {
   /** Where the snapshot ends. (Figure 13: `lastIncludedIndex`, `lastIncludedTerm`) */
   readonly snapshot: SnapshotMeta;
   /** Where in the snapshot `data` begins, in bytes. */
   readonly offset: number;
   readonly data: Uint8Array;
-  /** Whether the snapshot ends with this part. (Figure 13: `done`) */
+  /** Whether the snapshot ends with this chunk. (Figure 13: `done`) */
   readonly isLast: boolean;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Cores and a network that a test controls completely: nothing moves by itself.
+ * Raft cores and a network under the test's full control: no tick or delivery happens automatically.
  *
  * The test also controls the disks. A node's writes wait until `sync` makes them
  * durable, unless the disk is instant (the default). A crash loses unsynced writes.
@@ -28,7 +28,7 @@ import {
 
 export type Command = string;
 
-/** One tick heartbeats and short timeouts keep the stories short. */
+/** One-tick heartbeats and short timeouts keep the tests short. */
 export const testSettings: Settings = {
   ...defaultSettings,
   electionTimeoutTicks: { min: 10, max: 20 },
@@ -57,21 +57,21 @@ export function entriesOf(terms: readonly number[], firstIndex = 1): Entry<Comma
   }));
 }
 
-/** One core, its disk, and everything that it has said. */
+/** One core, its simulated disk, and its recorded output. */
 export class TestNode {
   readonly id: NodeId;
   readonly voters: readonly NodeId[];
   readonly settings: Settings;
   instantDisk: boolean;
   raft: Raft<Command>;
-  /** What the disk would give back after a crash. */
+  /** The durable state, which survives a crash. */
   readonly durable: Disk;
   readonly #driver: Driver<Command>;
   /** All effects since the last `take`, in order; `send`s of gated messages appear when synced. */
   readonly effects: Effect<Command>[] = [];
   /** Messages that have left this node and are not delivered. */
   readonly outgoing: Message<Command>[] = [];
-  /** What the state machine remembers: every command, in order. */
+  /** The state machine's contents: every applied command, in order. */
   applied: { readonly index: number; readonly command: Command | null }[] = [];
   #nextRequestId = 1;
   #restarts = 0;
@@ -94,7 +94,7 @@ export class TestNode {
       disk: this.durable,
       step: (input) => this.raft.step(input),
       drain: () => this.raft.drain(),
-      // An instant disk syncs when all effects of a drain are carried out.
+      // An instant disk syncs when all effects of a drain are executed.
       isInstant: (work) => work === 'readSnapshot' || (work === 'takeSnapshot' && this.instantDisk),
       send: (message) => {
         this.effects.push({ kind: 'send', message });
@@ -119,7 +119,7 @@ export class TestNode {
     });
   }
 
-  /** Loses everything that is not on disk, and starts again. */
+  /** Discards all state that is not on disk, and restarts. */
   crash(): void {
     this.#restarts++;
     this.outgoing.length = 0;
@@ -243,7 +243,7 @@ export class TestNode {
     });
   }
 
-  /** The messages of one kind that have left since the last call. Removes all from the network. */
+  /** Returns the messages of one kind sent since the last call, and discards all undelivered messages. */
   takeSent<K extends Message<Command>['kind']>(kind: K): Extract<Message<Command>, { kind: K }>[] {
     const all = this.outgoing.splice(0);
     return all.filter((message): message is Extract<Message<Command>, { kind: K }> => {
@@ -288,7 +288,7 @@ export class TestCluster {
     this.#cut.clear();
   }
 
-  /** Delivers the messages that are on their way now; what is sent meanwhile waits. */
+  /** Delivers the messages currently in flight, but not those sent in response. */
   deliverRound(): number {
     const messages = this.nodes.flatMap((node) => node.outgoing.splice(0));
     for (const message of messages) {
@@ -298,14 +298,14 @@ export class TestCluster {
     return messages.length;
   }
 
-  /** Delivers until nothing is on its way. */
+  /** Delivers messages until none is in flight. */
   settle(): void {
     for (let round = 0; this.deliverRound() > 0; round++) {
       assert.ok(round < 1000, 'the cluster does not come to rest');
     }
   }
 
-  /** Delivers round by round until it is so. */
+  /** Delivers messages round by round until the condition holds. */
   deliverUntil(isSo: () => boolean): void {
     for (let round = 0; !isSo(); round++) {
       assert.ok(round < 1000, 'it does not come to that');
@@ -313,7 +313,7 @@ export class TestCluster {
     }
   }
 
-  /** Time passes for everybody, and messages arrive within each tick. */
+  /** Ticks all nodes, delivering all messages within each tick. */
   run(ticks: number): void {
     for (let i = 0; i < ticks; i++) {
       for (const node of this.nodes) node.tick();
@@ -335,7 +335,7 @@ export class TestCluster {
   }
 }
 
-/** What most tests do not care about. */
+/** Defaults for message fields that most tests ignore. */
 const defaults = {
   voteRequest: { isTransfer: false },
   appendRequest: { electionTicks: testSettings.electionTimeoutTicks.min },
@@ -345,7 +345,7 @@ const defaults = {
 
 type Filled = 'from' | 'to' | 'isTransfer' | 'electionTicks' | 'priority';
 
-/** A message with the envelope filled in, and with what most tests do not care about. */
+/** Builds a message, filling in the envelope and the default fields. */
 export function message<M extends Message<Command>>(
   from: string,
   to: string,

@@ -47,8 +47,8 @@ test('an entry is committed once a majority has it, the leader included (5.3)', 
   assert.equal(leader.commitIndex, 2);
 });
 
-test('entries of older terms are not committed by counting, only with one of the own (5.4.2)', () => {
-  // Everybody has all of the log up to index 3, of term 2; the leader is of term 3.
+test('entries from older terms are committed only together with a current-term entry (5.4.2)', () => {
+  // All nodes have the log up to index 3, from term 2. The leader's term is 3.
   const leader = leaderWith([1, 2, 2], 3);
   for (const voter of five.slice(1)) leader.receive(accepted(voter, 3, 3));
   assert.equal(leader.commitIndex, 0);
@@ -58,7 +58,7 @@ test('entries of older terms are not committed by counting, only with one of the
   assert.equal(leader.commitIndex, 4, 'with the no-op of term 3 everything before is committed');
 });
 
-test('Figure 8: an entry on a majority, but of an older term, can be lost, so is not committed', () => {
+test('Figure 8: an older-term entry on a majority is not committed, because it can be overwritten', () => {
   // (c): S1 was leader of term 2, and again of term 4. Its entry (2, 2) is on S1, S2, S3.
   const s1 = leaderWith([1, 2], 4);
   s1.receive(accepted('n2', 4, 2));
@@ -103,7 +103,7 @@ test('Figure 8: an entry on a majority, but of an older term, can be lost, so is
   assert.equal(s3.takeSent('voteResponse')[0]?.granted, false);
 });
 
-test('a leader counts itself only for what its own disk has (10.2.1)', () => {
+test('a leader counts itself towards a quorum only for entries on its own disk (10.2.1)', () => {
   const leader = leaderWith([], 1, three);
   leader.instantDisk = false;
   leader.receive(accepted('n2', 1, 1));
@@ -118,7 +118,7 @@ test('a leader counts itself only for what its own disk has (10.2.1)', () => {
   assert.equal(leader.commitIndex, 2);
 });
 
-test('a majority of the others commits even while the own disk is slow', () => {
+test("a quorum of followers commits an entry while the leader's disk is slow", () => {
   const leader = leaderWith([], 1, three);
   leader.instantDisk = false;
   leader.propose('a');
@@ -127,7 +127,7 @@ test('a majority of the others commits even while the own disk is slow', () => {
   assert.equal(leader.commitIndex, 2);
 });
 
-test('a leader whose disk hangs does not fill its memory, and hands over', () => {
+test('a leader with a stalled disk bounds its memory use and transfers leadership', () => {
   const settings = { ...testSettings, maxUncommittedBytes: 20 };
   const cluster = TestCluster.of(three, { settings });
   const leader = cluster.elect('n1');
@@ -146,7 +146,7 @@ test('a leader whose disk hangs does not fill its memory, and hands over', () =>
   assert.equal(next.applied.at(-1)?.command, 'b');
 });
 
-test('a winner may overwrite uncommitted entries of a higher term (5.4.1)', () => {
+test('a new leader may overwrite uncommitted entries of a higher term than its last entry (5.4.1)', () => {
   // n3 has an entry of term 2 that nobody else has; n1 wins term 3 without it.
   const n1 = new TestNode('n1', three, { hardState: { term: 2 }, log: [1] });
   const n2 = new TestNode('n2', three, { hardState: { term: 2 }, log: [1] });
@@ -170,7 +170,7 @@ test('committed entries are applied once, in order, on every node', () => {
   }
 });
 
-test('a proposal is answered where it was made, with the entry that it became', () => {
+test("the proposing node reports a proposal's request ID with its applied entry", () => {
   const cluster = TestCluster.of(three);
   const leader = cluster.elect('n1');
   leader.effects.length = 0;
@@ -190,7 +190,7 @@ test('a proposal is answered where it was made, with the entry that it became', 
   }
 });
 
-test('a follower refuses proposals and names the leader', () => {
+test("a follower rejects proposals and reports the leader's ID", () => {
   const cluster = TestCluster.of(three);
   cluster.elect('n1');
   const follower = cluster.node('n2');
@@ -202,11 +202,11 @@ test('a follower refuses proposals and names the leader', () => {
   });
 });
 
-test('proposals are refused once a later leader has committed an entry instead', () => {
+test('pending proposals are rejected as superseded once a later leader commits an entry', () => {
   const cluster = TestCluster.of(three);
   const old = cluster.elect('n1');
   cluster.isolate('n1');
-  // More than the next leader will add to the log.
+  // Propose more entries than the next leader will append.
   const lost = ['a', 'b', 'c', 'd'].map((command) => old.propose(command));
   cluster.run(6 * testSettings.electionTimeoutTicks.max);
   assert.equal(old.role === 'leader', false);
@@ -223,10 +223,10 @@ test('proposals are refused once a later leader has committed an entry instead',
   assert.equal(old.raft.status().pendingProposals, 0);
 });
 
-test('a proposal that outlives its leader is answered when its entry is committed after all', () => {
+test("a deposed leader's proposal succeeds if the next leader commits its entry", () => {
   const cluster = TestCluster.of(three);
   const old = cluster.elect('n1');
-  // n2 receives the entry, but its ack is lost, and so is the leader for a while.
+  // n2 receives the entry, but its ack is lost and the leader is partitioned for a while.
   cluster.cut('n2', 'n1');
   cluster.cut('n1', 'n3');
   cluster.cut('n3', 'n1');

@@ -14,14 +14,14 @@ import { TestCluster, TestNode, testSettings } from './cluster.ts';
 
 const three = ['n1', 'n2', 'n3'];
 
-test('step only changes memory; drain hands over everything once', () => {
+test('step only changes memory, and drain returns each effect once', () => {
   const node = new TestNode('n1', three);
   for (let i = 0; i < testSettings.electionTimeoutTicks.max; i++) node.raft.step({ kind: 'tick' });
   assert.notEqual(node.raft.drain().length, 0);
   assert.deepEqual(node.raft.drain(), []);
 });
 
-test('however many inputs were stepped: one write, and one append for each peer', () => {
+test('drain batches any number of inputs into one write and one append per peer', () => {
   const cluster = TestCluster.of(three);
   const leader = cluster.elect('n1');
   const random = createRandom(1);
@@ -53,7 +53,7 @@ test('however many inputs were stepped: one write, and one append for each peer'
   }
 });
 
-/** Inputs as a driver of one node would give them, from a seed. */
+/** Seeded random inputs for a single-node cluster. */
 function* inputs(seed: number, count: number): Generator<Input<string>> {
   const random = createRandom(seed);
   for (let i = 0; i < count; i++) {
@@ -81,7 +81,7 @@ function run(raft: Raft<string>, given: Iterable<Input<string>>): Effect<string>
   return out;
 }
 
-test('the same inputs give the same effects, byte for byte', () => {
+test('the core is deterministic: the same inputs produce identical effects', () => {
   const create = () =>
     Raft.create<string>({
       id: asNodeId('n1'),
@@ -94,7 +94,7 @@ test('the same inputs give the same effects, byte for byte', () => {
   assert.ok(once.length > 1000);
 });
 
-test('a core that was saved, carried as JSON and loaded goes on as if nothing had happened', () => {
+test('a core saved to JSON and loaded again behaves like the original', () => {
   const cluster = TestCluster.of(three);
   const leader = cluster.elect('n1');
   leader.propose('a');
@@ -106,7 +106,7 @@ test('a core that was saved, carried as JSON and loaded goes on as if nothing ha
   assert.deepEqual(copy.save(), leader.raft.save());
 });
 
-test('what save returns is a copy: later steps do not change it', () => {
+test('the state returned by Raft.save is unaffected by later steps', () => {
   const node = new TestNode('n1', ['n1']);
   const saved = node.raft.save();
   const before = JSON.stringify(saved);
@@ -115,7 +115,7 @@ test('what save returns is a copy: later steps do not change it', () => {
   assert.equal(JSON.stringify(saved), before);
 });
 
-test('the status of a leader shows where each follower stands', () => {
+test("a leader's status reports the progress of each follower", () => {
   const cluster = TestCluster.of(three);
   const leader = cluster.elect('n1');
   cluster.isolate('n3');

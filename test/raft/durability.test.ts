@@ -54,7 +54,7 @@ test('entries are acknowledged when they are durable, not before', () => {
   });
 });
 
-test('a repeated append is not acknowledged while the first is still being written', () => {
+test('a duplicate append is not acknowledged while the original is still being written', () => {
   const node = slowFollower();
   node.receive(append(5, [0, 0], [5]));
   node.receive(append(5, [0, 0], [5]));
@@ -65,7 +65,7 @@ test('a repeated append is not acknowledged while the first is still being writt
   assert.equal(node.takeSent('appendResponse').length, 1);
 });
 
-test('a heartbeat is answered at once while entries are being written, for what is durable', () => {
+test('during a write, a follower answers heartbeats immediately with its durable match index', () => {
   const node = slowFollower();
   node.receive(append(5, [0, 0], [5]));
   node.receive(heartbeat(5));
@@ -75,7 +75,7 @@ test('a heartbeat is answered at once while entries are being written, for what 
   assert.equal(node.takeSent('heartbeatResponse')[0]?.matchIndex, 1);
 });
 
-test('a new term is durable before any answer of that term', () => {
+test('a new term is persisted before the node responds in that term', () => {
   const node = slowFollower();
   node.receive(heartbeat(6));
   assert.deepEqual(node.outgoing, []);
@@ -84,7 +84,7 @@ test('a new term is durable before any answer of that term', () => {
   assert.equal(node.takeSent('heartbeatResponse')[0]?.term, 6);
 });
 
-test('one write carries all that changed: term and vote, truncation, entries', () => {
+test('a single write contains the new term and vote, the truncation and the entries', () => {
   const node = slowFollower([1, 2, 2], 5);
   node.effects.length = 0;
   node.raft.step({ kind: 'receive', message: append(6, [1, 1], [3, 3]) });
@@ -105,7 +105,7 @@ test('one write carries all that changed: term and vote, truncation, entries', (
   assert.equal(write?.messages.length, 2, 'and the messages that wait for it');
 });
 
-test('a write that completes after its entries were replaced does not count for the new ones', () => {
+test('a write that completes after its entries were replaced does not make the new entries durable', () => {
   const node = slowFollower([1], 5);
   node.receive(append(5, [1, 1], [5, 5, 5]));
   // Before the disk is done, the leader of term 6 replaces them.
@@ -120,7 +120,7 @@ test('a write that completes after its entries were replaced does not count for 
   );
 });
 
-test('after a crash a node has what it acknowledged, and truncated entries do not return', () => {
+test('acknowledged entries survive a crash, and truncated entries do not reappear', () => {
   const node = slowFollower([1, 2, 2], 5);
   node.receive(append(6, [1, 1], [6]));
   node.crash();
@@ -132,7 +132,7 @@ test('after a crash a node has what it acknowledged, and truncated entries do no
   assert.equal(node.term, 6);
 });
 
-test('after a failed write the node says so and nothing more, ever', () => {
+test('after a failed write, the core emits halt and sends no more messages', () => {
   const cluster = TestCluster.of(three);
   const leader = cluster.elect('n1');
   leader.instantDisk = false;
@@ -161,7 +161,7 @@ test('after a failed write the node says so and nothing more, ever', () => {
   assert.equal(leader.raft.status().haltReason, 'disk is full');
 });
 
-test('a driver that reports a write which was never handed out has a fault, and is told', () => {
+test('reporting an unknown write token as persisted throws', () => {
   const node = slowFollower();
   assert.throws(
     () => node.raft.step({ kind: 'persisted', token: asWriteToken(7) }),

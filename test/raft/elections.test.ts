@@ -74,7 +74,7 @@ test('nodes start as followers, and without a leader one of them becomes leader 
   for (const node of cluster.nodes) assert.equal(node.raft.status().leader, leader?.id);
 });
 
-test('a node that is the only voter leads at once, and serves', () => {
+test('a sole voter becomes leader immediately and serves requests', () => {
   const node = new TestNode('n1', ['n1']);
   node.tick(1);
   assert.equal(node.role, 'leader');
@@ -85,7 +85,7 @@ test('a node that is the only voter leads at once, and serves', () => {
   );
 });
 
-test('timeouts are spread over a third of their least length (5.2)', () => {
+test('randomized election timeouts range from the minimum to 4/3 of it (5.2)', () => {
   const { min } = testSettings.electionTimeoutTicks;
   const end = Math.ceil((4 / 3) * min);
   const seen = new Set<number>();
@@ -99,7 +99,7 @@ test('timeouts are spread over a third of their least length (5.2)', () => {
   assert.equal(seen.size, end - min, 'every length occurs');
 });
 
-test('a pre-vote asks about the next term and changes no term (dissertation 9.6)', () => {
+test('a pre-vote request carries the next term without incrementing the current term (dissertation 9.6)', () => {
   const node = new TestNode('n1', three, { hardState: { term: 4 }, log: [1, 4] });
   node.timeOut();
   assert.equal(node.term, 4);
@@ -118,7 +118,7 @@ test('a pre-vote asks about the next term and changes no term (dissertation 9.6)
   );
 });
 
-test('a majority of pre-votes starts a campaign: a new term, and a vote for itself (5.2)', () => {
+test('with a majority of pre-votes, a node increments its term and votes for itself (5.2)', () => {
   const node = candidate(five);
   assert.equal(node.term, 1);
   assert.deepEqual(node.durable.hardState, { currentTerm: 1, votedFor: 'n1' });
@@ -144,7 +144,7 @@ test('an isolated node never raises its term, and does not depose the leader on 
   assert.equal(cluster.node('n3').raft.status().leader, 'n1');
 });
 
-test('elections are won by a majority of all voters, and by nothing less (5.2)', () => {
+test('a candidate wins only with votes from a majority of all voters (5.2)', () => {
   const table: [voters: readonly string[], votes: boolean[], role: string][] = [
     [three, [], 'candidate'],
     [three, [true], 'leader'],
@@ -167,7 +167,7 @@ test('elections are won by a majority of all voters, and by nothing less (5.2)',
   }
 });
 
-test('votes are a set of nodes: one that is repeated counts once', () => {
+test('a duplicate vote counts once', () => {
   const node = candidate(five);
   for (let i = 0; i < 5; i++) node.receive(vote('n2', 1));
   assert.equal(node.role, 'candidate');
@@ -182,7 +182,7 @@ test('a vote from outside the membership does not count', () => {
   assert.equal(node.role, 'candidate');
 });
 
-test('a late vote of an earlier campaign does not count', () => {
+test('a delayed vote from an earlier election does not count', () => {
   const node = candidate(five);
   node.receive(vote('n2', 1));
   // No other voter answers, so the node tries again in term 2.
@@ -207,7 +207,7 @@ test('a late vote of an earlier campaign does not count', () => {
   );
 });
 
-test('a late pre-vote of an earlier attempt does not count', () => {
+test('a delayed pre-vote from an earlier attempt does not count', () => {
   const node = new TestNode('n1', five);
   node.timeOut();
   const round = node.raft.view.preVoteRound;
@@ -245,7 +245,7 @@ test("a candidate's own vote counts only once it is durable", () => {
   assert.equal(node.role, 'leader');
 });
 
-test('one vote a term, first come first served, repeated to the same candidate (5.2)', () => {
+test('a node votes only for the first candidate of a term, and grants its retries too (5.2)', () => {
   const node = new TestNode('n1', three);
   node.receive(voteRequest('n2', 'n1', 1, [0, 0]));
   node.receive(voteRequest('n3', 'n1', 1, [5, 1]));
@@ -262,7 +262,7 @@ test('one vote a term, first come first served, repeated to the same candidate (
   assert.equal(node.takeSent('voteResponse')[0]?.granted, true, 'a new term has a new vote');
 });
 
-test('a vote is remembered over a restart, and is durable before it is given', () => {
+test('a vote is persisted before it is sent, and survives a restart', () => {
   const node = new TestNode('n1', three, { instantDisk: false });
   node.receive(voteRequest('n2', 'n1', 1, [0, 0]));
   assert.deepEqual(node.takeSent('voteResponse'), []);
@@ -274,7 +274,7 @@ test('a vote is remembered over a restart, and is durable before it is given', (
   assert.equal(node.takeSent('voteResponse')[0]?.granted, false);
 });
 
-test('a vote goes only to a log that is at least as up to date: term first, then index (5.4.1)', () => {
+test("a vote is granted only if the candidate's log is up to date, by term and then index (5.4.1)", () => {
   // The voter's log ends with term 3 at index 3.
   const table: [last: [index: number, term: number], granted: boolean][] = [
     [[3, 3], true],
@@ -292,7 +292,7 @@ test('a vote goes only to a log that is at least as up to date: term first, then
   }
 });
 
-test('a pre-vote is judged like a vote, and commits to nothing', () => {
+test('a pre-vote is granted under the same conditions as a vote, but changes no state', () => {
   const voter = new TestNode('n1', three, { hardState: { term: 4 }, log: [1, 2, 3] });
   const ask = (from: string, term: number, last: [number, number]): boolean | undefined => {
     voter.receive(preVoteRequest(from, 'n1', term, last));
@@ -306,7 +306,7 @@ test('a pre-vote is judged like a vote, and commits to nothing', () => {
   assert.equal(voter.raft.status().votedFor, null);
 });
 
-test('a refused pre-vote carries the term, and it is adopted', () => {
+test('a pre-candidate adopts the higher term in a pre-vote rejection', () => {
   const behind = new TestNode('n1', three, { hardState: { term: 2 }, log: [2] });
   const ahead = new TestNode('n2', three, { hardState: { term: 7 }, log: [1] });
   behind.timeOut();
@@ -341,7 +341,7 @@ test('a vote request resets the election timer only if the vote is granted', () 
   assert.equal(granting.takeSent('preVoteRequest').length, 0);
 });
 
-test('any role adopts a higher term and steps down (5.1)', () => {
+test('a node in any role adopts a higher term and becomes a follower (5.1)', () => {
   const follower = new TestNode('n1', three);
   const asking = new TestNode('n1', three);
   asking.timeOut();
@@ -358,7 +358,7 @@ test('any role adopts a higher term and steps down (5.1)', () => {
   }
 });
 
-test('requests of an older term are answered with the current one (5.1)', () => {
+test('a request from an older term is answered with the current term (5.1)', () => {
   const node = new TestNode('n1', three, { hardState: { term: 5 } });
   node.receive(voteRequest('n2', 'n1', 4, [9, 3]));
   node.receive(heartbeat('n2', 'n1', 4));
@@ -385,7 +385,7 @@ test('requests of an older term are answered with the current one (5.1)', () => 
   assert.equal(node.raft.status().leader, null);
 });
 
-test('what is said to a leader of an older term is no word about the one it leads now', () => {
+test('a re-elected leader does not mistake the reply to an old-term request for a current response', () => {
   const cluster = TestCluster.of(three);
   const n1 = cluster.elect('n1');
   cluster.run(3 * testSettings.heartbeatTicks);
@@ -403,14 +403,14 @@ test('what is said to a leader of an older term is no word about the one it lead
   assert.equal(reply?.kind, 'newerTerm', 'not an answer to a round of that number in this term');
 });
 
-test('a candidate falls back when the leader of its term appears (5.2)', () => {
+test('a candidate reverts to follower when it hears from the leader of its term (5.2)', () => {
   const node = candidate(three);
   node.receive(heartbeat('n3', 'n1', 1));
   assert.equal(node.role, 'follower');
   assert.equal(node.raft.status().leader, 'n3');
 });
 
-test('a follower that hears its leader ignores vote requests, their term too (4.2.3)', () => {
+test('a follower with a live leader ignores vote requests and does not adopt their term (4.2.3)', () => {
   const cluster = TestCluster.of(three);
   cluster.elect('n1');
   const follower = cluster.node('n2');
@@ -421,7 +421,7 @@ test('a follower that hears its leader ignores vote requests, their term too (4.
   assert.equal(follower.take('drop').at(-1)?.reason, 'leaderIsAlive');
   follower.receive(preVoteRequest('n3', 'n2', 2, [1, 1]));
   assert.equal(follower.takeSent('preVoteResponse')[0]?.granted, false);
-  // Once it has not heard the leader for the least election timeout, it is free.
+  // After the minimum election timeout without leader contact, it may vote again.
   follower.tick(testSettings.electionTimeoutTicks.min);
   follower.outgoing.length = 0;
   follower.receive(preVoteRequest('n3', 'n2', 2, [1, 1]));
@@ -431,7 +431,7 @@ test('a follower that hears its leader ignores vote requests, their term too (4.
   assert.equal(follower.takeSent('voteResponse')[0]?.granted, true);
 });
 
-test('a leader that hears from no quorum steps down, and only asks for pre-votes (6.2)', () => {
+test('a leader that loses contact with a quorum steps down without incrementing its term (6.2)', () => {
   const cluster = TestCluster.of(five);
   const leader = cluster.elect('n1');
   cluster.isolate('n4');
@@ -448,7 +448,7 @@ test('a leader that hears from no quorum steps down, and only asks for pre-votes
   assert.deepEqual(new Set(leader.outgoing.map(({ kind }) => kind)), new Set(['preVoteRequest']));
 });
 
-test('a leader that only sends, and hears nothing, cannot keep the cluster leaderless', () => {
+test('a leader that can send but not receive is replaced', () => {
   const cluster = TestCluster.of(three);
   const deaf = cluster.elect('n1');
   cluster.cut('n2', 'n1');
@@ -458,7 +458,7 @@ test('a leader that only sends, and hears nothing, cannot keep the cluster leade
   assert.equal(cluster.leaders.length, 1, 'the other two have elected a leader');
 });
 
-test('a node that cannot hear the leader does not disturb those who can', () => {
+test('a node partitioned from only the leader does not disrupt the cluster', () => {
   const cluster = TestCluster.of(three);
   const leader = cluster.elect('n1');
   cluster.cut('n1', 'n3');
@@ -467,7 +467,7 @@ test('a node that cannot hear the leader does not disturb those who can', () => 
   assert.equal(leader.term, 1);
 });
 
-test('a bridge between two halves does not stay loyal to a leader without a quorum', () => {
+test('a node that bridges a partition stops supporting a leader without a quorum', () => {
   // n1 and n2 on one side, n4 and n5 on the other, n3 sees all; then n1 loses n3.
   const cluster = TestCluster.of(five);
   cluster.elect('n1');
@@ -484,7 +484,7 @@ test('a bridge between two halves does not stay loyal to a leader without a quor
   assert.ok(leader !== undefined && leader.id !== 'n1', 'somebody who has a quorum leads');
 });
 
-test('votes that stay unanswered are asked for again', () => {
+test('a candidate retransmits unanswered vote requests', () => {
   const node = candidate(three);
   node.outgoing.length = 0;
   node.receive(vote('n2', 1, false));
@@ -495,7 +495,7 @@ test('votes that stay unanswered are asked for again', () => {
   );
 });
 
-test('a node that votes for another gives up its own attempt', () => {
+test('a pre-candidate that votes for another node becomes a follower', () => {
   const node = new TestNode('n1', three, { hardState: { term: 3 } });
   node.timeOut();
   node.receive(voteRequest('n2', 'n1', 3, [0, 0]));
@@ -503,7 +503,7 @@ test('a node that votes for another gives up its own attempt', () => {
   assert.equal(node.takeSent('voteResponse')[0]?.granted, true);
 });
 
-test('a message that no correct node sends is dropped, and said to be', () => {
+test('a message that no correct node could send is dropped and reported as impossible', () => {
   const node = candidate(three);
   node.receive(vote('n2', 1));
   node.effects.length = 0;

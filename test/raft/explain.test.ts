@@ -5,7 +5,7 @@ import { TestCluster, TestNode, testSettings } from './cluster.ts';
 
 const three = ['n1', 'n2', 'n3'];
 
-test('why an index is not committed: who has it, who lacks it, how many are needed', () => {
+test('explain lists the voters that lack an uncommitted index, and the quorum size', () => {
   const world = TestCluster.of(three);
   const leader = world.elect('n1');
   world.isolate('n2');
@@ -18,31 +18,31 @@ test('why an index is not committed: who has it, who lacks it, how many are need
       'voters n1 n2 n3',
       'index 2 (term 1) is not committed',
       '  1 of 3 voters has index 2 on disk, 2 are needed; missing: n2 (has 1), n3 (has 1)',
-      '  n2 has 1 of 2: 1 append under way',
-      '  n3 has 1 of 2: 1 append under way',
+      '  n2 has 1 of 2: 1 append in flight',
+      '  n3 has 1 of 2: 1 append in flight',
     ].join('\n'),
   );
   assert.match(leader.raft.explain(asLogIndex(1)), /index 1 is committed/);
   assert.match(leader.raft.explain(asLogIndex(9)), /index 9 is not in the log/);
 });
 
-test('an entry of an older term waits for one of the own (5.4.2)', () => {
+test('explain reports that an older-term entry is waiting for a current-term entry (5.4.2)', () => {
   const world = TestCluster.of(three, { log: [1, 1], hardState: { term: 1 } });
   const leader = world.node('n1');
   leader.timeOut();
   world.deliverUntil(() => leader.role === 'leader');
-  assert.match(leader.raft.explain(asLogIndex(2)), /of an older term than 2.*index 3, the first/);
+  assert.match(leader.raft.explain(asLogIndex(2)), /from a term before 2.*index 3, the first/);
 });
 
-test('why a node cannot win: whose votes it lacks', () => {
+test('explain lists the votes that a campaigning node is missing', () => {
   const node = new TestNode('n1', three);
   node.timeOut();
   assert.match(node.raft.explain(), /has 1 of the 2 pre-votes it needs, from n1; not from n2 n3/);
   const learner = new TestNode('n4', three, { learners: ['n4'] });
-  assert.match(learner.raft.explain(), /no voter: it never campaigns/);
+  assert.match(learner.raft.explain(), /not a voter: it never campaigns/);
 });
 
-test('which follower is held up, and by what', () => {
+test('explain reports which follower is stalled and why', () => {
   const settings = { ...testSettings, maxInflightAppends: 1 };
   const world = TestCluster.of(three, { settings });
   const leader = world.elect('n1');
@@ -55,7 +55,7 @@ test('which follower is held up, and by what', () => {
   assert.match(leader.raft.explain(undefined, 7), /unreachable for 70 ms/);
 });
 
-test('a change of membership and a transfer say what they wait for', () => {
+test('explain reports what blocks a membership change or a leadership transfer', () => {
   const world = new TestCluster([...three, 'n4'].map((id) => new TestNode(id, three)));
   const leader = world.elect('n1');
   world.isolate('n4');
@@ -64,11 +64,14 @@ test('a change of membership and a transfer say what they wait for', () => {
   assert.match(leader.raft.explain(), /a change of membership waits for n4 \(to 1\) to catch up/);
   const other = TestCluster.of(three);
   other.elect('n1').transfer('n2');
-  assert.match(other.node('n1').raft.explain(), /handing over to n2, which was told to campaign/);
+  assert.match(
+    other.node('n1').raft.explain(),
+    /transferring leadership to n2, which was told to campaign/,
+  );
 });
 
-test('a node that has halted says why, and nothing else', () => {
+test('explain reports only the halt reason for a halted node', () => {
   const node = new TestNode('n1', three);
   node.step({ kind: 'storageFailed', reason: 'no space left' });
-  assert.equal(node.raft.explain(), 'n1 has stopped for good: no space left');
+  assert.equal(node.raft.explain(), 'n1 has stopped permanently: no space left');
 });

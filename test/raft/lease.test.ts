@@ -35,14 +35,14 @@ test('while its lease lasts a leader serves reads without a message', () => {
   assert.deepEqual(leader.outgoing, []);
 });
 
-test('without the setting a read by lease is confirmed by a round, like any other', () => {
+test('with leaseReads off, a lease read falls back to a heartbeat round', () => {
   const { cluster, leader } = leading({ settings: testSettings as typeof settings });
   assert.equal(readByLease(leader, 900), false);
   cluster.settle();
   assert.equal(leader.take('readReady').at(-1)?.requestId, 900);
 });
 
-test('a lease counts from when the round began, and ends before an election timeout', () => {
+test('a lease starts when its heartbeat round is sent, and expires before the election timeout', () => {
   const { cluster, leader } = leading();
   cluster.isolate('n1');
   let ticks = 0;
@@ -55,7 +55,7 @@ test('a lease counts from when the round began, and ends before an election time
 });
 
 for (const min of [10, 14, 30]) {
-  test(`with clocks an eighth apart a lease is over before a voter is free: ${min} ticks`, () => {
+  test(`with 1/8 clock drift, a lease expires before a follower may vote (timeout of ${min} ticks)`, () => {
     const timeouts = { ...settings, electionTimeoutTicks: { min, max: 4 * min } };
     const { cluster, leader } = leading({ settings: timeouts });
     cluster.isolate('n1');
@@ -71,15 +71,15 @@ for (const min of [10, 14, 30]) {
     const { roundStarts, progress } = leader.raft.view.role as Leader;
     const answered = Math.max(...progress.map(({ ackedRound }) => ackedRound));
     const start = roundStarts.findLast(({ round }) => round <= answered)?.ticks ?? 0;
-    // The read before the last came at the end of its tick. The voter heard just before one that was
-    // late, and at the end of the next.
+    // Worst case: the last lease read arrived at the end of its tick, and the voter counted two ticks that took almost
+    // no time.
     const longestLease = leader.raft.view.ticks - start;
     const shortestBond = voter.raft.view.ticks - heardTicks - 2;
     assert.ok(longestLease <= (7 / 8) * shortestBond, `${longestLease} of ${shortestBond}`);
   });
 }
 
-test('no lease holds once somebody was told to campaign, even if nothing came of it', () => {
+test('sending TimeoutNow invalidates the lease, even if the transfer fails', () => {
   const { cluster, leader } = leading();
   leader.transfer('n2');
   assert.equal(leader.takeSent('timeoutNow').length, 1, 'and it is lost');
@@ -106,7 +106,7 @@ function voteRequest(term: number): VoteRequest {
   });
 }
 
-test('a voter that has answered a leader elects no other for a while, even in a later term', () => {
+test('with leases, a voter withholds its vote after leader contact, even in a later term', () => {
   const { cluster } = leading();
   const voter = cluster.node('n2');
   // The voter learns of a later term from a message other than a vote request.
@@ -128,7 +128,7 @@ test('a voter that has answered a leader elects no other for a while, even in a 
   assert.equal(voter.takeSent('voteResponse').at(-1)?.granted, true);
 });
 
-test('a voter that was restarted waits too: it may have forgotten whom it has heard', () => {
+test('with leases, a restarted voter withholds its vote for an election timeout', () => {
   const voter = new TestNode('n2', three, { settings, hardState: { term: 1 }, log: [1] });
   voter.receive(voteRequest(2));
   assert.deepEqual(voter.takeSent('voteResponse'), []);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { asLogIndex, asTerm } from '../../src/raft/index.ts';
 import { createLog, indexBefore } from '../../src/raft/log.ts';
 
-test('what stays of a log before a snapshot is limited by entries and by bytes', () => {
+test('the trailing entries kept before a snapshot are limited by count and by size', () => {
   const base = { index: asLogIndex(10), term: asTerm(1) };
   const entries = [11, 12, 13, 14, 15].map((index) => ({
     kind: 'command' as const,

@@ -5,7 +5,7 @@ import { TestCluster, TestNode, testSettings } from './cluster.ts';
 const three = ['n1', 'n2', 'n3'];
 const { max } = testSettings.electionTimeoutTicks;
 
-/** Three members and some nodes that are none yet. */
+/** Three members, plus the given nodes outside the membership. */
 function cluster(...outside: readonly string[]): TestCluster {
   const all = [...three, ...outside];
   return new TestCluster(all.map((id, i) => new TestNode(id, three, { seed: i + 1 })));
@@ -20,7 +20,7 @@ function refusalOf(node: TestNode): string | undefined {
   return node.take('refuse').at(-1)?.refusal.kind;
 }
 
-test('voters and learners are replaced in one request, and everybody agrees on the result', () => {
+test('one membership change replaces voters and learners, and all nodes converge on it', () => {
   const world = cluster('n4', 'n5', 'n6');
   const leader = world.elect('n1');
   const requestId = leader.changeMembership(['n1', 'n4', 'n5'], ['n2', 'n6']);
@@ -32,7 +32,7 @@ test('voters and learners are replaced in one request, and everybody agrees on t
   assert.ok(answered.includes(requestId as never), 'and the request is answered');
 });
 
-test('the status tells a membership in effect from one that is committed', () => {
+test('status distinguishes the effective membership from the committed one', () => {
   const world = cluster();
   const leader = world.elect('n1');
   leader.changeMembership(['n1', 'n2']);
@@ -43,7 +43,7 @@ test('the status tells a membership in effect from one that is committed', () =>
   assert.deepEqual(committedMembership, membership);
 });
 
-test('a leader that leaves hands over, and the others have a leader at once', () => {
+test('a removed leader transfers leadership, so no election timeout is needed', () => {
   const world = cluster();
   world.elect('n1').changeMembership(['n2', 'n3']);
   world.run(4);
@@ -55,7 +55,7 @@ test('a leader that leaves hands over, and the others have a leader at once', ()
   assert.equal(world.node('n3').applied.at(-1)?.command, 'x');
 });
 
-test('a change is refused, definitely: by a follower, twice at once, without sense', () => {
+test('a membership change is rejected on a follower, during another change, or if invalid', () => {
   const world = cluster('n4');
   const leader = world.elect('n1');
   world.node('n2').changeMembership(three);
@@ -69,7 +69,7 @@ test('a change is refused, definitely: by a follower, twice at once, without sen
   assert.equal(refusalOf(leader), 'membershipChangeInProgress');
 });
 
-test('no change before an entry of the own term is committed (raft-dev, July 2015)', () => {
+test('a leader rejects membership changes until it commits an entry in its term (raft-dev, July 2015)', () => {
   const world = cluster();
   const leader = world.node('n1');
   leader.timeOut();
@@ -78,7 +78,7 @@ test('no change before an entry of the own term is committed (raft-dev, July 201
   assert.equal(refusalOf(leader), 'termNotCommitted');
 });
 
-test('a new voter that is not there is given up, and stays a learner', () => {
+test('adding an unreachable voter is aborted, and the node remains a learner', () => {
   const world = cluster('n4');
   const leader = world.elect('n1');
   world.isolate('n4');
@@ -88,7 +88,7 @@ test('a new voter that is not there is given up, and stays a learner', () => {
   assert.equal(membershipOf(leader), 'n1 n2 n3 |  | n4');
 });
 
-test('a learner that was away for long is given time when it is to vote', () => {
+test('a learner that was long unreachable is given time to catch up when promoted', () => {
   const world = cluster('n4');
   const leader = world.elect('n1');
   world.isolate('n4');
@@ -102,7 +102,7 @@ test('a learner that was away for long is given time when it is to vote', () => 
   assert.equal(membershipOf(leader), 'n1 n2 n3 n4 |  | ');
 });
 
-test('a membership that is truncated is rolled back', () => {
+test('truncating a membership entry restores the previous membership', () => {
   const world = cluster();
   const old = world.elect('n1');
   world.isolate('n1');
@@ -115,7 +115,7 @@ test('a membership that is truncated is rolled back', () => {
   assert.equal(membershipOf(old), 'n1 n2 n3 |  | ');
 });
 
-test('the next leader leaves a joint membership that it finds committed', () => {
+test('a new leader completes a change whose joint membership is already committed', () => {
   const world = cluster();
   const old = world.elect('n1');
   old.changeMembership(['n2', 'n3']);
@@ -127,7 +127,7 @@ test('the next leader leaves a joint membership that it finds committed', () => 
   assert.equal(membershipOf(leader), 'n2 n3 |  | ');
 });
 
-test('the only node that has the entry which removes it still campaigns (dissertation 4.2.2)', () => {
+test('a node still campaigns if only it has the entry that removes it (dissertation 4.2.2)', () => {
   const world = new TestCluster(['n1', 'n2'].map((id) => new TestNode(id, ['n1'])));
   const old = world.elect('n1');
   old.changeMembership(['n2']);

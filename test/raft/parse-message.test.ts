@@ -12,7 +12,7 @@ const format: MessageFormat<string> = {
     return value;
   },
   parseSnapshotData(value) {
-    if (typeof value !== 'string') throw new TypeError('snapshot data is no text');
+    if (typeof value !== 'string') throw new TypeError('snapshot data is not a string');
     return new TextEncoder().encode(value);
   },
 };
@@ -77,7 +77,7 @@ test('every message that a cluster sends survives JSON unchanged', () => {
   ]);
 });
 
-test('impossible contents are refused, and the fault names the field', () => {
+test('parseMessage rejects invalid contents with an error that names the field', () => {
   const append = {
     term: 3,
     prevIndex: 1,
@@ -96,25 +96,33 @@ test('impossible contents are refused, and the fault names the field', () => {
     entries: [{ ...append.entries[0], ...entry }],
   });
   const faults: [Message<string>['kind'], Record<string, unknown>, RegExp][] = [
-    ['appendRequest', { ...append, term: -1 }, /term is not a whole number/],
-    ['appendRequest', { ...append, term: 1.5 }, /term is not a whole number/],
-    ['appendRequest', { ...append, term: '3' }, /term is not a whole number/],
-    ['appendRequest', { ...append, prevIndex: undefined }, /prevIndex is not a whole number/],
-    ['appendRequest', { ...append, prevIndex: 0 }, /zero together/],
-    ['appendRequest', { ...append, prevTerm: 4, entries: [] }, /prevTerm is a later term/],
-    ['appendRequest', { ...append, commitIndex: 2 ** 60 }, /commitIndex is not a whole number/],
-    ['appendRequest', { ...append, round: null }, /round is not a whole number/],
+    ['appendRequest', { ...append, term: -1 }, /term must be a non-negative integer/],
+    ['appendRequest', { ...append, term: 1.5 }, /term must be a non-negative integer/],
+    ['appendRequest', { ...append, term: '3' }, /term must be a non-negative integer/],
+    [
+      'appendRequest',
+      { ...append, prevIndex: undefined },
+      /prevIndex must be a non-negative integer/,
+    ],
+    ['appendRequest', { ...append, prevIndex: 0 }, /prevIndex and prevTerm must both be zero/],
+    ['appendRequest', { ...append, prevTerm: 4, entries: [] }, /prevTerm exceeds the term/],
+    [
+      'appendRequest',
+      { ...append, commitIndex: 2 ** 60 },
+      /commitIndex must be a non-negative integer/,
+    ],
+    ['appendRequest', { ...append, round: null }, /round must be a non-negative integer/],
     ['appendRequest', { ...append, entries: null }, /entries is not an array/],
     ['appendRequest', { ...append, entries: [7] }, /an entry is not an object/],
-    ['appendRequest', { ...append, term: 2 }, /later term than its leader/],
-    ['appendRequest', withEntry({ index: 3 }), /leave a gap/],
-    ['appendRequest', withEntry({ term: 0 }), /terms of entries decrease/],
+    ['appendRequest', { ...append, term: 2 }, /entry term exceeds the term/],
+    ['appendRequest', withEntry({ index: 3 }), /indices must be consecutive/],
+    ['appendRequest', withEntry({ term: 0 }), /entry terms must be positive/],
     ['appendRequest', withEntry({ kind: 'magic' }), /unknown kind/],
     ['appendRequest', withEntry({ command: 5 }), /command is malformed/],
-    ['appendRequest', withEntry({ bytes: -1 }), /bytes is not a whole number/],
+    ['appendRequest', withEntry({ bytes: -1 }), /bytes must be a non-negative integer/],
     ['appendResponse', { term: 1, round: 1 }, /result is not an object/],
     ['appendResponse', { term: 1, round: 1, result: { kind: 'x' } }, /unknown kind: x/],
-    // What cannot become a text is told by its type.
+    // A value that cannot be converted to a string is described by its type.
     [
       'appendResponse',
       { term: 1, round: 1, result: { kind: { toString: 1, valueOf: 1 } } },
@@ -126,25 +134,29 @@ test('impossible contents are refused, and the fault names the field', () => {
         kind: 'membership',
         membership: { voters: ['n1'], outgoing: ['n1', 'n1'], learners: [] },
       }),
-      /outgoing names a node twice/,
+      /outgoing contains a duplicate/,
     ],
     [
       'appendResponse',
       { term: 1, round: 1, result: { kind: 'accepted', matchIndex: -4 } },
-      /matchIndex is not a whole number/,
+      /matchIndex must be a non-negative integer/,
     ],
-    ['heartbeatRequest', { term: 1, round: 1 }, /commitIndex is not a whole number/],
-    ['heartbeatResponse', { term: 1, matchIndex: 1 }, /round is not a whole number/],
-    ['voteRequest', { term: 2, lastLogIndex: 1, lastLogTerm: 2 }, /later term than the log/],
-    ['voteRequest', { term: 2, lastLogIndex: 1, lastLogTerm: 0 }, /empty log/],
-    ['voteResponse', { term: 2, granted: 'yes' }, /granted is neither true nor false/],
+    ['heartbeatRequest', { term: 1, round: 1 }, /commitIndex must be a non-negative integer/],
+    ['heartbeatResponse', { term: 1, matchIndex: 1 }, /round must be a non-negative integer/],
+    ['voteRequest', { term: 2, lastLogIndex: 1, lastLogTerm: 2 }, /lastLogTerm must be less than/],
+    [
+      'voteRequest',
+      { term: 2, lastLogIndex: 1, lastLogTerm: 0 },
+      /lastLogIndex and lastLogTerm must both be zero/,
+    ],
+    ['voteResponse', { term: 2, granted: 'yes' }, /granted must be a boolean/],
     [
       'voteResponse',
       { term: 2, granted: true, lastLogIndex: 1, lastLogTerm: 3 },
-      /later term than its node/,
+      /lastLogTerm exceeds the term/,
     ],
-    ['preVoteRequest', { term: 2, lastLogIndex: 0, lastLogTerm: 0 }, /round is not/],
-    ['preVoteResponse', { term: 2, round: 1 }, /granted is neither/],
+    ['preVoteRequest', { term: 2, lastLogIndex: 0, lastLogTerm: 0 }, /round must be/],
+    ['preVoteResponse', { term: 2, round: 1 }, /granted must be a boolean/],
   ];
   for (const [kind, fields, fault] of faults) {
     assert.match(parse(kind, fields) ?? 'accepted', fault, `${kind} ${JSON.stringify(fields)}`);

@@ -33,14 +33,14 @@ function* sequences(length: number, values: number): Generator<number[]> {
   }
 }
 
-test('any two quorums share a voter, and losing one more than a minority leaves none', () => {
+test('any two majorities intersect, and losing half or more of the voters loses the quorum', () => {
   for (let size = 1; size <= 9; size++) {
     assert.ok(2 * majority(size) > size);
     assert.ok(2 * (majority(size) - 1) <= size);
   }
 });
 
-test('the quorum value is the greatest that a majority has reached: exhaustively up to 5', () => {
+test('quorumValue is the highest value that a majority has reached (exhaustive, up to 5 voters)', () => {
   for (let size = 1; size <= 5; size++) {
     const voters = Array.from({ length: size }, (_, i) => asNodeId(`n${i}`));
     for (const values of sequences(size, 4)) {
@@ -64,7 +64,7 @@ function* subsets<T>(items: readonly T[]): Generator<T[]> {
   }
 }
 
-test('a joint quorum is a majority of each side: all memberships of up to four nodes', () => {
+test('a joint quorum requires a majority of both voter sets (exhaustive, up to 4 nodes)', () => {
   const nodes = ['n1', 'n2', 'n3', 'n4'].map(asNodeId);
   const quorumOf = (membership: Membership, agreeing: readonly string[]): boolean =>
     hasQuorum(membership, (id) => agreeing.includes(id));
@@ -88,7 +88,7 @@ test('a joint quorum is a majority of each side: all memberships of up to four n
   }
 });
 
-test('joint (C, C) decides exactly as C does: all sizes up to five, all values', () => {
+test('a joint membership of two equal voter sets has the same quorums as that set alone', () => {
   for (let size = 1; size <= 5; size++) {
     const voters = Array.from({ length: size }, (_, i) => asNodeId(`n${i}`));
     const joint = { voters, outgoing: voters, learners: [] };
@@ -103,7 +103,7 @@ test('joint (C, C) decides exactly as C does: all sizes up to five, all values',
   }
 });
 
-test('the joint quorum value is the greatest that both sides have reached', () => {
+test('the joint quorumValue is the highest value that majorities of both voter sets have reached', () => {
   const nodes = ['n1', 'n2', 'n3', 'n4'].map(asNodeId);
   for (const voters of subsets(nodes)) {
     for (const outgoing of subsets(nodes)) {
@@ -119,7 +119,7 @@ test('the joint quorum value is the greatest that both sides have reached', () =
   }
 });
 
-test('up to date is lexicographic: all logs of up to three entries with terms up to 3', () => {
+test('isUpToDate compares the last term, then the last index (exhaustive, up to 3 entries)', () => {
   const logs: number[][] = [];
   for (let length = 0; length <= 3; length++) {
     for (const terms of sequences(length, 3)) {
@@ -140,7 +140,7 @@ test('up to date is lexicographic: all logs of up to three entries with terms up
   }
 });
 
-test('the search for a common point never skips over it, for all small pairs of logs', () => {
+test('log backtracking never skips past the last matching entry (all small pairs of logs)', () => {
   // Leader and follower share a prefix and then differ; terms grow along each log.
   for (const ownTerms of sequences(4, 4)) {
     for (const otherTerms of sequences(4, 4)) {
@@ -161,7 +161,7 @@ test('the search for a common point never skips over it, for all small pairs of 
         assert.ok(next < prev, `${leader} / ${follower}: no progress at ${prev}`);
         prev = next;
       }
-      // Positions with equal terms by chance are a match to the protocol, so only "not past" holds.
+      // Coincidentally equal terms count as a match, so assert only that the search does not go too far back.
       assert.ok(prev >= common || termAt(followerLog, prev) === termAt(leaderLog, prev));
     }
   }
@@ -182,10 +182,10 @@ test('a log is appended to, read and truncated without gaps', () => {
   assert.deepEqual([termAt(log, asLogIndex(2)), termAt(log, asLogIndex(3))], [1, null]);
   assert.throws(() => append(log, entriesOf([3], 5)), /no gaps/);
   assert.throws(() => append(log, entriesOf([0], 3)), /never decrease/);
-  assert.throws(() => truncateFrom(log, asLogIndex(3)), /only what exists/);
+  assert.throws(() => truncateFrom(log, asLogIndex(3)), /truncation index must be within the log/);
 });
 
-test('entries are read up to a limit, and never none when there is one', () => {
+test('entriesFrom respects its limits, but returns at least one entry if any exists', () => {
   const log = createLog(entriesOf([1, 1, 1, 1]));
   assert.equal(entriesFrom(log, asLogIndex(1), 3, 100).length, 3);
   assert.equal(entriesFrom(log, asLogIndex(1), 9, 2).length, 2);
@@ -193,14 +193,14 @@ test('entries are read up to a limit, and never none when there is one', () => {
   assert.equal(entriesFrom(log, asLogIndex(5), 9, 9).length, 0);
 });
 
-test('what a log already has is recognised by index and term', () => {
+test('countKnown recognizes existing entries by index and term', () => {
   const log = createLog(entriesOf([1, 1, 2]));
   assert.equal(countKnown(log, entriesOf([1, 2, 2], 2)), 2);
   assert.equal(countKnown(log, entriesOf([2, 2], 2)), 0);
   assert.equal(countKnown(log, []), 0);
 });
 
-test('chance is repeatable from its seed, and covers its range', () => {
+test('the random generator is reproducible from its seed and covers its range', () => {
   const draw = (seed: number) => {
     const random = createRandom(seed);
     return Array.from({ length: 1000 }, () => nextInteger(random, 10, 20));

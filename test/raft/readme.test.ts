@@ -14,13 +14,13 @@ const mention = /\]\(([\w/-]+\.ts)\)([^[\n]*)/g;
 const namesIn = (text: string): string[] =>
   [...text.matchAll(/`(\w+)[\w.]*`/g)].map(([, name = '']) => name);
 
-test('the page links to each file of the core, and to no other', () => {
+test('src/raft/README.md links to exactly the source files of the core', () => {
   const files = readdirSync(repositoryFile('src/raft'), { recursive: true, encoding: 'utf8' });
   const linked = new Set([...page.matchAll(mention)].map(([, file]) => file));
   assert.deepEqual([...linked].sort(), files.filter((file) => file.endsWith('.ts')).sort());
 });
 
-test('each name after a link is defined in that file', () => {
+test('each identifier after a link in src/raft/README.md is defined in the linked file', () => {
   const references = [...page.matchAll(mention)].flatMap(([, file, rest = '']) =>
     namesIn(rest).map((name) => ({ file: `src/raft/${file}`, name })),
   );
@@ -31,7 +31,7 @@ test('each name after a link is defined in that file', () => {
   );
 });
 
-test('each name in the column of the short Raft is a field, a method or a type of it', () => {
+test('each identifier in the "short Raft" column of src/raft/README.md exists in course/raft.ts', () => {
   const file = 'course/raft.ts';
   const source = readFileSync(repositoryFile(file), 'utf8');
   const isField = (name: string) => new RegExp(`^ {2}(readonly )?${name}(:| =)`, 'm').test(source);

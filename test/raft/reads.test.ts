@@ -29,7 +29,7 @@ function heartbeatAnswer(from: string, round: number, matchIndex = 1): Heartbeat
   });
 }
 
-test('a read is answered after one round, at the commit index of its arrival (6.4)', () => {
+test('a read is ready after one heartbeat round, at the commit index as of its arrival (6.4)', () => {
   const { cluster, leader } = leading();
   leader.propose('a');
   cluster.settle();
@@ -39,7 +39,7 @@ test('a read is answered after one round, at the commit index of its arrival (6.
   assert.deepEqual(leader.take('readReady'), [{ kind: 'readReady', requestId, index: 2 }]);
 });
 
-test('the round needs a quorum, not merely an answer', () => {
+test('a read needs heartbeat responses from a quorum, not just from one follower', () => {
   const { leader } = leading(five);
   leader.read();
   const round = leader.takeSent('heartbeatRequest')[0]?.round ?? 0;
@@ -50,7 +50,7 @@ test('the round needs a quorum, not merely an answer', () => {
   assert.equal(leader.take('readReady').length, 1);
 });
 
-test('answers to a round that began before the read do not confirm it', () => {
+test('responses to a heartbeat round that began before a read do not confirm it', () => {
   const { leader } = leading();
   leader.tick(testSettings.heartbeatTicks);
   const earlier = leader.takeSent('heartbeatRequest')[0]?.round ?? 0;
@@ -64,7 +64,7 @@ test('answers to a round that began before the read do not confirm it', () => {
   assert.equal(leader.take('readReady').length, 1);
 });
 
-test('one round confirms every read that waits for it', () => {
+test('one heartbeat round confirms all pending reads', () => {
   const { cluster, leader } = leading();
   leader.outgoing.length = 0;
   for (let i = 0; i < 10; i++) {
@@ -83,7 +83,7 @@ test('one round confirms every read that waits for it', () => {
   );
 });
 
-test('an append confirms reads as well as a heartbeat does', () => {
+test('append responses confirm reads, as heartbeat responses do', () => {
   const { cluster, leader } = leading();
   leader.outgoing.length = 0;
   leader.raft.step({
@@ -102,7 +102,7 @@ test('an append confirms reads as well as a heartbeat does', () => {
   assert.equal(leader.take('readReady')[0]?.index, 1);
 });
 
-test('no read is served before an entry of the own term is committed (6.4)', () => {
+test('a leader serves no read until it commits an entry in its term (6.4)', () => {
   const cluster = TestCluster.of(three);
   cluster.elect('n1').propose('a');
   cluster.settle();
@@ -123,7 +123,7 @@ test('no read is served before an entry of the own term is committed (6.4)', () 
   assert.deepEqual(next.take('readReady'), [{ kind: 'readReady', requestId, index: 3 }]);
 });
 
-test('the index is handed out with the entries up to it: apply stands before readReady', () => {
+test('drain returns the apply effect for a read index before its readReady effect', () => {
   const { cluster, leader } = leading();
   leader.propose('a');
   leader.read();
@@ -150,7 +150,7 @@ test('a read is confirmed by the voters that are added while it waits', () => {
   assert.equal(leader.take('readReady').length, 1);
 });
 
-test('reads that wait for a follower to catch up count against the limit', () => {
+test('reads waiting for a follower to catch up count towards maxPendingReads', () => {
   const follower = new TestNode('n2', three, { settings: { ...testSettings, maxPendingReads: 2 } });
   const term = asTerm(1);
   const beat = { kind: 'heartbeatRequest', term, commitIndex: asLogIndex(0), round: 1 } as const;
@@ -167,7 +167,7 @@ test('reads that wait for a follower to catch up count against the limit', () =>
   }
 });
 
-test('reads at a deposed leader fail, they do not answer', () => {
+test('reads at a deposed leader fail instead of returning stale data', () => {
   const { cluster, leader } = leading();
   cluster.isolate('n1');
   const requestId = leader.read();
@@ -182,7 +182,7 @@ test('reads at a deposed leader fail, they do not answer', () => {
   assert.ok(requestId < later);
 });
 
-test('a read that waits when the leader steps down is refused, and not answered later', () => {
+test('a pending read is rejected when the leader steps down, and is never served later', () => {
   const { cluster, leader } = leading();
   cluster.isolate('n1');
   const requestId = leader.read();

@@ -15,7 +15,7 @@ import { entriesOf, message, TestCluster, TestNode, testSettings } from './clust
 const three = ['n1', 'n2', 'n3'];
 const { min, max } = testSettings.electionTimeoutTicks;
 
-test('a voter that becomes the only one does not break the lease of its leader', () => {
+test("a follower that becomes the sole voter still respects the leader's lease", () => {
   const settings = { ...testSettings, leaseReads: true };
   const world = TestCluster.of(['n1', 'n2'], { settings });
   const leader = world.elect('n1');
@@ -34,7 +34,7 @@ test('a voter that becomes the only one does not break the lease of its leader',
   assert.equal(other.role, 'follower', 'it has heard a leader, which may hold a lease');
 });
 
-test('a single voter leads although its disk takes longer than a tick', () => {
+test('a sole voter becomes leader even if a disk write takes longer than a tick', () => {
   const node = new TestNode('n1', ['n1'], { instantDisk: false });
   for (let i = 0; i < 2 * max && node.role !== 'leader'; i++) {
     node.tick(2);
@@ -44,7 +44,7 @@ test('a single voter leads although its disk takes longer than a tick', () => {
   assert.equal(node.term, 1);
 });
 
-test('parts of two leaders are not put together to one snapshot', () => {
+test('snapshot chunks from two different leaders are never combined', () => {
   const node = new TestNode('n3', three);
   const membership = { index: asLogIndex(0), membership: node.raft.status().membership };
   const snapshot = { index: asLogIndex(5), term: asTerm(1), membership };
@@ -92,7 +92,7 @@ test('a leader under load does not replace the snapshot that it is sending', () 
   );
 });
 
-test('a new voter that answers and gets nowhere does not hold up changes for ever', () => {
+test('a responsive new voter that makes no progress does not block membership changes forever', () => {
   const world = new TestCluster([...three, 'n4'].map((id) => new TestNode(id, three)));
   const leader = world.elect('n1');
   leader.changeMembership(three, ['n4']);
@@ -108,7 +108,7 @@ test('a new voter that answers and gets nowhere does not hold up changes for eve
   assert.deepEqual(leader.raft.status().membership.learners, []);
 });
 
-test('a learner far away does not slow the elections of the voters', () => {
+test('a high-latency learner does not increase the election timeout of the voters', () => {
   const ids = [...three, 'n4'];
   const settings = { ...testSettings, electionTimeoutTicks: { min, max: 20 * max } };
   const nodes = ids.map((id) => new TestNode(id, three, { settings, learners: ['n4'] }));
@@ -126,7 +126,7 @@ test('a learner far away does not slow the elections of the voters', () => {
   assert.equal(leader.raft.status().electionTicks, min);
 });
 
-test('a follower hears of a longer timeout also from appends', () => {
+test('a follower adopts a longer election timeout from appends', () => {
   const settings = { ...testSettings, electionTimeoutTicks: { min, max: 20 * max } };
   const node = new TestNode('n1', three, { settings });
   node.receive(
@@ -146,7 +146,7 @@ test('a follower hears of a longer timeout also from appends', () => {
   assert.equal(node.role, 'follower', 'and waits as long from the first time on');
 });
 
-test('an append that denies what the snapshot ends with is not believed', () => {
+test("an append that conflicts with the snapshot's last entry is dropped", () => {
   const settings = { ...testSettings, snapshotEntries: 3, trailingEntries: 0 };
   const world = TestCluster.of(three, { settings });
   const leader = world.elect('n1');
@@ -171,7 +171,7 @@ test('an append that denies what the snapshot ends with is not believed', () => 
   assert.equal(node.raft.status().lastIndex, lastIndex);
 });
 
-test('a removed leader tells only a voter that can win', () => {
+test('a removed leader sends TimeoutNow only to a voter with the complete log', () => {
   const ids = [...three, 'n4'];
   const nodes = ids.map(
     (id) => new TestNode(id, ids, { settings: { ...testSettings, priority: id === 'n4' ? 1 : 0 } }),
@@ -190,7 +190,7 @@ test('a removed leader tells only a voter that can win', () => {
   assert.ok(!told.includes(asNodeId('n4')), `${told}: n4 is preferred, and lacks the last entries`);
 });
 
-test('a lease outlives many rounds in one round trip', () => {
+test('a lease remains valid when many heartbeat rounds start within one round trip', () => {
   const settings = { ...testSettings, leaseReads: true };
   const world = TestCluster.of(three, { settings });
   const leader = world.elect('n1');

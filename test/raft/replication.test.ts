@@ -45,7 +45,7 @@ function answerTo(node: TestNode, request: AppendRequest<string>): AppendResult 
   return node.takeSent('appendResponse')[0]?.result;
 }
 
-test('the consistency check: prev must be there, with the same term (5.3)', () => {
+test('a follower accepts an append only if its log matches prevIndex and prevTerm (5.3)', () => {
   const table: [log: number[], prev: [number, number], kind: AppendResult['kind']][] = [
     [[], [0, 0], 'accepted'],
     [[1, 2], [0, 0], 'accepted'],
@@ -62,7 +62,7 @@ test('the consistency check: prev must be there, with the same term (5.3)', () =
   }
 });
 
-test('a conflict deletes the suffix, and nothing before it (Figure 2, step 3)', () => {
+test('a follower truncates its log from the first conflicting entry (Figure 2, step 3)', () => {
   const node = follower([1, 1, 2, 2, 2]);
   answerTo(node, append({ prev: [2, 1], terms: [2, 3] }));
   assert.deepEqual(node.log, [1, 1, 2, 3]);
@@ -88,7 +88,7 @@ test('duplicates and reordered appends delete nothing', () => {
   assert.deepEqual(node.log, [1, 5, 5, 5]);
 });
 
-test('the commit index follows the leader, but not past what is verified (5.3)', () => {
+test("a follower's commit index never passes the prefix verified against the leader (5.3)", () => {
   const node = follower([1, 1, 2, 2]);
   // The tail (2, 2) may be a leftover: an empty append at 2 verifies up to 2 only.
   answerTo(node, append({ prev: [2, 1], commit: 4 }));
@@ -99,7 +99,7 @@ test('the commit index follows the leader, but not past what is verified (5.3)',
   assert.equal(node.commitIndex, 3, 'it never moves back');
 });
 
-test('a heartbeat commits what is verified against its leader, and nothing else', () => {
+test('a heartbeat commits only entries that were verified against the current leader', () => {
   const node = follower([1, 1, 2]);
   const heartbeat = {
     kind: 'heartbeatRequest',
@@ -118,7 +118,7 @@ test('a heartbeat commits what is verified against its leader, and nothing else'
   assert.equal(node.takeSent('heartbeatResponse').at(-1)?.matchIndex, 2);
 });
 
-test('what was verified against one leader is not verified against the next', () => {
+test("a follower's verified index is reset when the leader changes", () => {
   const node = follower([1]);
   node.receive(append({ term: 5, prev: [1, 1], terms: [5, 5] }));
   // The leader of term 6 has other entries there, and they are committed. Its heartbeat overtakes
@@ -142,7 +142,7 @@ test('what was verified against one leader is not verified against the next', ()
   );
 });
 
-test('a term has one leader: a second node that claims it is not followed', () => {
+test('a follower ignores a second node that claims to lead the same term', () => {
   const node = follower([1]);
   node.receive(append({ term: 5, prev: [1, 1], terms: [5] }));
   node.outgoing.length = 0;
@@ -154,7 +154,7 @@ test('a term has one leader: a second node that claims it is not followed', () =
   assert.equal(node.raft.status().leader, 'n2');
 });
 
-test('a refusal echoes what it refuses, and its conflict hint says where the logs may agree', () => {
+test('an append rejection echoes prevIndex and includes a conflict hint', () => {
   const node = follower([1, 1, 4, 4, 4]);
   assert.deepEqual(answerTo(node, append({ prev: [5, 3], round: 7 })), {
     kind: 'inconsistent',
@@ -170,7 +170,7 @@ test('a refusal echoes what it refuses, and its conflict hint says where the log
   });
 });
 
-test('an append that would replace a committed entry is impossible, and ignored', () => {
+test('a follower ignores an append that would overwrite a committed entry', () => {
   const node = follower([1, 1, 2]);
   node.receive(append({ prev: [3, 2], commit: 3 }));
   assert.equal(node.commitIndex, 3);
@@ -180,7 +180,7 @@ test('an append that would replace a committed entry is impossible, and ignored'
   assert.equal(node.take('drop').at(-1)?.reason, 'impossible');
 });
 
-test('a leader never replaces what it has sent: such an append is impossible, and ignored', () => {
+test('a follower ignores an append that would overwrite an entry sent by the same leader', () => {
   const node = follower([1]);
   node.receive(append({ prev: [1, 1], terms: [4, 4] }));
   node.effects.length = 0;
@@ -202,7 +202,7 @@ const figure7Leader = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
 
 figure7.forEach((log, position) => {
   test(`Figure 7: the leader repairs follower (${'abcdef'[position]})`, () => {
-    // The voter n3 has nothing, so that the leader can be elected.
+    // n3 has an empty log, so that it votes for the leader.
     const leader = new TestNode('n1', three, { hardState: { term: 7 }, log: figure7Leader });
     const subject = new TestNode('n2', three, { hardState: { term: 7 }, log });
     const voter = new TestNode('n3', three, { hardState: { term: 7 }, log: [] });
@@ -215,13 +215,13 @@ figure7.forEach((log, position) => {
     }
     assert.equal(leader.role, 'leader');
     assert.deepEqual(subject.log, [...figure7Leader, 8]);
-    // The first probe, one for each term in which the logs differ, and the entries.
+    // One initial probe, one probe per divergent term, and one append with the entries.
     const divergent = new Set([...log, ...figure7Leader].filter((term) => term > 1)).size;
     assert.ok(requests <= divergent + 2, `${requests} exchanges for ${divergent} terms`);
   });
 });
 
-test('backtracking takes one exchange a divergent term, however long the terms are', () => {
+test('log backtracking takes one round trip per divergent term, regardless of its length', () => {
   const common = new Array<number>(100).fill(1);
   const long = (term: number) => new Array<number>(1000).fill(term);
   const leader = new TestNode('n1', three, {
@@ -245,7 +245,7 @@ test('backtracking takes one exchange a divergent term, however long the terms a
   assert.ok(refusals <= 4, `${refusals} refusals`);
 });
 
-/** A leader of term 1 whose follower n2 is replicated to, with nothing on its way to anyone. */
+/** A leader of term 1 with n2 in replicate mode and no messages in flight. */
 function leading(settings = testSettings): { cluster: TestCluster; leader: TestNode } {
   const cluster = TestCluster.of(three, { settings });
   const leader = cluster.elect('n1');
@@ -278,7 +278,7 @@ function refusal(from: string, prevIndex: number, hint: [number, number]): Appen
   });
 }
 
-test('appends are pipelined: each carries what is new, none waits for an answer', () => {
+test('appends are pipelined: each carries only new entries and is sent without waiting for an ack', () => {
   const { leader } = leading();
   for (const command of ['a', 'b', 'c']) leader.propose(command);
   const toN2 = leader.takeSent('appendRequest').filter(({ to }) => to === 'n2');
@@ -292,7 +292,7 @@ test('appends are pipelined: each carries what is new, none waits for an answer'
   );
 });
 
-test('what was proposed between two drains travels in one append for each follower', () => {
+test('proposals between two drains are batched into one append per follower', () => {
   const { leader } = leading();
   for (let i = 1; i <= 10; i++) {
     leader.raft.step({
@@ -313,7 +313,7 @@ test('what was proposed between two drains travels in one append for each follow
   );
 });
 
-test('the window bounds the number of appends on their way, and an ack opens it', () => {
+test('maxInflightAppends limits unacknowledged appends, and an ack frees a slot', () => {
   const { leader } = leading({ ...testSettings, maxInflightAppends: 2 });
   for (let i = 0; i < 5; i++) leader.propose(`c${i}`);
   const sent = leader.takeSent('appendRequest').filter(({ to }) => to === 'n2');
@@ -327,7 +327,7 @@ test('the window bounds the number of appends on their way, and an ack opens it'
   );
 });
 
-test('the window bounds the bytes on their way', () => {
+test('maxInflightBytes limits the size of unacknowledged appends', () => {
   const { leader } = leading({ ...testSettings, maxInflightBytes: 1000 });
   for (let i = 0; i < 5; i++) leader.propose(`c${i}`, 600);
   const sent = leader.takeSent('appendRequest').filter(({ to }) => to === 'n2');
@@ -336,7 +336,7 @@ test('the window bounds the bytes on their way', () => {
   assert.equal(leader.takeSent('appendRequest').filter(({ to }) => to === 'n2').length, 1);
 });
 
-test('an append is bounded in entries and bytes, but one entry always travels', () => {
+test('an append is limited in entries and bytes, but an oversized entry is still sent', () => {
   const { leader } = leading({ ...testSettings, maxAppendEntries: 3, maxAppendBytes: 100 });
   for (const bytes of [10, 10, 10, 10, 60, 60, 5000]) {
     leader.raft.step({
@@ -352,7 +352,7 @@ test('an append is bounded in entries and bytes, but one entry always travels', 
   assert.deepEqual(sizes, [3, 2, 1, 1]);
 });
 
-test('a whole window that is lost is sent again', () => {
+test('a leader retransmits after losing a whole window of appends', () => {
   const { cluster, leader } = leading();
   cluster.isolate('n2');
   for (let i = 0; i < 3; i++) leader.propose(`c${i}`);
@@ -364,7 +364,7 @@ test('a whole window that is lost is sent again', () => {
   assert.equal(cluster.node('n2').commitIndex, 4);
 });
 
-test('a probe that is lost is sent again when a later heartbeat is answered', () => {
+test('a lost probe is retransmitted when a later heartbeat is acknowledged', () => {
   const cluster = TestCluster.of(three);
   const leader = cluster.node('n1');
   leader.timeOut();
@@ -376,7 +376,7 @@ test('a probe that is lost is sent again when a later heartbeat is answered', ()
   assert.deepEqual(cluster.node('n3').log, [1]);
 });
 
-test('an append that overtook another is refused, and both are sent again at once', () => {
+test('an out-of-order append is rejected, and the leader retransmits immediately', () => {
   const { leader, cluster } = leading();
   leader.propose('a');
   leader.propose('b');
@@ -395,7 +395,7 @@ test('an append that overtook another is refused, and both are sent again at onc
   assert.equal(leader.take('drop').at(-1)?.reason, 'stale', 'a refusal counts once');
 });
 
-test('stale refusals and acks change nothing', () => {
+test('a leader ignores stale append rejections and acks', () => {
   const { leader } = leading();
   leader.propose('a');
   leader.receive(acceptance('n2', 2));
@@ -409,14 +409,14 @@ test('stale refusals and acks change nothing', () => {
   );
 });
 
-test('an ack of what the leader does not have is impossible, and ignored', () => {
+test('a leader ignores an ack beyond the end of its log', () => {
   const { leader } = leading();
   leader.receive(acceptance('n2', 99));
   assert.equal(leader.take('drop').at(-1)?.reason, 'impossible');
   assert.equal(leader.commitIndex, 1);
 });
 
-test('a heartbeat answer confirms entries whose acks were lost', () => {
+test('a heartbeat response confirms entries whose acks were lost', () => {
   const { leader, cluster } = leading();
   leader.propose('a');
   cluster.cut('n2', 'n1');
@@ -440,7 +440,7 @@ test('a follower that restarts learns the commit index even if nothing is propos
   assert.equal(n2.commitIndex, 2);
 });
 
-test('a leader speaks at least once every heartbeat interval (5.2)', () => {
+test('a leader contacts its followers at least once per heartbeat interval (5.2)', () => {
   const { leader } = leading();
   for (let i = 0; i < 5; i++) {
     leader.tick(testSettings.heartbeatTicks - 1);
@@ -455,7 +455,7 @@ test('a leader speaks at least once every heartbeat interval (5.2)', () => {
   }
 });
 
-test('beyond its limits a leader refuses proposals, definitely, and keeps nothing of them', () => {
+test('an overloaded leader rejects proposals without appending them', () => {
   for (const settings of [
     { ...testSettings, maxUncommittedEntries: 3 },
     { ...testSettings, maxUncommittedBytes: 30 },
@@ -473,7 +473,7 @@ test('beyond its limits a leader refuses proposals, definitely, and keeps nothin
   }
 });
 
-test('settings that cannot work are refused by name', () => {
+test('invalid Raft settings are rejected with the name of the setting', () => {
   const start = (settings: typeof defaultSettings) => new TestNode('n1', three, { settings });
   assert.throws(
     () => start({ ...defaultSettings, heartbeatTicks: 30 }),

@@ -1,4 +1,4 @@
-/** Remains of an earlier snapshot, leader or write when the next one replaces it. */
+/** State left over from an earlier snapshot, leader or write must not affect its replacement. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -13,7 +13,7 @@ import { entriesOf, message, TestCluster, TestNode, testSettings } from './clust
 
 const three = ['n1', 'n2', 'n3'];
 
-/** All of a snapshot, in one part. */
+/** A complete snapshot in a single chunk. */
 function wholeSnapshot(index: number, term = 1): SnapshotRequest {
   const applied = Array.from({ length: index }, (_, at) => ({ index: at + 1, command: 'x' }));
   const voters = membershipOf(new TestNode('n1', three).voters);
@@ -44,7 +44,7 @@ function append(from: string, term: number, terms: readonly number[]): AppendReq
   });
 }
 
-test('a snapshot is restored when it is durable itself, and not when an older one is', () => {
+test("a received snapshot is restored only when its own write is durable, not an older snapshot's", () => {
   const node = new TestNode('n3', three, { instantDisk: false });
   node.receive(wholeSnapshot(3));
   node.receive(wholeSnapshot(6));
@@ -55,21 +55,21 @@ test('a snapshot is restored when it is durable itself, and not when an older on
   assert.deepEqual(restored(), [6]);
 });
 
-test('no snapshot is taken of a state that is about to be replaced', () => {
+test('a node takes no snapshot while it is installing a received one', () => {
   const settings = { ...testSettings, snapshotEntries: 3 };
   const node = new TestNode('n3', three, { instantDisk: false, settings });
   node.receive({ ...append('n1', 1, [1, 1, 1, 1]), commitIndex: asLogIndex(4) });
   node.receive(wholeSnapshot(8));
-  // Now what was applied is durable, so that a snapshot of it would be due.
+  // The applied entries are now durable, so a snapshot would normally be due.
   node.sync(1);
   assert.deepEqual(node.take('takeSnapshot'), []);
   node.sync();
   assert.equal(node.applied.length, 8);
 });
 
-test('a snapshot that replaces the log leaves nothing to be truncated or acknowledged', () => {
+test('installing a snapshot cancels pending truncations and acknowledgements', () => {
   const node = new TestNode('n3', three, { log: [1, 1, 1, 1], hardState: { term: 1 } });
-  // All of it comes before the next write: one leader has replaced entries, the next all of them.
+  // Before the next write, one leader overwrites some entries and the next leader replaces the whole log.
   node.raft.step({ kind: 'receive', message: append('n2', 2, [1, 1, 2, 2, 2, 2, 2, 2]) });
   node.raft.step({ kind: 'receive', message: wholeSnapshot(6, 3) });
   node.drain();
@@ -84,7 +84,7 @@ test('a snapshot that replaces the log leaves nothing to be truncated or acknowl
   );
 });
 
-test('what was applied before a snapshot was received does not make the next one due', () => {
+test('entries applied before a snapshot was installed do not count towards the next snapshot', () => {
   const settings = {
     ...testSettings,
     snapshotEntries: 10,
@@ -109,7 +109,7 @@ test('what was applied before a snapshot was received does not make the next one
   assert.deepEqual(behind.take('takeSnapshot'), []);
 });
 
-test('an answer to a heartbeat that an ack has overtaken tells of no restart', () => {
+test('a heartbeat response overtaken by an ack is not mistaken for a follower restart', () => {
   const world = TestCluster.of(three);
   const leader = world.elect('n1');
   const follower = world.node('n2');

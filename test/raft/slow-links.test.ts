@@ -1,6 +1,6 @@
 /**
- * Late messages are not sent again, because this would slow down a slow link or disk even more.
- * Before sending much again, the leader asks how much its follower has.
+ * Delayed messages are not retransmitted, because that would burden a slow link or disk even more. Before a large
+ * retransmission, the leader probes how many entries the follower has.
  */
 
 import assert from 'node:assert/strict';
@@ -15,9 +15,9 @@ interface Trial {
   readonly world: TestCluster;
   readonly leader: TestNode;
   readonly follower: TestNode;
-  /** The entries that have left for n2 since the beginning, as often as they have. */
+  /** All entries sent to n2 so far, including retransmissions. */
   readonly sent: string[];
-  /** Time passes, and messages arrive; those to n2 that satisfy `isLate` wait until it does not. */
+  /** Advances time and delivers messages. Messages to n2 are held while they satisfy `isLate`. */
   run(ticks: number, isLate?: () => boolean): void;
 }
 
@@ -49,7 +49,7 @@ function begin(): Trial {
   const run = (ticks: number, isLate = () => false): void => {
     for (let tick = 0; tick < ticks; tick++) {
       leader.tick();
-      // Both ways, and once more for what is sent upon an answer.
+      // Deliver requests, responses, and the messages that the responses trigger.
       for (let round = 0; round < 4; round++) carry(isLate);
     }
   };
@@ -58,7 +58,7 @@ function begin(): Trial {
 
 const timeout = testSettings.electionTimeoutTicks.min;
 
-test('what is on a slow link is not sent again', () => {
+test('entries in transit on a slow link are not retransmitted', () => {
   const { leader, follower, sent, run } = begin();
   for (const command of ['a', 'b', 'c']) leader.propose(command, large);
   run(5 * timeout, () => true);
@@ -70,7 +70,7 @@ test('what is on a slow link is not sent again', () => {
   assert.deepEqual(sent, ['a', 'b', 'c', 'd'], 'and what follows leaves as usual');
 });
 
-test('what waits for a slow disk is not sent again', () => {
+test("entries waiting for a follower's slow disk are not retransmitted", () => {
   const { leader, follower, sent, run } = begin();
   follower.instantDisk = false;
   for (const command of ['a', 'b', 'c']) leader.propose(command, large);
@@ -82,12 +82,12 @@ test('what waits for a slow disk is not sent again', () => {
   assert.equal(follower.commitIndex, leader.commitIndex);
 });
 
-test('a new leader does not send again what waits for a slow disk', () => {
+test("a new leader does not retransmit entries that are waiting for a follower's slow disk", () => {
   const { world, leader, follower, sent, run } = begin();
   world.isolate('n2');
   for (const command of ['a', 'b', 'c']) leader.propose(command, large);
   world.run(2);
-  // n1 is started again, and elected by n3: it begins by looking for where the logs agree.
+  // n1 restarts and is elected by n3, so it starts by probing n2's log.
   leader.crash();
   leader.timeOut();
   world.settle();
@@ -101,7 +101,7 @@ test('a new leader does not send again what waits for a slow disk', () => {
   assert.ok(sent.length <= 6, `${sent}: once, and once more when it had answered without them`);
 });
 
-test('of what was on its way only that is sent again which is lost', () => {
+test('a leader retransmits only those in-flight entries that were lost', () => {
   const { leader, follower, sent, run } = begin();
   leader.propose('a', large);
   run(0);
@@ -118,7 +118,7 @@ test('of what was on its way only that is sent again which is lost', () => {
   assert.equal(follower.raft.status().lastIndex, leader.raft.status().lastIndex);
 });
 
-test('a part of a snapshot that is on a slow link is not sent again', () => {
+test('a snapshot chunk in transit on a slow link is not retransmitted', () => {
   const settings = { ...testSettings, snapshotEntries: 3, trailingEntries: 0 };
   const world = TestCluster.of(three, { settings });
   const leader = world.elect('n1');
@@ -144,7 +144,7 @@ test('a part of a snapshot that is on a slow link is not sent again', () => {
   assert.deepEqual(parts, ['from 0']);
 });
 
-test('a probe carries no large entry, so heartbeats that overtake it cause no second copy', () => {
+test('a probe omits large entries, so retransmitting it does not duplicate them', () => {
   const { world, leader, follower, sent, run } = begin();
   world.isolate('n2');
   leader.propose('small');
@@ -164,7 +164,7 @@ test('a probe carries no large entry, so heartbeats that overtake it cause no se
   assert.equal(follower.commitIndex, leader.commitIndex);
 });
 
-test('small entries are not repeated within the patience of a far link', () => {
+test('small entries are not retransmitted within the measured timeout of a high-latency link', () => {
   const copies = (ticks: number): number => {
     const { leader, follower, sent, run } = begin();
     leader.step({ kind: 'linkMeasured', peer: asNodeId('n2'), ticks });
@@ -178,7 +178,7 @@ test('small entries are not repeated within the patience of a far link', () => {
 });
 
 for (const fate of ['late', 'lost'] as const) {
-  test(`a large part of a snapshot that is ${fate} crosses the link once`, () => {
+  test(`a large snapshot chunk that is ${fate} is delivered only once`, () => {
     const settings = {
       ...testSettings,
       snapshotEntries: 3,
@@ -216,7 +216,7 @@ for (const fate of ['late', 'lost'] as const) {
   });
 }
 
-test('the window stays small while nothing is accepted, and grows with accepted appends', () => {
+test('the in-flight window starts small and grows only as appends are accepted', () => {
   const { leader, sent, run } = begin();
   const sentOf = (count: number): number => {
     sent.length = 0;

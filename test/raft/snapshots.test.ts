@@ -27,14 +27,14 @@ function leftBehind(): { world: TestCluster; leader: TestNode; behind: TestNode 
 
 const commandsOf = (node: TestNode) => node.applied.map(({ command }) => command);
 
-test('when enough is applied a snapshot is taken, and the log is cut some way before its end', () => {
+test('reaching snapshotEntries triggers a snapshot, and compaction keeps the trailing entries', () => {
   const { leader } = leftBehind();
   const { snapshotIndex, firstIndex, appliedIndex } = leader.raft.status();
   assert.ok(appliedIndex - snapshotIndex < 10);
   assert.equal(firstIndex, snapshotIndex - settings.trailingEntries + 1);
 });
 
-test('also when few entries weigh much', () => {
+test('reaching snapshotBytes triggers a snapshot, even with few entries', () => {
   const heavy = { ...settings, snapshotEntries: 1000, snapshotBytes: 100 };
   const world = TestCluster.of(three, { settings: heavy });
   const leader = world.elect('n1');
@@ -44,7 +44,7 @@ test('also when few entries weigh much', () => {
   assert.equal(leader.raft.status().snapshotIndex, 3);
 });
 
-test('a wanted snapshot is taken as soon as it has a new entry', () => {
+test('a requested snapshot is taken as soon as it would cover a new entry', () => {
   const leader = TestCluster.of(['n1'], { settings }).elect('n1');
   const taken = (): number => leader.raft.status().snapshotIndex;
   leader.step({ kind: 'snapshotWanted' });
@@ -55,7 +55,7 @@ test('a wanted snapshot is taken as soon as it has a new entry', () => {
   assert.equal(taken(), 2);
 });
 
-test('the entries that are kept before a snapshot may have a limit of their own', () => {
+test('trailingBytes limits the entries kept before a snapshot', () => {
   const kept = [undefined, 1000].map((trailingBytes) => {
     const heavy = { ...settings, snapshotBytes: 100, ...(trailingBytes && { trailingBytes }) };
     const leader = TestCluster.of(['n1'], { settings: heavy }).elect('n1');
@@ -67,7 +67,7 @@ test('the entries that are kept before a snapshot may have a limit of their own'
   assert.deepEqual(kept, [1, 2]);
 });
 
-test('a follower that lacks what was compacted gets a snapshot in parts, then entries', () => {
+test('a follower that needs compacted entries receives a chunked snapshot, then later entries', () => {
   const { world, leader, behind } = leftBehind();
   world.run(3 * max);
   assert.ok(behind.effects.some(({ kind }) => kind === 'restore'));
@@ -76,7 +76,7 @@ test('a follower that lacks what was compacted gets a snapshot in parts, then en
   assert.ok(parts.length > 2, `${parts.length} parts`);
 });
 
-test('heartbeats go on while a snapshot is sent, and lost parts are sent again', () => {
+test('heartbeats continue during a snapshot transfer, and lost chunks are retransmitted', () => {
   const { world, leader, behind } = leftBehind();
   let heartbeats = 0;
   for (let tick = 0; tick < 40 * max && behind.commitIndex < leader.commitIndex; tick++) {
@@ -96,7 +96,7 @@ test('heartbeats go on while a snapshot is sent, and lost parts are sent again',
   assert.equal(leader.term, 1, 'and nobody was deposed');
 });
 
-test('a follower that crashes while it receives a snapshot gets it from the beginning', () => {
+test('a snapshot transfer restarts from the beginning after the follower crashes', () => {
   const { world, leader, behind } = leftBehind();
   for (let i = 0; i < 200 && behind.raft.save().snapshots.receiving === null; i++) world.run(0);
   for (let i = 0; i < 40 && behind.raft.save().snapshots.receiving === null; i++) {
@@ -109,7 +109,7 @@ test('a follower that crashes while it receives a snapshot gets it from the begi
   assert.deepEqual(commandsOf(behind), commandsOf(leader));
 });
 
-test('a follower skips what its driver has, but only behind the part that it has written', () => {
+test('snapshotKnown skips a byte range only if it directly follows the last written chunk', () => {
   const { world, behind } = leftBehind();
   const receiving = () => behind.raft.save().snapshots.receiving;
   for (let i = 0; i < 40 && receiving() === null; i++) {
@@ -143,7 +143,7 @@ test('a snapshot is restored when it is durable, and not before', () => {
   assert.deepEqual(commandsOf(behind), commandsOf(leader));
 });
 
-test('a node starts again from its snapshot and what follows it', () => {
+test('a node restarts from its snapshot and the entries after it', () => {
   const { world, leader } = leftBehind();
   const before = commandsOf(leader);
   leader.crash();
@@ -152,7 +152,7 @@ test('a node starts again from its snapshot and what follows it', () => {
   assert.deepEqual(commandsOf(leader).slice(0, before.length), before);
 });
 
-test('a proposal whose entry a snapshot has covered is of unknown outcome', () => {
+test('a proposal fails with outcomeUnknown if a received snapshot covers its index', () => {
   const world = TestCluster.of(three, { settings });
   const old = world.elect('n1');
   world.isolate('n1');
@@ -170,9 +170,9 @@ test('a proposal whose entry a snapshot has covered is of unknown outcome', () =
   assert.deepEqual(refusal, { kind: 'outcomeUnknown', definite: false });
 });
 
-test('what was read of a snapshot is not sent as a part of the newer one', () => {
+test('a chunk read from an old snapshot is not sent as part of a newer snapshot', () => {
   const { world, leader } = leftBehind();
-  // The driver does not find the snapshot, and the leader goes on waiting for it.
+  // The driver does not find the snapshot, and the leader continues waiting for it.
   leader.durable.snapshot = null;
   world.run(max);
   const wanted = leader.take('readSnapshot').at(-1);
@@ -185,7 +185,7 @@ test('what was read of a snapshot is not sent as a part of the newer one', () =>
   leader.step({ kind: 'snapshotRead', peer, chunk: { ...part, snapshotIndex } });
   assert.equal(leader.takeSent('snapshotRequest').length, 1);
 
-  // Nor does an answer about the older one move it on.
+  // A response about the older snapshot does not advance the transfer either.
   leader.receive(
     message<SnapshotResponse>(peer, leader.id, {
       kind: 'snapshotResponse',
@@ -215,7 +215,7 @@ test('only an urgent snapshot replaces one that is being sent', () => {
   }
 });
 
-test('a follower gets a preferred snapshot although the log has its entries, unless it has them too', () => {
+test('snapshotPreferred sends a snapshot instead of entries, unless the follower already has them', () => {
   const world = TestCluster.of(three, { settings: { ...settings, trailingEntries: 100 } });
   const leader = world.elect('n1');
   world.isolate('n3');

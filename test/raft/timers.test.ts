@@ -16,7 +16,7 @@ import {
 } from '../../src/raft/index.ts';
 import { type Command, message, TestCluster, TestNode, winPreVote } from './cluster.ts';
 
-/** Nodes on a network that takes its time; a tick is 10 ms, as in the replica. */
+/** Nodes on a network with latency. A tick is 10 ms, as in the replica. */
 class SlowNetwork {
   readonly nodes: readonly TestNode[];
   /** The node whose messages are lost, in both directions. */
@@ -41,7 +41,7 @@ class SlowNetwork {
     }
   }
 
-  /** What takes less than a tick arrives in the tick in which it was sent. */
+  /** A message with less than one tick of delay arrives in the tick in which it was sent. */
   #deliver(): void {
     for (;;) {
       for (const message of this.nodes.flatMap((node) => node.outgoing.splice(0))) {
@@ -71,7 +71,7 @@ const three = ['n1', 'n2', 'n3'];
 const minutes = 6000;
 
 for (const delayMs of [1, 10, 50, 100, 200, 300]) {
-  test(`${delayMs} ms each way: a leader soon, and no other election in ten minutes`, () => {
+  test(`with ${delayMs} ms one-way latency, a leader is elected quickly and lasts ten minutes`, () => {
     const network = new SlowNetwork(three, () => delayMs / 10);
     network.run(600);
     assert.equal(network.leaders.length, 1);
@@ -83,7 +83,7 @@ for (const delayMs of [1, 10, 50, 100, 200, 300]) {
 }
 
 for (const meanMs of [20, 50, 100]) {
-  test(`${meanMs} ms on average, exponential: no other election in ten minutes`, () => {
+  test(`with exponential latency averaging ${meanMs} ms, the leader lasts ten minutes`, () => {
     const delay = (random: Random) => -Math.log(1 - nextFraction(random)) * (meanMs / 10);
     const network = new SlowNetwork(three, delay);
     network.run(1000);
@@ -94,10 +94,10 @@ for (const meanMs of [20, 50, 100]) {
   });
 }
 
-/** What a leader that has nothing to say comes to on the fastest network. */
+/** The election timeout on which an idle leader settles on the fastest network. */
 const idleTicks = defaultSettings.electionTimeoutTicks.min + 11;
 
-test('on a fast network the timeout allows for the pauses of an idle leader, and no more', () => {
+test("on a fast network, the election timeout just covers an idle leader's heartbeat interval", () => {
   const network = new SlowNetwork(three, () => 0);
   network.run(1000);
   for (const node of network.nodes) {
@@ -105,7 +105,7 @@ test('on a fast network the timeout allows for the pauses of an idle leader, and
   }
 });
 
-test('every node uses the timeout that the leader measures, and it falls again', () => {
+test("followers adopt the leader's measured election timeout as it rises and falls", () => {
   let delayTicks = 20;
   const network = new SlowNetwork(three, () => delayTicks);
   network.run(2000);
@@ -119,13 +119,13 @@ test('every node uses the timeout that the leader measures, and it falls again',
   }
 });
 
-test('a leader whose timeout falls at once asks its quiet followers before it steps down', () => {
+test('after its election timeout drops, a leader polls quiet followers before it steps down', () => {
   const network = new SlowNetwork(three, () => 0);
   network.run(1000);
   const [leader] = network.leaders;
   assert.ok(leader !== undefined);
   const { term } = network;
-  // With this timeout, the leader had no reason to ask for so long.
+  // With the long timeout, the leader did not need to poll its followers during this time.
   const state = leader.raft.save();
   assert.ok(state.role.kind === 'leader');
   state.electionTicks = 100;
@@ -140,7 +140,7 @@ test('a leader whose timeout falls at once asks its quiet followers before it st
   assert.deepEqual([leader.role, network.term], ['leader', term]);
 });
 
-test('a leader whose process was held up wants a longer timeout, and forgets that in a minute', () => {
+test("a process stall raises the leader's election timeout, which decays within a minute", () => {
   const network = new SlowNetwork(three, () => 0);
   network.run(1000);
   const [leader] = network.leaders;
@@ -150,18 +150,18 @@ test('a leader whose process was held up wants a longer timeout, and forgets tha
     network.run(100);
   };
   holdUp(20);
-  // An interval of 16 ticks, and twice the stall, which counts for half: it may be the only one.
+  // A 16-tick interval, plus twice the stall estimate. A first stall raises the estimate by half its length.
   for (const ticks of timeouts()) assert.ok(ticks > 30 && ticks <= 36, `${ticks}`);
   for (let time = 0; time < 10; time++) holdUp(20);
   for (const ticks of timeouts()) assert.ok(ticks > 48 && ticks <= 56, `${ticks}`);
-  // A process that was paused for long is not slow: that counts for 28 ticks at most.
+  // A long pause does not imply a slow process, so it counts as at most 28 ticks.
   for (let time = 0; time < 10; time++) holdUp(5000);
   for (const ticks of timeouts()) assert.ok(ticks > 62 && ticks <= 72, `${ticks}`);
   network.run(minutes);
   assert.deepEqual(timeouts(), [idleTicks, idleTicks, idleTicks]);
 });
 
-test('pauses do not lengthen a timeout that is set to a second', () => {
+test('process stalls do not raise an election timeout configured to one second', () => {
   const settings = {
     ...defaultSettings,
     electionTimeoutTicks: { min: 100, max: 400 },
@@ -174,7 +174,7 @@ test('pauses do not lengthen a timeout that is set to a second', () => {
   assert.equal(leader.raft.status().electionTicks, 100);
 });
 
-test('a new leader that was held up before says so in its first message', () => {
+test("a new leader's first message carries an election timeout that allows for its earlier stalls", () => {
   const node = new TestNode('n1', ['n1', 'n2'], { settings: defaultSettings });
   for (let time = 0; time < 5; time++) node.step({ kind: 'tick', lateTicks: 20 });
   winPreVote(node);
@@ -191,7 +191,7 @@ test('a new leader that was held up before says so in its first message', () => 
   assert.ok(node.raft.status().electionTicks > 40, `${node.raft.status().electionTicks}`);
 });
 
-test('a follower that campaigns against a live leader makes the timeout longer, for seconds', () => {
+test('a pre-vote against a live leader raises the election timeout for a few seconds', () => {
   const network = new SlowNetwork(three, () => 0);
   network.run(1000);
   const timeouts = (): number[] => network.nodes.map((node) => node.raft.status().electionTicks);
@@ -205,7 +205,7 @@ test('a follower that campaigns against a live leader makes the timeout longer, 
   assert.deepEqual(timeouts(), [idleTicks, idleTicks, idleTicks]);
 });
 
-test('an unreachable follower is sent no more than one that answers', () => {
+test('an unreachable follower is sent no more messages than a responsive one', () => {
   const network = new SlowNetwork(three, () => 0);
   network.run(1000);
   const away = network.nodes.find(({ role }) => role === 'follower')?.id ?? null;
@@ -221,7 +221,7 @@ test('an unreachable follower is sent no more than one that answers', () => {
   assert.ok(count > 0 && count <= healthy, `${count} messages, and ${healthy} before`);
 });
 
-test('a state that was saved without a count of campaigns goes on to campaign', () => {
+test('a core loaded from an older saved state without the campaigns field still campaigns', () => {
   const {
     campaigns: _,
     unansweredPreVotes: _count,
@@ -233,7 +233,7 @@ test('a state that was saved without a count of campaigns goes on to campaign', 
   assert.ok(raft.view.unansweredPreVotes > 0);
 });
 
-test('settings for many nodes keep the number of heartbeats a second', () => {
+test('settingsForSize keeps the heartbeat rate constant in large clusters', () => {
   assert.equal(settingsForSize(defaultSettings, 7), defaultSettings);
   for (const size of [8, 25, 1000]) {
     const settings = settingsForSize(defaultSettings, size);
@@ -242,7 +242,7 @@ test('settings for many nodes keep the number of heartbeats a second', () => {
   }
 });
 
-test('on a busy machine a false alarm is remembered for minutes', () => {
+test('on a busy machine, a spurious election timeout raises the timeout for minutes', () => {
   const network = new SlowNetwork(three, () => 0);
   network.run(1000);
   const [leader] = network.leaders;
@@ -260,14 +260,17 @@ test('on a busy machine a false alarm is remembered for minutes', () => {
   assert.ok(timeout() > 1.25 * before, `${before}, then ${timeout()}`);
 });
 
-test('a driver that does not know how late a tick is must not say so', () => {
+test('a tick with a negative or NaN lateTicks throws', () => {
   const node = new TestNode('n1', three);
   for (const lateTicks of [Number.NaN, -1]) {
-    assert.throws(() => node.step({ kind: 'tick', lateTicks }), /lateTicks must be a number/);
+    assert.throws(
+      () => node.step({ kind: 'tick', lateTicks }),
+      /lateTicks must be a non-negative number/,
+    );
   }
 });
 
-test('a node that nobody answers learns nothing, and keeps its timeout', () => {
+test('an isolated node keeps its election timeout unchanged', () => {
   const node = new TestNode('n1', three, { settings: defaultSettings });
   node.tick(3000);
   assert.equal(node.raft.status().electionTicks, defaultSettings.electionTimeoutTicks.min);

@@ -12,7 +12,7 @@ function leading(): { world: TestCluster; leader: TestNode } {
   return { world, leader };
 }
 
-test('the target leads within a few messages, and the request is answered', () => {
+test('a leadership transfer makes the target leader within a few messages and reports success', () => {
   const { world, leader } = leading();
   leader.propose('x');
   const requestId = leader.transfer('n3');
@@ -21,7 +21,7 @@ test('the target leads within a few messages, and the request is answered', () =
   assert.equal(leader.take('transferred').at(-1)?.requestId, requestId);
 });
 
-test('nothing new is taken meanwhile; when the target is gone, all is as before', () => {
+test('a leader rejects proposals during a transfer, and resumes if the target is unreachable', () => {
   const { world, leader } = leading();
   world.isolate('n3');
   const requestId = leader.transfer('n3');
@@ -35,7 +35,7 @@ test('nothing new is taken meanwhile; when the target is gone, all is as before'
   assert.equal(world.node('n2').applied.at(-1)?.command, 'y');
 });
 
-test('a target that lacks entries is told only when it has them', () => {
+test('a transfer target receives TimeoutNow only after it has caught up', () => {
   const { world, leader } = leading();
   world.cut('n1', 'n3');
   leader.propose('x');
@@ -50,7 +50,7 @@ test('a target that lacks entries is told only when it has them', () => {
   );
 });
 
-test('itself, a stranger and a learner are no targets', () => {
+test('a transfer to the leader itself, a non-member or a learner is rejected', () => {
   const ids = ['n1', 'n2', 'n3'];
   const world = TestCluster.of(ids);
   const leader = world.elect('n1');
@@ -62,7 +62,7 @@ test('itself, a stranger and a learner are no targets', () => {
   }
 });
 
-test('the preferred node gets the leadership back when it is healthy', () => {
+test('the node with the highest priority regains leadership once it is healthy', () => {
   const world = new TestCluster(
     three.map(
       (id) =>

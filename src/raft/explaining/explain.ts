@@ -1,5 +1,5 @@
 /**
- * Explains why a node makes no progress, for people who look at a stuck cluster: which entry is not
+ * Explains why a node makes no progress, for operators debugging a stuck cluster: which entry is not
  * committed and which nodes it waits for, why this node cannot win an election, which followers are
  * delayed and why.
  *
@@ -15,7 +15,7 @@ import type { Follower, Leader, RaftState, Role } from '../state.ts';
 import { silenceLimit } from '../timing/heartbeats.ts';
 import { asLogIndex, type LogIndex, later, type Membership, type NodeId } from '../types.ts';
 
-/** Writes a number of ticks for the reader. */
+/** Formats a duration given in ticks. */
 type TimeText = (ticks: number) => string;
 
 /** Returns lines of text: see `Raft.explain`. */
@@ -23,7 +23,7 @@ export function explain(state: RaftState<unknown>, index?: LogIndex, tickMs?: nu
   const time: TimeText = (ticks) =>
     tickMs === undefined ? counted(ticks, 'tick') : `${Math.round(ticks * tickMs)} ms`;
   const { role, haltReason } = state;
-  if (haltReason !== null) return `${state.id} has stopped for good: ${haltReason}`;
+  if (haltReason !== null) return `${state.id} has stopped permanently: ${haltReason}`;
   const lines = [headline(state), ...explainMembership(state)];
   lines.push(...explainCommit(state, index ?? asLogIndex(state.commitIndex + 1)));
   if (role.kind === 'leader') lines.push(...explainLeader(state, role, time));
@@ -50,7 +50,7 @@ function explainMembership(state: RaftState<unknown>): string[] {
   const lines = isJoint(membership)
     ? [`voters change from ${names(outgoing)} to ${names(voters)}: both must agree${learning}`]
     : [`voters ${names(voters)}${learning}`];
-  if (index > state.commitIndex) lines.push(`this membership, of index ${index}, is not committed`);
+  if (index > state.commitIndex) lines.push(`the membership at index ${index} is not committed`);
   return lines;
 }
 
@@ -63,7 +63,7 @@ function explainCommit(state: RaftState<unknown>, index: LogIndex): string[] {
   const lines = [subject];
   if (index < role.termStart) {
     lines.push(
-      `  it is of an older term than ${currentTerm}, so it is committed only together with ` +
+      `  it is from a term before ${currentTerm}, so it is committed only together with ` +
         `index ${role.termStart}, the first of this term (paper 5.4.2)`,
     );
   }
@@ -106,7 +106,7 @@ function explainElection(
   time: TimeText,
 ): string[] {
   const membership = membershipInEffect(state);
-  if (!mayCampaign(state)) return ['this node is no voter: it never campaigns'];
+  if (!mayCampaign(state)) return ['this node is not a voter: it never campaigns'];
   if (role.kind === 'follower') return [explainFollower(state, role, time)];
   const phase = role.kind === 'candidate' ? 'vote' : 'pre-vote';
   const lines = sidesOf(membership).map((voters) => {
@@ -139,20 +139,23 @@ function explainLeader(state: RaftState<unknown>, leader: Leader, time: TimeText
   const lines = leader.progress.map((progress) => `  ${explainPeer(state, progress, time)}`);
   if (leader.reads.length > 0) {
     const cause = knowsCommitted(state, leader)
-      ? 'a quorum that answers a round begun after they came'
+      ? 'a quorum to confirm leadership in a new heartbeat round'
       : `the first commit of this term, index ${leader.termStart}`;
     const { length } = leader.reads;
     lines.push(`${counted(length, 'read')} ${length === 1 ? 'waits' : 'wait'} for ${cause}`);
   }
   if (leader.change !== null) {
     const waiting = leader.change.catchUps.map(({ peer, roundEnd }) => `${peer} (to ${roundEnd})`);
-    const cause = waiting.length > 0 ? `${waiting.join(', ')} to catch up` : 'the last one';
+    const cause =
+      waiting.length > 0 ? `${waiting.join(', ')} to catch up` : 'the previous change to commit';
     lines.push(`a change of membership waits for ${cause}`);
   }
   if (leader.transfer !== null) {
     const { target, ticksSinceTold } = leader.transfer;
-    const cause = ticksSinceTold === null ? 'has not got everything yet' : 'was told to campaign';
-    lines.push(`handing over to ${target}, which ${cause}; proposals are refused meanwhile`);
+    const cause = ticksSinceTold === null ? 'is still catching up' : 'was told to campaign';
+    lines.push(
+      `transferring leadership to ${target}, which ${cause}; proposals are refused meanwhile`,
+    );
   }
   return lines;
 }
@@ -177,10 +180,10 @@ function explainPeer(state: RaftState<unknown>, progress: Progress, time: TimeTe
         return `${has}: its window is full with ${window} unanswered`;
       }
       return mode.inflight.length > 0
-        ? `${has}: ${counted(mode.inflight.length, 'append')} under way`
+        ? `${has}: ${counted(mode.inflight.length, 'append')} in flight`
         : has;
     case 'snapshot':
-      return `${has}: receives the snapshot to ${mode.snapshot.index}, from byte ${mode.offset} on`;
+      return `${has}: receiving the snapshot at index ${mode.snapshot.index}, offset ${mode.offset}`;
   }
 }
 

@@ -1,4 +1,4 @@
-/** A node's state as a plain readonly value, for people and metrics. */
+/** A node's status as a plain readonly value, for diagnostics and metrics. */
 
 import type { RoleKind } from '../contract.ts';
 import { firstIndex, lastIndex, lastTerm } from '../log.ts';
@@ -12,19 +12,19 @@ export interface PeerStatus {
   readonly peer: NodeId;
   /** How the leader sends entries: one append at a time, a window of them, or a snapshot first. */
   readonly mode: 'probe' | 'replicate' | 'snapshot';
-  /** Up to here the follower's log is known to equal the leader's, and durable. (Figure 2) */
+  /** The highest index up to which the follower's log is known to be durable and to match the leader's. (Figure 2) */
   readonly matchIndex: LogIndex;
   /** The next entry to send. (Figure 2) */
   readonly nextIndex: LogIndex;
-  /** Appends that were sent and are not answered yet. */
+  /** The number of appends that were sent but not yet acknowledged. */
   readonly inflightAppends: number;
-  /** Ticks since the last message that shows that it follows this leader. */
+  /** Ticks since the leader last heard from this follower in the current term. */
   readonly ticksSinceContact: number;
-  /** The mean time until it answers, in ticks. Absent before the first answer. */
+  /** The smoothed round-trip time, in ticks. Absent before the first response. */
   readonly roundTripTicks?: number;
 }
 
-/** The state of a node, in numbers. Indices are log positions; 0 is before the first entry. */
+/** A summary of a node's state. Indices are log positions; 0 is the position before the first entry. */
 export interface RaftStatus {
   readonly id: NodeId;
   readonly role: RoleKind;
@@ -32,8 +32,7 @@ export interface RaftStatus {
   /** The candidate that received this node's vote in the current term. */
   readonly votedFor: NodeId | null;
   /**
-   * The leader of the current term, or null if this node knows none or has not heard it for an
-   * election timeout.
+   * The leader of the current term, or null if it is unknown or has been silent for an election timeout.
    */
   readonly leader: NodeId | null;
   /** The membership in effect: the latest in the log, committed or not. */
@@ -44,25 +43,25 @@ export interface RaftStatus {
   readonly firstIndex: LogIndex;
   /** The last entry in the log. (Figure 2: "last log index") */
   readonly lastIndex: LogIndex;
-  /** The term of that entry. */
+  /** The term of the entry at `lastIndex`. */
   readonly lastTerm: Term;
-  /** Up to here the log is on disk. */
+  /** The highest log index that is on disk. */
   readonly durableIndex: LogIndex;
-  /** Up to here entries will never be lost or changed, as far as this node knows. */
+  /** The highest index known to be committed. Entries up to it are never lost or changed. */
   readonly commitIndex: LogIndex;
-  /** Up to here the state machine has applied the log. (Figure 2: `lastApplied`) */
+  /** The highest index that the state machine has applied. (Figure 2: `lastApplied`) */
   readonly appliedIndex: LogIndex;
   /** On a follower, the greatest commit index that the leader has announced; otherwise 0. */
   readonly leaderCommit: LogIndex;
-  /** This node's own proposals that are not decided yet. */
+  /** The number of this node's proposals whose outcome is not known yet. */
   readonly pendingProposals: number;
-  /** Reads that wait for an index or for confirmation. On a leader, also those of followers. */
+  /** The number of reads waiting for a read index or for confirmation. A leader includes its followers' reads. */
   readonly pendingReads: number;
   /** The last entry that the newest durable snapshot covers, or 0. (Figure 13: `lastIncludedIndex`) */
   readonly snapshotIndex: LogIndex;
   /** The current lower bound of the election timeout, adapted to the network, in ticks. */
   readonly electionTicks: number;
-  /** The voter to which this leader is handing over, or null. */
+  /** The target of the leadership transfer in progress, or null. */
   readonly transferTarget: NodeId | null;
   /** On a leader, the other members; empty otherwise. */
   readonly peers: readonly PeerStatus[];
@@ -77,7 +76,7 @@ export function statusOf(state: RaftState<unknown>): RaftStatus {
   return statusAfter(state.haltReason, runningStatus(state));
 }
 
-/** The status of a node that has stopped for this reason; unchanged if the reason is null. */
+/** Returns `status` adjusted for a halted node, or unchanged if `haltReason` is null. */
 export function statusAfter(haltReason: string | null, status: RaftStatus): RaftStatus {
   if (haltReason === null) return status;
   return {
@@ -94,7 +93,7 @@ export function statusAfter(haltReason: string | null, status: RaftStatus): Raft
 
 /**
  * The leader to report. A node that may not campaign remains a follower when its leader is silent,
- * so it reports the leader only while it hears it.
+ * so it reports the leader only if it has heard from it recently.
  */
 function heardLeader(state: RaftState<unknown>): NodeId | null {
   return mayCampaign(state) || hearsLeader(state) ? knownLeader(state) : null;

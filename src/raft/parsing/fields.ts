@@ -1,16 +1,16 @@
-/** Reads and checks the fields of a message that came from outside. */
+/** Reads and validates the fields of an untrusted message. */
 
 import { unboxed } from '../types.ts';
 
-/** An unchecked object from outside: field names, and values of any type. */
+/** An untrusted object whose fields have not been validated yet. */
 export type Fields = { readonly [name: string]: unknown };
 
-/** A value from outside is not valid. The message names the field. */
+/** A field of an untrusted message is invalid. The error message names the field. */
 export class FieldFault extends Error {
   override readonly name: string = 'FieldFault';
 }
 
-/** @throws FieldFault with this text, unless the condition holds */
+/** @throws FieldFault with this message, unless the condition holds */
 export function check(condition: boolean, fault: string): asserts condition {
   if (!condition) throw new FieldFault(fault);
 }
@@ -22,25 +22,25 @@ export function object(value: unknown, name: string): Fields {
 }
 
 /**
- * A whole number from 0 on.
+ * Reads a non-negative integer.
  *
  * @throws FieldFault when the field is anything else
  */
 export function count(fields: Fields, name: string): number {
   const value = fields[name];
-  // Build the text only on a fault, because this runs for every field that arrives.
+  // Build the error message only on failure, because this runs for every received field.
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return unboxed(value);
-  throw new FieldFault(`${name} is not a whole number from 0 on`);
+  throw new FieldFault(`${name} must be a non-negative integer`);
 }
 
 /** @throws FieldFault when the field is neither true nor false */
 export function flag(fields: Fields, name: string): boolean {
   const value = fields[name];
   if (typeof value === 'boolean') return value;
-  throw new FieldFault(`${name} is neither true nor false`);
+  throw new FieldFault(`${name} must be a boolean`);
 }
 
-/** A value from outside, shortened for an error message. Only strings are shown as they are. */
+/** Describes an untrusted value for an error message: a string is truncated, any other value becomes its type. */
 export function shown(value: unknown): string {
   return typeof value === 'string' ? value.slice(0, 40) : typeof value;
 }

@@ -1,6 +1,6 @@
 /**
  * Parses messages from peers and checks every field, so that no malformed message reaches the core.
- * The core itself checks what depends on the node's state.
+ * Checks that depend on the node's state are left to the core.
  */
 
 import type { AppendResult, Message, MessageKind, SnapshotResult } from '../messages.ts';
@@ -28,7 +28,7 @@ export interface MessageFormat<Command> {
   /** @throws anything when the value is not a command; the message is then malformed */
   parseCommand(value: unknown): Command;
   /**
-   * The bytes of a part of a snapshot, from their form on the wire.
+   * Decodes the bytes of a snapshot chunk from their wire format.
    *
    * @throws anything when the value is not valid; the message is then malformed
    */
@@ -36,10 +36,10 @@ export interface MessageFormat<Command> {
 }
 
 /**
- * Parses a message from outside and checks every field. Returns a description of any fault in it.
+ * Parses an untrusted message and validates every field. If it is malformed, `fault` describes the error.
  *
- * @param from the sender, as the transport knows it
- * @param fields the message's own fields, as JSON has them
+ * @param from the sender, as identified by the transport
+ * @param fields the message's remaining fields, as parsed from JSON
  * @throws only for a bug in this code, never because of the message
  */
 export function parseMessage<Command>(
@@ -57,7 +57,7 @@ export function parseMessage<Command>(
   }
 }
 
-/** @throws FieldFault that names what is wrong */
+/** @throws FieldFault if the message is malformed */
 export function parseOrThrow<Command>(
   kind: MessageKind,
   from: NodeId,
@@ -94,8 +94,11 @@ export function parseOrThrow<Command>(
     case 'appendRequest': {
       const prevIndex = indexIn(fields, 'prevIndex');
       const prevTerm = termIn(fields, 'prevTerm');
-      check((prevIndex === 0) === (prevTerm === 0), 'prevIndex and prevTerm are zero together');
-      check(prevTerm <= term, 'prevTerm is a later term than its leader');
+      check(
+        (prevIndex === 0) === (prevTerm === 0),
+        'prevIndex and prevTerm must both be zero or both be positive',
+      );
+      check(prevTerm <= term, 'prevTerm exceeds the term of the message');
       return {
         kind,
         from,
@@ -192,9 +195,9 @@ function snapshotMeta(fields: Fields, leaderTerm: Term): SnapshotMeta {
       membership: membership(object(at['membership'], 'membership')),
     },
   };
-  check(meta.index > 0 && meta.term > 0, 'a snapshot ends with an entry');
-  check(meta.term <= leaderTerm, 'a snapshot is of a later term than its leader');
-  check(meta.membership.index <= meta.index, 'the membership is of after the snapshot');
+  check(meta.index > 0 && meta.term > 0, 'snapshot index and term must be positive');
+  check(meta.term <= leaderTerm, 'snapshot term exceeds the term of the message');
+  check(meta.membership.index <= meta.index, 'membership index exceeds the snapshot index');
   return meta;
 }
 
@@ -207,18 +210,18 @@ function membership(fields: Fields): Membership {
   const fault = membershipFault(parsed.voters, parsed.learners);
   check(fault === null, fault ?? '');
   const isOnce = new Set(parsed.outgoing).size === parsed.outgoing.length;
-  check(isOnce, 'outgoing names a node twice');
+  check(isOnce, 'outgoing contains a duplicate node ID');
   return parsed;
 }
 
-/** The most nodes that a membership may name in each list. */
+/** The maximum number of nodes in each list of a membership. */
 const maxNodes = 1000;
 
 function nodes(fields: Fields, name: string): readonly NodeId[] {
   const value = fields[name];
   check(Array.isArray(value) && value.length <= maxNodes, `${name} is not a list of nodes`);
   return value.map((node: unknown) => {
-    check(typeof node === 'string' && node !== '', `${name} names a node that is no text`);
+    check(typeof node === 'string' && node !== '', `${name} contains an invalid node ID`);
     return asNodeId(node);
   });
 }
@@ -241,7 +244,10 @@ interface LogEnd {
 
 function lastEntry(fields: Fields, requestTerm: Term): LogEnd {
   const end = logEnd(fields, requestTerm);
-  check(end.lastLogTerm < requestTerm, 'a campaign is of a later term than the log');
+  check(
+    end.lastLogTerm < requestTerm,
+    'lastLogTerm must be less than the term of the vote request',
+  );
   return end;
 }
 
@@ -249,8 +255,11 @@ function lastEntry(fields: Fields, requestTerm: Term): LogEnd {
 function logEnd(fields: Fields, currentTerm: Term): LogEnd {
   const lastLogIndex = indexIn(fields, 'lastLogIndex');
   const lastLogTerm = termIn(fields, 'lastLogTerm');
-  check((lastLogIndex === 0) === (lastLogTerm === 0), 'an empty log has no last term');
-  check(lastLogTerm <= currentTerm, 'the log is of a later term than its node');
+  check(
+    (lastLogIndex === 0) === (lastLogTerm === 0),
+    'lastLogIndex and lastLogTerm must both be zero or both be positive',
+  );
+  check(lastLogTerm <= currentTerm, 'lastLogTerm exceeds the term of the message');
   return { lastLogIndex, lastLogTerm };
 }
 
@@ -278,15 +287,18 @@ function entries<Command>(
   format: MessageFormat<Command>,
 ): Entry<Command>[] {
   check(Array.isArray(value), 'entries is not an array');
-  // A loop, because `map` returns another kind of array once V8 has compiled it. V8 would then
-  // compile all code that reads the array again.
+  // Uses a loop, because `map` returns an array of a different elements kind once V8 has optimized it. That would
+  // deoptimize all code that reads the array.
   const parsed: Entry<Command>[] = [];
   let lastTerm = prevTerm;
   for (const item of value) {
     const next = entry(object(item, 'an entry'), format);
-    check(next.index === prevIndex + 1 + parsed.length, 'entries leave a gap');
-    check(next.term >= lastTerm && next.term > 0, 'terms of entries decrease');
-    check(next.term <= leaderTerm, 'an entry is of a later term than its leader');
+    check(next.index === prevIndex + 1 + parsed.length, 'entry indices must be consecutive');
+    check(
+      next.term >= lastTerm && next.term > 0,
+      'entry terms must be positive and must not decrease',
+    );
+    check(next.term <= leaderTerm, 'entry term exceeds the term of the message');
     lastTerm = next.term;
     parsed.push(next);
   }

@@ -4,9 +4,9 @@
  *
  * T should be just long enough that a delay is rarely mistaken for a failure. The leader chooses T
  * and sends it with each append, heartbeat and commit hint, and its followers adopt it. Within the
- * configured range, T is the greatest of three times:
+ * configured range, T is the greatest of three durations:
  *
- * - A multiple of the time in which a quorum answers (round-trips.ts).
+ * - A multiple of the round-trip time to a quorum (round-trips.ts).
  * - The commit hint interval, plus an allowance for a stalled process. An idle leader has a longer
  *   interval, so an idle cluster needs few messages, and a busy one detects a failed leader sooner.
  *   The allowance is at least twice `stallTicks`. The leader measures stalls by its own timer,
@@ -15,10 +15,10 @@
  * - `alarmTicks`. A follower that asks for pre-votes while its leader is alive has raised a false
  *   alarm: T was too short. The leader raises T, and lowers it slowly while the machine is busy.
  *
- * A follower whose own link with the leader is slower takes a longer T (links.ts).
+ * A follower whose own link with the leader is slower uses a longer T (links.ts).
  *
- * A node without a leader raises T if its pre-votes are answered slowly. It also measures late answers,
- * because on a slow network its campaigns would otherwise fail for ever.
+ * A node without a leader raises T if its pre-votes are answered slowly. It also measures late responses,
+ * because on a slow network its campaigns would otherwise fail forever.
  */
 
 import type { PreVoteRequest } from '../messages.ts';
@@ -37,10 +37,10 @@ import {
 import { linkTicks } from './links.ts';
 import { preVoteStart, quorumRoundTrip } from './round-trips.ts';
 
-/** T is at least this many round trips. */
+/** The election timeout T is at least this many round trips. */
 const roundTripsPerTimeout = 2.75;
 
-/** On a slow network, T is this many commit hint intervals: all but one may be lost or late. */
+/** On a slow network, the election timeout is this many commit hint intervals: all but one may be lost or late. */
 const intervalsPerTimeout = 5;
 
 /** An idle leader's commit hint interval is this many times that of a busy leader. */
@@ -52,42 +52,42 @@ const busyMessages = 2.5;
 /** The number of ticks over which a leader's traffic is averaged. */
 const trafficTicks = 100;
 
-/** The most that T may grow in one interval, so that followers learn of it in time. */
+/** The maximum growth factor of the election timeout per interval, so that followers learn the new value in time. */
 const growthPerRound = 1.25;
 
-/** The most that T may grow beyond the current election timeout, while no leader is known. */
+/** While no leader is known, T may grow to at most this multiple of the current randomized timeout. */
 const growthPerCampaign = 1.5;
 
-/** T allows for a stall this many times as long as the recent ones. */
+/** The election timeout tolerates a process stall of this multiple of the recent stalls. */
 const stallMargin = 2;
 
 /**
- * A stall raises the estimate by this share of the difference. A single stall may be only the start
- * of the program, but repeated stalls bring the estimate close to their length.
+ * A stall moves the estimate towards its duration by this fraction of the difference. A single stall may be due to
+ * process startup, but repeated stalls bring the estimate close to their duration.
  */
 const stallLearning = 1 / 2;
 
-/** A remembered stall shrinks by this fraction each tick: by half in 14 s, with ticks of 10 ms. */
+/** The stall estimate decays by this fraction per tick: a half-life of 14 s with 10 ms ticks. */
 const stallFading = 1 / 2000;
 
 /**
- * A stall is capped at this many times the least T: a longer one may be a single pause. A least T
- * above the default does not raise the cap, because it already allows for stalls.
+ * A stall sample is capped at this multiple of the minimum election timeout, because a longer one may be a one-off
+ * pause. Configuring a minimum above the default does not raise the cap, because it already allows for stalls.
  */
 const stallLimit = 2;
 
-/** A false alarm raises T by this factor. */
+/** A false alarm (a follower timing out on a live leader) multiplies the election timeout by this factor. */
 const growthPerAlarm = 1.5;
 
 /** The machine is busy while this process repeatedly stalls for at least this many ticks. */
 const busyStallTicks = 4;
 
-/** The effect of false alarms decays by this fraction each tick: by half in 1.4 s, or in 5 min. */
+/** `alarmTicks` decays by this fraction per tick: a half-life of 1.4 s on a quiet machine, 5 min on a busy one. */
 const alarmFading = { quiet: 1 / 200, busy: 1 / 43_000 };
 
 /**
- * Adapts T and the commit hint interval each heartbeat interval, to the time in which a quorum
- * answers and to the leader's traffic.
+ * Once per heartbeat interval, adapts the election timeout and the commit hint interval to the quorum round-trip time
+ * and the leader's traffic.
  */
 export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void {
   leader.traffic += ((leader.hasTraffic ? 1 : 0) - leader.traffic) / trafficTicks;
@@ -109,8 +109,8 @@ export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void 
 }
 
 /**
- * Estimates the round trip from T, both in ticks, in a cluster of this size. The result is 0 at the
- * configured minimum of T, and infinite at its maximum. Stalls make it too long.
+ * Estimates the round-trip time from the election timeout, both in ticks. The result is 0 at the configured minimum
+ * timeout and infinite at the maximum. Process stalls cause an overestimate.
  */
 export function estimateRoundTrip(electionTicks: number, settings: Settings, size: number): number {
   const { min, max } = settings.electionTimeoutTicks;
@@ -122,7 +122,7 @@ export function estimateRoundTrip(electionTicks: number, settings: Settings, siz
 /**
  * The commit hint interval, in ticks. It is longer for an idle leader, which needs a longer T. That
  * extension shrinks as round trips grow, because they already take up more of T. On a slow network
- * a busy leader has a long interval too, because its traffic may be repetitions that fill the network.
+ * a busy leader has a long interval too, because its traffic may be retransmissions that congest the network.
  */
 function intervalFor(
   { settings }: RaftState<unknown>,
@@ -149,9 +149,9 @@ export function noteStall(state: RaftState<unknown>, lateTicks: number): void {
 }
 
 /**
- * Ends the backoff of a node that has won an election. It starts with a T that allows for stalls,
- * instead of growing to it slowly. If the election has raised T, the network may still be full, so
- * the commit hint interval starts long too.
+ * Resets the backoff of a newly elected leader. Its election timeout allows for stalls from the start, instead of
+ * growing gradually. If the election raised the timeout, the network may still be congested, so the commit hint
+ * interval starts long too.
  */
 export function startLeaderTiming(state: RaftState<unknown>, leader: Leader): void {
   state.campaigns = 0;
@@ -177,7 +177,7 @@ export function noteFalseAlarm(
   state.alarmTicks = Math.max(state.alarmTicks, growthPerAlarm * state.electionTicks);
 }
 
-/** Adopts the T that the leader uses, or a longer one if the link with the leader needs it. */
+/** Adopts the leader's election timeout, or a longer one if the link to the leader requires it. */
 export function followElectionTicks(
   state: RaftState<unknown>,
   { from, electionTicks }: { readonly from: NodeId; readonly electionTicks: number },
@@ -186,7 +186,7 @@ export function followElectionTicks(
   if (ticks !== state.electionTicks) state.electionTicks = clampElectionTicks(state, ticks);
 }
 
-/** Raises a follower's T, and its running timeout, as soon as the link with its leader is slower. */
+/** Extends a follower's election timeout, including the running timer, when the link to its leader slows down. */
 export function followLink(state: RaftState<unknown>, peer: NodeId): void {
   const { role, electionTicks: before } = state;
   if (role.kind !== 'follower' || role.leader !== peer) return;
@@ -195,8 +195,8 @@ export function followLink(state: RaftState<unknown>, peer: NodeId): void {
 }
 
 /**
- * Raises T if a pre-vote took longer to be answered, even if that pre-vote is already over. The
- * growth per campaign is limited, because a partition or a pause may have delayed the answer.
+ * Raises the election timeout after a slow pre-vote response, even if that pre-vote has already ended. The growth per
+ * campaign is limited, because a partition or a pause may have delayed the response.
  */
 export function notePreVoteAnswered(state: RaftState<unknown>, round: number): void {
   const start = preVoteStart(state, round);
@@ -206,12 +206,12 @@ export function notePreVoteAnswered(state: RaftState<unknown>, round: number): v
   if (wanted > state.electionTicks) state.electionTicks = clampElectionTicks(state, wanted);
 }
 
-/** How long a node waits for an answer before it repeats a request: at least a round trip. */
+/** The retransmission timeout for requests: at least one round trip. */
 export function retryInterval({ settings, electionTicks }: RaftState<unknown>): number {
   return Math.max(settings.heartbeatTicks, Math.ceil(electionTicks / roundTripsPerTimeout));
 }
 
-/** `heartbeatTicks`, or a fifth of T if a slow network has raised T that far. */
+/** `heartbeatTicks`, or a fifth of the election timeout if a slow network has made that longer. */
 export function shortInterval(state: RaftState<unknown>): number {
   const share = Math.floor(state.electionTicks / intervalsPerTimeout);
   return Math.max(state.settings.heartbeatTicks, Math.min(share, heartbeatInterval(state)));

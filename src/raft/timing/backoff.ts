@@ -7,16 +7,16 @@ import { membershipInEffect } from '../membership.ts';
 import { crowding } from '../settings.ts';
 import type { RaftState } from '../state.ts';
 
-/** The interval between repetitions of a request grows to this many times the first one. */
+/** The retry interval grows to at most this multiple of the initial interval. */
 const maxRepeatBackoff = 4;
 
-/** `crowding` of the current voters: 1 for up to seven voters, and more for a larger cluster. */
+/** `clusterScale` of the current voters: 1 for up to seven voters, and more for a larger cluster. */
 export function crowdingOf(state: RaftState<unknown>): number {
   return crowding(membershipInEffect(state).voters.length);
 }
 
 /**
- * The factor that widens the range of election timeouts, and the interval between requests for votes.
+ * The factor that widens the range of election timeouts, and the interval between vote requests.
  *
  * It grows with the number of voters, so that a larger cluster does not have more candidates at
  * once. It also doubles with each failed campaign, up to the number of other voters. With more
@@ -28,7 +28,7 @@ export function slowdown(state: RaftState<unknown>): number {
   return crowding(voters) * Math.max(1, backoff);
 }
 
-/** The ticks until a request of this age is repeated: after 1, 2 and 4 intervals, then every 4. */
+/** Ticks until a request of this age is next retried. Retries occur after 1, 2 and 4 intervals, then every 4. */
 export function ticksToRepeat(ageTicks: number, firstInterval: number): number {
   let interval = firstInterval;
   while (2 * interval <= Math.min(ageTicks, maxRepeatBackoff * firstInterval)) interval *= 2;

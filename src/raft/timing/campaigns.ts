@@ -1,5 +1,5 @@
 /**
- * Timing that makes elections faster and cheaper: when a node repeats its requests for votes, and
+ * Timing that makes elections faster and cheaper: when a node repeats its vote requests, and
  * which of several pre-candidates goes first. Safety does not depend on this file.
  */
 
@@ -10,10 +10,10 @@ import { retryInterval, shortInterval } from './adaptive-timeout.ts';
 import { crowdingOf, slowdown } from './backoff.ts';
 import { resetElectionTimer } from './election-timer.ts';
 
-/** Trials are at least this many heartbeats apart, also among two voters, which have no `slowdown`. */
+/** Pre-vote probes are at least this many heartbeats apart, even with two voters, where `backoffFactor` is 1. */
 const leastTrialFactor = 4;
 
-/** Advances the timer of the requests for votes, and returns whether to repeat them now. */
+/** Advances the retry timer for vote requests, and returns whether to retransmit them now. */
 export function tickVoteRequests(
   state: RaftState<unknown>,
   role: PreCandidate | Candidate,
@@ -25,8 +25,8 @@ export function tickVoteRequests(
 }
 
 /**
- * How often a pre-candidate or candidate repeats its requests. Only the first campaign of a small
- * cluster repeats them within a round trip. Trials (trials.ts) are half as frequent.
+ * The interval at which a pre-candidate or candidate retransmits its requests. It is shorter than a round trip only in
+ * the first campaign of a small cluster. Pre-vote probes (trials.ts) are half as frequent.
  */
 function voteRequestInterval(state: RaftState<unknown>, role: PreCandidate | Candidate): number {
   const { heartbeatTicks } = state.settings;
@@ -37,7 +37,7 @@ function voteRequestInterval(state: RaftState<unknown>, role: PreCandidate | Can
 }
 
 /**
- * Among many voters, a node that grants a pre-vote restarts its election timer, so that the sender
+ * In a large cluster, a node that grants a pre-vote restarts its election timer, so that the sender
  * campaigns first. It does so only once, because the sender may be unable to win.
  */
 export function yieldFirstCampaign(state: RaftState<unknown>): void {
@@ -47,15 +47,15 @@ export function yieldFirstCampaign(state: RaftState<unknown>): void {
 }
 
 /**
- * A leader that asks for pre-votes has stepped down. It may be unable to win, for example because
- * it can send but not receive. So its follower acts as if it had not heard it for T: it grants
- * pre-votes to others, and waits only for the random rest of its own timeout. With leases, the
- * follower waits as it has promised.
+ * A pre-vote request from the leader means that it has stepped down. It may be unable to win again, for example because
+ * it can send but not receive. The follower therefore acts as if the leader had been silent for the base election
+ * timeout: it grants pre-votes to others, and waits only for the random remainder of its own timeout. With lease reads,
+ * the follower must wait for the full timeout.
  */
 export function noteResignation(state: RaftState<unknown>, message: PreVoteRequest): void {
   const { role, electionTicks, settings } = state;
   if (role.kind !== 'follower' || role.leader !== message.from || settings.leaseReads) return;
-  // A request for the current term is from before its election.
+  // A request for the current term is stale: the leader sent it before it was elected.
   if (message.term <= state.currentTerm) return;
   state.leaderHeardTicks = Math.min(state.leaderHeardTicks, state.ticks - electionTicks);
   state.electionElapsedTicks = Math.max(state.electionElapsedTicks, electionTicks - 1);

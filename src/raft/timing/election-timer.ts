@@ -1,9 +1,9 @@
 /**
- * The election timer. A node that hears no leader until the timer runs out starts an election. Each
+ * The election timer. A node that does not hear from a leader before the timer expires starts an election. Each
  * timeout is random, so that nodes rarely campaign together and split the votes. (Paper 5.2)
  *
  * The paper draws from a fixed range. Here the range is [T, 4/3 T), and T adapts to the network
- * (adaptive-timeout.ts). The range is wider among many voters and after failed campaigns
+ * (adaptive-timeout.ts). The range is wider in large clusters and after failed campaigns
  * (backoff.ts).
  */
 
@@ -14,7 +14,7 @@ import { slowdown } from './backoff.ts';
 /** Election timeouts are drawn from [T, (1 + spread) T). */
 const waitSpread = 1 / 3;
 
-/** Restarts the timer with a new random timeout of at least T. */
+/** Restarts the timer with a new random timeout of at least `electionTicks`. */
 export function resetElectionTimer(state: RaftState<unknown>): void {
   const { electionTicks: shortest, settings } = state;
   const spread = waitSpread * slowdown(state);
@@ -23,13 +23,13 @@ export function resetElectionTimer(state: RaftState<unknown>): void {
   state.electionTimeoutTicks = nextInteger(state.random, shortest, longest);
 }
 
-/** Advances the timer by one tick, and returns whether it has run out. */
+/** Advances the timer by one tick, and returns whether it has expired. */
 export function tickElectionTimer(state: RaftState<unknown>): boolean {
   state.electionElapsedTicks++;
   return state.electionElapsedTicks >= state.electionTimeoutTicks;
 }
 
-/** Lets the timer run out at the next tick. */
+/** Makes the timer expire at the next tick. */
 export function expireElectionTimer(state: RaftState<unknown>): void {
   state.electionElapsedTicks = state.electionTimeoutTicks;
 }

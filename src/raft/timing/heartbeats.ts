@@ -1,11 +1,11 @@
 /**
- * When a leader sends a message to a follower that lacks no entries.
+ * Decides when a leader sends a keep-alive message to an up-to-date follower.
  *
  * The paper's heartbeat has two purposes (5.2), and each has its own message here. A *commit hint*
  * restarts the follower's election timer, and has no response. A *heartbeat* also
  * asks for a response, so that the leader knows that the follower is reachable.
  *
- * The times grow with T, the shortest election timeout (adaptive-timeout.ts).
+ * The intervals grow with T, the shortest election timeout (adaptive-timeout.ts).
  */
 
 import { hasUnanswered, type Progress } from '../progress.ts';
@@ -13,7 +13,7 @@ import type { Leader, RaftState } from '../state.ts';
 import { earlier, type NodeId } from '../types.ts';
 import { patienceFor } from './links.ts';
 
-/** A follower that sends requests but no responses gets a heartbeat after this many quiet times. */
+/** A follower that sends requests but no responses gets a heartbeat after this multiple of `quietTime`. */
 const quietTimesUnanswered = 4;
 
 /**
@@ -41,8 +41,8 @@ function lacksOnlyCommit(state: RaftState<unknown>, progress: Progress): boolean
 }
 
 /**
- * Whether a follower's election timer needs a message now. One is due after the leader's interval,
- * and at the latest after the T that the follower was last sent, minus the allowance for a delay.
+ * Whether a message is needed now to keep the follower from timing out. One is due after the leader's interval, and at
+ * the latest `delayMargin` before the election timeout last sent to the follower expires.
  */
 function isIntervalOver(
   state: RaftState<unknown>,
@@ -55,9 +55,9 @@ function isIntervalOver(
 }
 
 /**
- * Whether to send a heartbeat, because the leader needs an answer. It needs one if the follower:
+ * Whether to send a heartbeat, because the leader needs a response. It needs one if the follower:
  *
- * - was not heard for the quiet time;
+ * - has been silent for the quiet time;
  * - has answered nothing for several quiet times, because it may have restarted;
  * - has not answered an append for half of T; or
  * - has not reported its priority yet.
@@ -91,7 +91,7 @@ export function isAnyHeartbeatDue(state: RaftState<unknown>, leader: Leader): bo
   return false;
 }
 
-/** Without a quiet time, the leader asks all followers for an answer in each heartbeat interval. */
+/** If `quietTime` is 0, schedules a heartbeat to all followers once per heartbeat interval. */
 export function tickBroadcast(state: RaftState<unknown>, leader: Leader): void {
   leader.ticksSinceBroadcast++;
   const isAskingAlways = quietTime(state) === 0;
@@ -123,7 +123,7 @@ export function noteCommitSent(state: RaftState<unknown>, progress: Progress): v
   progress.ticksSinceSent = 0;
 }
 
-/** The ticks between heartbeats while the leader needs an answer. */
+/** The ticks between heartbeats while the leader needs a response. */
 export function heartbeatInterval(state: RaftState<unknown>): number {
   return scaled(state, state.settings.heartbeatTicks);
 }
@@ -135,7 +135,7 @@ export function quietTime(state: RaftState<unknown>): number {
 
 /**
  * How long a follower may be silent before the leader treats it as unreachable. By then the leader
- * has asked it several times. The limit is generous, because one slow answer delays all later ones.
+ * has asked it several times. The limit is generous, because one slow response delays all later ones.
  */
 export function silenceLimit(state: RaftState<unknown>, peer: NodeId): number {
   const patience = patienceFor(state, peer);
@@ -143,8 +143,8 @@ export function silenceLimit(state: RaftState<unknown>, peer: NodeId): number {
 }
 
 /**
- * The quiet time has shrunk. A follower that was not asked during the longer one must not reach the
- * new silence limit before it can answer.
+ * Caps the recorded silence of followers that were not sent a request, after `quietTime` has shrunk. Otherwise they
+ * could reach the new `silenceLimit` before they have a chance to respond.
  */
 export function excuseUnasked(state: RaftState<unknown>, leader: Leader): void {
   for (const progress of leader.progress) {
@@ -153,12 +153,12 @@ export function excuseUnasked(state: RaftState<unknown>, leader: Leader): void {
   }
 }
 
-/** The least time by which a follower's election timeout exceeds its leader's interval. */
+/** The minimum margin between the leader's send interval and a follower's election timeout, in ticks. */
 export function allowance({ settings }: RaftState<unknown>): number {
   return settings.electionTimeoutTicks.min - settings.heartbeatTicks;
 }
 
-/** Scales a number of ticks, which the settings give for the least T, to the current T. */
+/** Scales a configured duration by the ratio of the current election timeout to the minimum one. */
 function scaled(state: RaftState<unknown>, ticks: number): number {
   return Math.floor((ticks * state.electionTicks) / state.settings.electionTimeoutTicks.min);
 }

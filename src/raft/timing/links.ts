@@ -1,7 +1,7 @@
 /**
- * What a driver reports about the links with other nodes. The election timeout T suits the network
- * of a quorum (adaptive-timeout.ts), but the link with one node may be much longer, thinner or
- * lossier. A driver need not report anything, and safety does not depend on this file.
+ * Per-peer link measurements reported by the driver. The election timeout suits the links to a quorum
+ * (adaptive-timeout.ts), but the link to one peer may have much higher latency, lower bandwidth or more loss. The
+ * reports are optional, and safety does not depend on this file.
  */
 
 import { progressOf } from '../progress.ts';
@@ -12,18 +12,18 @@ type Timed = Pick<RaftState<unknown>, 'electionTicks'> & {
   readonly links: Readonly<RaftState<unknown>['links']>;
 };
 
-/** How long an answer of this peer may take by the driver's measurement, in ticks; 0 without one. */
+/** The response timeout that the driver measured for this peer, in ticks, or 0 if it reported none. */
 export function linkTicks({ links }: Timed, peer: NodeId): number {
   for (const link of links) if (link.peer === peer) return link.ticks;
   return 0;
 }
 
-/** How long a node waits for an answer of this peer: T, or longer on a slow link. */
+/** How long to wait for this peer's response: the election timeout, or longer on a slow link. */
 export function patienceFor(state: Timed, peer: NodeId): number {
   return Math.max(state.electionTicks, linkTicks(state, peer));
 }
 
-/** `patienceFor` the peer with the slowest link. */
+/** The largest `responseTimeoutFor` of any peer. */
 export function longestPatience({ electionTicks, links }: Timed): number {
   return links.reduce((longest, { ticks }) => Math.max(longest, ticks), electionTicks);
 }
@@ -34,8 +34,8 @@ export function noteLink(state: RaftState<unknown>, peer: NodeId, ticks: number)
 }
 
 /**
- * Records progress of a long message to or from a peer. Like a heartbeat or its response, this shows that the leader or
- * follower is alive. It confirms no read and no lease, because the bytes have no term yet.
+ * Records that a large message to or from a peer is making progress. Like a heartbeat or its response, this proves that
+ * the peer is alive. It confirms neither reads nor leases, because the term of a partial message is unknown.
  */
 export function noteAlive(state: RaftState<unknown>, peer: NodeId): void {
   const { role } = state;

@@ -1,5 +1,5 @@
 /**
- * Measures round trips: the ticks from a request to its answer. The election timeout adapts to them
+ * Measures round trips: the ticks from a request to its response. The election timeout adapts to them
  * (adaptive-timeout.ts). A lease also counts from the start of a round (reads.ts).
  */
 
@@ -24,7 +24,7 @@ export function roundStart(leader: Leader, round: number): number | null {
   return startOf(leader.roundStarts, round);
 }
 
-/** Starts a new round for each pre-vote request sent, so that its answers can be told apart. */
+/** Starts a new round for each pre-vote request sent, so that its responses can be told apart. */
 export function startPreVoteRound(state: RaftState<unknown>): void {
   state.preVoteRound++;
   rememberStart(state.preVoteStarts, { round: state.preVoteRound, ticks: state.ticks });
@@ -51,7 +51,7 @@ function startOf(starts: readonly RoundStart[], round: number): number | null {
   return starts.findLast((start) => start.round <= round)?.ticks ?? null;
 }
 
-/** Measures a round trip: a follower has answered a round for the first time. */
+/** Records a round-trip sample from a follower's first response in a round. */
 export function noteRoundTrip(
   state: RaftState<unknown>,
   leader: Leader,
@@ -91,7 +91,7 @@ function addSample(progress: Progress, sample: number): void {
 }
 
 /**
- * The time in which a quorum answers, or null. It ignores slower and unreachable voters, because
+ * The round-trip time to the fastest quorum, or null if unknown. It ignores slower and unreachable voters, because
  * an election does not need them either.
  */
 export function quorumRoundTrip(state: RaftState<unknown>, leader: Leader): number | null {

@@ -1,12 +1,12 @@
 /**
- * Trials: a node whose requests for pre-votes are not answered asks one voter at a time. Safety does
- * not depend on this file.
+ * Pre-vote probing: a node whose pre-vote requests go unanswered asks one voter at a time (`PreCandidate.isTrial`).
+ * Safety does not depend on this file.
  *
- * Without a leader, each of n nodes asks all others. If the network cannot carry these n² requests,
- * every answer comes too late, and the nodes ask again for ever. Much longer timeouts would end that,
- * but they would also delay the election after a partition, which a node cannot tell from a backlog.
- * So the node asks fewer voters instead, as TCP sends a single segment after a timeout (RFC 5681,
- * 3.1). An answer in time shows that the network works, and the node asks all voters again.
+ * Without a leader, each of n nodes sends requests to all others. If the network cannot carry these n² requests, every
+ * response arrives too late and the nodes retry forever: congestion collapse. Much longer timeouts would end it, but
+ * would also delay the election after a partition, which a node cannot distinguish from congestion. The node therefore
+ * asks fewer voters, as TCP sends a single segment after a timeout (RFC 5681, 3.1). A timely response shows that the
+ * network works, and the node asks all voters again.
  */
 
 import { membershipInEffect } from '../membership.ts';
@@ -17,15 +17,17 @@ import type { NodeId } from '../types.ts';
 import { resetElectionTimer } from './election-timer.ts';
 import { preVoteStart } from './round-trips.ts';
 
-/** After this many unanswered requests, a round asks one voter. Three nodes need six rounds for it. */
+/**
+ * After this many unanswered requests, each round asks only one voter. A three-node cluster reaches this in six rounds.
+ */
 const maxUnanswered = 12;
 
-/** Unanswered requests are forgotten after this many of the longest timeouts without a pre-vote. */
+/** The count of unanswered requests is reset after this many maximum election timeouts without a pre-vote. */
 const rememberedTimeouts = 2;
 
 /**
- * Decides whether a new pre-vote begins as a trial. A message of the former leader does not end the
- * trials at once, because it may come out of the backlog.
+ * Decides whether a new pre-vote starts in probing mode. A message from the former leader does not end probing
+ * immediately, because it may be an old message that was delayed by congestion.
  */
 export function beginsAsTrial(state: RaftState<unknown>): boolean {
   const ticksSinceAsked = state.ticks - (state.preVoteStarts.at(-1)?.ticks ?? 0);
@@ -34,7 +36,7 @@ export function beginsAsTrial(state: RaftState<unknown>): boolean {
   return state.unansweredPreVotes >= maxUnanswered;
 }
 
-/** Chooses whom a round asks: all voters that have not granted their pre-vote, or the next one. */
+/** Chooses the recipients of a round: all voters that have not granted a pre-vote or, while probing, one of them. */
 export function chooseVoters(state: RaftState<unknown>, role: PreCandidate): readonly NodeId[] {
   const voters = membersThatDecide(membershipInEffect(state));
   const missing = voters.filter((voter) => !role.granted.includes(voter));
@@ -48,8 +50,8 @@ export function chooseVoters(state: RaftState<unknown>, role: PreCandidate): rea
 }
 
 /**
- * Records an answer to the current pre-vote, and returns whether it ends a trial. The node then has
- * a whole timeout to ask all voters.
+ * Records a response to the current pre-vote, and returns whether it ends probing. If so, the node has a full election
+ * timeout in which to ask all voters.
  */
 export function noteAnswerInTime(
   state: RaftState<unknown>,
@@ -65,9 +67,9 @@ export function noteAnswerInTime(
 }
 
 /**
- * When a backlog ends, the trials of all nodes are answered together, and their campaigns would fill
- * the network again. So a slow answer ends a trial only by chance. The chance is the share of the
- * voters that could ask one after the other within the longest timeout.
+ * When congestion clears, all nodes receive responses to their probes at the same time, and their campaigns would
+ * congest the network again. A slow response therefore ends probing only with some probability: the fraction of the
+ * voters that could campaign one after another within the maximum election timeout.
  */
 function drawAdmission(state: RaftState<unknown>, round: number): boolean {
   const roundTrip = state.ticks - (preVoteStart(state, round) ?? state.ticks);

@@ -1,7 +1,7 @@
 /**
- * Applies the core's effects to the state machine, one after the other. Most take no time. While a
- * received snapshot is read from the store, all later effects wait. So they do while a busy machine yields to the event
- * loop, which keeps heartbeats on time.
+ * Applies the core's effects to the state machine, in order. Most complete synchronously. Later effects are queued
+ * while a received snapshot is read from the store, and while a busy machine yields to the event loop to keep
+ * heartbeats on time.
  */
 
 import { stackOf } from '../common/message-of.ts';
@@ -14,11 +14,11 @@ import type { Observer } from './observer.ts';
 import { ApplyMeter } from './overload/apply-meter.ts';
 import { openSnapshot, restoreParts } from './restoring.ts';
 
-/** How many entries and bytes are prepared together. The data that a long log reads may not fit into memory. */
+/** The limits of one `prepare` batch. The data needed by a long run of entries might not fit in memory. */
 const preparedEntries = 50;
 const preparedBytes = 256 * 1024;
 
-/** What an applier needs. */
+/** The dependencies and hooks of an `Applier`. */
 export interface ApplierOptions<Command, Query, Result> {
   readonly machine: SteppingMachine<Command, Query, Result, Uint8Array>;
   readonly store: LogStore<Command>;
@@ -34,7 +34,7 @@ type OnResult<Command, Result> = (
   tookMs: number,
 ) => void;
 
-/** A snapshot that is being taken, part by part. */
+/** A snapshot in progress, produced chunk by chunk. */
 interface Taking {
   readonly parts: Iterator<Uint8Array>;
   /** All parts taken so far, for a store that needs the whole snapshot at once. */
@@ -116,7 +116,7 @@ export class Applier<Command, Query, Result> {
     });
   }
 
-  /** Delays this and all later effects. A failure is one of the machine. */
+  /** Pauses all effects until the promise settles. A rejection counts as a state machine failure. */
   #continueAfter<Value>(waiting: Promise<Value>, next: (value: Value) => void): void {
     const goOn = this.#wait();
     waiting.then(
@@ -190,7 +190,8 @@ export class Applier<Command, Query, Result> {
   /** Takes a snapshot of the current state and saves it. */
   takeSnapshot(meta: SnapshotMeta, done: (failure: Error | null) => void): void {
     this.#run(() => {
-      if (!this.#wantsSnapshot(meta.index)) return done(new Error('the snapshot is not wanted'));
+      if (!this.#wantsSnapshot(meta.index))
+        return done(new Error('the snapshot was declined by wantsSnapshot'));
       const parts = snapshotPartsOf(this.#machine);
       const taking = { parts, taken: [], meta, startMs: this.#clock.now(), done };
       this.#taking = taking;
@@ -200,11 +201,11 @@ export class Applier<Command, Query, Result> {
     });
   }
 
-  /** Saves a snapshot part by part. The store asks for each part when it has written the last. */
+  /** Streams a snapshot to the store, which pulls each chunk after writing the previous one. */
   #saveParts(taking: Taking, first: IteratorResult<Uint8Array>): void {
     let bytes = 0;
     const allParts = function* (this: Applier<Command, Query, Result>): Iterable<Uint8Array> {
-      // A store may begin later.
+      // The store may start iterating later, when the snapshot has already been aborted.
       this.#checkWanted(taking);
       for (let part = first; part.done !== true; part = this.#nextPart(taking)) {
         bytes += part.value.length;
@@ -219,7 +220,7 @@ export class Applier<Command, Query, Result> {
   }
 
   #checkWanted(taking: Taking): void {
-    if (this.#taking !== taking) throw new Error('the snapshot is not wanted any more');
+    if (this.#taking !== taking) throw new Error('the snapshot was aborted');
   }
 
   #nextPart(taking: Taking): IteratorResult<Uint8Array> {
@@ -232,7 +233,7 @@ export class Applier<Command, Query, Result> {
     }
   }
 
-  /** For a snapshot that the store has not begun. Returns null when the snapshot has failed. */
+  /** Produces a chunk before the store has started saving. On an error, fails the snapshot and returns null. */
   #nextPartOrFail(taking: Taking): IteratorResult<Uint8Array> | null {
     try {
       return this.#nextPart(taking);
@@ -248,7 +249,7 @@ export class Applier<Command, Query, Result> {
     done(failure);
   }
 
-  /** Takes one part, then lets other work run before the next one. Saves them when it has all. */
+  /** Produces one chunk, then yields to the event loop. Saves the snapshot after the last chunk. */
   #takePart(taking: Taking): void {
     if (this.#taking !== taking) return;
     const { taken, meta } = taking;
@@ -266,7 +267,7 @@ export class Applier<Command, Query, Result> {
     );
   }
 
-  /** Gives up the snapshot that is being taken, because a newer one has been received. */
+  /** Aborts the snapshot in progress, because a newer one has been received. */
   #dropTaking(): void {
     const taking = this.#taking;
     this.#taking = null;
@@ -278,7 +279,7 @@ export class Applier<Command, Query, Result> {
     // Open it now, because the store may replace it by a newer one while this waits.
     const opening = openSnapshot(this.#store, this.#machine, index);
     if (opening === null) return this.#restoreWhole(index, done);
-    // A failure counts when it is the snapshot's turn. Until then, nobody else handles it.
+    // Avoid an unhandled rejection. The failure is handled when the queued restore runs.
     opening.catch(() => {});
     this.#run(() => {
       const restoring = opening.then(async (snapshot) => {
@@ -290,7 +291,7 @@ export class Applier<Command, Query, Result> {
     });
   }
 
-  /** Delays all later effects until the returned function is called with what to do first. */
+  /** Queues all later effects. The returned function resumes them, running its argument first. */
   #wait(): (first: () => void) => void {
     this.#waiting = [];
     return (first) => {
@@ -344,14 +345,14 @@ export class Applier<Command, Query, Result> {
   }
 }
 
-/** The machine is first called for the first part, so all its errors come from `next`. */
+/** Calls the machine lazily, so that all of its errors are thrown by `next`. */
 function* snapshotPartsOf(
   machine: SteppingMachine<never, never, unknown, Uint8Array>,
 ): Iterator<Uint8Array> {
   yield* machine.snapshotParts?.() ?? [machine.snapshot()];
 }
 
-/** Cuts entries into the parts that are prepared together. */
+/** Splits entries into batches for `prepare`. */
 export function batchesOf<Command>(entries: readonly Entry<Command>[]): Entry<Command>[][] {
   const parts: Entry<Command>[][] = [];
   let bytes = 0;

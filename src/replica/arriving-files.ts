@@ -1,13 +1,13 @@
 /**
- * Takes a leader's snapshot apart: its files go to the machine, and the rest goes to the store with
- * the last part. So the store's one record makes the whole snapshot valid.
+ * Splits a snapshot arriving from the leader. Its files go to the state machine. The remaining data goes to the log
+ * store with the last chunk, so that a single store record commits the whole snapshot.
  */
 
 import type { MachineFiles, ReceivingFiles, StateFile } from '../machine/machine.ts';
 import type { LogIndex, SnapshotChunk } from '../raft/index.ts';
 import { dataBytesIn, headBytes, partsOf, tailOf } from './files-format.ts';
 
-/** Bytes of a snapshot that need not be sent. */
+/** A byte range of a snapshot that this node already has, so the leader can skip it. */
 export interface KnownBytes {
   readonly index: LogIndex;
   readonly from: number;
@@ -15,23 +15,23 @@ export interface KnownBytes {
 }
 
 export class ArrivingFiles {
-  /** The files behind the last part that are here already. */
+  /** The range after the latest chunk that holds files this node already has, or null. */
   known: KnownBytes | null = null;
   readonly #files: MachineFiles;
-  /** Null while a snapshot without files arrives. */
+  /** The size of the state, manifest and trailer, or null if the incoming snapshot has no files. */
   #dataBytes: number | null = null;
-  /** What has arrived of the head and the data. */
+  /** The bytes received so far that precede the files: header, state and manifest. */
   #beginning: Uint8Array = new Uint8Array(0);
   #state: Uint8Array = new Uint8Array(0);
   #receiving: ReceivingFiles | null = null;
-  /** The files that are still to come. The first may have begun. */
+  /** The files not fully received yet. The first may be partly received. */
   #expected: StateFile[] = [];
   #received = 0;
-  /** Where the last part has ended. */
+  /** The end offset of the latest chunk. */
   #offset = 0;
-  /** The names of files that are needed. Others are here from an earlier attempt. */
+  /** The names of the missing files. The others remain from an earlier transfer. */
   #needed: ReadonlySet<string> = new Set();
-  /** The index of the snapshot that has last been arriving. */
+  /** The log index of the most recent incoming snapshot. */
   #index = 0;
   #discarding: Promise<void> | undefined;
 
@@ -39,7 +39,10 @@ export class ArrivingFiles {
     this.#files = files;
   }
 
-  /** Returns what the store has to write: null, or the whole rest when this was the last part. */
+  /**
+   * Consumes a chunk, and returns the chunk to write to the store. If the snapshot has files, that is null until the
+   * last chunk, and then all data other than the files.
+   */
   async take(chunk: SnapshotChunk): Promise<SnapshotChunk | null> {
     this.known = null;
     this.#index = chunk.snapshot.index;
@@ -65,7 +68,9 @@ export class ArrivingFiles {
     return { ...chunk, offset: 0, data };
   }
 
-  /** The last file always comes, because its last part ends the snapshot. */
+  /**
+   * Finds the range that the leader can skip. The last file is always sent, because its last chunk ends the snapshot.
+   */
   #knownIn(index: LogIndex): KnownBytes | null {
     let to = this.#offset - this.#received;
     for (const { name, bytes } of this.#expected.slice(0, -1)) {
@@ -79,13 +84,13 @@ export class ArrivingFiles {
     while (this.#offset !== offset) {
       const file = this.#expected.shift();
       if (file === undefined || this.#needed.has(file.name))
-        throw new Error('a part of a snapshot from the leader is missing');
+        throw new Error('a chunk of a snapshot from the leader is missing');
       this.#offset += file.bytes - this.#received;
       this.#received = 0;
     }
   }
 
-  /** Takes the state and the manifest, and returns what comes after them. */
+  /** Consumes the state and the manifest, and returns the remaining bytes. */
   async #takeData(part: Uint8Array, dataBytes: number): Promise<Uint8Array> {
     const end = headBytes + dataBytes;
     const taken = part.subarray(0, end - this.#beginning.length);
@@ -95,7 +100,7 @@ export class ArrivingFiles {
     const read = async (at: number, bytes: number): Promise<Uint8Array> =>
       data.subarray(at, at + bytes);
     const { stateBytes, manifest } = await partsOf({ bytes: data.length, read });
-    if (manifest === null) throw new Error('a snapshot from the leader does not name its files');
+    if (manifest === null) throw new Error('a snapshot from the leader has no file manifest');
     this.#state = data.subarray(0, stateBytes);
     this.#receiving = await this.#files.receive(manifest);
     this.#expected = [...this.#receiving.files];
@@ -103,10 +108,11 @@ export class ArrivingFiles {
     return part.subarray(taken.length);
   }
 
-  /** Takes what belongs to the present file, and returns the rest. */
+  /** Consumes the bytes that belong to the current file, and returns the remaining bytes. */
   async #takeFile(part: Uint8Array): Promise<Uint8Array> {
     const [file] = this.#expected;
-    if (file === undefined) throw new Error('a snapshot from the leader goes on after its end');
+    if (file === undefined)
+      throw new Error('a snapshot from the leader has data after its last file');
     const { name, bytes } = file;
     const data = part.subarray(0, bytes - this.#received);
     if (this.#needed.has(name)) await this.#receiving?.write(name, this.#received, data);
@@ -122,13 +128,13 @@ export class ArrivingFiles {
   discardUpTo(index: LogIndex): void {
     const receiving = this.#receiving;
     if (receiving === null || this.#index > index) return;
-    // Files that cannot be removed only use space.
+    // Ignore errors: files that cannot be deleted only waste space.
     this.#discarding = this.close()
       .then(() => receiving.discard?.())
       .catch(() => {});
   }
 
-  /** Ends the work on a snapshot, complete or not. */
+  /** Closes the current transfer, whether or not it is complete. */
   async close(): Promise<void> {
     const receiving = this.#receiving;
     this.#receiving = null;

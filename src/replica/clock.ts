@@ -9,9 +9,9 @@ export type Cancel = () => void;
 
 /** The clock that a replica or a node uses. Pass your own to run it on virtual time. */
 export interface Clock {
-  /** Milliseconds since some fixed moment; never goes back. */
+  /** Monotonic time in milliseconds, from an arbitrary origin. */
   now(): number;
-  /** The total time that `now` has missed while the machine was suspended. Only lease reads use it. Default: 0. */
+  /** The total time that `now` has missed while the host was suspended. Only lease reads use it. Default: 0. */
   suspendedMs?(): number;
   /** Calls `action` once, after at least `ms` milliseconds. */
   after(ms: number, action: () => void): Cancel;
@@ -28,8 +28,8 @@ export interface Clock {
 export const realClock: Clock = createClock(monotonicMs, after);
 
 /**
- * The clock of a node that starts now. Under fake timers it stays bound to them, so a node that a test never stops
- * neither keeps the process alive nor sets timers on the fake clock of a later test.
+ * Returns the clock for a new node. If fake timers are installed, it stays bound to them, so a node that a test never
+ * stops neither keeps the process alive nor sets timers on the fake clock of a later test.
  */
 export function defaultClock(): Clock {
   const fake = fakeTimers();

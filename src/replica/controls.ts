@@ -5,7 +5,7 @@
 
 import { asRequestId, type Refusal, type RequestId } from '../raft/index.ts';
 
-/** How a change of membership or a transfer of leadership ended. */
+/** The outcome of a membership change or leadership transfer. */
 export type ControlOutcome =
   /** The membership change is committed, or the leader has stepped down for a later term. */
   | { readonly kind: 'done' }
@@ -27,7 +27,7 @@ export class Controls {
     });
   }
 
-  /** Settles a request, if it is one of these. */
+  /** Settles the control request with this ID. Other IDs are ignored. */
   settle(requestId: RequestId | null, outcome: ControlOutcome): void {
     if (requestId === null) return;
     this.#open.get(requestId)?.(outcome);

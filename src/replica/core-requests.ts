@@ -1,11 +1,11 @@
-/** Requests to this node's own core, and what to do with its answers. */
+/** Tracks the requests pending in the local core, and their callbacks. */
 
 import { TransientMap } from '../common/transient-map.ts';
 import type { SessionResult } from '../machine/session-command.ts';
 import { asRequestId, type Refusal, type RequestId } from '../raft/index.ts';
 import type { Outcome } from './operation.ts';
 
-/** Receives the answer of a leader's core. */
+/** Receives the outcome of a request to the core. */
 export type Answer<Result> = (outcome: Outcome<SessionResult<Result>>) => void;
 
 type CoreRequest<Query, Result> =
@@ -23,7 +23,7 @@ export class CoreRequests<Query, Result> {
     return id;
   }
 
-  /** Removes and returns the request that the core has answered; null if it is not one of these. */
+  /** Removes and returns the request that the core has answered; null if the ID is unknown. */
   take(id: RequestId | null): CoreRequest<Query, Result> | null {
     if (id === null) return null;
     const request = this.#open.get(id) ?? null;
@@ -32,7 +32,7 @@ export class CoreRequests<Query, Result> {
   }
 }
 
-/** Converts a refusal of the core to the outcome of an operation. */
+/** Converts a rejection by the core to the outcome of an operation. */
 export function outcomeOf(refusal: Refusal): Outcome<never> {
   switch (refusal.kind) {
     case 'outcomeUnknown':

@@ -1,10 +1,10 @@
-/** A transport without relaying: each message takes the link to its receiver, or is lost. */
+/** A transport without relaying: each message is sent only over the direct link to its receiver. */
 
 import type { NodeId } from '../raft/index.ts';
 import type { Packet } from './relaying/packet.ts';
 import type { Addressed, RelayingTransportOptions } from './relaying/relaying-transport.ts';
 
-/** The links of a node, and the form of messages on them. `RelayingTransport` can wrap the same. */
+/** A node's links and message codec. `RelayingTransport` accepts the same options. */
 export type Wiring<Message extends Addressed, Payload> = Pick<
   RelayingTransportOptions<Message, Payload>,
   'sendOver' | 'encode' | 'decode' | 'deliver'
@@ -18,7 +18,7 @@ export class DirectTransport<Message extends Addressed, Payload> {
     this.#wiring = wiring;
   }
 
-  /** This transport does not watch its links, and assumes that all work. */
+  /** This transport does not monitor its links, and assumes that all work. */
   reaches(_node: NodeId): boolean {
     return true;
   }
@@ -27,12 +27,12 @@ export class DirectTransport<Message extends Addressed, Payload> {
     this.carry(message.to, this.#wiring.encode(message));
   }
 
-  /** Sends something that need not be a message. It arrives at `decode`. */
+  /** Sends a raw payload, which need not be a Raft message. The receiver passes it to `decode`. */
   carry(to: NodeId, payload: Payload): void {
     if (!this.#isStopped) this.#wiring.sendOver(to, { kind: 'direct', payload });
   }
 
-  /** @throws Error when the sender relays, which all nodes of a cluster must do, or none */
+  /** @throws Error when the sender uses relaying; it must be enabled on all nodes of a cluster or on none */
   receive(from: NodeId, packet: Packet<Payload>): void {
     if (this.#isStopped) return;
     if (packet.kind !== 'direct') throw new Error(`${from} uses relaying, and this node does not`);

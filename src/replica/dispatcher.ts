@@ -1,14 +1,13 @@
 /**
- * Sends the operations of this node's clients where they can be answered, and retries them until they are. Commands go
- * to the leader: this node's core or another node. Queries go to this node's core, which only asks the leader for a
- * read index. Requests wait while no leader is known, or while the leader or a quorum is unreachable.
+ * Routes and retries the operations of this node's clients. Commands go to the leader, which is either the local core
+ * or another node. Queries go to the local core, which only asks the leader for a read index. Requests wait while no
+ * leader is known, or while the leader or a quorum is unreachable.
  *
- * A command has a number in this node's session, the same in every attempt. So it takes effect
- * once, however many attempts are carried out, and any answer is valid. It is retried when the
- * leader changes, when an attempt is refused, and when no answer comes in time, because messages
- * can be lost. That time doubles with each retry, so that retries do not flood the leader. A large
- * command is not sent twice to the same node: the node is asked about it instead. Only a few large
- * commands are sent at a time (send-queues.ts), so that small ones can pass them.
+ * All attempts of a command use the same sequence number in this node's session, so the command takes effect once and
+ * the result of any attempt is valid. A command is retried when the leader changes, when an attempt is rejected, and
+ * after a timeout, because messages can be lost. The timeout backs off exponentially, so that retries do not flood the
+ * leader. A large command is not retransmitted to the same node; its status is polled instead. Only a few large
+ * commands are in flight at a time (send-queues.ts), so that small ones can overtake them.
  */
 
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
@@ -33,22 +32,22 @@ import type { ForwardQuestion, ForwardRequest, ForwardResponse } from './transpo
 export interface DispatcherOptions<Command, Query, Result> {
   readonly id: NodeId;
   readonly clock: Clock;
-  /** Identifies this run of the node: see raft/life.ts. */
+  /** The node's incarnation number: see raft/life.ts. */
   readonly life: number;
   /** How long a leader has to answer a command before a retry, in milliseconds. */
   readonly patienceMs: () => number;
-  /** See `Replica`. */
+  /** See `Replica.slowUntilMs`. */
   readonly slowUntilMs: () => number;
-  /** False when the leader cannot be reached, or cannot reach a quorum. It then gets nothing. */
+  /** False if the leader is unreachable or cannot reach a quorum. No requests are sent to it then. */
   readonly canServe: (leader: NodeId) => boolean;
   readonly send: (message: ForwardRequest<SessionCommand<Command>> | ForwardQuestion) => void;
-  /** Proposes a command of this size to the own core. */
+  /** Proposes a command of this size to the local core. */
   readonly propose: (
     command: SessionCommand<Command>,
     bytes: number,
     answer: Answer<Result>,
   ) => void;
-  /** Asks the own core to answer a query. */
+  /** Asks the local core to answer a query. */
   readonly read: (query: Query, answer: Answer<Result>) => void;
   readonly onForwarded: (outcome: Outcome<SessionResult<Result>>) => void;
   /** See `ReplicaOptions`. */
@@ -57,10 +56,10 @@ export interface DispatcherOptions<Command, Query, Result> {
   readonly beforeSend?: ((command: Command) => Command | null) | undefined;
 }
 
-/** The time before a retry grows to at most this many times its first value. */
+/** The retry timeout backs off to at most this multiple of its initial value. */
 const maxPatienceFactor = 4;
 
-/** A leader that has stepped down refuses at once, and for as long as no other one is elected. */
+/** The backoff step after a rejection. A former leader rejects every attempt immediately until a new one is elected. */
 const refusalStepMs = 20;
 
 export class Dispatcher<Command, Query, Result> {
@@ -73,11 +72,11 @@ export class Dispatcher<Command, Query, Result> {
   #nextAttempt: number;
   /** No request is to be retried before this time. */
   #earliestRetryMs = Number.POSITIVE_INFINITY;
-  /** When a long message last moved slowly on the link with the leader. */
+  /** The last time that a slow transfer was reported on the link to the leader. */
   #slowAtMs = Number.NEGATIVE_INFINITY;
   /** Whether `beforeSend` has held a command since the last retries. */
   #hasHeldCommands = false;
-  /** The log index at which this run first opened a session; infinite until then. */
+  /** The log index at which this incarnation first opened a session; infinite until then. */
   firstSessionIndex: number = Number.POSITIVE_INFINITY;
 
   constructor(options: DispatcherOptions<Command, Query, Result>) {
@@ -112,12 +111,12 @@ export class Dispatcher<Command, Query, Result> {
     else this.#dispatch(opened);
   }
 
-  /** Records that a long message to or from `node` is moving slowly. */
+  /** Records that a slow transfer to or from `node` is in progress. */
   noteSlow(node: NodeId): void {
     if (node === this.#leader) this.#slowAtMs = this.#options.clock.now();
   }
 
-  /** The leader has changed. All requests go to the new one, also those that another node has. */
+  /** Handles a leader change by sending all pending requests to the new leader, even those already sent elsewhere. */
   follow(leader: NodeId | null): void {
     this.#leader = leader;
     if (leader === null) return;
@@ -130,7 +129,7 @@ export class Dispatcher<Command, Query, Result> {
     }
   }
 
-  /** A node can be reached, but may have lost requests. If it leads, it gets all of them again. */
+  /** Retries all pending requests if `node`, which is reachable but may have lost messages, is the leader. */
   retry(node: NodeId): void {
     if (node === this.#leader) this.follow(node);
   }
@@ -158,11 +157,11 @@ export class Dispatcher<Command, Query, Result> {
 
   #dispatch(request: Request<Command, Query, Result>): void {
     this.#attempt(request);
-    // The attempt has said when the next one is due.
+    // `#attempt` may have changed `retryAtMs`, so update the earliest retry time.
     this.#retryAt(request, request.retryAtMs);
   }
 
-  /** Sends a command to the leader if it can serve, or a query to the own core. */
+  /** Sends a command to the leader if it can serve, or a query to the local core. */
   #attempt(request: Request<Command, Query, Result>): void {
     const leader = this.#leader;
     const { id, canServe, read, propose } = this.#options;
@@ -179,7 +178,7 @@ export class Dispatcher<Command, Query, Result> {
     this.#giveToCore(request, (answer) => propose(command, bytes, answer));
   }
 
-  /** Gives a request to the own core at most once, because the core always answers. */
+  /** Submits a request to the local core unless it is already pending there. The core never loses a request. */
   #giveToCore(
     request: Request<Command, Query, Result>,
     give: (answer: Answer<Result>) => void,
@@ -203,9 +202,9 @@ export class Dispatcher<Command, Query, Result> {
     const isOverdue = given !== undefined && request.retryDelayMs > 0;
     request.retryDelayMs = this.#nextDelay(request);
     request.retryAtMs = nowMs + request.retryDelayMs;
-    // The command or its result may wait behind a long message, or be one.
+    // Skip this retry during a slow transfer: the command or its result may be that transfer, or be queued behind it.
     if (isOverdue && nowMs - this.#slowAtMs < patienceMs()) return;
-    // A request without a deadline is asked about again soon.
+    // A request without a deadline will be retried soon, so a short timeout at the leader is enough.
     const isUnlimited = request.latestMs === Number.POSITIVE_INFINITY;
     const untilMs = isUnlimited ? nowMs + 2 * request.retryDelayMs : request.latestMs;
     const timeoutMs = Math.max(0, Math.ceil(untilMs - nowMs));
@@ -236,7 +235,7 @@ export class Dispatcher<Command, Query, Result> {
   }
 
   /**
-   * The command to send to the leader; null while there is no session. A command keeps its number
+   * The command to send to the leader; null while there is no session. A command keeps its sequence number
    * as long as an earlier attempt may have taken effect.
    */
   #toSessionCommand(request: Request<Command, Query, Result>): SessionCommand<Command> | null {
@@ -277,7 +276,7 @@ export class Dispatcher<Command, Query, Result> {
     this.#retryAt(this.#opening, 0);
   }
 
-  /** Handles the answer to a forwarded command. */
+  /** Handles the response to a forwarded command. */
   receiveResponse(message: ForwardResponse<SessionResult<Result>>): void {
     const { from, id, attempt, outcome } = message;
     const request = this.#requests.get(id);
@@ -288,9 +287,9 @@ export class Dispatcher<Command, Query, Result> {
   }
 
   /**
-   * Whether this node takes a result from its own machine, and not from the leader. A repeated command
-   * may be answered as forgotten, because large results are dropped first. Then the first attempt, which
-   * this node has yet to apply, has the result.
+   * Whether to take the result from the local state machine instead of from the leader. The leader may report a retried
+   * command as `forgotten`, because large results are evicted first. The local machine then produces the result when it
+   * applies the first attempt.
    */
   #isDecidedHere(
     { attempts, isDoubtful }: Request<Command, Query, Result>,
@@ -302,14 +301,14 @@ export class Dispatcher<Command, Query, Result> {
     return result.kind === 'forgotten' && (attempts.length > 1 || isDoubtful);
   }
 
-  /** This node has applied a command. */
+  /** Completes the requests that were waiting for the local state machine to apply this command. */
   noteResult(
     { command, index }: CommandEntry<SessionCommand<Command>>,
     result: SessionResult<Result>,
   ): void {
     const { isLargeResult } = this.#options;
     if (isLargeResult === undefined) return;
-    // Nearly all results end here.
+    // Fast path: small results are delivered by the leader.
     if (result.kind === 'applied' && !isLargeResult(result.result)) return;
     if (command.kind !== 'command') return;
     const { session, sequence } = command;
@@ -321,7 +320,7 @@ export class Dispatcher<Command, Query, Result> {
     for (const request of this.#requests.all.filter(isMeant)) this.#decided(request, result, index);
   }
 
-  /** Handles the answer to an attempt. False when the attempt is not open. */
+  /** Handles the outcome of an attempt. Returns false if the attempt is not pending. */
   #answered(
     request: Request<Command, Query, Result>,
     attempt: Attempt,
@@ -337,7 +336,7 @@ export class Dispatcher<Command, Query, Result> {
         this.#refused(request, attempt, outcome);
         break;
       case 'unknown':
-        // The next attempt may find out.
+        // A retry may still obtain the result from the session.
         request.isDoubtful = true;
         this.#retrySoon(request);
         break;
@@ -345,14 +344,14 @@ export class Dispatcher<Command, Query, Result> {
     return true;
   }
 
-  /** An attempt was refused, and surely had no effect. */
+  /** Handles a rejected attempt, which definitely had no effect. */
   #refused(
     request: Request<Command, Query, Result>,
     { to }: Attempt,
     outcome: Extract<Outcome<never>, { kind: 'refused' }>,
   ): void {
     const isOverloaded = outcome.reason === 'overloaded';
-    // A leader that is handing over would refuse it again. This node will learn who leads next.
+    // Do not resend a large command immediately: a leader that is transferring leadership would reject it again.
     const isFutile = to === this.#leader && request.bytes > lightBytes;
     if (!isOverloaded && !isFutile) return this.#retrySoon(request);
     const isOwn = request.operation === null;
@@ -363,7 +362,7 @@ export class Dispatcher<Command, Query, Result> {
     this.#retryAt(request, clock.now() + patienceMs());
   }
 
-  /** Retries soon, but later each time, unless the current leader already has the request. */
+  /** Retries with backoff, unless an attempt is already pending at the current leader. */
   #retrySoon(request: Request<Command, Query, Result>): void {
     if (request.attempts.some(({ to }) => to === this.#leader)) return;
     const { clock, patienceMs } = this.#options;
@@ -372,7 +371,7 @@ export class Dispatcher<Command, Query, Result> {
     request.refusalDelayMs = Math.min(2 * request.refusalDelayMs + refusalStepMs, patienceMs());
   }
 
-  /** A leader has carried out an attempt and returned its result. */
+  /** Handles the result of an attempt that was applied. */
   #decided(
     request: Request<Command, Query, Result>,
     result: SessionResult<Result>,

@@ -1,4 +1,4 @@
-/** Carries out the effects of a core, and gives its answers to the requests that wait for them. */
+/** Executes the core's effects, and completes the requests that wait for them. */
 
 import { messageOf } from '../common/message-of.ts';
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
@@ -31,7 +31,7 @@ interface Owner<Command, Result> {
   isOwn(command: SessionCommand<Command>): boolean;
   onLeader(leader: NodeId | null): void;
   onApplying(entries: readonly Entry<SessionCommand<Command>>[]): void;
-  /** Gets the results of commands that were not proposed to this core. */
+  /** Receives the results of commands that were not proposed to this core. */
   onResult(entry: CommandEntry<SessionCommand<Command>>, result: SessionResult<Result>): void;
 }
 
@@ -42,7 +42,7 @@ export class Effects<Command, Query, Result> {
   readonly #coreRequests = new CoreRequests<Query, Result>();
   readonly #controls = new Controls();
   readonly #ownSpeed = new ApplySpeed();
-  /** The first failure of a write. The core gets only its message. */
+  /** The first write error, kept because the core receives only its message. */
   #storeFailure: Error | undefined;
   /** The size of the entries that were passed to the applier and are not applied yet. */
   applyingBytes = 0;
@@ -164,7 +164,7 @@ export class Effects<Command, Query, Result> {
     const request = this.#coreRequests.take(requestId);
     if (request === null || !('query' in request)) return;
     this.#applier.query(request.query, (result, tookMs) => {
-      // Only then do queries share a limit with commands.
+      // Queries share the in-flight limit with commands only when load shedding is enabled.
       if (this.#options.shedsLoad) this.#ownSpeed.note(0, tookMs);
       request.answer({ kind: 'done', result, index });
     });

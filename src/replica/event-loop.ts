@@ -4,11 +4,11 @@ import { grouping } from '../common/end-of-turn.ts';
 import { inNextTurn } from '../common/timers.ts';
 import { type Clock, realClock } from './clock.ts';
 
-/** `now` only measures how long work has taken. */
+/** Scheduling primitives. Use `now` only to measure durations. */
 export interface EventLoop extends Pick<Clock, 'now' | 'after'> {
   /** Calls `action` after the pending events are handled. */
   nextTurn(action: () => void): void;
-  /** Calls `action` when all requests of this turn are read, and before the replica works. */
+  /** Calls `action` after all requests of this event loop turn have been read, and before the replica drains. */
   afterRequests(action: () => void): void;
 }
 

@@ -1,10 +1,10 @@
 /**
- * How the files of a machine stand in a snapshot. `manifest` is the machine's own: see `MachineFiles`.
+ * The layout of a snapshot that includes state machine files. `manifest` is opaque here: see `MachineFiles`.
  *
  *     in the store     state | manifest | u32 length of the manifest | "rwfiles1"
- *     between nodes    "rwfiles1" | u32 length of what is in the store | what is in the store | files
+ *     between nodes    "rwfiles1" | u32 length of the stored data | the stored data | files
  *
- * Numbers have their lowest byte first. The files follow each other in the order of the manifest.
+ * Integers are little-endian. The files are concatenated in manifest order.
  */
 
 import type { OpenSnapshot } from '../persistence/log-store.ts';
@@ -13,7 +13,7 @@ const mark = Uint8Array.from('rwfiles1', (character) => character.charCodeAt(0))
 export const headBytes: number = mark.length + 4;
 const tailBytes = headBytes;
 
-/** What follows the machine's state in the store. */
+/** Encodes the trailer that follows the machine's state in the store. */
 export function tailOf(manifest: Uint8Array): Uint8Array {
   const tail = new Uint8Array(manifest.length + tailBytes);
   tail.set(manifest);
@@ -28,7 +28,7 @@ export interface StoredParts {
   readonly manifest: Uint8Array | null;
 }
 
-/** Finds the manifest in a snapshot of the store. */
+/** Finds the manifest in a stored snapshot. */
 export async function partsOf(
   snapshot: Pick<OpenSnapshot, 'bytes' | 'read'>,
 ): Promise<StoredParts> {
@@ -42,7 +42,7 @@ export async function partsOf(
   return { stateBytes, manifest: await snapshot.read(stateBytes, numberAt(tail, 0)) };
 }
 
-/** What precedes the data when a snapshot with files is sent. */
+/** Encodes the header that is sent before a snapshot with files. */
 export function headOf(dataBytes: number): Uint8Array {
   const head = new Uint8Array(headBytes);
   head.set(mark);
@@ -50,7 +50,7 @@ export function headOf(dataBytes: number): Uint8Array {
   return head;
 }
 
-/** The length of the data after a head; null when this is the beginning of a snapshot without files. */
+/** Reads the data length from a header. Returns null if there is no header, as in a snapshot without files. */
 export const dataBytesIn = (head: Uint8Array): number | null =>
   head.length >= headBytes && hasMark(head, 0) ? numberAt(head, mark.length) : null;
 

@@ -2,7 +2,7 @@
 
 import type { AppendRequest, CommitHint, RaftView } from '../raft/index.ts';
 
-/** Cuts an append to the entries that fit. Applying them may make room for the rest, which the leader sends again. */
+/** Trims an append to the entries that fit. Applying them may free space for the rest, which the leader retransmits. */
 export function fittingPart<Command>(
   append: AppendRequest<Command>,
   fits: (part: AppendRequest<Command>) => boolean,
@@ -14,13 +14,14 @@ export function fittingPart<Command>(
   return fittingPart({ ...append, entries: entries.slice(0, entries.length >> 1) }, fits, core);
 }
 
-/** Reduces an append to a heartbeat with the commit index. A hint gets no answer, so the leader sends no more. */
+/** Strips all entries but keeps the commit index. A commit hint has no response, so it triggers no further appends. */
 function withoutEntries<Command>(
   append: AppendRequest<Command>,
   { log, verifiedIndex }: RaftView,
 ): AppendRequest<Command> | CommitHint {
   const { from, to, term, prevIndex, commitIndex, electionTicks } = append;
-  // After a restart or an election, only an append shows which entries of this log are the leader's, and may be applied.
+  // After a restart or an election, only an append can verify which local entries match the leader's and may be
+  // applied.
   const verifiesMore = prevIndex > verifiedIndex && prevIndex <= log.baseIndex + log.entries.length;
   if (verifiesMore) return { ...append, entries: [] };
   return { kind: 'commitHint', from, to, term, commitIndex, electionTicks };

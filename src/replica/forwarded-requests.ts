@@ -1,10 +1,9 @@
 /**
- * Commands that other nodes have forwarded to this one, while its core has them.
+ * Tracks commands forwarded by other nodes while they are pending in the local core.
  *
- * A node that gets no answer forwards a command again, or only asks about it if it is large. If the
- * core still has the first attempt, it does not get the second: one answer serves both. If the core
- * has already answered, the command goes into the log again, and its session prevents a second
- * effect.
+ * A node that gets no response retransmits its command or, if the command is large, polls its status. If the first
+ * attempt is still pending, the retry is not proposed, and both attempts receive the same result. Otherwise the command
+ * is appended to the log again, and its session deduplicates it.
  */
 
 import { TransientMap } from '../common/transient-map.ts';
@@ -20,13 +19,13 @@ export interface ForwardedRequestsOptions<Command, Result> {
   readonly id: NodeId;
   readonly send: (response: ForwardResponse<SessionResult<Result>>) => void;
   readonly clock: Pick<Clock, 'now'>;
-  /** How long an answer may be in transit to a node, in milliseconds. */
+  /** How long a response may be in transit to a node, in milliseconds. */
   readonly patienceMs: (node: NodeId) => number;
   /** The size of a client's command, in bytes. */
   readonly sizeOf: (command: Command) => number;
   /** See `ReplicaOptions`. */
   readonly isLargeResult?: ((result: Result) => boolean) | undefined;
-  /** Proposes a command of this size to the own core. */
+  /** Proposes a command of this size to the local core. */
   readonly propose: (
     command: SessionCommand<Command>,
     bytes: number,
@@ -40,7 +39,7 @@ interface ForwardedRequest {
   readonly key: string;
   /** Whether the sender asks for the request's state instead of resending it. */
   readonly isLarge: boolean;
-  /** The attempts that get this answer. The oldest are dropped when there are very many. */
+  /** The attempts to respond to. The oldest are dropped beyond `maxAttempts`. */
   readonly attempts: Pick<ForwardRequest<never>, 'id' | 'attempt'>[];
   deadlineMs: number;
 }
@@ -50,14 +49,14 @@ const maxForwardMs = 60_000;
 
 const maxAttempts = 8;
 
-/** An answer may be long, or be held up by a lost packet. It arrives within this multiple of `patienceMs`. */
+/** A response may be large or delayed by packet loss. It is assumed to arrive within this many response timeouts. */
 const answerPatiences = 2;
 
 export class ForwardedRequests<Command, Result> {
   readonly #options: ForwardedRequestsOptions<Command, Result>;
   readonly #open = new TransientMap<ForwardedRequest, true>();
   readonly #commands = new TransientMap<string, ForwardedRequest>();
-  /** Recently completed large commands, oldest first, with the time until which each answer may be in transit. */
+  /** Recently completed large commands, oldest first, with the time until which each response may be in transit. */
   readonly #answered = new Map<string, number>();
   /** A lower bound of all deadlines. */
   #earliestDeadlineMs = Number.POSITIVE_INFINITY;
@@ -76,9 +75,9 @@ export class ForwardedRequests<Command, Result> {
   }
 
   /**
-   * @param isLeading whether this node leads; other nodes refuse, because only a leader is sure to
-   * answer
-   * @param isFull whether too many requests are open; new ones are refused
+   * @param isLeading whether this node is the leader; only then is a retry merged with a pending attempt, because only
+   * a leader is sure to complete it
+   * @param isFull whether too many requests are pending; if so, new ones are rejected
    */
   receive(
     message: ForwardRequest<SessionCommand<Command>>,
@@ -117,8 +116,8 @@ export class ForwardedRequests<Command, Result> {
   }
 
   /**
-   * Another node asks about a command that it has forwarded. If the core has it, the answer follows
-   * later. Otherwise the outcome is unknown, because the question may have overtaken the command.
+   * Handles a status poll for a forwarded command. If the command is pending, the response follows when it completes.
+   * Otherwise its outcome is reported as unknown, because the poll may have overtaken the command.
    */
   receiveQuestion(message: ForwardQuestion, nowMs: number): void {
     const { from, to, id, attempt } = message;
@@ -127,7 +126,7 @@ export class ForwardedRequests<Command, Result> {
       known.deadlineMs = Math.max(known.deadlineMs, deadlineOf(message, nowMs));
       return;
     }
-    // "Unknown" could overtake the answer, and the command would be sent again.
+    // The real response may still be in transit. An `unknown` could overtake it and cause a needless retransmission.
     if (nowMs < (this.#answered.get(numberOf(message)) ?? 0)) return;
     const outcome = { kind: 'unknown', reason: 'compacted' } as const;
     this.#options.send({ kind: 'forwardResponse', from: to, to: from, id, attempt, outcome });

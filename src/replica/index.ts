@@ -1,5 +1,5 @@
 /**
- * One node of a replicated state machine. A replica carries out the core's effects on a store, a
+ * One node of a replicated state machine. A replica executes the core's effects on a store, a
  * transport and a clock, and answers its clients. This module also exports all types of the core,
  * because observers and transports use them.
  *

@@ -1,9 +1,9 @@
 /**
- * Any store, for a machine that keeps most of its state in files: see `MachineFiles`.
+ * Wraps a log store for a state machine that keeps most of its state in files: see `MachineFiles`.
  *
- * The store only sees small snapshots: what the machine has besides its files, and their manifest.
- * The files stay where the machine uses them. So to take a snapshot copies nothing, and the store's
- * own record says which files count after a crash. Followers get both as one snapshot.
+ * The wrapped store holds only small snapshots: the state outside the files, and the file manifest. The files stay in
+ * place, so taking a snapshot copies none of them, and the stored manifest determines which files are valid after a
+ * crash. Followers receive the stored data and the files as one snapshot.
  */
 
 import type { MachineFiles, StateFiles } from '../machine/machine.ts';
@@ -24,13 +24,13 @@ type Done = (failure: Error | null) => void;
 /** A snapshot that can be restored and sent. */
 interface Current {
   readonly index: LogIndex;
-  /** The length of what is in the store. */
+  /** The size of the data in the wrapped store, in bytes. */
   readonly dataBytes: number;
   /** Null for a snapshot without files. */
   readonly files: StateFiles | null;
 }
 
-/** A snapshot of the store, perhaps with files that belong to it. */
+/** A stored snapshot, which may refer to state machine files. */
 export interface RestorableSnapshot extends OpenSnapshot {
   /** Lets the machine open the files. Call it before the machine restores the rest. */
   openFiles?(): Promise<void>;
@@ -41,9 +41,9 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
   readonly #files: MachineFiles;
   readonly #arriving: ArrivingFiles;
   #current: Current | null = null;
-  /** The files of complete snapshots whose save has failed. A restart may still find one, as after a failed sync. */
+  /** The files of fully written snapshots whose save failed. After a failed fsync, a restart may still load one. */
   readonly #doubtful: StateFiles[] = [];
-  /** Writes that wait until the part before them is with the machine. */
+  /** Writes queued until the preceding snapshot chunk has been passed to the state machine. */
   #waiting: (() => void)[] | null = null;
   #failure: Error | null = null;
 
@@ -53,13 +53,13 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
     this.#arriving = new ArrivingFiles(files);
   }
 
-  /** See `ArrivingFiles`. */
+  /** See `IncomingSnapshot.known`. */
   get known(): KnownBytes | null {
     return this.#arriving.known;
   }
 
   async load(): Promise<StoredState<Command>> {
-    throw new Error('a machine with files needs restoreParts, as a SessionMachine has it');
+    throw new Error('a machine with files must implement restoreParts, as SessionMachine does');
   }
 
   async loadLog(): Promise<StoredLog<Command>> {
@@ -113,7 +113,7 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
   }
 
   saveSnapshotParts(meta: SnapshotMeta, parts: Iterable<Uint8Array>, done: Done): void {
-    // The machine's files are to be as they are now.
+    // Call `save` synchronously, so that it captures the files as of this snapshot.
     this.#files.save().then((files) => {
       let dataBytes = 0;
       let isWhole = false;
@@ -157,7 +157,7 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
     done: (part: SnapshotPart | null) => void,
   ): void {
     const current = this.#current;
-    // A snapshot that was received can be sent when the machine has it.
+    // A received snapshot can be sent on only after the state machine has opened its files.
     if (current?.index !== index) return done(null);
     const { dataBytes, files } = current;
     if (files === null) return this.#store.readSnapshot(index, offset, maxBytes, done);
@@ -171,7 +171,7 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
       );
     }
     readFile(files, inData - dataBytes, maxBytes).then(done, (error) => {
-      // If a newer snapshot has come meanwhile, the files of this one may be gone.
+      // The error is expected if a newer snapshot has replaced this one, whose files may have been deleted.
       if (this.#current === current) this.#failure ??= error;
       done(null);
     });
@@ -207,7 +207,7 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
   }
 }
 
-/** Reads from files that follow each other. */
+/** Reads a chunk at an offset into the concatenation of the files. */
 async function readFile(
   files: StateFiles,
   offset: number,

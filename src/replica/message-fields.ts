@@ -10,8 +10,8 @@ interface OutgoingFields {
 }
 
 /**
- * A message without its envelope, and with its kind as `type`. The frequent kinds are written out,
- * because that is many times faster than to copy fields by their names.
+ * Returns a message's fields without the envelope, and with its kind as `type`. Frequent kinds use object literals,
+ * which is many times faster than copying fields in a loop.
  */
 export function fieldsOf(message: PeerMessage<unknown, unknown>): OutgoingFields {
   const { kind: type } = message;
@@ -56,7 +56,7 @@ export function fieldsOf(message: PeerMessage<unknown, unknown>): OutgoingFields
   }
 }
 
-/** The same for JSON, which has no bytes. */
+/** Like `fieldsOf`, but encodes snapshot data as base64, because JSON has no binary type. */
 export function jsonFieldsOf(message: PeerMessage<unknown, unknown>): OutgoingFields {
   const fields = fieldsOf(message);
   if (message.kind === 'snapshotRequest') {

@@ -1,4 +1,4 @@
-/** What a replica reports to metrics, logs and traces. */
+/** The events that a replica reports for metrics, logs and traces. */
 
 import type {
   DropReason,
@@ -17,7 +17,7 @@ import type { PeerMessage } from './transport.ts';
 export interface Beginning {
   /** The options that the core was created from. */
   readonly options: RaftOptions<unknown>;
-  /** The number of ticks that the core gets next, which are not reported to `onStep`. */
+  /** The number of ticks that the core receives immediately after creation. They are not reported to `onStep`. */
   readonly headStartTicks: number;
 }
 
@@ -27,7 +27,7 @@ export interface Observer {
   onLoaded?(core: RaftView, beginning: Beginning): void;
   /** The core has processed an input. `core` is its state afterwards. */
   onStep?(input: Input<unknown>, core: RaftView): void;
-  /** The core has returned effects, which are carried out next. */
+  /** The core has returned effects, which are executed next. */
   onDrain?(effects: readonly Effect<unknown>[], core: RaftView): void;
   /** The core was drained and returned no effects. Its state may have changed all the same. */
   onIdle?(): void;
@@ -47,7 +47,7 @@ export interface Observer {
   ): void;
   /** The timer has fired `lateMs` late. It is set only for ticks that may have an effect. */
   onTimer?(lateMs: number): void;
-  /** The store held a snapshot of this size. The rest of its contents follows. */
+  /** A snapshot of this size was found in the store at startup. `onLoaded` follows. */
   onSnapshotLoaded?(bytes: number): void;
   /** The machine has applied this many entries in one batch, and their clients were answered. */
   onApplied?(entries: number, durationMs: number): void;
@@ -56,7 +56,7 @@ export interface Observer {
   /** Another node has answered an operation that was forwarded to it. */
   onForwarded?(outcome: Outcome<unknown>): void;
   /**
-   * The replica has stopped, because the store has failed or a rule of the protocol was broken.
+   * The replica has stopped, because the store has failed or an invariant was violated.
    * `during` is the input that the core was processing, or null. `cause` is the error, if there is one.
    */
   onHalted?(reason: string, during: Input<unknown> | null, cause?: unknown): void;
@@ -66,6 +66,6 @@ export interface Observer {
 export interface MachineLoad {
   /** How long it takes to apply an entry after its commit, including the wait for earlier ones. */
   readonly delayMs: number;
-  /** How fast it handles the requests of this node's clients; 0 before the first. */
+  /** The apply throughput for requests from this node's clients; 0 before the first request. */
   readonly ownBytesPerMs: number;
 }

@@ -41,10 +41,9 @@ export type UnknownReason =
   /** The replica stopped before the command was answered. */
   | 'stopped'
   /**
-   * A snapshot has replaced the log entry that would have told, or the node that was asked does not
-   * have the command. Used between nodes only: a client's command is retried, because its session
-   * knows the outcome.
+   * A snapshot has replaced the log entry that would reveal the outcome, or the polled node does not have the command.
+   * Used between nodes only: a client's command is retried, and its session supplies the outcome.
    */
   | 'compacted'
-  /** The cluster had too many sessions or results, and dropped this one. */
+  /** The command's session or cached result was evicted, because a session limit was exceeded. */
   | 'forgotten';

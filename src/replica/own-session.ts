@@ -9,10 +9,10 @@ import type { SessionCommand } from '../machine/session-command.ts';
 
 export class OwnSession {
   #id: number | null = null;
-  /** Continues through all sessions of this run, so that no two commands ever share a number. */
+  /** Not reset when a new session opens, so that sequence numbers are unique within an incarnation. */
   #nextSequence = 1;
   #firstOpen = 1;
-  /** The numbers of commands whose clients wait. */
+  /** The sequence numbers of commands whose clients are still waiting. */
   readonly #open = new TransientMap<number, true>();
 
   /** The id of the open session, or null. */
@@ -29,7 +29,7 @@ export class OwnSession {
     if (this.#id === id) this.#id = null;
   }
 
-  /** Gives a command the next number, or returns null when no session is open. */
+  /** Assigns the next sequence number to a command, or returns null when no session is open. */
   number<Command>(command: Command): SessionCommand<Command> | null {
     if (this.#id === null) return null;
     const sequence = this.#nextSequence++;
@@ -38,7 +38,7 @@ export class OwnSession {
     return { kind: 'command', session: this.#id, sequence, firstOpen, command };
   }
 
-  /** Releases a command's number, because no client waits for its answer any more. */
+  /** Releases a command's sequence number, because no client waits for its response any more. */
   release(command: SessionCommand<unknown>): void {
     if (command.kind !== 'command') return;
     this.#open.delete(command.sequence);

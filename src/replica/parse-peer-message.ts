@@ -17,13 +17,13 @@ export interface WireFormat<Command, Result> {
 
 function parseSnapshotData(value: unknown): Uint8Array {
   if (isUint8Array(value)) return value;
-  check(typeof value === 'string', 'snapshot data is no text');
+  check(typeof value === 'string', 'snapshot data must be bytes or a base64 string');
   const data = Buffer.from(value, 'base64');
   check(data.toString('base64') === value, 'snapshot data is not in base64');
   return data;
 }
 
-/** The kind of a message between replicas: one of the core, or for a forwarded request. */
+/** The kind of a message between replicas: a Raft message or a forwarding message. */
 export type PeerMessageKind = PeerMessage<unknown, unknown>['kind'];
 
 /** Every kind. The compiler checks that none is missing. */
@@ -54,8 +54,8 @@ export const peerMessageKinds = Object.keys(kinds) as readonly PeerMessageKind[]
 /**
  * Parses the fields that `peerMessageFields` wrote, and checks each one.
  *
- * @param fields the message without its kind and envelope, as JSON has it
- * @throws Error saying what is wrong
+ * @param fields the message without its kind and envelope, as parsed from JSON
+ * @throws Error if the message is malformed
  */
 export function parsePeerMessage<Command, Result>(
   kind: PeerMessageKind,
@@ -99,12 +99,12 @@ function parseForwardRequest<Command>(
   return { kind, from, to, id, attempt, command, timeoutMs, bytes: parseCommandBytes(fields) };
 }
 
-/** Sizes are added up: no sum may exceed what a number holds exactly. */
+/** Bounds command sizes, so that their sums stay within the safe integer range. */
 const maxCommandBytes = 2 ** 32;
 
 function parseCommandBytes(fields: Fields): number {
   const bytes = count(fields, 'bytes');
-  check(bytes <= maxCommandBytes, 'bytes is not the size of a command');
+  check(bytes <= maxCommandBytes, 'bytes exceeds the maximum command size');
   return bytes;
 }
 
@@ -123,7 +123,7 @@ function parseForwardQuestion({ from, to }: Envelope, fields: Fields): ForwardQu
 
 function parseTimeout({ timeoutMs }: Fields): number {
   const isTime = typeof timeoutMs === 'number' && timeoutMs >= 0 && timeoutMs < Infinity;
-  check(isTime, 'timeoutMs is not a time');
+  check(isTime, 'timeoutMs must be a finite, non-negative number');
   return timeoutMs;
 }
 

@@ -25,7 +25,7 @@ export interface ReplicaOptions<Command, Query, Result> {
   /** This node's id. */
   readonly id: NodeId;
   /**
-   * The first membership of the cluster; see RaftOptions. A membership in the store takes
+   * The bootstrap membership of the cluster; see RaftOptions. A membership in the store takes
    * precedence.
    */
   readonly membership: Membership;
@@ -45,13 +45,13 @@ export interface ReplicaOptions<Command, Query, Result> {
   /** The size of a client's command in bytes, for flow control. */
   readonly sizeOf: (command: Command) => number;
   /**
-   * Whether a result is too large to be sent to the node that has forwarded the command. When that node has applied the
-   * command, its client gets the same result from there. Default: none.
+   * Whether a result is too large to send back to the node that forwarded the command. That node then takes the result
+   * from its own state machine, once it has applied the command. Default: no result is too large.
    */
   readonly isLargeResult?: (result: Result) => boolean;
   /**
-   * Lets a client's command wait at the leader, so that it shares a write and a message with later ones. It
-   * must call `propose` once, now or soon. Default: no command waits.
+   * Batching hook: lets a command linger at the leader, so that it shares a write and a message with later commands. It
+   * must call `propose` once, immediately or soon. Default: no lingering.
    */
   readonly gather?: (command: Command, propose: () => void) => void;
   /**
@@ -65,13 +65,13 @@ export interface ReplicaOptions<Command, Query, Result> {
    */
   readonly beforeAppend?: (command: Command) => Command | null;
   /**
-   * Asked when a snapshot is due, and the machine has applied everything up to `index`. If the answer is no,
-   * the log stays complete until the next one is due. Default: yes.
+   * Called when a snapshot is due and the machine has applied everything up to `index`. Return false to skip the
+   * snapshot; the log is then not compacted until the next one is due. Default: always true.
    */
   readonly wantsSnapshot?: (index: LogIndex) => boolean;
   /**
-   * Called when the machine throws while it produces a snapshot. The log stays complete until the next snapshot is due.
-   * If this function throws, the replica stops. Default: it stops.
+   * Called when the machine throws while it produces a snapshot. The log is not compacted until the next snapshot is
+   * due. If this function throws, the replica stops. Default: the replica stops.
    */
   readonly onSnapshotError?: (error: unknown) => void;
   /** While this returns true, the core gets no ticks, so the node cannot campaign. Default: never. */
@@ -85,15 +85,15 @@ export interface ReplicaOptions<Command, Query, Result> {
   /** Receives events, for metrics, logs and traces. */
   readonly observer?: Observer;
   /**
-   * How queries are made linearizable. Default: by messages alone. For leases, see
+   * How queries are made linearizable. Default: ReadIndex. For leases, see
    * Settings.leaseReads.
    */
   readonly readConsistency?: ReadConsistency;
-  /** The most operations that may be open at once. More are refused. Default: 10,000. */
+  /** The maximum number of pending operations. Further ones are rejected. Default: 10,000. */
   readonly maxOpenRequests?: number;
   /**
-   * Whether operations wait in front of the log while the machine is behind, and are refused as `overloaded` if they
-   * cannot finish in time. Default: each is sent at once.
+   * Enables load shedding: while the state machine is behind, operations are queued before they reach the log, and
+   * rejected as `overloaded` if they cannot finish in time. Default: each operation is sent immediately.
    */
   readonly shedsLoad?: boolean;
   /**
@@ -103,13 +103,13 @@ export interface ReplicaOptions<Command, Query, Result> {
    */
   readonly isInternal?: (command: Command) => boolean;
   /**
-   * While committed commands of this size wait for the machine, a follower ignores new entries, in bytes. Its leader
-   * sends them again. Default: no limit, so the log in memory grows as long as the machine is slower than the leader.
+   * A follower ignores new entries while more than this many bytes of committed commands wait to be applied. The leader
+   * retransmits them. Default: no limit, so the in-memory log grows as long as the machine is slower than the leader.
    */
   readonly maxUnappliedBytes?: number;
   /**
-   * Whether the disk has room for the contents of a message. If not, the entries that do not fit and parts of a
-   * snapshot are ignored, and the leader sends them again. A forwarded command is refused. Default: yes.
+   * Whether the disk has enough free space for the contents of a message. If not, snapshot chunks and entries that do
+   * not fit are ignored, and the leader retransmits them. A forwarded command is rejected. Default: always true.
    */
   readonly hasRoomFor?: (message: ReplicaMessage<Command, Result>) => boolean;
 }

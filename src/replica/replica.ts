@@ -33,10 +33,10 @@ import { load, withFiles } from './restoring.ts';
 import { headStartTicks, Ticks } from './ticks.ts';
 import type { LinkMeasures } from './transport.ts';
 
-/** After a slow message has arrived, other nodes may still need this long for it, in milliseconds. */
+/** How long deadlines stay extended after a slow transfer, because other nodes may still be receiving the same data. */
 const slowGraceMs = 5000;
 
-/** Until it is committed, a large entry counts as a message that moves slowly. */
+/** A large entry counts as a slow transfer until it is committed. */
 const isSpreading = ({ bytes }: { readonly bytes: number }): boolean => bytes >= 64 * 1024;
 
 /** How often a request that waits for a large entry checks again, in milliseconds. */
@@ -55,12 +55,12 @@ export class Replica<Command, Query, Result> {
   readonly #effects: Effects<Command, Query, Result>;
   /** Requests of this node's clients. */
   readonly #dispatcher: Dispatcher<Command, Query, Result>;
-  /** Those that wait in front of the dispatcher. */
+  /** Client requests queued for load shedding before they reach the dispatcher. */
   readonly #shedder: LoadShedder<Command, Query, Result> | null;
-  /** Requests of other nodes' clients. */
+  /** Requests forwarded by other nodes. */
   readonly #forwarded: ForwardedRequests<Command, Result>;
   readonly #ticks: Ticks;
-  /** When a long message last moved slowly on a link. */
+  /** The last time that a slow transfer was in progress on any link. */
   #slowAtMs = Number.NEGATIVE_INFINITY;
   #isDrainDue = false;
   #isStopped = false;
@@ -82,7 +82,7 @@ export class Replica<Command, Query, Result> {
         if (leader !== this.leader) this.#dispatcher.follow(leader);
       },
       onApplying: (entries) => {
-        // The entries behind a large one have waited for it, and still need their own round trips.
+        // Keep deadlines extended: entries queued behind a large one still need their own round trips.
         if (entries.some(isSpreading)) this.#slowAtMs = clock.now();
       },
       onResult: (entry, result) => this.#dispatcher.noteResult(entry, result),
@@ -93,7 +93,7 @@ export class Replica<Command, Query, Result> {
       isLargeResult,
       beforeSend: options.beforeSend,
       life: drawLife(createRandom(seed)),
-      // After this time without an answer, the followers have not heard the leader either.
+      // Retry after an election timeout, the time after which followers also give up on a silent leader.
       patienceMs: () => this.patienceMs(),
       slowUntilMs: () => this.slowUntilMs,
       canServe: (leader) => this.#canServe(leader),
@@ -154,7 +154,7 @@ export class Replica<Command, Query, Result> {
     return this.#core.view.appliedIndex >= this.#dispatcher.firstSessionIndex;
   }
 
-  /** The number of requests that wait for an answer, including forwarded ones. */
+  /** The number of requests that wait for a response, including forwarded ones. */
   get openRequests(): number {
     return this.#dispatcher.size + this.#forwarded.size + (this.#shedder?.size ?? 0);
   }
@@ -172,7 +172,7 @@ export class Replica<Command, Query, Result> {
   }
 
   /**
-   * How long an answer of a node may take, in milliseconds, based on the election timeout and the link. `node` defaults
+   * The response timeout for a node, in milliseconds, based on the election timeout and the link. `node` defaults
    * to the leader on a follower, and otherwise to the node with the slowest link.
    */
   patienceMs(node: NodeId | null = this.leader): number {
@@ -182,16 +182,16 @@ export class Replica<Command, Query, Result> {
     return tickMs * (isAll ? longestPatience(view) : patienceFor(view, node));
   }
 
-  /** Until this time, requests may wait beyond their timeout, because long messages have moved slowly. */
+  /** Until this time, requests may exceed their timeout, because large messages are being transferred slowly. */
   get slowUntilMs(): number {
     const { log, commitIndex } = this.#core.view;
-    // The leader's links to other nodes may be slow. It would step down if it heard no quorum.
+    // An uncommitted large entry suggests slow links at the leader, which would step down if it had lost its quorum.
     const waiting = this.leader === null ? [] : log.entries.slice(commitIndex - log.baseIndex);
     const byLeaderMs = waiting.some(isSpreading) ? this.#options.clock.now() + spreadingLookMs : 0;
     return Math.max(this.#slowAtMs + slowGraceMs, byLeaderMs);
   }
 
-  /** A summary of this node's state. It does not change later. */
+  /** Returns a point-in-time summary of this node's state. */
   status(): RaftStatus {
     return statusAfter(this.#stopReason, this.#core.status());
   }
@@ -203,11 +203,11 @@ export class Replica<Command, Query, Result> {
   }
 
   /**
-   * Carries out a client's operation, on whichever node the leader is. The promise never rejects.
+   * Executes a client's operation, forwarding it to the leader if necessary. The promise never rejects.
    * It settles at the deadline at the latest.
    *
    * @param bytes the size of the command, if the caller knows it; default: the result of `sizeOf`
-   * @param limitMs while long messages move slowly, the timeout grows up to this; default: it does not grow
+   * @param limitMs the limit to which the timeout is extended during slow transfers; default: no extension
    */
   submit(
     operation: Operation<Command, Query>,
@@ -219,7 +219,7 @@ export class Replica<Command, Query, Result> {
     const startMs = clock.now();
     return new Promise((resolve) => {
       const settle = (outcome: Outcome<Result>): void => {
-        resolve(outcome); // whatever an observer does
+        resolve(outcome); // first, in case the observer throws
         observer?.onAnswered?.(operation.kind, outcome, clock.now() - startMs);
       };
       if (this.#isStopped) return settle({ kind: 'refused', reason: 'stopped' });
@@ -246,7 +246,7 @@ export class Replica<Command, Query, Result> {
     return this.#effects.control((requestId) => ({ kind, requestId, voters, learners }));
   }
 
-  /** Hands leadership over to a voter, or to the best one. Only the leader accepts this. */
+  /** Transfers leadership to `target`, or to the best voter. Only the leader accepts this. */
   transferLeadership(target: NodeId | null = null): Promise<ControlOutcome> {
     return this.#effects.control((requestId) => ({
       kind: 'transferLeadership',
@@ -258,7 +258,7 @@ export class Replica<Command, Query, Result> {
   /**
    * Requests a snapshot. It is taken when an entry after the last snapshot has been applied.
    *
-   * @param isUrgent whether to take it also while the last one is being sent to a follower
+   * @param isUrgent whether to take it even while the previous snapshot is being sent to a follower
    */
   snapshotSoon(isUrgent = false): void {
     this.#step({ kind: 'snapshotWanted', isUrgent });
@@ -281,7 +281,7 @@ export class Replica<Command, Query, Result> {
     return this.#effects.machineLoad;
   }
 
-  /** Stops the node. A leader first tries to hand over its leadership. */
+  /** Stops the node. A leader first tries to transfer leadership. */
   async leave(): Promise<void> {
     if (this.leader === this.#options.id) await this.transferLeadership();
     this.stop();
@@ -327,13 +327,13 @@ export class Replica<Command, Query, Result> {
     }
   }
 
-  /** For the transport: recent messages to a peer may be lost, and new ones can be sent. */
+  /** Called by the transport when recent messages to a peer may have been lost and new ones can be sent. */
   notePeerLost(peer: NodeId): void {
     this.#step({ kind: 'peerUnreachable', peer });
     if (!this.#isStopped) this.#dispatcher.retry(peer);
   }
 
-  /** Called by the transport while a long message to or from a peer moves slowly. */
+  /** Called by the transport while a slow transfer to or from a peer is making progress. */
   notePeerAlive(peer: NodeId): void {
     this.notePeerMeasured(peer);
     this.#step({ kind: 'peerAlive', peer });
@@ -349,7 +349,7 @@ export class Replica<Command, Query, Result> {
       this.#step({ kind: 'linkMeasured', peer, ticks });
   }
 
-  /** Stops the node. Open requests end as refused or unknown. */
+  /** Stops the node. Open requests end as `refused` or `unknown`. */
   stop(reason = 'it was asked to'): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
@@ -393,7 +393,7 @@ export class Replica<Command, Query, Result> {
 
   readonly #drain = (): void => {
     try {
-      // Drain until nothing is left, because carrying out effects can cause new ones.
+      // Drain until nothing is left, because executing effects can cause new ones.
       while (!this.#isStopped) {
         const effects = this.#core.drain();
         if (effects.length === 0) {

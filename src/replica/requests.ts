@@ -1,14 +1,14 @@
 /**
- * The open operations of this node's clients, and the attempts made for each.
+ * The pending operations of this node's clients, and the attempts made for each.
  *
- * An *attempt* gives an operation to a leader: to the own core or to another node. Its *outcome is
- * open* until it is refused definitely, because a command in a leader's log may be committed at any
- * later time, even by another leader. A command may have several open attempts. All use its number
- * in the session, so that it takes effect once.
+ * An *attempt* submits an operation to a leader: the local core or another node. It remains *pending* until it succeeds
+ * or is definitely rejected, because a command in a leader's log may be committed at any later time, even by another
+ * leader. A command may have several pending attempts. They share one session sequence number, so the command takes
+ * effect once.
  *
- * A command has **surely not happened if none of its attempts has an open outcome**. This makes a
- * refusal at the deadline definite. If an attempt is no longer remembered, its outcome stays open
- * for ever (`isDoubtful`). A query changes nothing, so it can always be repeated.
+ * An unfinished command **definitely had no effect if none of its attempts is pending**. Only then is a timeout
+ * reported as a definite failure. If an attempt is no longer tracked, its outcome remains unknown forever
+ * (`hasUnknownAttempt`). A query changes nothing, so it can always be retried.
  */
 
 import { TransientMap } from '../common/transient-map.ts';
@@ -17,7 +17,7 @@ import type { NodeId } from '../raft/index.ts';
 import type { Operation, Outcome } from './operation.ts';
 
 export interface Attempt {
-  /** The node that has the attempt: another node, or this one if its own core has it. */
+  /** The node that the attempt was sent to, which is this node for the local core. */
   readonly to: NodeId;
   /** Unique among all attempts to the same node, including those from before a restart. */
   readonly number: number;
@@ -29,21 +29,21 @@ export interface Request<Command, Query, Result> {
   operation: Operation<Command, Query> | null;
   /** The size of its command; 0 when it has none. */
   readonly bytes: number;
-  /** In the time of the replica's clock. */
+  /** The deadline, on the replica's clock. */
   readonly deadlineMs: number;
-  /** The limit to which the deadline is extended while long messages move slowly. */
+  /** The limit to which the deadline is extended during slow transfers. */
   readonly latestMs: number;
   readonly settle: (outcome: Outcome<Result>) => void;
-  /** The command for the leader. A client's command gets its number at the first attempt. */
+  /** The command for the leader. A client's command gets its sequence number at the first attempt. */
   command: SessionCommand<Command> | null;
-  /** The attempts whose outcome is open, oldest first. */
+  /** The pending attempts, oldest first. */
   readonly attempts: Attempt[];
   /** Whether there was an attempt whose outcome can no longer be known. */
   isDoubtful: boolean;
   /** When the next attempt is due, and the delay before the one after that. */
   retryAtMs: number;
   retryDelayMs: number;
-  /** The wait before the next attempt if this one is refused. It doubles with each refusal. */
+  /** The wait before the next attempt if this one is rejected. It doubles with each rejection. */
   refusalDelayMs: number;
 }
 
@@ -52,7 +52,7 @@ export type NewRequest<Command, Query, Result> = Pick<
   'operation' | 'command' | 'bytes' | 'deadlineMs' | 'latestMs' | 'settle'
 >;
 
-/** The most attempts to remember. After more, the outcome of the first ones stays unknown. */
+/** The maximum number of tracked attempts. Beyond it, the oldest are dropped and their outcome remains unknown. */
 const maxAttempts = 8;
 
 export class Requests<Command, Query, Result> {
@@ -107,7 +107,7 @@ export class Requests<Command, Query, Result> {
     return this.#open.get(id) ?? null;
   }
 
-  /** Settles a request. Later answers to it are ignored. */
+  /** Settles a request. Later responses to it are ignored. */
   settle(request: Request<Command, Query, Result>, outcome: Outcome<Result>): void {
     if (this.end(request)) request.settle(outcome);
   }
@@ -119,7 +119,7 @@ export class Requests<Command, Query, Result> {
     return true;
   }
 
-  /** All open requests, oldest first. The list does not change when they end. */
+  /** A copy of the list of pending requests, oldest first. */
   get all(): Request<Command, Query, Result>[] {
     return [...this.#open.values()];
   }

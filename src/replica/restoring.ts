@@ -1,4 +1,4 @@
-/** Restores a machine from a snapshot, part by part if both the store and the machine can. */
+/** Restores a state machine from a snapshot, in chunks if both the store and the machine support that. */
 
 import type { StateMachine } from '../machine/machine.ts';
 import type { LogStore, StoredLog } from '../persistence/log-store.ts';
@@ -20,7 +20,7 @@ interface Loading<Command> {
   readonly observer?: Observer;
 }
 
-/** Gives a machine with files a store that can handle them. */
+/** Wraps the store in a `StoreWithFiles` if the machine keeps state in files. */
 export function withFiles<Command, Options extends Loading<Command>>(options: Options): Options {
   const { store, machine } = options;
   const { files } = machine;
@@ -61,8 +61,9 @@ export function openSnapshot(
 }
 
 /**
- * Restores all parts, then closes the snapshot. @param isWanted stops the restore when false; the
- * machine is then not used any more
+ * Restores all chunks, then closes the snapshot.
+ *
+ * @param shouldContinue aborts the restore by returning false; the machine is not used afterwards
  */
 export async function restoreParts(
   machine: Machine,

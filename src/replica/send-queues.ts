@@ -3,17 +3,17 @@
  * delayed much on the links and in the log, however many large ones there are.
  */
 
-/** Commands up to this size are sent at once, and may be sent twice without harm; in bytes. */
+/** Commands up to this size, in bytes, are sent immediately and are cheap to retransmit. */
 export const lightBytes = 1024;
 
-/** The largest command of each queue, in bytes. A command waits only for others of its own queue. */
+/** The maximum command size of each queue, in bytes. A command waits only behind commands in the same queue. */
 const queueLimits = [16 * 1024, 128 * 1024, Number.POSITIVE_INFINITY];
 
 /** 0 for a small command, 1 for a medium one, and 2 for a large one. */
 export const sizeClassOf = (bytes: number): number =>
   queueLimits.findIndex((limit) => bytes <= limit);
 
-/** The most bytes of a queue that are on their way at a time. One command is always allowed. */
+/** The maximum number of bytes in flight per queue. One command is always allowed, whatever its size. */
 const maxBytes = 2 * 1024 * 1024;
 
 interface Sized {

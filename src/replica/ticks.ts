@@ -1,16 +1,15 @@
 /**
- * Gives the core its ticks.
+ * Converts clock time into tick inputs for the core.
  *
- * Most ticks of a follower have no effect, and waking a process costs more processor time than the
+ * Most ticks of a follower have no effect, and waking a process costs more CPU time than the
  * tick itself. So the timer waits for the next tick that may have an effect, and the core gets the
  * ticks that have passed before any other input. A leader with peers wakes for each tick, because
  * it measures how long its process stalls.
  *
- * A timer that fires late, because the process stalled, has missed some ticks. A follower does not
- * make up for them. It has not listened during that time either, so it should first handle the
- * messages that have arrived. A late message must also bind it for the full time from now on. A
- * leader that uses leases does make up for them, at the latest before each read, because its lease
- * depends on the time that has really passed. (Dissertation 6.4.1)
+ * A timer that fires late, because the process stalled, has missed some ticks. A follower skips them: it was not
+ * reading messages during the stall either, so it should first handle those that have arrived. For leases, it must also
+ * withhold its vote for a full timeout from when it handles a message. A leader that uses leases does replay missed
+ * ticks, at the latest before each read, because its lease depends on real elapsed time. (Dissertation 6.4.1)
  */
 
 import type { HardState, Input, RaftView, Settings } from '../raft/index.ts';
@@ -24,7 +23,7 @@ export class Ticks {
   readonly #onTimer: () => void;
   readonly #isHeld: (core: RaftView) => boolean;
   readonly #startMs: number;
-  /** The ticks that the core has got or missed since the start. */
+  /** The number of ticks delivered or skipped since startup. */
   #passed = 0;
   /** The tick for which the timer is set. */
   #due = Number.POSITIVE_INFINITY;
@@ -62,7 +61,7 @@ export class Ticks {
     return Math.max(0, this.#clock.now() - this.#startMs - this.#due * this.#tickMs);
   }
 
-  /** The inputs for the core when the timer fires. The first one says how late it is. */
+  /** The ticks to deliver when the timer fires. The first one reports how late the timer was. */
   atTimer(core: RaftView): TickInput[] {
     const lateTicks = Math.floor(this.lateMs / this.#tickMs);
     // A timer may fire slightly early.
@@ -74,7 +73,7 @@ export class Ticks {
     return this.#isHeld(core) ? [] : ticks(count, core, lateTicks);
   }
 
-  /** The inputs for the core before another one. */
+  /** The elapsed ticks to deliver before any other input. */
   beforeInput(core: RaftView): readonly TickInput[] {
     if (core.settings.leaseReads) this.#countSuspend(core);
     const isLeased = holdsLease(core);
@@ -86,7 +85,7 @@ export class Ticks {
     return this.#isHeld(core) ? none : ticks(count, core, 0);
   }
 
-  /** A leader's lease also runs out while its machine is suspended, so the core is owed those ticks. */
+  /** A leader's lease keeps expiring while its host is suspended, so those ticks must be delivered too. */
   #countSuspend(core: RaftView): void {
     const totalMs = this.#clock.suspendedMs?.() ?? 0;
     if (holdsLease(core)) this.#passed -= Math.ceil((totalMs - this.#suspendedMs) / this.#tickMs);
@@ -122,7 +121,7 @@ function holdsLease({ settings, role }: RaftView): boolean {
 /**
  * The number of ticks that a core gets at its start. A node that has never seen a term belongs to a
  * new cluster. It must wait for a leader like any other node, but can skip a part of the wait,
- * because there is no leader to disturb yet.
+ * because there is no leader to disrupt yet.
  */
 export function headStartTicks({ currentTerm }: HardState, settings: Settings): number {
   return currentTerm === 0 ? Math.floor((2 * settings.electionTimeoutTicks.min) / 3) : 0;

@@ -20,7 +20,7 @@ export class TimerScope implements Clock {
     const cancel = this.#keep(
       this.#clock.after(ms, () => {
         this.#running.delete(cancel);
-        // The inner clock may watch the promise of an action.
+        // Return the result, because the wrapped clock may observe a promise returned by the action.
         return action();
       }),
     );

@@ -4,7 +4,7 @@ import type { Message, NodeId } from '../raft/index.ts';
 import type { Outcome } from './operation.ts';
 
 /**
- * A session command, forwarded from the client's node to the leader. If no answer comes, it is
+ * A session command, forwarded from the client's node to the leader. If no response comes, it is
  * forwarded again as another attempt.
  */
 export interface ForwardRequest<Command> {
@@ -13,31 +13,30 @@ export interface ForwardRequest<Command> {
   readonly to: NodeId;
   /**
    * `id` identifies the request among the open ones of `from`. `attempt` is unique among all
-   * attempts of `from`, including those from before a restart. The response repeats both.
+   * attempts of `from`, including those from before a restart. The response echoes both.
    */
   readonly id: number;
   readonly attempt: number;
-  /** The command with its session number, so that it takes effect only once. */
+  /** The command with its session ID and sequence number, so that it takes effect only once. */
   readonly command: Command;
-  /** How long the sender will wait, in milliseconds. Later answers are useless. */
+  /** How long the sender will wait, in milliseconds. Later responses are useless. */
   readonly timeoutMs: number;
   /** The size of the client's command, in bytes. If it is absent, the leader measures it. */
   readonly bytes?: number;
 }
 
 /**
- * Asks about a large command that was forwarded but not answered, instead of sending it again. If
- * the receiver does not have it, it answers `compacted`. Otherwise it answers once the outcome is
- * known.
+ * Polls the status of a large forwarded command, instead of retransmitting it. If the receiver does not have the
+ * command, it responds with `compacted`. Otherwise it responds once the outcome is known.
  */
 export interface ForwardQuestion {
   readonly kind: 'forwardQuestion';
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The id of the request and the number of the attempt. The response repeats both. */
+  /** The id of the request and the number of the attempt. The response echoes both. */
   readonly id: number;
   readonly attempt: number;
-  /** The command's session and its number there. */
+  /** The command's session ID and sequence number. */
   readonly session: number;
   readonly sequence: number;
   /** See ForwardRequest. */
@@ -56,7 +55,7 @@ export interface ForwardResponse<Result> {
   readonly outcome: Outcome<Result>;
 }
 
-/** Every message between replicas: those of the core, and forwarded client commands. */
+/** Every message between replicas: Raft messages, and forwarded client commands. */
 export type PeerMessage<Command, Result> =
   | Message<Command>
   | ForwardRequest<Command>
@@ -65,11 +64,11 @@ export type PeerMessage<Command, Result> =
 
 /** The measurements of the link with a peer. */
 export interface LinkMeasures {
-  /** The usual time from a short message to its answer, in milliseconds. */
+  /** The typical round-trip time of a small message, in milliseconds. */
   readonly roundTripMs: number;
   /**
-   * The timeout for the answer to a short message, in milliseconds. It allows for the worst recent round trips, and for
-   * a link that long messages fill.
+   * The response timeout for a small message, in milliseconds. It allows for the worst recent round trips, and for a
+   * link saturated by large messages.
    */
   readonly patienceMs: number;
   /** The entries, snapshots and commands that were sent and are not known to have arrived, in bytes. */
@@ -83,18 +82,18 @@ export interface LinkMeasures {
 /**
  * Carries messages between replicas. It may reorder, delay, lose and duplicate them, but it must
  * never deliver a `forwardRequest` twice. The session would prevent a second effect. But one copy
- * might be refused while the other is in a log, and the client would wrongly learn that its command
+ * might be rejected while the other is in a log, and the client would wrongly learn that its command
  * will never take effect.
  */
 export interface Transport<Command, Result> {
-  /** Sends a message to `message.to`, or loses it. It must not throw. */
+  /** Sends a message to `message.to` on a best-effort basis. It must not throw. */
   send(message: PeerMessage<Command, Result>): void;
   /**
-   * False when a node is known to be unreachable or silent. It then gets no request whose outcome
-   * could stay open. Default: true.
+   * Returns false if a node is known to be unreachable or silent. Client requests are then not sent to it, because
+   * their outcome could remain unknown. Default: true.
    */
   reaches?(node: NodeId): boolean;
-  /** The measurements of the link with a node. Default: null, so that only the core's own timers count. */
+  /** The measurements of the link with a node. Default: null, so that only the core's own timers apply. */
   measures?(node: NodeId): LinkMeasures | null;
   /** Stops the transport. It sends nothing after this. */
   stop?(): void;

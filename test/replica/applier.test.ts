@@ -50,7 +50,7 @@ function withKeys(
   return { clock, machine, applier: applier as never, saved };
 }
 
-test('a large state is written down in parts, as it was, while it goes on changing', async () => {
+test('Applier saves a consistent snapshot in chunks while commands continue to be applied', async () => {
   const { clock, machine, applier, saved } = withKeys(20_000);
   const asItWas = machine.snapshot();
   const ended: (Error | null)[] = [];
@@ -62,7 +62,7 @@ test('a large state is written down in parts, as it was, while it goes on changi
   assert.deepEqual(keyValueSnapshotFormat.decode(saved[0]?.data ?? new Uint8Array()), asItWas);
 });
 
-test('a snapshot that is received meanwhile puts an end to it', async () => {
+test('receiving a snapshot aborts the local snapshot in progress', async () => {
   const { clock, machine, applier, saved } = withKeys(20_000);
   const ended: (Error | null)[] = [];
   applier.takeSnapshot(metaAt(7), (failure) => ended.push(failure));
@@ -73,19 +73,22 @@ test('a snapshot that is received meanwhile puts an end to it', async () => {
   assert.equal(machine.size, 20_000);
 });
 
-test('a snapshot that is not wanted is not taken', async () => {
+test('Applier skips a snapshot when wantsSnapshot returns false', async () => {
   const { clock, applier, saved } = withKeys(10, (index) => index === 9);
   const ended: (Error | null)[] = [];
   for (const index of [7, 9]) applier.takeSnapshot(metaAt(index), (failure) => ended.push(failure));
   await clock.advance(100);
-  assert.deepEqual(ended.map(String), ['Error: the snapshot is not wanted', 'null']);
+  assert.deepEqual(ended.map(String), [
+    'Error: the snapshot was declined by wantsSnapshot',
+    'null',
+  ]);
   assert.deepEqual(
     saved.map(({ meta }) => meta.index),
     [9],
   );
 });
 
-test('a command that takes long lets others run, and the next ones wait for it', async () => {
+test('a long-running command yields to the event loop, and later commands wait for it', async () => {
   const seen: string[] = [];
   let end = (): void => {};
   const machine: SteppingMachine<string, string, string, Uint8Array> = {
@@ -133,7 +136,7 @@ test('a command that takes long lets others run, and the next ones wait for it',
   assert.deepEqual(seen, rest);
 });
 
-test('a snapshot that cannot be read is a failure when its turn comes', async () => {
+test('Applier reports an unreadable snapshot only when its queued restore runs', async () => {
   let end = (): void => {};
   const machine: SteppingMachine<string, string, string, Uint8Array> = {
     applyInSteps: () =>

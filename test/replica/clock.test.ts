@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { realClock } from '../../src/replica/index.ts';
 
-/** The times of `count` calls at intervals, by timers that are always late, and calls that take time. */
+/** The times of `count` periodic calls, given timers that always fire late and callbacks that take time. */
 function calls(
   { mock }: TestContext,
   count: number,
@@ -31,24 +31,24 @@ function calls(
   return timesMs;
 }
 
-test('a time that is too long for a timer does not end at once', (context) => {
+test('realClock does not fire immediately for a delay beyond the setTimeout limit', (context) => {
   const { mock } = context.mock.method(globalThis, 'setTimeout');
   realClock.after(Number.POSITIVE_INFINITY, () => {})();
   assert.equal(mock.calls[0]?.arguments[1], 2 ** 31 - 1);
 });
 
-test('a late call puts off none after it', (context) => {
+test('a late call of realClock.every does not delay the following calls', (context) => {
   const timesMs = calls(context, 20, 10, { lateMs: 0.5, busyMs: () => 4 });
   assert.equal(timesMs.at(-1), 200.5);
 });
 
-test('what was missed is not made up for', (context) => {
+test('realClock.every skips missed intervals', (context) => {
   const busyMs = (call: number): number => (call === 2 ? 65 : 0);
   const timesMs = calls(context, 4, 10, { lateMs: 0, busyMs });
   assert.deepEqual(timesMs, [10, 20, 85, 95]);
 });
 
-test('who cancels while it is called is not called again', async () => {
+test('a realClock.every callback that cancels its own timer is not called again', async () => {
   let count = 0;
   const cancel = realClock.every(1, () => {
     count++;

@@ -4,7 +4,7 @@ import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { asNodeId } from '../../src/raft/index.ts';
 import { RelayingTransport } from '../../src/replica/relaying/relaying-transport.ts';
 
-test('a distant node leaves a detour through a dead node, even if each survey ends too early for it', () => {
+test('a high-latency node drops a route through a dead relay, even if link probes never complete for it', () => {
   const [far, leader, dead] = [asNodeId('far'), asNodeId('leader'), asNodeId('dead')];
   const hops: string[] = [];
   const transport = new RelayingTransport<never, string>({

@@ -1,13 +1,13 @@
-/** Clusters of more than seven nodes go around broken links without surveys. */
+/** Clusters of more than seven nodes route around broken links without link probes. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Town } from './town.ts';
 
-/** The packets of one question to each other node, and of the answers. */
+/** The number of packets for one request to each other node, plus the responses. */
 const round = (town: Town): number => 2 * (town.nodes.length - 1);
 
-/** Asks ten times, and returns how many answers each other node gave. */
+/** Sends ten requests to each other node, and returns the number of responses from each. */
 async function answers(town: Town): Promise<number[]> {
   await town.clock.advance(10);
   town.forget();
@@ -17,7 +17,7 @@ async function answers(town: Town): Promise<number[]> {
 
 const all = (town: Town): number[] => town.nodes.slice(1).map(() => 10);
 
-test('a broken link costs one more hop for its own messages, and nothing else', async () => {
+test('in a large cluster, a broken link adds one hop to its own messages and no other traffic', async () => {
   for (const size of [8, 25]) {
     const town = new Town(size);
     await town.ask(0, 200);
@@ -34,7 +34,7 @@ test('a broken link costs one more hop for its own messages, and nothing else', 
   }
 });
 
-test('helpers are tried in turn, until the only one is found that reaches the peer', async () => {
+test('relay nodes are tried in turn until one reaches the peer', async () => {
   const town = new Town(9);
   await town.ask(0, 200);
   for (const other of [0, 1, 2, 4, 5, 7, 8]) town.separate(3, other);
@@ -42,7 +42,7 @@ test('helpers are tried in turn, until the only one is found that reaches the pe
   assert.deepEqual(await answers(town), all(town));
 });
 
-test('a node that reaches no majority directly also finds its detours', async () => {
+test('a node without direct links to a majority still finds relay routes', async () => {
   const town = new Town(9);
   await town.ask(0, 200);
   for (let other = 2; other < 9; other++) town.separate(0, other);
@@ -50,7 +50,7 @@ test('a node that reaches no majority directly also finds its detours', async ()
   assert.deepEqual(await answers(town), all(town));
 });
 
-test('a link that is broken in one direction loses few answers', async () => {
+test('in a large cluster, a one-way link failure loses few responses', async () => {
   for (const link of ['n0>n3', 'n3>n0']) {
     const town = new Town(9);
     await town.ask(0, 200);
@@ -62,7 +62,7 @@ test('a link that is broken in one direction loses few answers', async () => {
   }
 });
 
-test('a link that is back is used again, by both ends', async () => {
+test('in a large cluster, both endpoints return to a direct link that has recovered', async () => {
   const town = new Town(9);
   town.delayMs = 4;
   town.separate(0, 3);
@@ -73,7 +73,7 @@ test('a link that is back is used again, by both ends', async () => {
   assert.equal(town.packets, 10 * round(town));
 });
 
-test('a node that is down is known to be out of reach, and is trusted when it answers', async () => {
+test('in a large cluster, a crashed node is reported unreachable until it responds again', async () => {
   const town = new Town(9);
   const reaches = (): unknown => town.transports.get(town.node(0))?.reaches(town.node(3));
   await town.ask(0, 200);
@@ -87,7 +87,7 @@ test('a node that is down is known to be out of reach, and is trusted when it an
   assert.equal(reaches(), true);
 });
 
-test('late answers make no node send anything again, and soon cause no detours', async () => {
+test('slow responses cause no retransmissions, and soon stop triggering relaying', async () => {
   const town = new Town(9);
   await town.ask(0, 500);
   town.delayMs = 150;
@@ -98,7 +98,7 @@ test('late answers make no node send anything again, and soon cause no detours',
   assert.deepEqual(town.lost, []);
 });
 
-test('the direct link is checked with copies, but never with one of a forwarded command', async () => {
+test('a broken direct link is tested with duplicate messages, but never with forwarded commands', async () => {
   const town = new Town(9);
   town.separate(0, 3);
   await town.ask(0, 1000);
@@ -117,7 +117,7 @@ test('the direct link is checked with copies, but never with one of a forwarded 
   }
 });
 
-test('a large cluster takes part in the survey of an earlier version, and begins none', async () => {
+test('a large cluster joins link probes started by an older version, but starts none', async () => {
   const town = new Town(9);
   const word = { number: 1, heard: { n8: [] } };
   town.separate(0, 3);
@@ -129,7 +129,7 @@ test('a large cluster takes part in the survey of an earlier version, and begins
   assert.equal(town.surveyPackets, 0);
 });
 
-test('a cluster that shrinks to seven nodes ends its doubts and detours by a survey', async () => {
+test('a cluster that shrinks to seven nodes clears suspicions and relay routes with a link probe', async () => {
   const town = new Town(8);
   town.separate(0, 3);
   town.down.add(town.node(2));

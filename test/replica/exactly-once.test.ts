@@ -1,4 +1,4 @@
-/** A retried command takes effect once, and its client gets a true answer. */
+/** A retried command takes effect once, and its client gets a correct result. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -31,7 +31,7 @@ import {
   withSessions,
 } from './world.ts';
 
-/** Everything arrives again, and all come to the same. */
+/** Heals the network, and asserts that all nodes converge on this total. */
 async function expectTotal(world: World, total: number): Promise<void> {
   world.lose = () => false;
   await world.clock.advance(3000);
@@ -40,14 +40,14 @@ async function expectTotal(world: World, total: number): Promise<void> {
 
 const isAnswer = ({ kind }: SumMessage): boolean => kind === 'forwardResponse';
 
-/** Commands that were forwarded, attempts of all. */
+/** All forwarded commands, including retries. */
 function forwardedCommands(world: World): Extract<SumMessage, { kind: 'forwardRequest' }>[] {
   return world.sent.flatMap((message) =>
     message.kind === 'forwardRequest' && message.command.kind === 'command' ? [message] : [],
   );
 }
 
-test('an answer that was lost in a failover is asked for again, of the next leader', async () => {
+test('a command whose response was lost in a failover gets its result from the next leader', async () => {
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
   world.lose = isAnswer;
@@ -61,7 +61,7 @@ test('an answer that was lost in a failover is asked for again, of the next lead
   await expectTotal(world, 5);
 });
 
-test('a command that a leader took along into the dark is done by the next leader', async () => {
+test('a command stuck at a partitioned leader is applied by the next leader', async () => {
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
   world.lose = ({ kind, from }) => kind === 'appendRequest' && from === leader.id;
@@ -73,7 +73,7 @@ test('a command that a leader took along into the dark is done by the next leade
   await expectTotal(world, 5);
 });
 
-test('a command or an answer that was lost is sent again, to the same leader', async () => {
+test('a command is retried at the same leader if it or its response was lost', async () => {
   for (const lost of ['forwardRequest', 'forwardResponse']) {
     const world = await withLeader(3);
     const { follower } = leaderAndFollower(world);
@@ -88,7 +88,7 @@ test('a command or an answer that was lost is sent again, to the same leader', a
   }
 });
 
-test('who is not answered does not flood the leader: it waits twice as long each time', async () => {
+test('retries of an unanswered command back off exponentially', async () => {
   const world = await withLeader(3);
   const { follower } = leaderAndFollower(world);
   world.sent.length = 0;
@@ -99,7 +99,7 @@ test('who is not answered does not flood the leader: it waits twice as long each
   await expectTotal(world, 50);
 });
 
-test('a leader that has a command already does not put it into the log again', async () => {
+test('a leader does not append a retried command that is still pending', async () => {
   const proposed: unknown[] = [];
   const world = await withLeader(3, {
     observer: () => ({
@@ -122,7 +122,7 @@ test('a leader that has a command already does not put it into the log again', a
   await expectTotal(world, 5);
 });
 
-test('a command of a leader that was deposed and leads again happens once', async () => {
+test('a command is applied once when its leader is deposed and re-elected', async () => {
   const world = await withLeader(3);
   const { leader } = leaderAndFollower(world);
   world.lose = () => true;
@@ -137,7 +137,7 @@ test('a command of a leader that was deposed and leads again happens once', asyn
   await expectTotal(world, 5);
 });
 
-test('a snapshot that took the place of a command does not hide what came of it', async () => {
+test("a command's result is recovered even if a snapshot replaced its log entry", async () => {
   const settings = { ...defaultSettings, snapshotEntries: 20, trailingEntries: 2 };
   const world = await withLeader(3, { settings });
   const { leader, follower } = leaderAndFollower(world);
@@ -155,7 +155,7 @@ test('a snapshot that took the place of a command does not hide what came of it'
   await expectTotal(world, 6005);
 });
 
-test('a command waits until its node has a session, and then is refused definitely', async () => {
+test('a command waits for a session, and fails definitely if none opens before its deadline', async () => {
   const world = await start(3);
   world.lose = ({ kind }) => kind === 'forwardRequest';
   await world.clock.advance(1500);
@@ -166,7 +166,7 @@ test('a command waits until its node has a session, and then is refused definite
   assert.equal(resultOf(await submit(world, follower, add(7), 50)), 7);
 });
 
-test('whose session has expired opens another; what surely has not happened is tried again', async () => {
+test('after session expiry, a node opens a new session and retries commands that had no effect', async () => {
   const world = await withLeader(3, { limits: { maxSessions: 1 } });
   let total = 0;
   for (let round = 0; round < 3; round++) {
@@ -178,7 +178,7 @@ test('whose session has expired opens another; what surely has not happened is t
   await expectTotal(world, total);
 });
 
-test('whether a command has happened whose session expired, nobody claims to know', async () => {
+test('a possibly applied command ends as unknown if its session expires', async () => {
   const world = await withLeader(3, { limits: { maxSessions: 1 } });
   const { leader, follower } = leaderAndFollower(world);
   assert.equal(resultOf(await submit(world, follower, add(1), 100)), 1, 'it has the session');
@@ -192,7 +192,7 @@ test('whether a command has happened whose session expired, nobody claims to kno
   await expectTotal(world, 3);
 });
 
-test('what a session has no room to remember ends as unknown, and is not done again', async () => {
+test('a command whose cached result was evicted ends as unknown and is not applied again', async () => {
   const world = await withLeader(3, { limits: { maxResults: 2 } });
   const { follower } = leaderAndFollower(world);
   world.lose = isAnswer;
@@ -221,7 +221,7 @@ test('a command that arrives twice takes effect once', async () => {
   await expectTotal(world, 6);
 });
 
-test('a node that starts again has a session of its own, and is not given old answers', async () => {
+test('a restarted node opens a new session and receives no results from its old one', async () => {
   const stores = new Map<string, SumMemoryStore>();
   const world = await withLeader(3, {
     store: (id) => {
@@ -258,12 +258,12 @@ test('a node that starts again has a session of its own, and is not given old an
   await expectTotal(world, 11);
 });
 
-/** Adds to one digit of the total, of which each tells how often it was added to. */
+/** Each command adds to its own octal digit of the total, so the digit counts how often it was applied. */
 const digit = (position: number): number => 8 ** position;
 
 const commandsPerWorld = 16;
 
-test('however the network fails, done is once, refused is never, unknown is at most once', async () => {
+test('under network faults, a command is applied once if done, never if refused, at most once if unknown', async () => {
   let [done, refused, unknown, retried] = [0, 0, 0, 0];
   for (let seed = 1; seed <= 30; seed++) {
     const random = createRandom(seed);
@@ -300,7 +300,7 @@ test('however the network fails, done is once, refused is never, unknown is at m
   }
 });
 
-/** From here on other messages are lost. */
+/** Switches to a new random pattern of message loss. */
 function disturb(world: World, random: ReturnType<typeof createRandom>): void {
   const loss = nextFraction(random) < 0.3 ? 1 : nextFraction(random) * nextFraction(random);
   const cutOff = world.members[nextInteger(random, 0, 6)]?.id;
@@ -312,7 +312,7 @@ function disturb(world: World, random: ReturnType<typeof createRandom>): void {
     nextFraction(random) < loss;
 }
 
-test('an answer to what an earlier life has forwarded is not taken for one of this life', async () => {
+test('a restarted node ignores responses to commands forwarded before the restart', async () => {
   const earlier = await LonelyFollower.start(1);
   await earlier.open(7);
   await earlier.submit(add(1), 900);
@@ -338,14 +338,14 @@ function isCommand(
   return command.kind === 'command' && command.sequence === sequence;
 }
 
-test('what is refused has not happened, what was not answered may have', async () => {
+test('a command fails definitely only if every attempt was rejected, and is otherwise unknown', async () => {
   const follower = await LonelyFollower.start(1);
   await follower.open(7);
   follower.refuse = (request) => isCommand(request, 1);
   const first = await follower.submit(add(1), 1000);
   const second = await follower.submit(add(1), 1000);
   await follower.clock.advance(100);
-  // From now on both are refused. But the first attempt at the second was not.
+  // From now on both commands are rejected, but the first attempt of the second one remains unanswered.
   follower.refuse = () => true;
   await follower.clock.advance(920);
   assert.ok(follower.forwarded.filter(({ id }) => id === follower.forwarded[2]?.id).length > 1);
@@ -354,7 +354,7 @@ test('what is refused has not happened, what was not answered may have', async (
   follower.stop();
 });
 
-test('a command that was tried very often is in doubt, though its last attempts are refused', async () => {
+test('a command with too many attempts to track ends as unknown, even if the last ones are rejected', async () => {
   const follower = await LonelyFollower.start(1);
   await follower.open(7);
   const outcome = await follower.submit(add(1), 30_000);
@@ -370,7 +370,7 @@ test('a command that was tried very often is in doubt, though its last attempts 
   follower.stop();
 });
 
-test('a leader that does not know what came of a command leaves the doubt', async () => {
+test("a command's outcome stays unknown after the leader reports an attempt as unknown", async () => {
   const follower = await LonelyFollower.start(1);
   await follower.open(7);
   const outcome = await follower.submit(add(1), 1000);
@@ -383,20 +383,20 @@ test('a leader that does not know what came of a command leaves the doubt', asyn
   follower.stop();
 });
 
-test('a command that a former leader refuses is sent to it less and less often', async () => {
+test('retries back off while a former leader keeps rejecting a command', async () => {
   const follower = await LonelyFollower.start(1);
   await follower.open(1);
   follower.refuse = () => true;
   const outcome = await follower.submit({ kind: 'command', command: 1 }, 2000);
   await follower.clock.advance(2100);
   assert.equal(outcome()?.kind, 'refused');
-  // The opening, five attempts until the wait is T, and then one each 300 ms.
+  // One openSession, five attempts until the delay reaches the election timeout, then one every 300 ms.
   const { length } = follower.forwarded;
   assert.ok(length >= 8 && length <= 13, `${length} attempts`);
   follower.stop();
 });
 
-test('a refusal for lack of room ends a command only if nothing can have come of it', async () => {
+test('an overloaded rejection fails a command only if no earlier attempt may have taken effect', async () => {
   const overloaded = { kind: 'refused', reason: 'overloaded' } as const;
   const follower = await LonelyFollower.start(1);
   await follower.open(7);
@@ -414,7 +414,7 @@ test('a refusal for lack of room ends a command only if nothing can have come of
   follower.stop();
 });
 
-test('a command says from which one on its node waits for answers', async () => {
+test('a forwarded command carries the lowest sequence number that its node still awaits', async () => {
   const follower = await LonelyFollower.start(1);
   await follower.open(7);
   for (const command of [1, 2, 3]) await follower.submit(add(command), 5000);

@@ -15,14 +15,14 @@ function taken(room: number, { prevIndex = 10, verifiedIndex = 10 } = {}): numbe
   return part.kind === 'appendRequest' ? part.entries.length : part.kind;
 }
 
-test('a follower takes the first entries that fit, or only the commit index', () => {
+test('a follower low on space accepts the entries that fit, or only the commit index', () => {
   assert.deepEqual(
     [8, 7, 3, 1, 0].map((room) => taken(room)),
     [8, 4, 2, 1, 'commitHint'],
   );
 });
 
-test('without any room, a follower still learns which of its entries it may apply', () => {
+test('a follower with no free space still learns which of its entries it may apply', () => {
   assert.equal(taken(0, { verifiedIndex: 4 }), 0);
   assert.equal(taken(0, { verifiedIndex: 4, prevIndex: 11 }), 'commitHint');
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { joinObservers, type Observer } from '../../src/replica/index.ts';
 
-test('several observers are told the same, in their order', () => {
+test('joinObservers calls each observer in order with the same arguments', () => {
   const told: string[] = [];
   const named = (name: string): Observer => ({
     onHalted: (reason, during) => void told.push(`${name}: ${reason}, ${during?.kind}`),
@@ -11,13 +11,13 @@ test('several observers are told the same, in their order', () => {
   assert.deepEqual(told, ['a: broken, tick', 'b: broken, tick']);
 });
 
-test('what nobody wants to know is not told: the hook is absent', () => {
+test('joinObservers omits hooks that no observer implements', () => {
   const joined = joinObservers({ onTimer: () => {} }, { onTimer: () => {} }, {});
   assert.deepEqual(Object.keys(joined), ['onTimer']);
   assert.deepEqual(Object.keys(joinObservers()), []);
 });
 
-test('an observer may be a class, alone or among others', () => {
+test('joinObservers supports class instances as observers', () => {
   class Counting implements Observer {
     calls = 0;
     onTimer(): void {

@@ -59,7 +59,7 @@ async function startCounts(bytesPerMs: number): Promise<Cluster> {
   return { clock, network, leader, followers: nodes.filter((node) => node !== leader) };
 }
 
-/** Lets time pass until all are done; says how long the slowest small command took meanwhile. */
+/** Advances time until all commands finish, and returns the highest latency of a small command during that time. */
 async function slowestSmall(
   { clock, leader, followers }: Cluster,
   burst: readonly Promise<unknown>[],
@@ -87,13 +87,13 @@ for (const [bytesPerMs, slowestMs] of [
   [10_000, 1000],
 ] as const) {
   deepUnless(bytesPerMs === 100_000)(
-    `at ${bytesPerMs / 1000} MB/s a burst through a follower is sent once, and small commands pass it`,
+    `at ${bytesPerMs / 1000} MB/s large forwarded commands are sent once, and small commands overtake them`,
     async () => {
       const cluster = await startCounts(bytesPerMs);
       const [follower] = cluster.followers;
       const burst = Array.from({ length: 20 }, () => follower?.command(large) ?? Promise.reject());
       const slowest = await slowestSmall(cluster, burst);
-      // To the leader, and from there to both followers.
+      // Each command travels to the leader, and from there to both followers.
       const leastBytes = 3 * burst.length * largeBytes;
       assert.ok(cluster.network.bytes < 1.05 * leastBytes, `${cluster.network.bytes} bytes`);
       assert.ok(slowest < slowestMs, `a small command took ${slowest} ms`);
@@ -103,7 +103,7 @@ for (const [bytesPerMs, slowestMs] of [
 
 // A node adds a few bytes to each command.
 for (const bytes of [15_000, defaultThresholds.batchBytes - 100]) {
-  integrationTest(`a command of ${bytes} bytes passes a burst of large ones`, async () => {
+  integrationTest(`a command of ${bytes} bytes overtakes a burst of large ones`, async () => {
     const cluster = await startCounts(100_000);
     const [follower] = cluster.followers;
     assert.ok(follower !== undefined);
@@ -114,7 +114,7 @@ for (const bytes of [15_000, defaultThresholds.batchBytes - 100]) {
   });
 }
 
-integrationTest('after a break only what was lost is sent again', async () => {
+integrationTest('after a disconnect, only lost large commands are retransmitted', async () => {
   const cluster = await startCounts(10_000);
   const { network, clock, followers } = cluster;
   const [follower, other] = followers;
@@ -130,13 +130,13 @@ integrationTest('after a break only what was lost is sent again', async () => {
   await slowestSmall(cluster, burst);
   await clock.advance(2000);
   const leastBytes = 3 * burst.length * largeBytes;
-  // Each break may cost what was on its way to the node: two commands at most.
+  // Each disconnect may lose the data in flight to the node: at most two commands.
   const mostLost = 3 * 2 * largeBytes;
   assert.ok(network.bytes < 1.05 * leastBytes + mostLost, `${network.bytes} bytes`);
   assert.equal(other.status().commitIndex, cluster.leader.status().commitIndex);
 });
 
-test('a large command is asked for, and sent again only when the leader does not have it', async () => {
+test('a large command is retransmitted only if a status poll shows that the leader lacks it', async () => {
   const follower = await LonelyFollower.start(1, new VirtualClock(), 5000);
   await follower.open(7);
   await follower.submit(add(1), 60_000);
@@ -154,7 +154,7 @@ test('a large command is asked for, and sent again only when the leader does not
   follower.stop();
 });
 
-test('a large command that waits for its turn has surely not happened', async () => {
+test('a large command that times out in the send queue fails definitely', async () => {
   for (const isStopped of [true, false]) {
     const follower = await LonelyFollower.start(1, new VirtualClock(), 1_500_000);
     await follower.open(7);
@@ -173,7 +173,7 @@ test('a large command that waits for its turn has surely not happened', async ()
   }
 });
 
-test('a large command that was given up while it waited holds up none after it', async () => {
+test('a large command that timed out in the send queue does not block later commands', async () => {
   const follower = await LonelyFollower.start(1, new VirtualClock(), 1_500_000);
   await follower.open(7);
   const first = await follower.submit(add(1), 1000);
@@ -186,7 +186,7 @@ test('a large command that was given up while it waited holds up none after it',
   follower.stop();
 });
 
-test('a large command that the leader refuses is not sent to it again at every tick', async () => {
+test('a large command that the leader rejects is not retransmitted on every tick', async () => {
   const follower = await LonelyFollower.start(1, new VirtualClock(), 5000);
   await follower.open(7);
   follower.refuse = () => true;
@@ -196,7 +196,7 @@ test('a large command that the leader refuses is not sent to it again at every t
   follower.stop();
 });
 
-test('who is asked for a command says when it does not have it, and nothing while it does', async () => {
+test('a leader responds to a status poll only if it does not have the command', async () => {
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
   world.lose = ({ kind }) => kind === 'appendRequest';
@@ -219,7 +219,7 @@ test('who is asked for a command says when it does not have it, and nothing whil
   assert.deepEqual(answers(), ['unknown', 'unknown']);
 });
 
-test('a status query that crosses the answer to a large command gets no "unknown" at first', async () => {
+test('a status poll does not return "unknown" while the command\'s response may still be in transit', async () => {
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
   void follower.replica.submit(add(1), 900, 5000);
@@ -237,20 +237,20 @@ test('a status query that crosses the answer to a large command gets no "unknown
   assert.equal(answers(), 1);
 });
 
-/** Results are forgotten at once, as the largest are. */
+/** Evicts every result immediately, as happens to very large results. */
 const forgetful = { isLargeResult: (total: number) => total > 100, limits: { maxResultBytes: 0 } };
 
 for (const [size, bytes] of [
   ['small', 8],
   ['large', 5000],
 ] as const) {
-  test(`the large result of a ${size} command does not travel: each node has its own`, async () => {
+  test(`the large result of a ${size} command is computed locally instead of being sent by the leader`, async () => {
     const world = await withLeader(3, forgetful);
     const { follower } = leaderAndFollower(world);
     const small = watch(follower.replica.submit(add(7), 60_000, bytes));
     await world.clock.advance(100);
     assert.equal(resultOf(small()), 7);
-    // The follower repeats its command, because it hears of nothing for some time.
+    // The follower retries its command, because it gets no response for a while.
     world.lose = ({ kind, to }) => kind === 'appendRequest' && to === follower.id;
     world.sent.length = 0;
     const large = watch(follower.replica.submit(add(200), 60_000, bytes));
@@ -268,7 +268,7 @@ for (const [size, bytes] of [
   });
 }
 
-test('a command that was forgotten before it took effect is sent again', async () => {
+test('a command whose sequence number was evicted before it took effect is retried', async () => {
   const world = await withLeader(3, forgetful);
   const { leader, follower } = leaderAndFollower(world);
   const late: SumMessage[] = [];
@@ -276,7 +276,7 @@ test('a command that was forgotten before it took effect is sent again', async (
   const outcome = watch(follower.replica.submit(add(5), 60_000));
   await world.clock.advance(5);
   world.lose = () => false;
-  // The session forgets this result, and with it all numbers up to this one.
+  // Evicting this result raises the session's floor above all earlier sequence numbers.
   assert.equal(resultOf(await submit(world, follower, add(7), 20)), 7);
   const [first] = late;
   assert.ok(first !== undefined && late.length === 1);

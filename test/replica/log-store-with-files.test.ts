@@ -10,7 +10,7 @@ import { StoreWithFiles } from '../../src/replica/log-store-with-files.ts';
 
 type Done = (failure: Error | null) => void;
 
-test('a file that is gone because of a newer snapshot is no failure of the disk', async () => {
+test('reading a file deleted by a newer snapshot is not treated as a disk failure', async () => {
   const manifest = Uint8Array.of(1, 2, 3);
   const reads: ((error: Error) => void)[] = [];
   const files: StateFiles = {
@@ -68,7 +68,7 @@ test('the files of a snapshot whose save has failed are kept until the next save
   }
 });
 
-test('a snapshot with files arrives whole, wherever the one before it has stopped', async () => {
+test('a snapshot with files is received intact, wherever the previous transfer was interrupted', async () => {
   let written: number[] = [];
   const receive = async (manifest: Uint8Array): Promise<ReceivingFiles> => {
     const files = [{ name: 'table', bytes: manifest[0] ?? 0 }];
@@ -95,7 +95,7 @@ test('a snapshot with files arrives whole, wherever the one before it has stoppe
   }
 });
 
-test('files that are here may be skipped, or come anyway, but no other may be left out', async () => {
+test('a snapshot transfer may skip files that the receiver has, but not files that it lacks', async () => {
   const files = ['known', 'also known', 'new', 'last'].map((name) => ({ name, bytes: 10 }));
   const data = tailOf(Uint8Array.of(1));
   const start = headBytes + data.length;
@@ -125,7 +125,7 @@ test('files that are here may be skipped, or come anyway, but no other may be le
   await assert.rejects(receiveFrom(25), /is missing/);
 });
 
-test('an unfinished snapshot is discarded when the node has come as far by itself', async (t) => {
+test('a partly received snapshot is discarded once a local snapshot covers its index', async (t) => {
   const discard = t.mock.fn(async () => {});
   const files = [{ name: 'table', bytes: 10 }];
   const receiving = { files, missing: files, close: async () => {}, discard };

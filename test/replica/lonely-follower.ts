@@ -20,11 +20,11 @@ const leader = asNodeId('n1');
 
 export class LonelyFollower {
   readonly clock: VirtualClock;
-  /** All that it has forwarded. */
+  /** All requests that the replica has forwarded. */
   readonly forwarded: Forwarded[] = [];
-  /** What it has asked for instead of forwarding it again. */
+  /** The status polls that it sent instead of retransmitting. */
   readonly questions: ForwardQuestion[] = [];
-  /** Requests that satisfy this are refused at once. */
+  /** Requests that satisfy this are rejected at once. */
   refuse: (request: Forwarded) => boolean = () => false;
   #replica: SumReplica | null = null;
 
@@ -32,7 +32,7 @@ export class LonelyFollower {
     this.clock = clock;
   }
 
-  /** A life of the node. It hears the leader from now on. */
+  /** Starts an incarnation of the node, which receives messages from the leader from now on. */
   static async start(
     seed: number,
     clock: VirtualClock = new VirtualClock(),
@@ -74,12 +74,12 @@ export class LonelyFollower {
     this.clock.after(0, () => this.#end(request, { kind: 'refused', reason: 'notLeader' }));
   }
 
-  /** Gives it a session, as the answer to its first request. */
+  /** Responds to the replica's openSession request with this session ID. */
   async open(session: number): Promise<void> {
     await this.answer(this.forwarded[0], { kind: 'opened', session });
   }
 
-  /** Says how the operation has ended, once it has. */
+  /** Submits an operation, and returns a getter for its outcome. */
   async submit(
     operation: Operation<number, 'sum'>,
     timeoutMs: number,
@@ -90,7 +90,7 @@ export class LonelyFollower {
     return outcome;
   }
 
-  /** The leader has carried out a request. */
+  /** Responds to a forwarded request as if the leader had applied it. */
   async answer(request: Forwarded | undefined, result: SessionResult<number>): Promise<void> {
     await this.end(request, { kind: 'done', result, index: asLogIndex(2) });
   }
@@ -112,7 +112,7 @@ export class LonelyFollower {
     this.#replica?.receive({ ...envelope, id, attempt, outcome });
   }
 
-  /** Lets time pass, while a long message moves slowly on the link with the leader. */
+  /** Advances time while reporting a slow transfer on the link to the leader. */
   async trickle(ms: number): Promise<void> {
     const stop = this.clock.every(50, () => this.#replica?.notePeerAlive(leader));
     await this.clock.advance(ms);

@@ -1,5 +1,5 @@
 /**
- * A network on virtual time with limited bandwidth. Each node has one outgoing line, and all
+ * A network on virtual time with limited bandwidth. Each node has one uplink, and all
  * bytes are counted.
  */
 
@@ -7,13 +7,13 @@ import type { Links, Network, NetworkPlace } from '../../src/transport/index.ts'
 
 export class NarrowNetwork implements Network {
   readonly maxMessageBytes: number = 64 * 1024 * 1024;
-  /** All that was sent, lost or not. */
+  /** The total sent, including lost messages. */
   bytes = 0;
   /** The nodes that are cut off. */
   readonly isolated: Set<string> = new Set<string>();
   readonly #bytesPerMs: number;
   readonly #places = new Map<string, NetworkPlace>();
-  /** When the line out of each node is free again. */
+  /** The time at which each node's uplink becomes idle. */
   readonly #freeAtMs = new Map<string, number>();
 
   constructor(bytesPerMs: number) {
@@ -44,7 +44,7 @@ export class NarrowNetwork implements Network {
     });
   }
 
-  /** Ends the isolation of a node, and tells everybody that messages were lost. */
+  /** Ends the isolation of a node, and notifies all nodes that messages were lost. */
   rejoin(id: string): void {
     this.isolated.delete(id);
     for (const place of this.#places.values()) {

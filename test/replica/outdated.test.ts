@@ -13,7 +13,7 @@ const is = (earlier: Fields, later: Fields): boolean =>
     { term: 1, ...later } as unknown as PeerMessage<unknown, unknown>,
   );
 
-test('the latest round, question or commit index is enough', () => {
+test('a queued heartbeat, commit hint or read index request is superseded by a later one of its term', () => {
   for (const kind of ['commitHint', 'heartbeatRequest', 'heartbeatResponse', 'readIndexRequest']) {
     assert.ok(is({ kind }, { kind }), kind);
     assert.ok(!is({ kind, term: 1 }, { kind, term: 2 }), `${kind} of another term`);
@@ -21,7 +21,7 @@ test('the latest round, question or commit index is enough', () => {
   assert.ok(!is({ kind: 'heartbeatRequest' }, { kind: 'commitHint' }));
 });
 
-test('an answer with news stays', () => {
+test('a queued response is not superseded by one with a different kind of result', () => {
   const accepted = { kind: 'appendResponse', result: { kind: 'accepted', matchIndex: 3 } };
   const refused = { kind: 'appendResponse', result: { kind: 'inconsistent' } };
   assert.ok(is(accepted, accepted));
@@ -34,7 +34,7 @@ test('an answer with news stays', () => {
   assert.ok(!is(index, none), 'reads that were let go are not refused');
 });
 
-test('entries, commands, their answers and votes are never dropped', () => {
+test('queued entries, forwarded commands, their responses and votes are never superseded', () => {
   for (const kind of [
     'appendRequest',
     'forwardRequest',

@@ -8,13 +8,17 @@ const format = {
 };
 const fields = { id: 1, attempt: 2, command: 'add', timeoutMs: 100 };
 
-test('a forwarded command may say how large it is, within reason', () => {
+test('parsePeerMessage accepts an optional, bounded bytes field in a forwarded command', () => {
   const parse = (more: object) =>
     parsePeerMessage('forwardRequest', 'n1', 'n2', { ...fields, ...more }, format);
   const envelope = { kind: 'forwardRequest', from: 'n1', to: 'n2' };
   assert.deepEqual(parse({}), { ...envelope, ...fields });
   assert.deepEqual(parse({ bytes: 57 }), { ...envelope, ...fields, bytes: 57 });
   for (const bytes of [-1, 0.5, '57', null, Number.MAX_SAFE_INTEGER]) {
-    assert.throws(() => parse({ bytes }), /^\w*Fault: bytes is not/, `${bytes}`);
+    assert.throws(
+      () => parse({ bytes }),
+      /^\w*Fault: bytes (must be a non-negative|exceeds the maximum)/,
+      `${bytes}`,
+    );
   }
 });

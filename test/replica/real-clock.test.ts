@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { realClock } from '../../src/replica/index.ts';
 
-test('an interval that is too long for a timer of Node.js does not fire at once', async () => {
+test('realClock.every does not fire immediately for an interval beyond the Node.js timer limit', async () => {
   let calls = 0;
   const cancel = realClock.every(2 ** 32, () => calls++);
   // An overflowing timer would be due after 1 ms, and so before this one.
@@ -12,7 +12,7 @@ test('an interval that is too long for a timer of Node.js does not fire at once'
   assert.equal(calls, 0);
 });
 
-test('a time that is over becomes 0, because Node.js prints a warning for a negative one', (context) => {
+test('realClock clamps a negative delay to 0, to avoid a Node.js warning', (context) => {
   const { mock } = context.mock.method(globalThis, 'setTimeout');
   realClock.after(-0.4, () => {})();
   assert.equal(mock.calls[0]?.arguments[1], 0);

@@ -6,19 +6,19 @@ import { asNodeId, type NodeId } from '../../src/raft/index.ts';
 import { Survey } from '../../src/replica/relaying/survey.ts';
 import { Town } from './town.ts';
 
-/** The majorities ring that three nodes get: n0 hears n2 only, n1 hears n0, n2 hears n1. */
+/** Jepsen's majorities ring for three nodes: n0 receives only from n2, n1 from n0, and n2 from n1. */
 function oneWayRing(town: Town): void {
   for (const link of ['n1>n0', 'n2>n1', 'n0>n2']) town.cut.add(link);
 }
 
-test('as long as everybody answers, a message is a packet and there is nothing else', async () => {
+test('the relaying transport sends no extra packets while all peers respond', async () => {
   const town = new Town(3);
   await town.ask(0, 500);
   assert.equal(town.packets, 50 * 4);
   assert.deepEqual(town.lost, []);
 });
 
-test('in a ring of one-way links every question is answered, 60 ms after it broke', async () => {
+test('in a ring of one-way links, relaying restores all responses within 60 ms', async () => {
   const town = new Town(3);
   await town.ask(0, 200);
   oneWayRing(town);
@@ -33,12 +33,12 @@ test('in a ring of one-way links every question is answered, 60 ms after it brok
   );
 });
 
-test('going round costs no more than twice the packets of a healthy cluster', async () => {
+test('relaying uses at most twice as many packets as a healthy cluster', async () => {
   for (const size of [3, 5, 7]) {
     const town = new Town(size);
     await town.ask(0, 1000);
     const healthy = town.packets;
-    // Each hears the nearest ones on both sides: the others are two links away.
+    // Each node receives only from its nearest neighbours on both sides. The others are two hops away.
     for (const from of town.nodes.keys()) {
       for (const to of town.nodes.keys()) {
         const distance = Math.min((from - to + size) % size, (to - from + size) % size);
@@ -54,7 +54,7 @@ test('going round costs no more than twice the packets of a healthy cluster', as
   }
 });
 
-test('a link that is back is used again', async () => {
+test('the relaying transport returns to a direct link that has recovered', async () => {
   const town = new Town(3);
   oneWayRing(town);
   await town.ask(0, 500);
@@ -65,7 +65,7 @@ test('a link that is back is used again', async () => {
   assert.equal(town.packets, 100 * 4, 'nothing but questions and answers');
 });
 
-test('one break after the other: each is gone round', async () => {
+test('the relaying transport routes around successive link failures', async () => {
   const town = new Town(5);
   await town.ask(0, 200);
   for (let turn = 0; turn < 6; turn++) {
@@ -83,7 +83,7 @@ test('one break after the other: each is gone round', async () => {
   }
 });
 
-test('a ring of one-way links that turns round is gone round as soon as it is noticed', async () => {
+test('the relaying transport reroutes promptly when a ring of one-way links reverses', async () => {
   const town = new Town(3);
   await town.ask(0, 200);
   oneWayRing(town);
@@ -97,7 +97,7 @@ test('a ring of one-way links that turns round is gone round as soon as it is no
   assert.deepEqual([town.answersOf(1), town.answersOf(2)], [20, 20]);
 });
 
-test('what was lost before another path was found raises no doubt of that path', async () => {
+test('requests lost before a route change do not make the new route suspect', async () => {
   const town = new Town(4);
   await town.ask(0, 500);
   await town.clock.advance(5);
@@ -116,7 +116,7 @@ test('what was lost before another path was found raises no doubt of that path',
   assert.equal(town.transports.get(n0)?.reaches(n2), true);
 });
 
-test('who is not there is known to be out of reach, without a storm, and found when it is back', async () => {
+test('a crashed peer is reported unreachable without a probe storm, and is detected when it returns', async () => {
   const town = new Town(3);
   await town.ask(0, 200);
   town.down.add(town.node(2));
@@ -137,7 +137,7 @@ test('who is not there is known to be out of reach, without a storm, and found w
   );
 });
 
-test('on a slow network answers that take their time raise no doubt', async () => {
+test('uniformly high latency does not cause peers to be suspected', async () => {
   const town = new Town(3);
   town.delayMs = 100;
   await town.ask(0, 5000);
@@ -145,7 +145,7 @@ test('on a slow network answers that take their time raise no doubt', async () =
   assert.ok(town.packets <= 500 * 4);
 });
 
-test('a peer that is busy is doubted once or twice, and then given its time', async () => {
+test('a busy peer is suspected once or twice, after which its timeout has adapted', async () => {
   const town = new Town(3);
   await town.ask(0, 500);
   town.answerMs = 70;
@@ -156,7 +156,7 @@ test('a peer that is busy is doubted once or twice, and then given its time', as
   assert.ok(town.answersOf(1) > 480, 'all the while it answers');
 });
 
-test('a suspected node that answers gets requests again, without another survey', async () => {
+test('a suspected peer that responds is reachable again without another link probe', async () => {
   const town = new Town(3);
   await town.ask(0, 500);
   const [from, to] = town.nodes as [NodeId, NodeId];
@@ -175,7 +175,7 @@ test('a suspected node that answers gets requests again, without another survey'
   assert.equal(leader?.reaches(to), true);
 });
 
-test('of what the network doubles on the way round, one copy is delivered', async () => {
+test('a duplicated relay packet is delivered once', async () => {
   const town = new Town(3);
   oneWayRing(town);
   await town.ask(0, 1000);
@@ -187,7 +187,7 @@ test('of what the network doubles on the way round, one copy is delivered', asyn
   assert.equal(town.delivered.filter(({ text }) => text === 'once').length, 1);
 });
 
-test('a path in a packet is followed to its end, and no further', () => {
+test('a relay forwards valid packets, and drops those with unknown nodes or loops in their path', () => {
   const town = new Town(3);
   const [n0, n1, n2] = town.nodes as [NodeId, NodeId, NodeId];
   const payload = { kind: 'commitHint', from: n0, to: n2, text: '' } as const;
@@ -201,7 +201,7 @@ test('a path in a packet is followed to its end, and no further', () => {
   assert.equal(town.packets, 1);
 });
 
-test('a survey: words tell of links that their receiver cannot see', () => {
+test('link probe messages propagate links that the receiver cannot observe directly', () => {
   const nodes = ['n0', 'n1', 'n2'].map(asNodeId);
   const [n0, n1, n2] = nodes as [NodeId, NodeId, NodeId];
   const survey = new Survey(n0, nodes);
@@ -219,7 +219,7 @@ test('a survey: words tell of links that their receiver cannot see', () => {
   assert.deepEqual(Object.keys(survey.word().heard).sort(), ['n0', 'n1', 'n2'].slice(0, 2));
 });
 
-test('a survey: a node that knows everything is told nothing more', () => {
+test('a link probe sends no updates to a peer that already knows all links', () => {
   const nodes = ['n0', 'n1'].map(asNodeId);
   const [n0, n1] = nodes as [NodeId, NodeId];
   const [of0, of1] = [new Survey(n0, nodes), new Survey(n1, nodes)];
@@ -231,13 +231,13 @@ test('a survey: a node that knows everything is told nothing more', () => {
   assert.equal(of0.hasNoNewsFor(n1), false, 'n1 does not know yet that it was heard');
   of1.take(n0, of0.word());
   assert.equal(of1.hasNoNewsFor(n0), true);
-  // A node that restarts must be heard again, although the other knows everything.
+  // A restarted node must prove its link again, even though its peer knows all other links.
   const restarted = new Survey(n0, nodes);
   restarted.take(n1, { number: 1, heard: { n0: [n1], n1: [] } });
   assert.equal(restarted.hasNoNewsFor(n1), false);
 });
 
-test('a survey: nodes may be called what every object has', () => {
+test('a link probe supports node IDs that are Object.prototype property names', () => {
   const nodes = ['constructor', '__proto__', 'n2'].map(asNodeId);
   const [first, second, third] = nodes as [NodeId, NodeId, NodeId];
   const surveys = nodes.map((node) => new Survey(node, nodes));
@@ -252,13 +252,13 @@ test('a survey: nodes may be called what every object has', () => {
   assert.deepEqual(Object.keys(of2.word().heard).sort(), [...nodes].sort());
 });
 
-test('a link that carries a long message is neither doubted nor left', async () => {
+test('a link busy with a large message is neither suspected nor bypassed', async () => {
   const town = new Town(3);
   await town.ask(0, 500);
   await town.clock.advance(5);
   const [from, to] = town.nodes as [NodeId, NodeId];
   const transport = town.transports.get(from);
-  // What is sent to n1 arrives after 800 ms, and so does its word in a survey that others begin.
+  // Messages to n1 take 800 ms, including those of link probes that other nodes start.
   const heldUp = 'n0>n1';
   town.cut.add(heldUp);
   transport?.noteBytes(to, 1_000_000);
@@ -274,7 +274,7 @@ test('a link that carries a long message is neither doubted nor left', async () 
   town.send({ kind: 'appendRequest', from, to, text: 'straight' });
   await town.clock.advance(2);
   assert.equal(town.delivered.length, 2, 'question and answer take a link each');
-  // But not for ever: the link may be broken after all.
+  // The grace period is bounded, because the link may really be broken.
   town.cut.add(heldUp);
   await town.ask(0, 1500);
   town.forget();
@@ -283,7 +283,7 @@ test('a link that carries a long message is neither doubted nor left', async () 
   assert.equal(town.answersOf(1), 10);
 });
 
-test('what a node sends round a broken link after it was started again is taken for new', async () => {
+test('relayed messages from a restarted node are not mistaken for duplicates', async () => {
   const town = new Town(3);
   oneWayRing(town);
   await town.ask(0, 6000);
@@ -297,12 +297,12 @@ test('what a node sends round a broken link after it was started again is taken 
   }
 });
 
-test('a node that was started again is told which links work, and takes part', async () => {
+test('a restarted node learns the working links and joins the current link probe', async () => {
   const town = new Town(5);
   await town.ask(0, 200);
   town.cut.add('n0>n3');
   await town.ask(0, 100);
-  // Meanwhile there are many surveys. The new life begins to count them from the first.
+  // Many probes run meanwhile. The new incarnation starts counting them from zero.
   await town.clock.advance(20_000);
   town.restart(0);
   await town.ask(0, 1500);
@@ -315,8 +315,8 @@ test('a node that was started again is told which links work, and takes part', a
   );
 });
 
-test('a transport that has stopped says nothing, whatever it was about to do', async () => {
-  // In the middle of a doubt, of a survey, and while it gathers what it has heard in one.
+test('a stopped relaying transport sends nothing, even with timers pending', async () => {
+  // Stop it during a suspicion, during a probe, and while it is batching probe updates.
   for (const ms of [200, 252, 254, 256, 700]) {
     const town = new Town(3);
     town.cut.add('n1>n0');
@@ -329,7 +329,7 @@ test('a transport that has stopped says nothing, whatever it was about to do', a
   }
 });
 
-test('surveys that find nothing new become rare, and a returning node is still found at once', async () => {
+test('link probes back off while their result is unchanged, but a returning node is detected promptly', async () => {
   const town = new Town(5);
   await town.ask(0, 200);
   town.down.add(town.node(4));
@@ -344,7 +344,7 @@ test('surveys that find nothing new become rare, and a returning node is still f
   assert.equal(town.transports.get(town.node(0))?.reaches(town.node(4)), true);
 });
 
-test('a link that was broken for long is used again before the next survey is due', async () => {
+test('a link that recovers after a long outage is used before the next scheduled probe', async () => {
   const town = new Town(3);
   town.separate(0, 2);
   await town.ask(0, 21_000);
@@ -355,7 +355,7 @@ test('a link that was broken for long is used again before the next survey is du
   assert.equal(town.packets, 10 * 4);
 });
 
-test('surveys that are slower than their pause do not overtake each other for long', async () => {
+test('slow link probes back off until they no longer overlap', async () => {
   const town = new Town(7);
   await town.ask(0, 500);
   town.delayMs = 3000;
@@ -365,7 +365,7 @@ test('surveys that are slower than their pause do not overtake each other for lo
   assert.ok(town.surveyPackets < 600, `${town.surveyPackets} packets`);
 });
 
-test('a node keeps its budget of survey messages, however many surveys the others begin', async () => {
+test('a node respects its probe message rate limit, however many probes its peers start', async () => {
   const town = new Town(7);
   for (let peer = 1; peer < 7; peer++) town.down.add(town.node(peer));
   for (let number = 1; number <= 1000; number++) {
@@ -373,18 +373,18 @@ test('a node keeps its budget of survey messages, however many surveys the other
     town.transports.get(town.node(0))?.receive(town.node(1), { kind: 'survey', word });
     await town.clock.advance(10);
   }
-  // Ten seconds, two that it had saved, and the rest of a wave.
+  // The budget for ten seconds, a two-second burst, and the rest of one batch.
   assert.ok(town.surveyPackets <= 12 * 50 + 6, `${town.surveyPackets} packets`);
   assert.ok(town.surveyPackets >= 10 * 50, 'it still takes part');
 });
 
-test('the packets of a backlog do not start a survey each', async () => {
+test('backlogged packets do not each trigger a link probe', async () => {
   const town = new Town(3);
   await town.ask(0, 500);
   town.down.add(town.node(2));
   await town.ask(0, 2000);
   town.forget();
-  // The packets of node 2 arrive, but its survey messages are far behind them.
+  // The packets of node 2 arrive, but its probe messages are far behind them.
   const [to, , from] = town.nodes as [NodeId, NodeId, NodeId];
   for (let count = 0; count < 500; count++) {
     const payload = { kind: 'commitHint', from, to, text: 'late' } as const;
@@ -394,7 +394,7 @@ test('the packets of a backlog do not start a survey each', async () => {
   assert.ok(town.surveyPackets < 150, `${town.surveyPackets} packets`);
 });
 
-test('after a long overload, a broken link is gone round within seconds', async () => {
+test('after a long overload, the transport routes around a broken link within seconds', async () => {
   const town = new Town(5);
   await town.ask(0, 500);
   town.delayMs = 6000;

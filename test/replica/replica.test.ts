@@ -18,8 +18,8 @@ import {
   withLeader,
 } from './world.ts';
 
-test('any node answers: commands and queries at the leader and at a follower', async () => {
-  // Before the first command the log has what the leader begins with, and each node's session.
+test('both leaders and followers serve commands and queries', async () => {
+  // Before the first command, the log holds the leader's no-op and each node's openSession.
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
   assert.deepEqual(await submit(world, leader, add(2), 50), {
@@ -40,7 +40,7 @@ test('any node answers: commands and queries at the leader and at a follower', a
   for (const { machine, id } of world.members) assert.equal(machine.total, 5, id);
 });
 
-test('on a stable leader an operation takes as many delays as the protocol needs', async () => {
+test('under a stable leader, an operation takes the minimum number of message delays', async () => {
   const world = await withLeader(3, { delayMs: 20 });
   const { leader, follower } = leaderAndFollower(world);
   const delaysOf = async (member: Member, operation: Operation<number, 'sum'>) => {
@@ -58,7 +58,7 @@ test('on a stable leader an operation takes as many delays as the protocol needs
   assert.equal(await delaysOf(follower, sum), 2);
 });
 
-test('operations that are submitted together share the appends', async () => {
+test('operations submitted together are batched into the same appends', async () => {
   const world = await withLeader(3);
   const { leader } = leaderAndFollower(world);
   world.sent.length = 0;
@@ -69,7 +69,7 @@ test('operations that are submitted together share the appends', async () => {
   assert.equal(leader.machine.total, 100);
 });
 
-test('a request that finds no leader waits for one', async () => {
+test('a request submitted without a leader waits for an election', async () => {
   const world = await start(3);
   const outcome = watch(world.members[0]?.replica.submit(add(7), 900));
   await world.clock.advance(10);
@@ -78,7 +78,7 @@ test('a request that finds no leader waits for one', async () => {
   assert.equal(outcome()?.kind, 'done');
 });
 
-test('a request that finds no leader until its deadline is refused: it has not happened', async () => {
+test('a request fails definitely if no leader is elected before its deadline', async () => {
   const world = await withLeader(3);
   const { leader } = leaderAndFollower(world);
   isolate(world, leader);
@@ -88,7 +88,7 @@ test('a request that finds no leader until its deadline is refused: it has not h
   assert.deepEqual(late, { kind: 'refused', reason: 'noLeader' });
 });
 
-test('a command that a leader has, and cannot commit, ends as unknown', async () => {
+test('a command that the leader appended but cannot commit ends as unknown', async () => {
   const world = await withLeader(3);
   const { leader } = leaderAndFollower(world);
   isolate(world, leader);
@@ -105,7 +105,7 @@ test('a command that was forwarded and not answered ends as unknown', async () =
   assert.equal(leaderOf(world)?.machine.total, 1, 'and here it has happened');
 });
 
-test('a query at a follower whose question is not answered: it asks the leader again', async () => {
+test("a follower retries a query's unanswered read index request", async () => {
   const world = await withLeader(3);
   const { follower } = leaderAndFollower(world);
   world.lose = ({ kind }) => kind === 'readIndexResponse';
@@ -116,7 +116,7 @@ test('a query at a follower whose question is not answered: it asks the leader a
   assert.deepEqual(outcome, { kind: 'refused', reason: 'timedOut' });
 });
 
-test('a query outlives its leader: it is asked again of the next one', async () => {
+test('a pending query is retried with the next leader after a failover', async () => {
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
   await submit(world, leader, add(4), 100);
@@ -125,7 +125,7 @@ test('a query outlives its leader: it is asked again of the next one', async () 
   assert.equal(resultOf(outcome), 4);
 });
 
-test('a command that lost its place is given to the new leader, and happens once', async () => {
+test('a command whose entry was overwritten is retried at the new leader and applied once', async () => {
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
   isolate(world, leader);
@@ -160,7 +160,7 @@ test('after the leader is cut off, the majority serves again within a second', a
   }
 });
 
-test('a client is told that nothing has happened only if the core is sure of it', () => {
+test('only definite rejections by the core are reported to clients as refused', () => {
   const refusals: readonly Refusal[] = [
     { kind: 'notLeader', definite: true, leader: null },
     { kind: 'superseded', definite: true },
@@ -173,7 +173,7 @@ test('a client is told that nothing has happened only if the core is sure of it'
   }
 });
 
-test('beyond its limit a replica refuses, and remembers nothing', async () => {
+test('a replica rejects requests beyond maxOpenRequests and keeps no state for them', async () => {
   const world = await start(3, { maxOpenRequests: 2 });
   const [member] = world.members;
   assert.ok(member !== undefined);
@@ -184,7 +184,7 @@ test('beyond its limit a replica refuses, and remembers nothing', async () => {
   assert.equal(member.replica.openRequests, 2);
 });
 
-test('everything that is open is answered when a replica stops', async () => {
+test('stopping a replica settles all pending requests', async () => {
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
   world.lose = ({ kind }) => kind === 'appendResponse' || kind === 'heartbeatResponse';
@@ -207,7 +207,7 @@ test('everything that is open is answered when a replica stops', async () => {
   assert.ok(follower.replica.status().haltReason === null);
 });
 
-test('a store that fails is the end of the node: it says so and sends nothing more', async () => {
+test('a storage failure halts the replica, which reports it and sends nothing more', async () => {
   let brokenId = '';
   const halts: string[] = [];
   const world = await withLeader(3, {
@@ -231,7 +231,7 @@ test('a store that fails is the end of the node: it says so and sends nothing mo
   assert.equal(follower.replica.leader === leader.id, false);
 });
 
-test('nothing is acknowledged after a failed write', async () => {
+test('a replica acknowledges nothing after a failed write', async () => {
   let isBroken = (_id: string): boolean => false;
   const world = await withLeader(3, {
     store: (id) => {
@@ -253,7 +253,7 @@ test('nothing is acknowledged after a failed write', async () => {
   assert.deepEqual(outcome, { kind: 'unknown', reason: 'timedOut' });
 });
 
-test('nothing is acknowledged before it is durable', async () => {
+test('a replica acknowledges entries only once they are durable', async () => {
   const waiting: (() => void)[] = [];
   let isSlow = false;
   const world = await withLeader(3, {
@@ -278,7 +278,7 @@ test('nothing is acknowledged before it is durable', async () => {
   assert.equal(outcome()?.kind, 'done');
 });
 
-test('a machine that throws stops its replica instead of leaving it behind', async () => {
+test('an exception in the state machine halts its replica', async () => {
   const halts: string[] = [];
   const world = await withLeader(1, {
     observer: () => ({ onHalted: (reason) => halts.push(reason) }),
@@ -290,7 +290,7 @@ test('a machine that throws stops its replica instead of leaving it behind', asy
   assert.match(halts[0] ?? '', /cannot count that/);
 });
 
-test('an observer that throws keeps nobody waiting, and no replica from stopping', async () => {
+test('an observer that throws prevents neither requests from settling nor the replica from stopping', async () => {
   const world = await withLeader(1, {
     observer: () => ({
       onHalted() {
@@ -309,7 +309,7 @@ test('an observer that throws keeps nobody waiting, and no replica from stopping
   });
 });
 
-test('a replica goes on with what its store holds', async () => {
+test('a restarted replica resumes from its store', async () => {
   const store = new SumMemoryStore();
   const first = await withLeader(1, { store: () => store });
   const [before] = first.members;
@@ -350,12 +350,12 @@ test('an observer sees roles, messages and outcomes', async () => {
   }
 });
 
-test('defaults leave room for a missed heartbeat, and for a process that is held up', () => {
+test('the default election timeout tolerates a missed heartbeat and a process stall', () => {
   const { electionTimeoutTicks, heartbeatTicks } = defaultSettings;
   assert.ok(electionTimeoutTicks.min > 2 * heartbeatTicks);
 });
 
-test('commands that the leader has gathered share an append, also forwarded ones', async () => {
+test('commands batched by the gather hook share one append, including forwarded commands', async () => {
   const held: (() => void)[] = [];
   const world = await withLeader(3, { gather: (_, propose) => held.push(propose) });
   const { leader, follower } = leaderAndFollower(world);

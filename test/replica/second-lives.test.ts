@@ -1,5 +1,5 @@
 /**
- * Remains of an earlier life, session or owner when the next one begins: commands in progress,
+ * State left over from an earlier incarnation, session or leader must not affect the next one: commands in progress,
  * late replies, timers, and copies of the state machine.
  */
 
@@ -38,7 +38,7 @@ import {
 
 type Forwarded = Extract<SumMessage, { kind: 'forwardRequest' }>['command'];
 
-/** Speaks to the leader in the name of another node, whatever life that is in. */
+/** Forwards commands to the leader on behalf of any incarnation of another node. */
 class Impostor {
   readonly #world: World;
   readonly #leader: Member;
@@ -51,7 +51,7 @@ class Impostor {
     this.#from = from;
   }
 
-  /** Forwards a command; the function says how it has ended, once it has. */
+  /** Forwards a command, and returns a getter for its outcome. */
   forward(
     command: Forwarded,
     timeoutMs = 10_000,
@@ -82,12 +82,12 @@ class Impostor {
   }
 }
 
-test('commands of two sessions are two commands, though they have the same number', async () => {
+test('a leader does not merge commands with equal sequence numbers from different sessions', async () => {
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
   const node = new Impostor(world, leader, follower.id);
   const sessions = [await node.open(101), await node.open(102)];
-  // The leader has the first one still when the second arrives.
+  // The first command is still pending at the leader when the second arrives.
   world.lose = ({ kind }) => kind === 'appendRequest';
   const outcomes = sessions.map((session, position) => {
     const place = { session, sequence: 1, firstOpen: 1 };
@@ -103,13 +103,13 @@ test('commands of two sessions are two commands, though they have the same numbe
   assert.equal(leader.machine.total, 75);
 });
 
-test('a leader that gives up a command, or stops, does not say that nothing came of it', async () => {
+test('a leader that times out or stops reports a pending forwarded command as unknown', async () => {
   for (const isStopped of [false, true]) {
     const world = await withLeader(3);
     const { leader, follower } = leaderAndFollower(world);
     const node = new Impostor(world, leader, follower.id);
     const session = await node.open(101);
-    // The others get the command, and the leader hears nothing of that.
+    // The followers receive the command, but their acknowledgements are lost.
     world.lose = ({ kind }) => kind === 'appendResponse' || kind === 'heartbeatResponse';
     const place = { session, sequence: 1, firstOpen: 1 };
     const outcome = node.forward({ kind: 'command', ...place, command: 5 }, 100);
@@ -123,7 +123,7 @@ test('a leader that gives up a command, or stops, does not say that nothing came
   }
 });
 
-test('openings of two lives of a node are two sessions, though both are under way', async () => {
+test('concurrent openSession commands from two incarnations of a node open separate sessions', async () => {
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
   const node = new Impostor(world, leader, follower.id);
@@ -141,7 +141,7 @@ test('openings of two lives of a node are two sessions, though both are under wa
   assert.notEqual(first, second);
 });
 
-test('a session that is said late to have expired does not end the next one', async () => {
+test('a late sessionExpired for an old session does not close the new session', async () => {
   const follower = await LonelyFollower.start(1);
   await follower.open(7);
   await follower.submit(add(1), 60_000);
@@ -162,7 +162,7 @@ test('a session that is said late to have expired does not end the next one', as
   follower.stop();
 });
 
-test('while a session is being opened no other one is asked for', async () => {
+test('a node has at most one openSession request pending', async () => {
   const world = await start(3);
   world.lose = ({ kind }) => kind === 'forwardRequest';
   await world.clock.advance(1500);
@@ -178,13 +178,13 @@ test('while a session is being opened no other one is asked for', async () => {
   assert.equal(new Set(openings.map((opening) => 'id' in opening && opening.id)).size, 1);
 });
 
-test('a command in doubt stays in its session, whose numbers before it are not given up', async () => {
+test('a possibly applied command keeps its expired session and sequence number on retries', async () => {
   const follower = await LonelyFollower.start(1);
   await follower.open(7);
   await follower.submit(add(1), 60_000);
   await follower.submit(add(2), 60_000);
   const [, first, second] = follower.forwarded;
-  // Nothing has come of the second. The first is not answered.
+  // The second command had no effect. The first remains unanswered.
   await follower.answer(second, { kind: 'sessionExpired' });
   await follower.clock.advance(20);
   const opening = follower.forwarded.findLast(({ command }) => command.kind === 'openSession');
@@ -202,7 +202,7 @@ test('a command in doubt stays in its session, whose numbers before it are not g
   follower.stop();
 });
 
-test('a leader that leads again has its own command in the log once', async () => {
+test('a re-elected leader does not append its pending command twice', async () => {
   const proposed: unknown[] = [];
   const world = await withLeader(3, {
     observer: () => ({
@@ -222,11 +222,11 @@ test('a leader that leads again has its own command in the log once', async () =
   assert.equal(proposed.length, 1);
 });
 
-test('a leader that leads again repeats a command that another leader has replaced', async () => {
+test('a re-elected leader retries a command that another leader overwrote', async () => {
   const world = await withLeader(3);
   const { leader } = leaderAndFollower(world);
   isolate(world, leader);
-  // The clients of the first commands give up. So the log does not get that long again.
+  // The first commands time out and are not retried, so the log never reaches its former length.
   for (let i = 0; i < 5; i++) void leader.replica.submit(add(100), 500);
   const outcome = watch(leader.replica.submit(add(5), 60_000));
   await world.clock.advance(2000);
@@ -239,7 +239,7 @@ test('a leader that leads again repeats a command that another leader has replac
   assert.equal(resultOf(outcome()), 5);
 });
 
-test('a node that has lost a follower goes on giving its commands to the leader', async () => {
+test('a node keeps forwarding commands to the leader after losing its connection to a follower', async () => {
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
   const [other] = followersOf(world).filter((member) => member !== follower);
@@ -254,7 +254,7 @@ test('a node that has lost a follower goes on giving its commands to the leader'
   );
 });
 
-test('what was lost with a connection is sent again as soon as there is another', async () => {
+test('messages lost with a connection are retransmitted immediately after reconnecting', async () => {
   const world = await withLeader(3);
   const { leader, follower } = leaderAndFollower(world);
   world.lose = ({ to }) => to === follower.id;
@@ -273,7 +273,7 @@ test('what was lost with a connection is sent again as soon as there is another'
   assert.equal(resultOf(outcome()), 10);
 });
 
-test('what an operator is refused is not taken for what a client has asked', async () => {
+test('the rejection of a membership change is not attributed to a client request', async () => {
   const world = await start(3);
   // There is a leader, whose first entries are not committed yet.
   world.lose = ({ kind }) => kind === 'appendResponse' || kind === 'heartbeatResponse';
@@ -289,7 +289,7 @@ test('what an operator is refused is not taken for what a client has asked', asy
   assert.equal(resultOf(await submit(world, leader, add(5), 500)), 5);
 });
 
-test('a replica that has stopped says nothing, though its store goes on', async () => {
+test('a stopped replica sends nothing when its pending writes complete', async () => {
   const written: (() => void)[] = [];
   let isSlow = false;
   const store = (): SumMemoryStore => {
@@ -317,7 +317,7 @@ test('a replica that has stopped says nothing, though its store goes on', async 
   );
 });
 
-test('only a node of a new cluster begins to wait for a leader before it starts', async () => {
+test('the first election timeout is shortened in a new cluster, but not after a restart', async () => {
   const headStarts: number[] = [];
   const store = new SumMemoryStore();
   for (const seed of [1, 2]) {
@@ -340,7 +340,7 @@ test('only a node of a new cluster begins to wait for a leader before it starts'
   assert.equal(headStarts[1], 0);
 });
 
-test('what was begun when a replica stops changes neither its machine nor its store', async () => {
+test('work pending when a replica stops changes neither its state machine nor its store', async () => {
   const clock = new VirtualClock();
   const store = new MemoryStore<never>();
   const membership = { index: asLogIndex(0), membership: membershipOf([asNodeId('n1')]) };

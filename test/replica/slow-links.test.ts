@@ -13,7 +13,7 @@ async function follower(): Promise<LonelyFollower> {
   return node;
 }
 
-test('a command is not retried while long messages move, but is retried once they stop', async () => {
+test('a command is not retried during a slow transfer, but is retried afterwards', async () => {
   const node = await follower();
   await node.submit(add(1), 60_000);
   await node.trickle(10_000);
@@ -22,7 +22,7 @@ test('a command is not retried while long messages move, but is retried once the
   assert.ok(node.forwarded.length > 1);
 });
 
-test('a request waits beyond its timeout while long messages move, and takes the late answer', async () => {
+test("a slow transfer extends a request's timeout, so that a late response is accepted", async () => {
   const node = await follower();
   const outcome = await node.submit(add(1), 1000, 60_000);
   await node.trickle(20_000);
@@ -31,7 +31,7 @@ test('a request waits beyond its timeout while long messages move, and takes the
   assert.equal(node.forwarded[0]?.timeoutMs, 60_000, 'the leader keeps it as long');
 });
 
-test('a request ends at its limit, and at its timeout if it has none or nothing moves', async () => {
+test("a request's timeout is extended only up to limitMs, and only during a slow transfer", async () => {
   const node = await follower();
   const onQuietLink = await node.submit(add(1), 1000, 60_000);
   await node.clock.advance(1100);
@@ -58,7 +58,7 @@ test('a request waits beyond its timeout while a large entry has not reached a q
   assert.deepEqual([resultOf(large()), follower.replica.leader], [3, leader.id]);
 });
 
-test('a request behind a large entry waits for its own commit, too', async () => {
+test('a request queued behind a large entry keeps its extended timeout until it commits', async () => {
   const world = await withLeader(5);
   const { leader, follower } = leaderAndFollower(world);
   world.lose = ({ kind, to }) => kind === 'appendRequest' && to !== follower.id;
@@ -83,7 +83,7 @@ test('without link measurements, the timeout for any node is the election timeou
   }
 });
 
-/** One answer of n1 is late, and the direct link to it is slower than the way over n2. */
+/** One response from n1 is late, and the direct link to it is slower than the route through n2. */
 async function surveyFarLink(patienceMs: number): Promise<Town> {
   const town = new Town(3);
   town.patienceMs = patienceMs;
@@ -97,7 +97,7 @@ async function surveyFarLink(patienceMs: number): Promise<Town> {
   return town;
 }
 
-test('a far link is not left because a survey learns of a detour first', async () => {
+test('a high-latency link stays in use even if a link probe finds a relay route first', async () => {
   const changes = async (patienceMs: number): Promise<number> =>
     (await surveyFarLink(patienceMs)).lost.filter(({ at, peer }) => at === 'n0' && peer === 'n1')
       .length;
@@ -105,7 +105,7 @@ test('a far link is not left because a survey learns of a detour first', async (
   assert.equal(await changes(1200), 0);
 });
 
-test('a broken link with a long timeout still gets a detour', async () => {
+test('a broken link with a long timeout is still bypassed through a relay', async () => {
   const town = new Town(3);
   town.patienceMs = 1200;
   await town.ask(0, 200);
@@ -117,7 +117,7 @@ test('a broken link with a long timeout still gets a detour', async () => {
   assert.equal(town.answersOf(1), 20);
 });
 
-test('a peer whose long message still moves is not suspected', async () => {
+test('a peer is not suspected while a large transfer is making progress', async () => {
   const town = new Town(3);
   town.patienceMs = 100;
   town.answerMs = 5000;
@@ -128,7 +128,7 @@ test('a peer whose long message still moves is not suspected', async () => {
   assert.deepEqual([town.surveyPackets, town.answersOf(1)], [0, 1]);
 });
 
-/** The packets that a question of n0 to n1 and its answer take: two if both use the direct link. */
+/** The number of packets for a request from n0 to n1 and its response: two if both use the direct link. */
 async function packetsOfExchange(town: Town): Promise<number> {
   town.forget();
   town.send({ kind: 'appendRequest', from: town.node(0), to: town.node(1), text: 'short' });
@@ -137,7 +137,7 @@ async function packetsOfExchange(town: Town): Promise<number> {
   return town.packets;
 }
 
-test('a detour ends when the direct link works again, although a long message still moves on that link', async () => {
+test('relaying ends when the direct link recovers, even during a large transfer on that link', async () => {
   const town = new Town(3);
   town.patienceMs = 1200;
   await town.ask(0, 200);
@@ -150,7 +150,7 @@ test('a detour ends when the direct link works again, although a long message st
   assert.equal(await packetsOfExchange(town), 2);
 });
 
-test('a far link is not left when a survey confirms it just after a long message was sent', async () => {
+test('a high-latency link stays in use if a link probe confirms it just after a large message', async () => {
   const town = new Town(3);
   town.patienceMs = 1200;
   town.extraMs.set('n0>n1', 300).set('n1>n0', 300);

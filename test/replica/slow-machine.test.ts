@@ -12,7 +12,7 @@ class WaitingSum extends Sum {
   }
 }
 
-test('its log stops growing, it keeps its leader, and it catches up later', async () => {
+test('a follower with a slow state machine bounds its log, keeps its leader and catches up later', async () => {
   const world = await withLeader(3, { machine: () => new WaitingSum(), maxUnappliedBytes: 1000 });
   const { leader, follower } = leaderAndFollower(world);
   const machine = follower.machine as WaitingSum;

@@ -24,7 +24,7 @@ const settings = {
   maxSnapshotChunkBytes: 1,
 };
 
-test('a replica that was cut off is brought back by a snapshot, and serves', async () => {
+test('a partitioned replica catches up from a snapshot and serves requests', async () => {
   const world = await withLeader(3, { settings });
   const { leader, follower } = leaderAndFollower(world);
   world.lose = ({ from, to }) => from === follower.id || to === follower.id;
@@ -36,7 +36,7 @@ test('a replica that was cut off is brought back by a snapshot, and serves', asy
   assert.equal(resultOf(await submit(world, follower, sum)), 60);
 });
 
-test('a store that is slow to give back a snapshot holds up the machine, not the core', async () => {
+test('a slow snapshot read delays the state machine but not the Raft core', async () => {
   const waiting: (() => void)[] = [];
   const world = await withLeader(3, {
     settings,
@@ -64,7 +64,7 @@ test('a store that is slow to give back a snapshot holds up the machine, not the
   assert.equal(follower.machine.total, 61, 'the snapshot, and what came after it');
 });
 
-test('a snapshot that waits to be restored is not lost to a newer one', async () => {
+test('a queued restore succeeds even if a newer snapshot replaces its snapshot in the store', async () => {
   const reading: (() => void)[] = [];
   const halts: string[] = [];
   const world = await withLeader(3, {
@@ -73,7 +73,7 @@ test('a snapshot that waits to be restored is not lost to a newer one', async ()
     store: () => {
       const store = new SumMemoryStore();
       const read = store.readSnapshot.bind(store);
-      // What is read is what the store has when it is asked; it takes its time.
+      // Each read captures the store's contents when it is issued, and completes after a delay.
       store.readSnapshot = (index, offset, maxBytes, done) =>
         read(index, offset, maxBytes, (part) => {
           if (maxBytes === Number.POSITIVE_INFINITY) reading.push(() => done(part));
@@ -96,7 +96,7 @@ test('a snapshot that waits to be restored is not lost to a newer one', async ()
   assert.equal(follower.machine.total, 180);
 });
 
-test('a replica starts again from the snapshot and the log of its store', async () => {
+test('a replica restarts from the snapshot and log in its store', async () => {
   const stores = new Map<string, SumMemoryStore>();
   const world = await withLeader(1, {
     settings,
@@ -132,7 +132,7 @@ test('a replica starts again from the snapshot and the log of its store', async 
   assert.equal(machine.total, 50);
 });
 
-test('members are replaced while clients go on, and the leader hands over when told to', async () => {
+test('membership changes and leadership transfers succeed while clients are being served', async () => {
   const world = await withLeader(5, { settings, voters: 3 });
   const leader = leaderOf(world) ?? assert.fail('a leader');
   const others = world.members.filter((member) => member !== leader);
@@ -155,7 +155,7 @@ test('members are replaced while clients go on, and the leader hands over when t
   assert.equal(resultOf(await submit(world, successor, add(2))), 42);
 });
 
-test('an operator who asks the wrong node is told who leads', async () => {
+test("an admin request to a follower is rejected with the leader's ID", async () => {
   const world = await withLeader(3);
   const [follower] = followersOf(world);
   const outcome = follower?.replica.transferLeadership();

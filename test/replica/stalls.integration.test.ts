@@ -11,7 +11,7 @@ import { add, followersOf, isolate, leaderOf, start, type World, watch } from '.
 
 interface Trial {
   readonly world: World;
-  /** Of all nodes, in the order in which they came about. */
+  /** The role changes of all nodes, in chronological order. */
   readonly changes: RoleChange[];
 }
 
@@ -22,7 +22,7 @@ async function startTrial(): Promise<Trial> {
   return { world, changes };
 }
 
-/** Each process is held up again and again, for `mostMs` at most. */
+/** Stalls each process repeatedly, for at most `maxStallMs` at a time. */
 async function holdUp({ clock, members }: World, seconds: number, mostMs: number): Promise<void> {
   const random = createRandom(mostMs);
   const endMs = clock.now() + 1000 * seconds;
@@ -40,7 +40,7 @@ async function holdUp({ clock, members }: World, seconds: number, mostMs: number
   await clock.advance(1000 * seconds + mostMs);
 }
 
-/** From when the leader is cut off until another answers a command. */
+/** The time from isolating the leader until another node completes a command. */
 async function failoverMs(world: World): Promise<number> {
   const leader = leaderOf(world);
   assert.ok(leader !== undefined);
@@ -54,7 +54,7 @@ async function failoverMs(world: World): Promise<number> {
 }
 
 for (const mostMs of [100, 300]) {
-  const name = `processes are held up for up to ${mostMs} ms: no false alarm in ten minutes`;
+  const name = `process stalls of up to ${mostMs} ms cause no election in ten minutes`;
   deepUnless(mostMs === 300)(name, async () => {
     const { world, changes } = await startTrial();
     await holdUp(world, 20, mostMs);
@@ -64,7 +64,7 @@ for (const mostMs of [100, 300]) {
   });
 }
 
-test('a minute later the next leader answers within 300 ms again', async () => {
+test('a minute after process stalls end, failover takes less than 300 ms again', async () => {
   const { world } = await startTrial();
   await holdUp(world, 20, 300);
   await world.clock.advance(60_000);

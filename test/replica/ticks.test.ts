@@ -49,7 +49,7 @@ test('the timer waits for the next tick that may have an effect, or for a deadli
   assert.equal(ticks.isNextDue, true);
 });
 
-test('a follower gets the ticks that have passed before another input, each once', () => {
+test('a follower receives each elapsed tick once, before any other input', () => {
   const time = { nowMs: 0 };
   const { ticks } = ticksAt(time);
   ticks.wakeAfter(14, never);
@@ -66,7 +66,7 @@ test('a follower gets the ticks that have passed before another input, each once
   assert.equal(ticks.atTimer(follower).length, 1);
 });
 
-test('a leader with a lease makes up for the time that has passed, before it reads', () => {
+test('a leader with a lease replays missed ticks before a read', () => {
   const time = { nowMs: 0 };
   const { ticks } = ticksAt(time);
   ticks.wakeAfter(1, never);
@@ -83,7 +83,7 @@ test('a leader with a lease makes up for the time that has passed, before it rea
   assert.equal(ticks.beforeInput(leaseholder).length, 0);
 });
 
-test('other nodes do not: a message that they hear late binds them from then on', () => {
+test('a node without a lease skips ticks missed during a stall', () => {
   for (const other of [follower, leader]) {
     const time = { nowMs: 0 };
     const { ticks } = ticksAt(time);
@@ -92,12 +92,12 @@ test('other nodes do not: a message that they hear late binds them from then on'
     assert.equal(ticks.beforeInput(other).length, 0);
     assert.equal(ticks.atTimer(other).length, 1);
     ticks.wakeAfter(1, never);
-    // What it has not made up for is over when it becomes a leader.
+    // The skipped ticks are not replayed when it later becomes leader.
     assert.equal(ticks.beforeInput(leaseholder).length, 0);
   }
 });
 
-test('a sleeping follower that stalls gets only the ticks in which nothing happens', () => {
+test('after a stall, a follower receives only the ticks before its timer was due, ahead of other inputs', () => {
   const time = { nowMs: 0 };
   const { ticks } = ticksAt(time);
   ticks.wakeAfter(14, never);
@@ -106,7 +106,7 @@ test('a sleeping follower that stalls gets only the ticks in which nothing happe
   assert.equal(ticks.atTimer(follower).length, 1);
 });
 
-test('the core is told how many whole ticks late the first of them is', () => {
+test('the first tick after a late timer reports the delay in lateTicks', () => {
   const time = { nowMs: 0 };
   const { ticks } = ticksAt(time);
   ticks.wakeAfter(1, never);
@@ -118,7 +118,7 @@ test('the core is told how many whole ticks late the first of them is', () => {
   assert.deepEqual(ticks.atTimer(follower), [{ kind: 'tick', lateTicks: 3 }, { kind: 'tick' }]);
 });
 
-test('a follower has nothing to do before its election timeout, once it knows a leader', () => {
+test('a follower with a known leader is idle until its election timeout', () => {
   const [id, other] = [asNodeId('a'), asNodeId('b')];
   const core = Raft.create<string>({ id, membership: membershipOf([id, other]), seed: 1 });
   assert.equal(core.idleTicks, 1);

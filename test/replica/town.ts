@@ -8,7 +8,7 @@ export interface Letter extends Addressed {
   readonly text: string;
 }
 
-/** Nodes that answer every question, with links that a test cuts. */
+/** Nodes that answer every request, with links that a test cuts. */
 export class Town {
   readonly clock: VirtualClock = new VirtualClock();
   readonly nodes: readonly NodeId[];
@@ -19,7 +19,7 @@ export class Town {
   readonly cut: Set<string> = new Set();
   readonly down: Set<NodeId> = new Set();
   packets = 0;
-  /** Those of `packets` that belong to surveys. */
+  /** How many of `packets` belong to link probes. */
   surveyPackets = 0;
   copies = 1;
   delayMs = 1;
@@ -27,7 +27,7 @@ export class Town {
   answerMs = 0;
   /** The answer timeout of each link, as a network would measure it. */
   patienceMs = 0;
-  /** Links that take this much longer, as `from>to`. */
+  /** The extra latency of each link, keyed by `from>to`. */
   readonly extraMs: Map<string, number> = new Map();
   #lives = 1;
 
@@ -36,7 +36,7 @@ export class Town {
     for (const id of this.nodes) this.transports.set(id, this.#open(id));
   }
 
-  /** Ends this life of a node, and begins the next. */
+  /** Restarts a node as a new incarnation. */
   restart(position: number): void {
     const id = this.node(position);
     this.transports.get(id)?.stop();
@@ -82,7 +82,7 @@ export class Town {
     this.transports.get(letter.from)?.send(letter);
   }
 
-  /** Asks each of the others every 10 ms, as a busy leader does. */
+  /** Sends a request to each other node every 10 ms, as a busy leader does. */
   async ask(leader: number, ms: number): Promise<void> {
     for (let elapsed = 0; elapsed < ms; elapsed += 10) {
       const from = this.node(leader);
@@ -103,7 +103,7 @@ export class Town {
     return this.nodes[position] ?? asNodeId('');
   }
 
-  /** What was asked of `to` and answered, as the texts that both have. */
+  /** The payloads of the requests that `to` has answered. */
   answersOf(to: number): number {
     const id = this.node(to);
     return this.delivered.filter(({ kind, from }) => kind === 'appendResponse' && from === id)

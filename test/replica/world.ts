@@ -42,10 +42,10 @@ export class Sum {
 export type SumReplica = Replica<number, 'sum', number>;
 export type SumMessage = ReplicaMessage<number, number>;
 export type SumStore = LogStore<SessionCommand<number>>;
-/** Keeps what a sum's replica writes. */
+/** An in-memory log store for a `Sum` replica. */
 export class SumMemoryStore extends MemoryStore<SessionCommand<number>> {}
 
-/** The machine with sessions around it, as a replica has it. */
+/** Wraps the machine in sessions, as a replica requires. */
 export function withSessions(
   machine: Sum,
   limits: Partial<SessionLimits> = {},
@@ -64,7 +64,7 @@ export interface Member {
   readonly id: string;
   readonly replica: SumReplica;
   readonly machine: Sum;
-  /** While it is paused, the replica's process is held up. */
+  /** Pausing this simulates a stall of the replica's process. */
   readonly clock: NodeClock;
 }
 
@@ -73,7 +73,7 @@ export interface World {
   readonly members: readonly Member[];
   /** Messages that satisfy this are lost. */
   lose: (message: SumMessage) => boolean;
-  /** All that was sent, lost or not. */
+  /** All sent messages, including lost ones. */
   readonly sent: SumMessage[];
 }
 
@@ -88,7 +88,7 @@ export interface WorldOptions {
   readonly gather?: (command: number, propose: () => void) => void;
   readonly settings?: Settings;
   readonly limits?: Partial<SessionLimits>;
-  /** Of all nodes, those that are voters from the beginning. Default: all. */
+  /** The initial voters. Default: all nodes. */
   readonly voters?: number;
 }
 
@@ -161,7 +161,7 @@ export function isolate(world: World, member: Member): void {
   world.lose = ({ from, to }) => from === member.id || to === member.id;
 }
 
-/** How a request has ended, once it has. */
+/** Returns a getter for a request's outcome, which is undefined while it is pending. */
 export function watch(
   promise: Promise<Outcome<number>> | undefined,
 ): () => Outcome<number> | undefined {
@@ -177,7 +177,7 @@ export function resultOf(outcome: Outcome<number> | undefined): number | undefin
   return outcome?.kind === 'done' ? outcome.result : undefined;
 }
 
-/** Submits, lets time pass, and says how it ended: undefined if it has not. */
+/** Submits an operation, advances time, and returns the outcome, or undefined if it is still pending. */
 export async function submit(
   world: World,
   member: Member,

@@ -1,9 +1,9 @@
-/** Measures the work of the state machine: how long it waits, and how long it has blocked the event loop. */
+/** Measures the state machine's queueing delay, and how long it has blocked the event loop. */
 
 import { Fifo } from '../../common/fifo.ts';
 import type { Clock } from '../clock.ts';
 
-/** How long the machine works before other events are handled. */
+/** How long the state machine may run before it yields to the event loop. */
 const sliceMs = 5;
 
 export class ApplyMeter {
@@ -48,7 +48,7 @@ export class ApplyMeter {
     this.#busyMs += this.#lap();
   }
 
-  /** Returns how long the machine took for the result that it has just given, without the wait for earlier ones. */
+  /** Returns the service time of the result just produced, excluding the time spent queued behind earlier ones. */
   noteResult(): number {
     const startMs = Math.max(this.#lastResultMs, this.#queuedMs.first as number);
     this.#lastResultMs = this.#markMs;

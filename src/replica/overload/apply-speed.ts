@@ -1,4 +1,4 @@
-/** How fast the machine handles this node's own requests. Those of other nodes may be much slower or faster. */
+/** Measures the apply throughput for this node's own requests. Other nodes' requests may be much slower or faster. */
 
 import { requestOverheadBytes } from './in-flight-limit.ts';
 
@@ -9,7 +9,7 @@ export class ApplySpeed {
   #bytes = 0;
   #ms = 0;
 
-  /** 0 before the first request. */
+  /** The average throughput, or 0 before the first request. */
   get bytesPerMs(): number {
     return this.#bytes === 0 ? 0 : this.#bytes / this.#ms;
   }

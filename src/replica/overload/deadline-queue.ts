@@ -4,11 +4,11 @@
  * Under overload, a plain queue grows until every request times out just after its work has begun. This one measures
  * its throughput while it has a backlog, and rejects the requests that cannot finish:
  *
- * - on arrival, if its predicted end is after its deadline;
- * - while it waits, once less time is left than serving it takes.
+ * - on arrival, if the predicted completion time is after the deadline;
+ * - while queued, once the remaining time is less than the service time.
  *
- * So a burst is absorbed as long as its deadlines allow. A rejection shows that they do not. Until rejections stop, the
- * queue is then kept short, because a longer one would only add latency.
+ * A burst is therefore absorbed as long as its deadlines allow. A rejection signals overload. Until rejections stop,
+ * the queue is kept short, because a longer one would only add latency.
  */
 
 import { Fifo } from '../../common/fifo.ts';
@@ -22,13 +22,13 @@ export interface Queued {
   /** When the client began to wait. */
   readonly startMs: number;
   readonly deadlineMs: number;
-  /** The deadline while long messages move slowly: see `Replica.submit`. */
+  /** The extended deadline that applies during slow transfers: see `Replica.submit`. */
   readonly latestMs: number;
-  /** Tells whether the client has cancelled the request. */
+  /** Whether the client has cancelled the request. */
   readonly call?: { readonly isOver?: boolean };
 }
 
-/** `timedOut`: the client has gone, or its deadline passed while nothing was served, as during an election. */
+/** `timedOut`: the client has cancelled, or its deadline passed while nothing was served, as during an election. */
 export type DropReason = 'overloaded' | 'timedOut';
 
 export interface DeadlineQueueOptions<Item> {
@@ -37,7 +37,7 @@ export interface DeadlineQueueOptions<Item> {
   readonly onDrop: (item: Item, reason: DropReason) => void;
   /** In its turn, a client is served the items that it has queued by then, up to this cost. Default: one item. */
   readonly turnCost?: number;
-  /** See `Replica`. */
+  /** See `Replica.slowUntilMs`. */
   readonly slowUntilMs?: () => number;
 }
 
@@ -47,19 +47,19 @@ const overloadWaitFraction = 1 / 8;
 /** An overload has ended after this time without a rejection. */
 const overloadEndMs = 1000;
 
-/** The throughput is trusted after a backlog has lasted for this fraction of a request's timeout. */
+/** The throughput estimate is trusted after a backlog has lasted for this fraction of a request's timeout. */
 const warmUpFraction = 1 / 4;
 
 /** The throughput is averaged over about this time. */
 const averagingMs = 4000;
 
-/** Service times and the timeouts of equal clients vary by about this factor. */
+/** Service times and the timeouts of similar clients vary by about this factor. */
 const tolerance = 1.5;
 
 /** The minimum interval of checks that scan the queue or the log. */
 const pollMs = 10;
 
-/** A long queue is scanned less often: on average, this many items in a millisecond. */
+/** A long queue is scanned less often: on average, this many items per millisecond. */
 const scannedPerMs = 200;
 
 /** The requests of one client. */
@@ -85,7 +85,7 @@ export class DeadlineQueue<Item extends Queued> {
   readonly #flows = new Map<unknown, Flow<Item>>();
   /** The values of `#flows`, in the order in which they are served. */
   readonly #turns = new Fifo<Flow<Item>>();
-  /** The cost that is left of the current turn; null before it begins. */
+  /** The remaining cost budget of the current client's turn; null before the turn begins. */
   #turnLeft: number | null = null;
   #backlog: Backlog | null = null;
   /** The last rejection, ignoring those of requests with much shorter timeouts. */
@@ -164,7 +164,7 @@ export class DeadlineQueue<Item extends Queued> {
     backlog.servedCost /= 2;
   }
 
-  /** The whole time that an item has, from its start. */
+  /** An item's total timeout, measured from its start time. */
   timeoutOf({ startMs, deadlineMs, latestMs }: Item, nowMs: number): number {
     return (latestMs > deadlineMs && this.#isSlow(nowMs) ? latestMs : deadlineMs) - startMs;
   }
@@ -297,10 +297,10 @@ export class DeadlineQueue<Item extends Queued> {
     }
     this.#timer = null;
     this.#expireAt(Math.max(nextMs, nowMs + this.#size / scannedPerMs), nowMs);
-    // Last, because `onDrop` may add items.
+    // Call `onDrop` last, because it may add items.
     for (const [item, reason] of dropped) this.#drop(item, reason, nowMs);
   }
 }
 
-/** An admitted item may always wait until half of its time has passed. */
+/** An admitted item may always wait until half of its timeout has passed. */
 const halfwayOf = ({ startMs, deadlineMs }: Queued): number => (startMs + deadlineMs) / 2;

@@ -1,10 +1,10 @@
 /**
- * Limits the work that a node has handed to Raft. An entry in the log must be applied by every node, even if its client
- * has gone. So excess work waits in front of the log, where it can still be dropped.
+ * Backpressure: limits the work that a node has submitted to Raft. Every node must apply every log entry, even if its
+ * client has given up. Excess work is therefore queued before it reaches the log, where it can still be dropped.
  *
- * No fixed limit fits, because a command may take microseconds or milliseconds to apply, and a long round trip needs
- * more in flight. Like a delay-based congestion window of TCP, the limit follows from each completed request: the cost
- * that was in flight with it, scaled by how far its delay was from the target.
+ * No fixed limit works, because a command may take microseconds or milliseconds to apply, and a long round trip needs
+ * more work in flight. Like a delay-based TCP congestion window, the limit is recomputed from each completed request:
+ * the cost that was in flight with it, scaled by the ratio of the target delay to the measured delay.
  */
 
 import type { MachineLoad } from '../observer.ts';
@@ -12,22 +12,24 @@ import type { MachineLoad } from '../observer.ts';
 /** A request costs its size in bytes plus this, for the work of applying it. */
 export const requestOverheadBytes = 256;
 
-/** How long committed entries should wait for the state machine. Linearizable reads wait as long. */
+/** The target delay between commit and apply. Linearizable reads incur the same delay. */
 const defaultApplyDelayMs = 100;
 
 /** Queues in the network, the disks and the leader may take this fraction of a request's timeout. */
 const latencyFraction = 1 / 3;
 
-/** Latency alone never lowers the limit further, because it may come from an election or the distance. */
+/** Latency alone never lowers the limit below this, because an election or a distant peer may be its cause. */
 const minBytes = 32 * 1024;
 
-/** A node may always cause this fraction of the target delay. Shrinking further would not cure a delay that others cause. */
+/**
+ * Each node may always use this fraction of the target delay. A lower limit would not fix delay caused by other nodes.
+ */
 const guaranteedFraction = 1 / 4;
 
-/** Beyond what the machine is known to apply in time, the limit grows by at most this factor in a round trip. */
+/** Beyond the measured apply throughput, the limit grows by at most this factor per round trip. */
 const maxGrowth = 4;
 
-/** With such a latency, growing in steps would make a burst miss its deadline. So the limit begins high. */
+/** At this latency or above, gradual growth would make a burst miss its deadline, so the limit starts high. */
 const far = { latencyMs: 50, initialBytes: 4 * 1024 * 1024 };
 
 /** The measurements of a completed request. */
@@ -59,7 +61,7 @@ export class InFlightLimit {
     return this.#inFlight < this.limit;
   }
 
-  /** Returns the function that ends the request. Its sample is null if the request was refused. */
+  /** Returns the function that ends the request. Its sample is null if the request was rejected. */
   begin(cost: number): (sample: Sample | null) => void {
     this.#inFlight += cost;
     const inFlight = this.#inFlight;

@@ -1,6 +1,6 @@
 /**
- * A lane joins a queue to a limit of requests in flight. Each class of sizes has its own, so that small requests never
- * wait for large ones on a slow link.
+ * A lane pairs a queue with an in-flight limit. Each size class has its own lane, so that small requests are never
+ * blocked behind large ones on a slow link.
  */
 
 import type { MachineLoad } from '../observer.ts';
@@ -10,7 +10,7 @@ import { InFlightLimit } from './in-flight-limit.ts';
 
 const kibibyte = 1024;
 
-/** With one request in each turn, a client with slow requests would hold the others to its own rate. */
+/** The round-robin quantum. With one request per turn, a client with slow requests would throttle the others. */
 const turnBytes = 16 * kibibyte;
 
 export interface LaneOptions<Item> extends DeadlineQueueOptions<Item> {

@@ -1,4 +1,4 @@
-/** Holds the requests of a node's clients back while enough are in flight, and rejects those that cannot finish. */
+/** Load shedding: queues client requests at the in-flight limit, and rejects those that would miss their deadline. */
 
 import type { Clock } from '../clock.ts';
 import type { NewRequest } from '../requests.ts';
@@ -44,7 +44,9 @@ export class LoadShedder<Command, Query, Result> {
     this.#enter(0, request, startMs);
   }
 
-  /** A request passes the queues of all smaller classes before its own, so that it never overtakes a smaller one. */
+  /**
+   * A request first passes through the queues of all smaller size classes, so that it never overtakes a smaller one.
+   */
   #enter(sizeClass: number, request: NewRequest<Command, Query, Result>, startMs: number): void {
     const { bytes, deadlineMs, latestMs } = request;
     const isPassing = sizeClass < sizeClassOf(bytes);
@@ -55,7 +57,7 @@ export class LoadShedder<Command, Query, Result> {
     else queue.add(waiting);
   }
 
-  /** Refuses all waiting requests. */
+  /** Rejects all waiting requests. */
   stop(): void {
     for (const { queue } of this.#lanes.all) {
       for (let next = queue.take(); next !== null; next = queue.take())

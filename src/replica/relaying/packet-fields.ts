@@ -2,10 +2,10 @@
  * Packets as objects with a `type`, which both JSON and CBOR can carry:
  *
  * ```
- * {"type":"heartbeatRequest", …}                                   a message, directly to its receiver
+ * {"type":"heartbeatRequest", …}                                   a direct message
  * {"type":"relay","origin":"n1","number":7,"path":["n3"],
- *  "message":{"type":"heartbeatRequest", …}}                       one that others pass on
- * {"type":"survey","number":3,"heard":{"n1":["n2"],"n2":[]}}       a part of a survey
+ *  "message":{"type":"heartbeatRequest", …}}                       a relayed message
+ * {"type":"survey","number":3,"heard":{"n1":["n2"],"n2":[]}}       a link probe message
  * ```
  */
 
@@ -15,7 +15,7 @@ import { count, FieldFault, type Fields } from '../../raft/parsing/fields.ts';
 import type { Packet } from './packet.ts';
 import type { SurveyWord } from './survey.ts';
 
-/** The fields of a message. Those besides `type` depend on it. */
+/** The fields of a message. `type` determines which other fields are present. */
 export interface TypedFields extends Fields {
   readonly type: string;
 }
@@ -74,7 +74,8 @@ function plainObject(value: unknown, what: string): Fields {
 }
 
 function name(value: unknown, what: string): NodeId {
-  if (typeof value !== 'string' || value === '') throw new FieldFault(`${what} is not a name`);
+  if (typeof value !== 'string' || value === '')
+    throw new FieldFault(`${what} is not a valid node ID`);
   return asNodeId(value);
 }
 

@@ -1,9 +1,9 @@
-/** What one node sends to the next: a direct message, a relayed message, or a part of a survey. */
+/** The unit sent over one link: a direct message, a relayed message, or a link probe message (kind `survey`). */
 
 import type { NodeId } from '../../raft/index.ts';
 import type { SurveyWord } from './survey.ts';
 
-/** `Payload` is a message in the form that the links carry. Nodes on the way do not check it. */
+/** A packet on one link. `Payload` is an encoded message, which relay nodes forward without validating it. */
 export type Packet<Payload> =
   | { readonly kind: 'direct'; readonly payload: Payload }
   | RelayedPacket<Payload>
@@ -14,9 +14,9 @@ export interface RelayedPacket<Payload> {
   readonly kind: 'relayed';
   /** The sender of the message. */
   readonly origin: NodeId;
-  /** Numbers the relayed messages of `origin`, so that duplicates are recognised. */
+  /** A sequence number assigned by `origin`, for deduplication. */
   readonly number: number;
-  /** The nodes that the message has yet to pass, its receiver last. Empty when it has arrived. */
+  /** The remaining hops, ending with the destination. Empty at the destination. */
   readonly path: readonly NodeId[];
   /** The message, as `origin` has encoded it. */
   readonly payload: Payload;

@@ -1,4 +1,4 @@
-/** What a relaying transport knows about another node. */
+/** The per-peer state of a relaying transport. */
 
 import type { NodeId } from '../../raft/index.ts';
 import type { Cancel } from '../clock.ts';
@@ -7,13 +7,13 @@ import { Conversation, RecentNumbers } from './conversation.ts';
 export interface Peer {
   readonly id: NodeId;
   readonly conversation: Conversation;
-  /** The nodes that a message to this peer passes, the peer itself last. */
+  /** The hops on the route to this peer, ending with the peer itself. */
   path: readonly NodeId[];
-  /** Cancels the pending switch to a detour. Null if none is pending. */
+  /** Cancels the pending switch to a relay route. Null if none is pending. */
   cancelNextPath: Cancel | null;
-  /** The peer has not answered in time, and nothing has shown since that it can be reached. */
+  /** Whether the peer missed a response timeout and has not been found reachable since. */
   isDoubted: boolean;
-  /** The numbers of its relayed messages. */
+  /** The sequence numbers of recent relayed messages from this peer, for deduplication. */
   readonly seen: RecentNumbers;
   /** When the peer was last heard over the reverse of `path`. Only large clusters use it. */
   heardAtMs: number;
@@ -23,7 +23,7 @@ export interface Peer {
   check: { readonly atMs: number; readonly waitMs: number } | null;
 }
 
-/** @param linkPatienceMs see `RelayingTransportOptions` */
+/** @param linkTimeoutMs see `RelayingTransportOptions` */
 export function createPeer(id: NodeId, linkPatienceMs: () => number): Peer {
   return {
     id,

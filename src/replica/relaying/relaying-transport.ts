@@ -3,11 +3,11 @@
  * had direct links. This improves availability only: the protocol is correct without it.
  *
  * Normally a message goes directly to its receiver, and nothing else is sent. When a peer does not
- * answer for much longer than usual, this node *doubts* it and looks for another path:
+ * answer for much longer than usual, this node *suspects* it and looks for another path:
  *
- * - Up to seven nodes survey all their links (survey.ts). Within a few network delays, every node
+ * - Clusters of up to seven nodes probe all their links (survey.ts). Within a few network delays, every node
  *   knows the shortest path to every other, however many links are broken.
- * - Larger clusters try one detour after the other (detours.ts).
+ * - Larger clusters try one relay route after the other (detours.ts).
  *
  * The sender writes the path into a message, so the message passes each node at most once.
  */
@@ -29,26 +29,26 @@ export interface Addressed {
   readonly to: NodeId;
 }
 
-/** The options of a relaying transport: the cluster, its links, and the form of messages. */
+/** The options of a relaying transport: the cluster, its links, and the message codec. */
 export interface RelayingTransportOptions<Message extends Addressed, Payload> {
   /** This node's id. */
   readonly id: NodeId;
   /** All nodes of the cluster, including this one. `add` adds others. */
   readonly nodes: readonly NodeId[];
   readonly clock: Clock;
-  /** Identifies this run of the node: a number below 2 ** 29, different after each start. */
+  /** The node's incarnation number: below 2 ** 29, and different after each restart. */
   readonly life: number;
   /** Sends a packet over the direct link to a node. */
   readonly sendOver: (to: NodeId, packet: Packet<Payload>) => void;
-  /** Converts a message to the form that the links carry. */
+  /** Encodes a message as a payload for the links. */
   readonly encode: (message: Message) => Payload;
   /** Converts a received payload to a message; null when it is malformed. */
   readonly decode: (from: NodeId, payload: Payload) => Message | null;
   /** Receives each message that has arrived for this node. */
   readonly deliver: (message: Message) => void;
-  /** Recent messages to this peer may be lost. New ones will probably arrive. */
+  /** Called when recent messages to this peer may have been lost, but new ones will probably arrive. */
   readonly onLost: (peer: NodeId) => void;
-  /** How long an answer may take on the direct link, if the network measures that; in milliseconds. Default: 0. */
+  /** The response timeout of the direct link in milliseconds, if the network layer measures one. Default: 0. */
   readonly patienceMs?: (peer: NodeId) => number;
 }
 
@@ -97,7 +97,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     this.#addPeer(node);
   }
 
-  /** Removes a node from the cluster, so that its links are not missed. */
+  /** Removes a node from the cluster, so that its links are not treated as broken. */
   remove(node: NodeId): void {
     const at = this.#nodes.indexOf(node);
     if (at < 0 || node === this.#options.id) return;
@@ -106,14 +106,14 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     for (const peer of this.#peers.values()) forgetNextPath(peer);
     this.#peers.delete(node);
     const peers = [...this.#peers.values()];
-    // Paths may lead through it.
+    // Reset the routes that pass through the removed node.
     for (const peer of peers) if (peer.path.includes(node)) peer.path = [peer.id];
-    // If the cluster has become small, only a survey ends its doubts and detours.
+    // If the cluster is now small enough for link probes, only a probe can clear suspicions and relay routes.
     const isTroubled = peers.some((peer) => peer.isDoubted || !isDirect(peer));
     if (wasLarge && isTroubled && !this.#isStopped) this.#surveyor.begin();
   }
 
-  /** Whether messages to a node, and its answers, can arrive, as far as is known. */
+  /** Whether the node is believed to be reachable in both directions. */
   reaches(node: NodeId): boolean {
     return this.#peers.get(node)?.isDoubted !== true;
   }
@@ -133,20 +133,21 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     const { clock, encode } = this.#options;
     const nowMs = clock.now();
     if (peer.conversation.noteSent(kind, nowMs)) this.#watch();
-    // A receiver that restarts between two copies accepts both, and a forwarded command must not arrive twice. The copy
-    // of a snapshot's short part could overtake a long one, which would then be sent again.
+    // Two kinds are never duplicated. A forwarded command must not arrive twice, and a receiver that restarts between
+    // two copies would accept both. A copy of a small snapshot chunk could overtake a large chunk, which would then be
+    // retransmitted.
     const mayCopy = kind !== 'forwardRequest' && kind !== 'snapshotRequest';
     const isChecking = !isDirect(peer) && mayCopy && takeCheck(peer, nowMs);
     this.#sendTo(peer, encode(message), isChecking);
   }
 
-  /** Sends something that is no message of the protocol above. It arrives at `decode`. */
+  /** Sends a raw payload that is not a Raft message. The receiver passes it to `decode`. */
   carry(to: NodeId, payload: Payload): void {
     const peer = this.#peers.get(to);
     if (peer !== undefined && !this.#isStopped) this.#sendTo(peer, payload, false);
   }
 
-  /** @param isChecking whether a copy takes the direct link, beside the detour */
+  /** @param isChecking whether to also send a copy over the direct link, to test whether it has recovered */
   #sendTo(peer: Peer, payload: Payload, isChecking: boolean): void {
     const { id, sendOver } = this.#options;
     if (isDirect(peer)) return sendOver(peer.id, { kind: 'direct', payload });
@@ -156,14 +157,14 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     if (isChecking) sendOver(peer.id, { ...packet, path: [] });
   }
 
-  /** Records how much was sent to a peer. Long messages delay those sent after them. */
+  /** Records how much was sent to a peer. Large messages delay those sent after them. */
   noteBytes(to: NodeId, bytes: number): void {
     if (bytes < longBytes) return;
     this.#peers.get(to)?.conversation.noteBytes(bytes, this.#options.clock.now());
   }
 
   /**
-   * Records progress of a long message on the direct link with a peer. The link works, but other messages may be late.
+   * Records progress of a large message on the direct link with a peer. The link works, but other messages may be late.
    */
   noteAlive(node: NodeId): void {
     this.#peers.get(node)?.conversation.noteAlive(this.#options.clock.now());
@@ -176,7 +177,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     if (packet.kind === 'survey') return this.#surveyor.receive(from, packet.word);
     this.#surveyor.noteDirect(from);
     if (packet.kind === 'relayed') return this.#takeRelayed(from, packet);
-    // Both directions use the direct link, so the next detour begins with frequent checks again.
+    // Both directions use the direct link again, so reset the backoff of direct link checks.
     if (isDirect(peer)) peer.check = null;
     this.#noteArrival(peer, from);
     this.#arrived(peer, packet.payload);
@@ -192,13 +193,13 @@ export class RelayingTransport<Message extends Addressed, Payload> {
       if (peer.seen.add(number)) this.#arrived(peer, payload);
       return;
     }
-    // The sender has chosen the path. One that passes each node once cannot be longer than this.
+    // The sender chose the path, so validate it: a loop-free path cannot be longer than this.
     if (next !== origin && this.#peers.has(next) && path.length < this.#peers.size - 1) {
       this.#options.sendOver(next, { kind: 'relayed', origin, number, path, payload });
     }
   }
 
-  /** In a large cluster, any packet of a peer ends the doubt and shows the way back. */
+  /** In a large cluster, any packet from a peer clears the suspicion and provides a return path. */
   #noteArrival(peer: Peer, from: NodeId): void {
     if (this.#surveyor.isInCharge) return;
     const { isDoubted } = peer;
@@ -206,7 +207,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     followArrival(peer, from, this.#options.clock.now());
     peer.isDoubted = false;
     if (isDirect(peer)) {
-      // The peer was only late. Sending anything again would make it later still.
+      // The peer was only slow. Retransmitting would slow it down further.
       if (isDoubted) peer.conversation.noteFalseDoubt();
     } else if (isDoubted || wasDirect) this.#noteLost(peer);
   }
@@ -217,13 +218,13 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     if (message === null) return;
     const isAnswer = peer.conversation.noteHeard(message.kind, clock.now());
     deliver(message);
-    // The peer was only busy. Do not wait for the next survey, which may be half a second away.
+    // The peer was only busy. Do not wait for the next link probe, which may be half a second away.
     if (!isAnswer || !peer.isDoubted || !this.#isReachable(peer)) return;
     this.#trust(peer);
     this.#noteLost(peer);
   }
 
-  /** Cancels all timers. After this, nothing is surveyed or reported. */
+  /** Cancels all timers. After this, no links are probed and no losses are reported. */
   stop(): void {
     this.#isStopped = true;
     for (const peer of this.#peers.values()) forgetNextPath(peer);
@@ -231,7 +232,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     this.#surveyor.stop();
   }
 
-  /** Starts a timer for the first answer that will be overdue. */
+  /** Starts a timer for the first response that will be overdue. */
   #watch(): void {
     if (this.#cancelWatch !== null || this.#isStopped) return;
     let earliestMs = Number.POSITIVE_INFINITY;
@@ -252,7 +253,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     const late = peers.filter(
       ({ conversation: { doubtAtMs } }) => doubtAtMs !== null && doubtAtMs <= nowMs,
     );
-    // A peer that is known to be out of reach needs no new survey.
+    // A peer that is known to be out of reach needs no new link probe.
     const isNew = late.some((peer) => !peer.isDoubted || this.#isReachable(peer));
     for (const peer of late) {
       peer.conversation.forgetQuestions();
@@ -269,8 +270,8 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   }
 
   /**
-   * Updates each peer's path from the survey. A working path is kept until a new one is found. No
-   * detour is taken while long messages may delay the survey message that confirms the direct link.
+   * Updates each peer's path from the link probe. A path is kept until a new one is found. No relay is chosen while
+   * large messages may be delaying the probe message that confirms the direct link.
    */
   #followSurvey(): void {
     const nowMs = this.#options.clock.now();
@@ -287,8 +288,8 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   }
 
   /**
-   * Offers a path, and returns whether the peer's path has changed now. A direct link is left only after `patienceMs`,
-   * because on a far or lossy link the survey may learn of a detour first.
+   * Proposes a path, and returns whether the peer's path changed immediately. A direct link is abandoned only after its
+   * response timeout, because on a high-latency or lossy link the probe may discover a relay route first.
    */
   #offer(peer: Peer, path: readonly NodeId[]): boolean {
     const { clock, patienceMs } = this.#options;
@@ -308,7 +309,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     return false;
   }
 
-  /** A distant node may find no path before the next survey. Its previous path must not lead through a silent node. */
+  /** Drops routes through silent relays. A distant node may not find a replacement before the next probe starts. */
   #leaveDeadDetours(): void {
     const { survey } = this.#surveyor;
     for (const peer of this.#peers.values()) {
@@ -317,7 +318,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     }
   }
 
-  /** A doubted peer can be reached again. */
+  /** A suspected peer can be reached again. */
   #trust(peer: Peer): void {
     const { id } = this.#options;
     const { survey } = this.#surveyor;

@@ -1,31 +1,30 @@
 /**
- * Finds out which links of a cluster work.
+ * A link probe determines which links in the cluster work. Its messages have the wire type `survey`.
  *
- * Each *survey* has a number. Every node that takes part sends a survey message to every other
- * node. The message says which nodes have heard which others in this survey, as far as the sender
- * knows. It is never forwarded, so its arrival proves that the link from sender to receiver works.
- * Each node repeats what it has learned, so all nodes learn about every link that a path of working
- * links connects to them.
+ * Each probe has a number. Every participant sends a probe message to every other node, listing the links that it knows
+ * to have worked during this probe. Probe messages are never relayed, so the arrival of one proves that the link from
+ * its sender to its receiver works. Each node gossips what it has learned, so it learns about every link that is
+ * connected to it by a path of working links.
  *
- * Within one survey, knowledge only grows. So messages may be lost, duplicated and reordered. A
- * link that breaks is detected by the next survey, which starts without any knowledge.
+ * Within one probe, the set of known links only grows, so messages may be lost, duplicated and reordered. A link that
+ * breaks is detected by the next probe, which starts from an empty set.
  */
 
 import type { NodeId } from '../../raft/index.ts';
 
-/** A survey message: for each node known to take part, the nodes that it has heard. */
+/** A link probe message: the working links that its sender knows of. */
 export interface SurveyWord {
-  /** Counts the surveys of the cluster. */
+  /** The cluster-wide sequence number of the probe. */
   readonly number: number;
-  /** For each node, the nodes that it has heard in this survey. */
+  /** For each known participant, the nodes from which it has received a message during this probe. */
   readonly heard: { readonly [node: string]: readonly NodeId[] };
 }
 
-/** What a survey message meant to its receiver. */
+/** The result of merging a received probe message. */
 export type SurveyNews =
-  /** The message is from an earlier survey, so its sender does not know the current one. */
+  /** The message is from an earlier link probe, so its sender does not know the current one. */
   | 'old'
-  /** A later survey has begun, and this node now takes part in it. */
+  /** A later link probe has begun, and this node now takes part in it. */
   | 'joined'
   | 'more'
   | 'nothing';
@@ -34,13 +33,13 @@ export class Survey {
   readonly #id: NodeId;
   readonly #nodes: readonly NodeId[];
   #number = 0;
-  /** For each node, the nodes that it has heard. Messages share these lists, so they never change. */
+  /** For each node, the senders it has heard from. The lists are immutable, because outgoing messages share them. */
   readonly #heard = new Map<NodeId, readonly NodeId[]>();
-  /** The number of facts in `#heard`: who takes part, and who has heard whom. */
+  /** The number of facts in `#heard`: one per participant and one per working link. */
   #facts = 0;
-  /** The most facts that each other node has sent. They are all in `#heard`. */
+  /** The highest fact count in any message from each node. All of those facts are in `#heard`. */
   readonly #factsFrom = new Map<NodeId, number>();
-  /** The message with these facts, once it was needed. */
+  /** The cached outgoing message, or null if it must be rebuilt. */
   #word: SurveyWord | null = null;
 
   /** @param nodes all nodes of the cluster; the caller may add others to this list later */
@@ -49,12 +48,12 @@ export class Survey {
     this.#nodes = nodes;
   }
 
-  /** Counts the surveys of the cluster. */
+  /** The cluster-wide sequence number of the current probe. */
   get number(): number {
     return this.#number;
   }
 
-  /** Starts a new survey, or joins the one with this number. */
+  /** Starts a new link probe, or joins the one with this number. */
   begin(number: number = this.#number + 1): void {
     this.#number = number;
     this.#heard.clear();
@@ -63,13 +62,13 @@ export class Survey {
     this.#note(this.#id, []);
   }
 
-  /** The survey message to send now. */
+  /** The probe message to send now. */
   word(): SurveyWord {
     this.#word ??= { number: this.#number, heard: Object.fromEntries(this.#heard) };
     return this.#word;
   }
 
-  /** Learns from another node's survey message. */
+  /** Merges the links reported in another node's probe message. */
   take(from: NodeId, { number, heard }: SurveyWord): SurveyNews {
     if (number < this.#number) return 'old';
     const isLater = number > this.#number;
@@ -88,12 +87,12 @@ export class Survey {
     return this.#facts > factsBefore ? 'more' : 'nothing';
   }
 
-  /** Whether a node has said everything that this one knows, and has heard this one. */
+  /** Whether `node` has heard from this node and already knows every fact that this node knows. */
   hasNoNewsFor(node: NodeId): boolean {
     return this.works(this.#id, node) && this.#factsFrom.get(node) === this.#facts;
   }
 
-  /** Records whom `hearer` has heard. Returns how many of them are other nodes of the cluster. */
+  /** Records working links from `senders` to `receiver`. Returns how many senders are other members of the cluster. */
   #note(hearer: NodeId, senders: readonly NodeId[]): number {
     const before = this.#heard.get(hearer);
     let known = before ?? [];
@@ -117,12 +116,12 @@ export class Survey {
     return this.#heard.has(node);
   }
 
-  /** Whether messages from `sender` reach `hearer` directly, as far as is known. */
+  /** Whether messages from `sender` reach `receiver` directly, as far as is known. */
   works(sender: NodeId, hearer: NodeId): boolean {
     return this.#heard.get(hearer)?.includes(sender) ?? false;
   }
 
-  /** The links that work, as a text that is equal for equal links. */
+  /** The set of working links, encoded as a string for comparison. */
   get links(): string {
     const nodes = this.#nodes;
     return nodes.map((hearer) => nodes.map((sender) => this.works(sender, hearer))).join();
@@ -137,7 +136,7 @@ export class Survey {
 
   /**
    * The shortest path over working links: the nodes after `from`, with `to` last. Null when no path
-   * is known. Of several shortest paths, the first one in the order of the nodes.
+   * is known. Ties are broken by node order.
    */
   path(from: NodeId, to: NodeId): readonly NodeId[] | null {
     if (this.works(from, to)) return [to];

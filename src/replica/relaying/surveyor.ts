@@ -1,8 +1,8 @@
 /**
- * Decides when surveys (survey.ts) start and when their messages leave.
+ * Schedules link probes (survey.ts) and paces their messages.
  *
- * A survey takes a few messages for each link of the cluster. So only small clusters start them,
- * their messages have a budget, and a survey that finds nothing new is repeated later each time.
+ * A probe costs a few messages per link. Therefore only small clusters start probes, probe messages are rate-limited,
+ * and the interval between probes backs off while their result does not change.
  */
 
 import type { NodeId } from '../../raft/index.ts';
@@ -16,64 +16,68 @@ export interface SurveyorOptions {
   readonly nodes: readonly NodeId[];
   readonly clock: Clock;
   readonly send: (to: NodeId, word: SurveyWord) => void;
-  /** The survey has learned something. */
+  /** Called when the current probe has discovered new links or participants. */
   readonly onNews: () => void;
-  /** Called just before the next survey replaces the current one. */
+  /** Called just before the next link probe replaces the current one. */
   readonly onEnd: () => void;
-  /** Whether any peer is doubted. */
+  /** Whether any peer is suspected. */
   readonly hasDoubts: () => boolean;
 }
 
 /**
- * A node collects updates for a share of the survey's age. The share doubles with each wave, because on a congested
- * network updates arrive one by one, and a wave for each would keep it congested.
+ * A node batches updates for a fraction of the probe's age. The fraction doubles with each batch, because on a
+ * congested network updates arrive one by one, and broadcasting each would prolong the congestion.
  */
-const gathering = { firstShare: 1 / 8, mostShare: 2, leastMs: 4, mostMs: 1000 };
+const gathering = { initialFraction: 1 / 8, maxFraction: 2, minMs: 4, maxMs: 1000 };
 
-/** While links are missing, the time between surveys with equal results doubles in this range. */
-const intervalMs = { first: 1000, most: 16_000 };
+/** While links are down, the probe interval doubles within this range as long as the result does not change. */
+const intervalMs = { first: 1000, max: 16_000 };
 
-/** The settling time on the fastest network, and before anything was measured. */
+/** The time allowed for a probe to converge: its minimum, and its value before any round trip is measured. */
 const minSettlingMs = 100;
 const firstSettlingMs = 500;
 
-/** After a survey without a fault, the next one starts at least this much later. */
+/** The minimum pause after a probe that found no broken link. */
 const pauseAfterNoneMs = 500;
 
-/** Packets over missing links start a survey at most this often, because a backlog has many. */
+/**
+ * Packets on a link believed to be down trigger a probe at most this often, because a backlog delivers many at once.
+ */
 const recheckEveryMs = 500;
 
-/** The most overtaken surveys that count. */
+/** Caps `#overlaps`, which is the exponent of the congestion backoff. */
 const maxOvertaken = 6;
 
-/** No pause is longer, so that a doubt ends soon after an overload does. */
+/** Caps the backoff, so that suspected peers are probed again promptly once an overload ends. */
 const maxPauseMs = 4000;
 
-/** A node sends this many survey messages a second, and may save up those of `savedMs`. */
-const budget = { perSecond: 50, savedMs: 2000 };
+/** The rate limit for probe messages: a token bucket that holds `burstMs` worth of messages. */
+const budget = { perSecond: 50, burstMs: 2000 };
 
 export class Surveyor {
   readonly survey: Survey;
   readonly #options: SurveyorOptions;
-  /** Whether links are missing or being checked. */
+  /** Whether a probe is in progress or links are known to be down. */
   #isSurveying = false;
   #startMs = Number.NEGATIVE_INFINITY;
-  /** When this survey last learned something. The pause before the next one counts from here. */
+  /** When the current probe last received new information. The pause before the next probe starts at this time. */
   #newsAtMs = Number.NEGATIVE_INFINITY;
-  /** The number of waves of updates that this node has sent in this survey. */
+  /** The number of update batches that this node has sent in the current probe. */
   #waves = 0;
   #intervalMs = intervalMs.first;
-  /** The links that the previous survey has found. */
+  /** The links that the previous link probe has found. */
   #previousLinks = '';
-  /** Rises with each survey that gets messages of earlier ones, and falls with each other one. */
+  /**
+   * A congestion estimate: incremented by each probe that receives messages of earlier probes, otherwise decremented.
+   */
   #overtaken = 0;
-  /** The nodes from which a message of an earlier survey has arrived during this one. */
+  /** The nodes from which a message of an earlier link probe has arrived during this one. */
   readonly #behind = new Set<NodeId>();
   /** See `recheckEveryMs`. */
   #nextRecheckMs = Number.NEGATIVE_INFINITY;
-  /** The messages so far use up the budget until this time. */
+  /** The rate limit allows no further messages until this time. */
   #spentUntilMs = Number.NEGATIVE_INFINITY;
-  /** The time from this node's survey message to the first sign that another node received it. */
+  /** The time from this node's probe message to the first sign that another node received it. */
   readonly #trip: { meanMs: number | null; isMeasured: boolean } = {
     meanMs: null,
     isMeasured: false,
@@ -86,12 +90,12 @@ export class Surveyor {
     this.survey = new Survey(options.id, options.nodes);
   }
 
-  /** Whether this node starts surveys. In a cluster of any size, it takes part in those of others. */
+  /** Whether the cluster is small enough for this node to start probes. It always joins probes started by others. */
   get isInCharge(): boolean {
     return this.#options.nodes.length <= smallClusterSize;
   }
 
-  /** Starts a survey, now or when enough time has passed since the last one. */
+  /** Starts a link probe, now or when enough time has passed since the last one. */
   begin(): void {
     if (!this.isInCharge) return;
     const hasFoundFault = this.#isSurveying && !this.survey.isComplete;
@@ -104,7 +108,7 @@ export class Surveyor {
     this.#join();
   }
 
-  /** A packet came over the link from this node. If the link was missing, it works again. */
+  /** Records a packet on the direct link from a node. Starts a probe if that link was believed to be down. */
   noteDirect(from: NodeId): void {
     if (!this.#isSurveying || this.survey.works(from, this.#options.id)) return;
     if (this.#now < Math.max(this.#startMs + this.#settlingMs, this.#nextRecheckMs)) return;
@@ -124,14 +128,14 @@ export class Surveyor {
     this.#sendAfter(this.#gatheringMs);
   }
 
-  /** A node is late, or does not know the current survey. One answer lets it take part. */
+  /** Handles a message from an earlier probe by replying once, so that its sender can join the current probe. */
   #noteBehind(node: NodeId): void {
     if (this.#behind.has(node)) return;
     this.#behind.add(node);
-    // Behind a backlog all nodes are late, and the current survey is already on its way to them.
+    // Under congestion all nodes lag, and the current probe's messages are already in transit to them.
     if (this.#backoff > 1) return;
     if (this.#cancelSending === null && this.#spentUntilMs <= this.#now) this.#sendTo(node);
-    // The node may have restarted, and the answer may not reach it. The next survey will.
+    // The node may have restarted, and the reply may not reach it, so schedule the next probe early.
     if (this.#intervalMs === intervalMs.first) return;
     this.#intervalMs = intervalMs.first;
     this.#schedule(intervalMs.first);
@@ -146,22 +150,22 @@ export class Surveyor {
     return this.#options.clock.now();
   }
 
-  /** A single overtaken survey does not count, because any restart of a node causes one. */
+  /** The congestion backoff factor. A single overlap is ignored, because every node restart causes one. */
   get #backoff(): number {
     return 2 ** Math.max(0, this.#overtaken - 1);
   }
 
-  /** How long this node collects updates before its next wave. */
+  /** How long this node collects updates before it sends the next batch. */
   get #gatheringMs(): number {
-    const { firstShare, mostShare, leastMs, mostMs } = gathering;
+    const { initialFraction, maxFraction, minMs, maxMs } = gathering;
     const share = Math.min(
-      firstShare * this.#backoff * 2 ** Math.max(0, this.#waves - 1),
-      mostShare,
+      initialFraction * this.#backoff * 2 ** Math.max(0, this.#waves - 1),
+      maxFraction,
     );
-    return Math.max(leastMs, Math.min(share * (this.#now - this.#startMs), mostMs));
+    return Math.max(minMs, Math.min(share * (this.#now - this.#startMs), maxMs));
   }
 
-  /** How long a survey needs until its result is complete. */
+  /** How long a probe needs to converge. */
   get #settlingMs(): number {
     const { meanMs } = this.#trip;
     return meanMs === null
@@ -169,7 +173,9 @@ export class Surveyor {
       : Math.min(Math.max(minSettlingMs, 3 * meanMs), maxPauseMs);
   }
 
-  /** Adapts pause and interval to the survey that ends: was it overtaken, and is its result new? */
+  /**
+   * Ends a probe. Backs off the pause if it overlapped an earlier probe, and the interval if its result is unchanged.
+   */
   #adapt(): void {
     this.#options.onEnd();
     const { links, isComplete } = this.survey;
@@ -179,7 +185,7 @@ export class Surveyor {
     this.#overtaken = Math.max(0, Math.min(this.#overtaken + change, maxOvertaken));
     this.#behind.clear();
     this.#intervalMs = isUnchanged
-      ? Math.min(2 * this.#intervalMs, intervalMs.most)
+      ? Math.min(2 * this.#intervalMs, intervalMs.max)
       : intervalMs.first;
   }
 
@@ -190,7 +196,7 @@ export class Surveyor {
     this.#trip.isMeasured = false;
     this.#waves = 0;
     this.#newsAtMs = this.#now;
-    // The nodes wait for different times, so that the first one saves the others theirs.
+    // Stagger the timers, so that one node starts the next probe and the others join it.
     this.#schedule(this.#intervalMs * (1 + nodes.indexOf(id) / (4 * nodes.length)));
     this.#send();
   }
@@ -212,7 +218,7 @@ export class Surveyor {
     });
   }
 
-  /** Sends what is known to the nodes that may not know it, as soon as the budget allows. */
+  /** Sends the known links to every node that may lack some of them, as soon as the rate limit allows. */
   #send(): void {
     const waitMs = this.#spentUntilMs - this.#now;
     if (waitMs > 0) return this.#sendAfter(Math.ceil(waitMs));
@@ -224,7 +230,7 @@ export class Surveyor {
   }
 
   #sendTo(node: NodeId): void {
-    const fromMs = Math.max(this.#spentUntilMs, this.#now - budget.savedMs);
+    const fromMs = Math.max(this.#spentUntilMs, this.#now - budget.burstMs);
     this.#spentUntilMs = fromMs + 1000 / budget.perSecond;
     this.#options.send(node, this.survey.word());
   }
@@ -232,7 +238,7 @@ export class Surveyor {
   #measureTrip(): void {
     const { id, nodes } = this.#options;
     const trip = this.#trip;
-    // In a ring of one-way links, the news that this node was heard arrives through other nodes.
+    // In a ring of one-way links, the confirmation that this node's message arrived comes through other nodes.
     if (trip.isMeasured || !nodes.some((hearer) => this.survey.works(id, hearer))) return;
     trip.isMeasured = true;
     const tookMs = this.#now - this.#startMs;

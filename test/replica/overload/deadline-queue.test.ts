@@ -54,7 +54,7 @@ function setUp({ isStalled = false, slowUntilMs = 0 } = {}) {
 const outcomesOf = (requests: readonly Request[]): unknown[] =>
   [...new Set(requests.map(({ outcome }) => outcome))].sort();
 
-test('a burst that needs 95 % of its timeout is served completely', async () => {
+test('DeadlineQueue serves all of a burst that takes 95 % of its timeout', async () => {
   const { clock, burst, flood } = setUp();
   const atOnce = burst(95, 1000);
   await clock.advance(1000);
@@ -76,7 +76,7 @@ for (const factor of [2, 6]) {
   });
 }
 
-test('a burst is absorbed again after an overload has ended', async () => {
+test('DeadlineQueue absorbs bursts again after an overload has ended', async () => {
   const { clock, burst, flood } = setUp();
   await flood(6, 3000);
   await clock.advance(1000);
@@ -85,7 +85,7 @@ test('a burst is absorbed again after an overload has ended', async () => {
   assert.deepEqual(outcomesOf(requests), ['done']);
 });
 
-test("one client's flood sheds neither other clients nor requests with long timeouts", async () => {
+test("a flood from one client does not shed other clients' requests or those with long timeouts", async () => {
   const { clock, send, burst, flood } = setUp();
   await flood(6, 5000);
   const other = send(100, { client: 'b' });
@@ -94,7 +94,7 @@ test("one client's flood sheds neither other clients nor requests with long time
   assert.deepEqual(outcomesOf([other, ...patient]), ['done']);
 });
 
-test("the node's own requests pass all waiting clients", async () => {
+test("DeadlineQueue serves the node's internal requests before client requests", async () => {
   const { clock, send } = setUp();
   for (let client = 0; client < 50; client++) send(1000, { client });
   const own = send(1000, { client: null });
@@ -102,7 +102,7 @@ test("the node's own requests pass all waiting clients", async () => {
   assert.equal(own.outcome, 'done');
 });
 
-test('cancelled requests are not served', async () => {
+test('DeadlineQueue skips cancelled requests', async () => {
   const { clock, send, burst } = setUp();
   const call = { isOver: false };
   burst(90, 1000, { call });
@@ -112,7 +112,7 @@ test('cancelled requests are not served', async () => {
   assert.equal(next.outcome, 'done');
 });
 
-test('a stall is not an overload: requests time out at their deadline', async () => {
+test('during a stall, queued requests time out instead of being rejected as overloaded', async () => {
   const { clock, queue, flood } = setUp({ isStalled: true });
   const requests = await flood(2, 3000);
   await clock.advance(1010);
@@ -120,7 +120,7 @@ test('a stall is not an overload: requests time out at their deadline', async ()
   for (const { tookMs = 0 } of requests) assert.ok(tookMs >= 1000 && tookMs <= 1010);
 });
 
-test('the deadline is extended while long messages move slowly', async () => {
+test('DeadlineQueue extends deadlines during slow transfers', async () => {
   const { clock, send } = setUp({ isStalled: true, slowUntilMs: 3000 });
   const requests = [2000, 5000].map((latestMs) => send(1000, { latestMs }));
   await clock.advance(5000);
@@ -130,7 +130,7 @@ test('the deadline is extended while long messages move slowly', async () => {
   );
 });
 
-test('a turn serves what its client has queued by then, up to the cost of a turn', () => {
+test('a round-robin turn serves only already queued requests, up to turnCost', () => {
   const queue = new DeadlineQueue<Queued>({ clock: new VirtualClock(), onDrop() {}, turnCost: 3 });
   const add = (client: string): void =>
     queue.add({ client, cost: 1, startMs: 0, deadlineMs: 1, latestMs: 1 });

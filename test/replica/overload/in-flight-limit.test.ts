@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InFlightLimit, type Sample } from '../../../src/replica/overload/in-flight-limit.ts';
 
-/** The limit after ten round trips that each have used all of it. */
+/** The limit after ten round trips that each used it fully. */
 function settled(sampleOf: (bytes: number) => Partial<Sample>): number {
   const inFlight = new InFlightLimit(32 * 1024);
   for (let round = 0; round < 10; round++) {
@@ -17,7 +17,7 @@ function settled(sampleOf: (bytes: number) => Partial<Sample>): number {
   return inFlight.limit;
 }
 
-test('the in-flight limit settles at what the machine applies in 100 ms', () => {
+test('the in-flight limit converges to 100 ms of state machine work', () => {
   for (const bytesPerMs of [20, 20_000]) {
     const ms =
       settled((bytes) => ({ load: { delayMs: bytes / bytesPerMs, ownBytesPerMs: bytesPerMs } })) /
@@ -26,7 +26,7 @@ test('the in-flight limit settles at what the machine applies in 100 ms', () => 
   }
 });
 
-test('on a slow link or disk, about a third of the timeout is in flight', () => {
+test('on a slow link or disk, the in-flight limit keeps latency at about a third of the timeout', () => {
   const ms = settled((bytes) => ({ latencyMs: bytes / 1000 })) / 1000;
   assert.ok(ms > 900 && ms < 1100, `${ms} ms`);
 });
@@ -35,7 +35,7 @@ test('a long round trip alone does not limit the work in flight', () => {
   assert.ok(settled(() => ({ latencyMs: 2000 })) > 1e8);
 });
 
-test('requests that time out, or have no time at all, leave room for the next', () => {
+test('the in-flight limit stays positive after requests time out or have a zero timeout', () => {
   for (const timeoutMs of [0, 3000])
     assert.equal(
       settled(() => ({ latencyMs: 3000, timeoutMs })),
@@ -43,6 +43,6 @@ test('requests that time out, or have no time at all, leave room for the next', 
     );
 });
 
-test("other nodes' slow commands leave room for this node's quick ones", () => {
+test("slow commands from other nodes do not starve this node's fast commands", () => {
   assert.ok(settled(() => ({ load: { delayMs: 500, ownBytesPerMs: 10_000 } })) >= 32 * 1024);
 });

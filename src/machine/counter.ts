@@ -3,7 +3,7 @@ import { jsonFormat } from './json-format.ts';
 import type { StateMachine } from './machine.ts';
 import type { MachineKit } from './machine-kit.ts';
 
-/** Adds a whole number, which may be negative. */
+/** Adds an integer, which may be negative. */
 export interface AddDelta {
   readonly kind: 'add';
   readonly delta: number;
@@ -17,11 +17,11 @@ export interface ReadCounter {
 /** The result of a command or a query of a counter. */
 export type CounterResult =
   | { readonly kind: 'added' }
-  /** The sum would not be exact. Nothing was added. */
+  /** The sum would exceed the safe integer range, so nothing was added. */
   | { readonly kind: 'outOfRange' }
   | { readonly kind: 'value'; readonly value: number };
 
-/** A counter with an exact value. It refuses additions whose sum a double cannot hold exactly. */
+/** A counter with an exact value. It rejects additions whose sum a double cannot hold exactly. */
 export class CounterMachine implements StateMachine<AddDelta, ReadCounter, CounterResult, number> {
   #value = 0;
 
@@ -45,7 +45,7 @@ export class CounterMachine implements StateMachine<AddDelta, ReadCounter, Count
   }
 }
 
-/** Everything that is needed to replicate a counter. */
+/** The factory, parsers and snapshot format for replicating a `CounterMachine`. */
 export const counterKit: MachineKit<AddDelta, ReadCounter, CounterResult, number, CounterMachine> =
   {
     create: () => new CounterMachine(),

@@ -3,7 +3,7 @@ import { linesFormat } from './lines-format.ts';
 import type { StateMachine } from './machine.ts';
 import type { MachineKit } from './machine-kit.ts';
 
-/** A machine without a state. It answers each query with the query itself. */
+/** A stateless machine. It answers each query with the query itself. */
 export class EchoMachine implements StateMachine<never, Json, Json, null> {
   apply(command: never): Json {
     return command;
@@ -20,7 +20,7 @@ export class EchoMachine implements StateMachine<never, Json, Json, null> {
   restore(): void {}
 }
 
-/** Everything that is needed to run this machine on a replica. */
+/** The factory, parsers and snapshot format for running an `EchoMachine` on a replica. */
 export const echoKit: MachineKit<never, Json, Json, null, EchoMachine> = {
   create: () => new EchoMachine(),
   parseCommand: refuse,
@@ -29,12 +29,12 @@ export const echoKit: MachineKit<never, Json, Json, null, EchoMachine> = {
   snapshots: linesFormat(
     () => [],
     (items) => {
-      if (items.length > 0) throw new TypeError('a snapshot of what has no state holds something');
+      if (items.length > 0) throw new TypeError('a snapshot of the echo machine must be empty');
       return null;
     },
   ),
 };
 
 function refuse(): never {
-  throw new TypeError('there are no commands, and so no results of any');
+  throw new TypeError('the echo machine has no commands or command results');
 }

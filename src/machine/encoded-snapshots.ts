@@ -5,20 +5,20 @@ import { begun, inOnePiece } from './snapshot-parts.ts';
 
 /** Converts a machine's snapshots to bytes and back. */
 export interface SnapshotFormat<Snapshot> {
-  /** Returns the bytes of a snapshot, or of another value with such a format. */
+  /** Serializes a snapshot, or any other value that this format is used for. */
   encode(snapshot: Snapshot): Uint8Array;
-  /** Returns the same bytes in parts. Each part is created when it is requested. */
+  /** Like `encode`, but produces the bytes lazily, in chunks. */
   encodeParts?(snapshot: Snapshot): Iterable<Uint8Array>;
   /** @throws Error when the bytes are not what `encode` returned */
   decode(data: Uint8Array): Snapshot;
   /**
-   * Like `decode`, for bytes in parts, which may be cut anywhere.
+   * Like `decode`, but consumes the bytes in chunks, which may be split at any position.
    *
-   * @param bytes the size of all parts together
+   * @param bytes the total size of all chunks
    */
   decodeParts?(bytes: number): Assembler<Uint8Array, Snapshot>;
   /**
-   * Whether any part of a snapshot can be encoded and decoded alone, as with `bytesFormat`. If so,
+   * Whether any snapshot chunk can be encoded and decoded alone, as with `bytesFormat`. If so,
    * the machine's `snapshotParts` and `restoreParts` are used.
    */
   readonly isDivisible?: boolean;

@@ -1,4 +1,4 @@
-/** Adapts a machine for a replica, which needs snapshots as bytes, and sessions. */
+/** Adapts a state machine for use in a replica, by adding snapshot serialization and client sessions. */
 
 import { EncodedSnapshots, type SnapshotFormat } from './encoded-snapshots.ts';
 import type { StateMachine } from './machine.ts';

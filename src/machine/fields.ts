@@ -1,4 +1,4 @@
-/** Checks the parts of commands, results and snapshots from outside. */
+/** Validates the fields of untrusted commands, results and snapshots. */
 
 import { isJsonObject, type Json, stringifyJson } from './json.ts';
 
@@ -16,27 +16,27 @@ export function arrayOf(value: unknown, name: string): readonly Json[] {
   return value;
 }
 
-/** @throws TypeError when `value` is not text */
+/** @throws TypeError when `value` is not a string */
 export function textOf(value: unknown, name: string): string {
-  if (typeof value !== 'string') throw new TypeError(`${name} is not text`);
+  if (typeof value !== 'string') throw new TypeError(`${name} is not a string`);
   return value;
 }
 
-/** @throws TypeError when `value` is not a whole number that a double holds exactly */
+/** @throws TypeError when `value` is not a safe integer */
 export function integerOf(value: unknown, name: string): number {
   if (typeof value !== 'number' || !Number.isSafeInteger(value)) {
-    throw new TypeError(`${name} is not a whole number up to 2^53 - 1`);
+    throw new TypeError(`${name} is not an integer up to 2^53 - 1`);
   }
   return value;
 }
 
-/** @throws TypeError when `value` is not a whole number from 0 */
+/** @throws TypeError when `value` is not a non-negative integer */
 export function countOf(value: unknown, name: string): number {
   if (integerOf(value, name) < 0) throw new TypeError(`${name} is below 0`);
   return value as number;
 }
 
-/** @throws TypeError when the member is missing; null is a value */
+/** @throws TypeError when the field is missing; null counts as present */
 export function required(fields: Fields, name: string): Json {
   const value = fields[name];
   if (value === undefined) throw new TypeError(`${name} is missing`);
@@ -52,7 +52,7 @@ export function pairOf(value: unknown, name: string): readonly [Json, Json] {
   return [first, second];
 }
 
-/** The approximate size as JSON, at least half of the real one. Small values are not measured. */
+/** Estimates a value's size as JSON, at no less than half the real size. Numbers, booleans and null count as 8. */
 export function weightOf(value: Json): number {
   if (typeof value === 'string') return 2 * value.length;
   return typeof value === 'object' && value !== null ? 2 * stringifyJson(value).length : 8;

@@ -1,6 +1,6 @@
 /**
- * State machines: the interface that is replicated, adapters for replicas, and machines to use. All
- * of it is pure, and does not depend on Raft.
+ * The replicated state machine interface, adapters for replicas, and ready-made state machines. This module does no I/O
+ * and does not depend on Raft.
  *
  * ```ts
  * import { exactlyOnce, jsonFormat, type StateMachine } from 'raftwright/machine';

@@ -1,12 +1,17 @@
-/** Finds values that JSON would silently change, before they are written. */
+/**
+ * Finds values that JSON would silently change, before they are written.
+ *
+ * Do not reword these messages. If a command's result cannot be encoded, the library caches the message as the
+ * session's result, so it is replicated state and must be identical in all versions.
+ */
 
 import { isObjectPrototype } from '../common/realm.ts';
 import { ExactNumber, maxJsonDepth } from './json.ts';
 
 /**
- * Describes what in `value` JSON would change, where it is, and what to do; null when nothing would
- * change. `JSON.stringify` leaves out members that are undefined, and writes NaN as null, a Map as
- * {} and a Date as a string.
+ * Describes the first part of `value` that would not survive a JSON round trip, with its path and a suggested fix.
+ * Returns null if there is none. For example, `JSON.stringify` omits undefined properties, and writes NaN as null, a
+ * Map as {} and a Date as a string.
  *
  * Two changes are allowed: -0 becomes 0, and an object without a prototype gets one.
  */
@@ -58,7 +63,7 @@ function faultOf(value: object, path: string, depth: number): string | null {
   return null;
 }
 
-/** The type of an object, and what to do about it. */
+/** Describes a class instance, and suggests a serializable replacement. */
 function instance(value: object): [what: string, advice: string] {
   const name = value.constructor?.name || 'a class without a name';
   switch (name) {

@@ -1,4 +1,8 @@
-/** Formats for values: as JSON in UTF-8, or as plain bytes. */
+/**
+ * Formats for values: as JSON in UTF-8, or as plain bytes.
+ *
+ * The error messages of `encode` can become replicated state, so they must not change: see json-fault.ts.
+ */
 
 import { isUint8Array } from '../common/realm.ts';
 import { encodeUtf8 } from '../common/utf8.ts';
@@ -7,7 +11,7 @@ import { type Json, parseJson, stringifyJson } from './json.ts';
 import { jsonFault } from './json-fault.ts';
 
 /**
- * A format that writes values as JSON in UTF-8, without silent changes. `encode` refuses what JSON
+ * A format that writes values as JSON in UTF-8, without silent changes. `encode` rejects what JSON
  * cannot represent, such as a Map, NaN or an undefined member. Its TypeError says where the value
  * is and what to do.
  *
@@ -28,7 +32,7 @@ export function jsonFormat<T>(parse: (value: Json) => T): SnapshotFormat<T> {
 const maxTextLength = 2 ** 29 - 24;
 
 function textOf(data: Uint8Array): string {
-  // Above 2 GiB, Node.js silently decodes only a part.
+  // Above 2 GiB, Node.js silently decodes only part of the input.
   if (data.length > 3 * maxTextLength) throw tooLong();
   return withinText(() => new TextDecoder('utf-8', { fatal: true }).decode(data));
 }
@@ -51,7 +55,7 @@ function tooLong(cause?: unknown): RangeError {
   return new RangeError(what, { cause });
 }
 
-/** The `slice` of a Buffer returns a view. This one copies, and the copy of a Buffer is a Buffer. */
+/** Copies bytes and preserves their class. `Buffer.prototype.slice` would return a view instead of a copy. */
 const copyOf = (bytes: Uint8Array): Uint8Array => Uint8Array.prototype.slice.call(bytes);
 
 /** A format for values that are bytes. They are copied, so that no machine shares them. */

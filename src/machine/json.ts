@@ -5,7 +5,7 @@
  * that a double would change is kept as text. All other values are plain JavaScript values.
  */
 
-/** A number as text, because a double would change it. */
+/** A JSON number kept as its source text, because converting it to a double would change it. */
 export class ExactNumber {
   readonly text: string;
 
@@ -34,7 +34,7 @@ export type Json =
   | readonly Json[]
   | { readonly [member: string]: Json };
 
-/** The deepest nesting of arrays and objects. Deeper values could exhaust the stack. */
+/** The maximum nesting depth of arrays and objects. Deeper values could exhaust the stack. */
 export const maxJsonDepth = 500;
 
 class NeedsExactWriter extends Error {}
@@ -42,17 +42,17 @@ class NeedsExactWriter extends Error {}
 /** Each level needs two characters, so a shorter text cannot be nested too deeply. */
 const deepTextLength = 2 * (maxJsonDepth + 1);
 
-/** Caches a check for many JSON texts together, such as lines that arrived at once. */
+/** Lets `parseJson` scan a batch of JSON documents for inexact numbers once, instead of once per document. */
 export class JsonTexts {
   readonly #text: string;
   #hasUnusualNumber: boolean | null = null;
 
-  /** `text` contains all the texts. */
+  /** `text` is the concatenation of all documents in the batch. */
   constructor(text: string) {
     this.#text = text;
   }
 
-  /** Whether any of the texts may contain a number that a double would change. */
+  /** Whether any of the documents may contain a number that a double would change. */
   get hasUnusualNumber(): boolean {
     this.#hasUnusualNumber ??= hasUnusualNumber(this.#text);
     return this.#hasUnusualNumber;
@@ -62,7 +62,7 @@ export class JsonTexts {
 /**
  * Parses a JSON text. Numbers that a double would change become `ExactNumber`.
  *
- * @param among the texts that arrived together with this one, if any
+ * @param among the batch that contains this document, if any
  * @throws SyntaxError when `text` is not JSON, or is nested more deeply than `maxJsonDepth`
  */
 export function parseJson(text: string, among: JsonTexts | null = null): Json {
@@ -81,7 +81,7 @@ function hasUnusualNumber(text: string): boolean {
   return /[0-9][.eE]/.test(text) || text.includes('-0') || hasSixteenDigits(text);
 }
 
-/** Whether there are sixteen digits in a row. One of them is then at a multiple of sixteen. */
+/** Whether the string has 16 consecutive digits. Checking every 16th character is enough to find such a run. */
 function hasSixteenDigits(text: string): boolean {
   for (let at = 15; at < text.length; at += 16) {
     if (!isDigitAt(text, at)) continue;
@@ -94,21 +94,21 @@ function hasSixteenDigits(text: string): boolean {
   return false;
 }
 
-/** Also false outside the text. */
+/** Returns false if `at` is out of bounds. */
 function isDigitAt(text: string, at: number): boolean {
   const code = text.charCodeAt(at);
   return code >= 0x30 && code <= 0x39;
 }
 
-/** False only if a double would change no number in a valid JSON text. */
+/** Whether valid JSON may contain a number that a double would change. False positives are possible. */
 function hasInexactNumber(text: string): boolean {
   const numbers = text.match(/(?<![0-9.eE+-])(?:-0|-?[0-9]{16}|-?[0-9]+[.eE])[0-9.eE+-]*/g);
   return numbers?.some((number) => String(Number(number)) !== number) ?? false;
 }
 
 /**
- * Joins two readings of one text, by changing `rounded`. Where it has a number and `quoted` has a
- * string, that string is the exact number. So no string of the text can be mistaken for one.
+ * Merges two parses of one document into `rounded`, in place. Where `rounded` has a number and `quoted` has a string,
+ * that string is the exact number. Genuine strings are therefore never mistaken for numbers.
  */
 function withExactNumbers(rounded: Json, quoted: unknown): Json {
   if (typeof rounded === 'number' && typeof quoted === 'string') return new ExactNumber(quoted);
@@ -136,12 +136,12 @@ export function stringifyJson(value: unknown): string {
 }
 
 /**
- * A text that is the same for equal values and different for others. Members are sorted, and equal
+ * Returns a string that is the same for equal values and different for others. Members are sorted, and equal
  * numbers are written in the same way (1, 1.0 and 10e-1 are equal).
  */
 export function canonicalJson(value: Json): string {
   if (typeof value === 'number') {
-    // A whole number that does not end in 0 is already in its canonical form.
+    // An integer that does not end in 0 is already in its canonical form.
     const isPlain = Number.isSafeInteger(value) && (value % 10 !== 0 || value === 0);
     return isPlain ? String(value) : canonicalNumber(String(value));
   }
@@ -202,7 +202,7 @@ function endOfNumber(text: string, start: number): number {
   return at;
 }
 
-/** Refuses exponents too large for exact arithmetic, because they could not be compared. */
+/** Rejects exponents too large for exact arithmetic, because they could not be compared. */
 function checkExponent(token: string): void {
   const exponent = Number(token.toLowerCase().split('e')[1] ?? 0);
   if (Math.abs(exponent) > 1e12) throw new SyntaxError(`exponent out of range: ${exponent}`);
@@ -236,7 +236,7 @@ export function isDeeperThan(levels: number, value: Json): boolean {
     for (const part of value) if (isDeeperThan(levels - 1, part)) return true;
     return false;
   }
-  // No list of members is created, because this runs for every long message.
+  // Avoids allocating a list of keys, because this runs for every large message.
   for (const name in value) if (isDeeperThan(levels - 1, value[name] ?? null)) return true;
   return false;
 }

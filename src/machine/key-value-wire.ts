@@ -1,4 +1,4 @@
-/** Parses the key-value machine's commands, results and snapshots from outside. */
+/** Parses and validates the key-value machine's commands, results and snapshots. */
 
 import type { SnapshotFormat } from './encoded-snapshots.ts';
 import { objectOf, pairOf, required, weightOf } from './fields.ts';
@@ -25,7 +25,7 @@ export function parseKeyValueCommand(value: unknown): KeyValueCommand {
       const to = required(fields, 'to');
       const createIfNotExists = fields['createIfNotExists'];
       if (typeof createIfNotExists !== 'boolean') {
-        throw new TypeError('createIfNotExists is neither true nor false');
+        throw new TypeError('createIfNotExists must be a boolean');
       }
       return { kind: 'cas', key, from, to, createIfNotExists };
     }
@@ -51,7 +51,7 @@ export function parseKeyValueResult(value: unknown): KeyValueResult {
   }
 }
 
-/** A snapshot as JSON in UTF-8, with one pair of key and value a line. */
+/** A snapshot as JSON in UTF-8, with one key-value pair per line. */
 export const keyValueSnapshotFormat: SnapshotFormat<KeyValueSnapshot> = linesFormat(
   (snapshot) => snapshot,
   (items) => items.map((item) => pairOf(item, 'an item of a snapshot')),
@@ -73,7 +73,7 @@ export function sizeOfKeyValueResult(result: KeyValueResult): number {
   }
 }
 
-/** Everything that is needed to replicate a key-value store. */
+/** The factory, parsers and snapshot format for replicating a `KeyValueMachine`. */
 export const keyValueKit: MachineKit<
   KeyValueCommand,
   KeyValueQuery,

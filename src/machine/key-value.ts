@@ -1,7 +1,7 @@
 import { canonicalJson, type Json, stringifyJson } from './json.ts';
 import type { StateMachine } from './machine.ts';
 
-/** A change of a key-value store: a write, or a compare-and-set. */
+/** A key-value command: a write, or a compare-and-set. */
 export type KeyValueCommand =
   | { readonly kind: 'write'; readonly key: Json; readonly value: Json }
   /** Sets `key` to `to` if it holds `from`; or if it is absent and `createIfNotExists` is true. */
@@ -13,7 +13,7 @@ export type KeyValueCommand =
       readonly createIfNotExists: boolean;
     };
 
-/** A query of a key-value store: the value of a key. */
+/** A key-value query, which reads the value of one key. */
 export interface KeyValueQuery {
   readonly kind: 'read';
   readonly key: Json;
@@ -88,8 +88,8 @@ export class KeyValueMachine
   }
 
   snapshot(): KeyValueSnapshot {
-    // Items are replaced, not changed, so a copy of the list is enough. Only this takes time in
-    // proportion to the state.
+    // Items are immutable, so a shallow copy is enough. This copy is the only step that takes time proportional to the
+    // size of the state.
     return [...this.#items.values()];
   }
 

@@ -1,4 +1,4 @@
-/** A format for snapshots of any size: their items as JSON in UTF-8, one a line. */
+/** A format for snapshots of any size: newline-delimited JSON in UTF-8, one item per line. */
 
 import type { SnapshotFormat } from './encoded-snapshots.ts';
 import { type Json, parseJson, stringifyJson } from './json.ts';
@@ -7,7 +7,7 @@ import { joined } from './snapshot-parts.ts';
 
 const newline = 0x0a;
 
-/** A part ends after this many items or characters, which take a few milliseconds. */
+/** The limits of one chunk, in items and in characters. Encoding a chunk takes a few milliseconds. */
 const itemsPerPart = 4096;
 const lengthPerPart = 1024 * 1024;
 

@@ -1,4 +1,4 @@
-/** Parses the commands, results and snapshots of logs from outside. */
+/** Parses and validates the commands, results and snapshots of `LogsMachine`. */
 
 import { arrayOf, countOf, objectOf, pairOf, required, textOf } from './fields.ts';
 import type { Json } from './json.ts';
@@ -13,7 +13,7 @@ import {
 } from './logs.ts';
 import type { MachineKit } from './machine-kit.ts';
 
-/** Everything that is needed to replicate logs. */
+/** The factory, parsers and snapshot format for replicating a `LogsMachine`. */
 export const logsKit: MachineKit<LogsCommand, LogsQuery, LogsResult, LogsSnapshot, LogsMachine> = {
   create: () => new LogsMachine(),
   parseCommand,

@@ -1,10 +1,10 @@
 /**
- * Logs of messages. Each log has a key, and an offset that its readers have committed.
+ * Kafka-style message logs. Each log has a key and a committed consumer offset.
  *
  * - Offsets count a log's messages from 0 without a gap. The message at an offset never changes.
  * - A committed offset never moves back.
  * - A poll returns the messages from each requested offset on, without a gap, up to a limit. All
- *   keys share the limit message by message, so that no key waits for the end of another.
+ *   keys are read round-robin, so that one long log cannot starve the others.
  */
 
 import { type Json, stringifyJson } from './json.ts';
@@ -29,9 +29,9 @@ export type LogsResult =
       readonly offset: number;
     }
   | { readonly kind: 'done' }
-  /** For each requested key with messages. The first message is at the requested offset. */
+  /** One item per requested key that has messages. The first message is at the requested offset. */
   | { readonly kind: 'messages'; readonly polled: readonly PolledLog[] }
-  /** For each key with a committed offset. */
+  /** One item per requested key that has a committed offset. */
   | { readonly kind: 'offsets'; readonly offsets: readonly KeyOffset[] };
 
 /** A key, and an offset in its log: messages are counted from 0. */
@@ -44,18 +44,18 @@ export interface PolledLog {
   readonly messages: readonly Json[];
 }
 
-/** Logs only grow, so their old state is given by their old length. */
+/** A snapshot of the logs. They are append-only, so it shares their arrays and records only their lengths. */
 export interface LogsSnapshot {
   readonly logs: readonly (readonly [key: string, messages: readonly Json[], length: number])[];
   readonly committed: readonly KeyOffset[];
 }
 
-/** The limits of a poll: the number of messages, and their characters. It returns at least one. */
+/** The limits of a poll, in messages and in characters. A single message may exceed the size limit. */
 export const maxPolledMessages: number = 1000;
 export const maxPolledLength: number = 1024 * 1024;
 
 /**
- * Logs of messages. Each log has a key, and an offset that its readers have committed. The message
+ * Kafka-style message logs. Each log has a key and a committed consumer offset. The message
  * at an offset never changes, and a committed offset never moves back.
  */
 export class LogsMachine implements StateMachine<LogsCommand, LogsQuery, LogsResult, LogsSnapshot> {
@@ -83,7 +83,7 @@ export class LogsMachine implements StateMachine<LogsCommand, LogsQuery, LogsRes
   #poll(from: readonly KeyOffset[]): readonly PolledLog[] {
     const polled = from.map(([key, first]) => ({ key, first, messages: [] as Json[] }));
     let [count, length] = [0, 0];
-    // Logs that have ended are dropped, so that they are not searched again for each message.
+    // Exhausted logs are dropped, so that they are not searched again for each message.
     for (let open = polled; open.length > 0; ) {
       const more: typeof open = [];
       for (const log of open) {

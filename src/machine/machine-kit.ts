@@ -1,7 +1,7 @@
 import type { SnapshotFormat } from './encoded-snapshots.ts';
 import type { StateMachine } from './machine.ts';
 
-/** Everything that is needed to replicate a machine: its creation, and its values' formats. */
+/** Bundles what is needed to replicate a state machine: a factory, parsers, and a snapshot format. */
 export interface MachineKit<
   Command,
   Query,

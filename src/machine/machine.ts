@@ -1,4 +1,4 @@
-/** Receives something in parts, one after the other. */
+/** Builds a value incrementally from a sequence of chunks. */
 export interface Assembler<Part, Whole> {
   /** Adds the next part. */
   add(part: Part): void;
@@ -6,74 +6,73 @@ export interface Assembler<Part, Whole> {
   finish(): Whole;
 }
 
-/** A name that differs from those of the others, and the length in bytes. No file is empty. */
+/** A state file's unique name and its size in bytes. State files are never empty. */
 export interface StateFile {
   readonly name: string;
   readonly bytes: number;
 }
 
-/** A set of immutable files, which stay until `release`. */
+/** A set of immutable files, which are retained until `release` is called. */
 export interface StateFiles {
-  /** What the machine needs to open them again. It is stored with the snapshot. */
+  /** The metadata that the machine needs to reopen the files. It is stored with the snapshot. */
   readonly manifest: Uint8Array;
   readonly files: readonly StateFile[];
-  /** Reads a part of a file, both numbers in bytes; less at its end. Rejects when it has changed. */
+  /** Reads `length` bytes at `offset`, or fewer at the end of the file. Rejects if the file has changed. */
   read(name: string, offset: number, length: number): Promise<Uint8Array>;
-  /** The files are not needed any more. */
+  /** Releases the files, so that they can be deleted. */
   release(): void;
 }
 
-/** The files of another node's snapshot on their way. */
+/** An in-progress transfer of the files in another node's snapshot. */
 export interface ReceivingFiles {
   /** All files, in the order of `StateFiles.files`. */
   readonly files: readonly StateFile[];
   /** The files that are still needed. */
   readonly missing: readonly StateFile[];
-  /** Takes the next part of a file that is needed. It begins at `offset`, in bytes. */
+  /** Writes the next chunk of a missing file at the byte offset `offset`. */
   write(name: string, offset: number, data: Uint8Array): Promise<void>;
-  /** Makes the files durable, and changes nothing else. Returns their manifest on this node. */
+  /** Makes the received files durable without changing the current state. Returns their local manifest. */
   keep(): Promise<Uint8Array>;
-  /** Closes them. They are not wanted any more, or not now. */
+  /** Closes the files, because the transfer has finished or was interrupted. */
   close(): Promise<void>;
-  /** Removes what has arrived, because the snapshot is not needed any more. Optional. */
+  /** Deletes the data received so far, because the snapshot is no longer needed. Optional. */
   discard?(): Promise<void>;
 }
 
 /**
- * The files of a machine that keeps most of its state on disk. Such a snapshot copies nothing: it is
- * the rest of the state, from `StateMachine.snapshot`, and the names of the files that the machine
- * uses itself. `raftwright/lsm` makes such files.
+ * The files of a state machine that keeps most of its state on disk. Its snapshots copy no files: they consist of the
+ * remaining state, from `StateMachine.snapshot`, and references to the machine's own files. `raftwright/lsm` produces
+ * such files.
  */
 export interface MachineFiles {
   /**
-   * Replaces the present files by those with this manifest, which were saved or kept before. Null:
-   * begins without files. Called at each start, and before a snapshot is restored. Files that
-   * belong to nothing else can then be removed.
+   * Replaces the current files with those in `manifest`, which comes from an earlier `save` or `keep`. With null,
+   * starts without files. Called at startup and before a snapshot is restored. Unreferenced files can then be deleted.
    */
   open(manifest: Uint8Array | null): Promise<StateFiles>;
   /**
-   * Makes all durable that is in files, as it is at the time of the call. Null: this time, the
-   * snapshot of the machine has everything.
+   * Makes the file-backed state durable as of this call. Returns null if no files are needed, because
+   * `StateMachine.snapshot` currently contains the whole state.
    */
   save(): Promise<StateFiles | null>;
-  /** Begins to receive files, or goes on with it. The present state stays as it is. */
+  /** Starts or resumes receiving a snapshot's files. The current state is not changed. */
   receive(manifest: Uint8Array): Promise<ReceivingFiles>;
-  /** Lets `startNode` check the machine's files. Without this field, the node does not heal itself. */
+  /** Lets `startNode` check the machine's files for corruption. Without it, the node does not repair itself. */
   readonly healable?: HealableFiles;
 }
 
-/** What a node needs in order to find damage in the files of its machine, and to set them aside. */
+/** Lets a node detect corruption in its state machine's files and quarantine them. */
 export interface HealableFiles {
   /** The path of the directory with the files. */
   readonly directory: string;
-  /** Whether the file with this name holds state. Others stay in the directory. */
+  /** Whether this file holds machine state. Other files are not quarantined. */
   owns(name: string): boolean;
   /**
-   * Reads all open files, about `stepBytes` in each step. At the first damage, it throws an error with `problem:
-   * 'damaged'`, `where` and `what`.
+   * Verifies all open files, reading about `stepBytes` per step. On the first corruption, throws an error with the
+   * properties `problem: 'damaged'`, `where` and `what`.
    */
   scrub(stepBytes: number): AsyncIterable<{ readonly bytes: number }>;
-  /** Sets the function to call when other work meets damage, before that work fails. */
+  /** Registers a callback for corruption found by any other operation. It is called before that operation fails. */
   watch(onDamage: (damage: { readonly where: string; readonly what: string }) => void): void;
   /** Closes the files. `MachineFiles.open` may follow. */
   close(): Promise<void>;
@@ -87,16 +86,15 @@ export interface HealableFiles {
  */
 export interface StateMachine<Command, Query, Result, Snapshot> {
   /**
-   * Carries out a command and returns its result. If a command cannot succeed, return that as a
-   * result.
+   * Executes a command and returns its result. Report a failed command in the result instead of throwing.
    */
   apply(command: Command): Result;
   /**
-   * Loads what these commands need, for a machine whose state is partly on disk. They are applied
-   * when the promise resolves. Null: nothing has to be loaded.
+   * Preloads the data that these commands need, for a machine whose state is partly on disk. They are applied when the
+   * promise resolves. Returns null if nothing needs loading.
    */
   prepare?(commands: readonly Command[]): Promise<void> | null;
-  /** Like `prepare`, for a query. Later commands wait, too. */
+  /** Like `prepare`, but for a query. Later commands also wait for the promise. */
   prepareQuery?(query: Query): Promise<void> | null;
   /** Answers a query without changing the state. */
   query(query: Query): Result;
@@ -105,34 +103,34 @@ export interface StateMachine<Command, Query, Result, Snapshot> {
   /**
    * Like `snapshot`, in parts, for a state so large that writing it at once would block the node.
    * Each part is created when it is requested, while later commands are applied. But all parts must
-   * show the state at the time of the call. Without this function, the snapshot is one part.
+   * reflect the state at the time of the call. Without this function, the snapshot is one part.
    */
   snapshotParts?(): Iterable<Snapshot>;
   /** Replaces the state by a snapshot, from this node or another one. */
   restore(snapshot: Snapshot): void;
   /**
    * Like `restore`, in parts, for a snapshot so large that it should not be in memory twice. The
-   * parts may be cut differently from those of `snapshotParts`. After `finish`, the machine has the
+   * parts may be split differently from those of `snapshotParts`. After `finish`, the machine has the
    * snapshot's state. Until then it gets no commands or queries, so it may drop its old state at
-   * once. If a restore fails or is given up, only `restore` may follow. Without this function, the
+   * once. If a restore fails or is aborted, only `restore` may follow. Without this function, the
    * parts are joined first.
    *
-   * @param bytes the size of all parts together
+   * @param bytes the total size of all parts
    */
   restoreParts?(bytes: number): Assembler<Snapshot, void>;
   /**
-   * For a machine whose state is mostly in files. Its snapshots contain only the rest. Without this
-   * member, they contain everything.
+   * Set this if the machine keeps most of its state in files. `snapshot` then returns only the state that is not in
+   * those files.
    */
   readonly files?: MachineFiles;
 }
 
-/** A machine with commands that take long, for a replica. */
+/** A state machine whose long-running commands can be applied asynchronously by a replica. */
 export interface SteppingMachine<Command, Query, Result, Snapshot>
   extends StateMachine<Command, Query, Result, Snapshot> {
   /**
-   * Called instead of `apply`. It may return a promise, and give others their turn. Until the promise
-   * resolves, the machine gets no other command and no query. Then the next commands are prepared again.
+   * Called instead of `apply`. It may return a promise and yield to the event loop. Until the promise resolves, the
+   * machine receives no other command or query. `prepare` is then called again for the remaining commands.
    */
   applyInSteps?(command: Command): Result | Promise<Result>;
 }

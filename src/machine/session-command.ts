@@ -2,9 +2,9 @@
 
 /** The owner of a session. */
 export interface SessionOwner {
-  /** A node of the cluster. */
+  /** The ID of the node that owns the session. */
   readonly node: string;
-  /** A number that is different after each start of the node. */
+  /** The node's incarnation number, which changes at every restart. */
   readonly life: number;
 }
 
@@ -16,11 +16,11 @@ export type SessionCommand<Command> =
   | {
       readonly kind: 'command';
       readonly session: number;
-      /** Numbers the owner's commands from 1. It is the same for every attempt of a command. */
+      /** The command's sequence number, starting at 1. Retries use the same number. */
       readonly sequence: number;
       /**
-       * The lowest sequence whose result the owner still waits for, at most this one. Results below
-       * it may be dropped.
+       * The lowest sequence number whose result the owner is still waiting for, at most `sequence`. Cached results
+       * below it may be dropped.
        */
       readonly firstOpen: number;
       readonly command: Command;
@@ -29,7 +29,7 @@ export type SessionCommand<Command> =
 /** A result from a machine with sessions. */
 export type SessionResult<Result> =
   | { readonly kind: 'opened'; readonly session: number }
-  /** The command took effect, here or at an earlier index. `result` is its result from then. */
+  /** The command took effect, at this or an earlier index. `result` is the result of its first execution. */
   | { readonly kind: 'applied'; readonly result: Result }
   /** The session does not exist. This entry had no effect, but an earlier one may have had one. */
   | { readonly kind: 'sessionExpired' }

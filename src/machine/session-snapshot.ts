@@ -1,8 +1,8 @@
 /**
- * The snapshot of a machine with sessions: a mark, then numbers, texts and results, and at the end
- * the snapshot of the wrapped machine.
+ * The snapshot format of `SessionMachine`: a magic string, the sessions with their cached results, and then the
+ * snapshot of the wrapped machine.
  *
- * Numbers use as few bytes as possible: seven bits in each, the lowest first (LEB128).
+ * Numbers are encoded as LEB128 varints.
  */
 
 import { readLeb128, writeLeb128 } from '../common/leb128.ts';
@@ -23,7 +23,7 @@ export interface Session<Result> {
   usedAt: number;
   /** Commands with lower sequences are not applied any more. */
   floor: number;
-  /** By sequence, in the order in which they were applied. */
+  /** Cached results by sequence number, in the order in which they were applied. */
   readonly results: TransientMap<number, KeptResult<Result>>;
 }
 
@@ -32,7 +32,7 @@ export interface SessionState<Result> {
   nextSession: number;
   /** The number of applied commands, which serves as the clock. */
   now: number;
-  /** By id. */
+  /** The open sessions, by ID. */
   sessions: Map<number, Session<Result>>;
 }
 
@@ -67,7 +67,7 @@ export function encodeSessions<Result>(
 
 interface DecodedSessions<Result> {
   readonly state: SessionState<Result>;
-  /** What follows the sessions: the snapshot of the wrapped machine, or its beginning. */
+  /** The bytes after the sessions: the wrapped machine's snapshot, or a prefix of it. */
   readonly machine: Uint8Array;
 }
 
@@ -93,7 +93,7 @@ export function decodeSessions<Result>(
   return { state: { nextSession, now, sessions }, machine: reader.rest() };
 }
 
-/** Decodes the beginning of a snapshot; null when it does not contain all sessions. */
+/** Decodes the sessions from a prefix of a snapshot. Returns null if the prefix is too short. */
 export function decodeBeginning<Result>(
   data: Uint8Array,
   format: SnapshotFormat<Result>,
@@ -171,7 +171,7 @@ class Reader {
   number(): number {
     const cursor = { bytes: this.#data, at: this.#at };
     const value = readLeb128(cursor);
-    if (Number.isNaN(value)) throw new EndsInTheMiddle('the snapshot ends in the middle');
+    if (Number.isNaN(value)) throw new EndsInTheMiddle('the snapshot is truncated');
     if (!Number.isSafeInteger(value)) throw new TypeError('a number in the snapshot is too long');
     this.#at = cursor.at;
     return value;
@@ -179,7 +179,7 @@ class Reader {
 
   bytes(length: number): Uint8Array {
     const end = this.#at + length;
-    if (end > this.#data.length) throw new EndsInTheMiddle('the snapshot ends in the middle');
+    if (end > this.#data.length) throw new EndsInTheMiddle('the snapshot is truncated');
     const bytes = this.#data.subarray(this.#at, end);
     this.#at = end;
     return bytes;

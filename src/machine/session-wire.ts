@@ -1,9 +1,9 @@
-/** Parses the commands and results of a machine with sessions from outside. */
+/** Parses and validates the commands and results of `SessionMachine`. */
 
 import { objectOf } from './fields.ts';
 import type { SessionCommand, SessionOwner, SessionResult } from './session-command.ts';
 
-/** The longest name of a node. */
+/** The maximum length of a node ID. */
 const maxNameLength = 1000;
 
 /**
@@ -22,12 +22,12 @@ export function parseSessionCommand<Command>(
       const session = number(fields, 'session');
       const sequence = number(fields, 'sequence');
       const firstOpen = number(fields, 'firstOpen');
-      if (firstOpen > sequence) throw new TypeError('firstOpen is above the sequence');
+      if (firstOpen > sequence) throw new TypeError('firstOpen must not exceed sequence');
       const command = parse(fields['command']);
       return { kind: 'command', session, sequence, firstOpen, command };
     }
     default:
-      throw new TypeError('a command of a session has an unknown kind');
+      throw new TypeError('a session command has an unknown kind');
   }
 }
 
@@ -51,7 +51,7 @@ export function parseSessionResult<Result>(
     case 'forgotten':
       return { kind };
     default:
-      throw new TypeError('a result of a session has an unknown kind');
+      throw new TypeError('a session result has an unknown kind');
   }
 }
 
@@ -59,18 +59,19 @@ function parseOwner(value: unknown): SessionOwner {
   const fields = objectOf(value, 'an owner');
   const node = fields['node'];
   if (typeof node !== 'string' || node === '' || node.length > maxNameLength) {
-    throw new TypeError('node is not the name of a node');
+    throw new TypeError('node is not a valid node ID');
   }
   const life = fields['life'];
-  if (!Number.isSafeInteger(life) || Number(life) < 0) throw new TypeError('life is not a count');
+  if (!Number.isSafeInteger(life) || Number(life) < 0)
+    throw new TypeError('life must be a non-negative integer');
   return { node, life: Number(life) };
 }
 
-/** A session or sequence, which are numbered from 1. */
+/** Reads a session ID or sequence number. Both start at 1. */
 function number(fields: { readonly [member: string]: unknown }, name: string): number {
   const value = fields[name];
   if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < 1) {
-    throw new TypeError(`${name} is not a whole number from 1`);
+    throw new TypeError(`${name} must be a positive integer`);
   }
   return value;
 }

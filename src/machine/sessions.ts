@@ -1,19 +1,17 @@
 /**
- * Exactly-once: wraps any machine so that a repeated command takes effect once. (Dissertation 6.3)
+ * Client sessions: deduplicates commands, so that a retried command takes effect exactly once. (Dissertation 6.3)
  *
- * A client that gets no answer to a command cannot know whether it took effect. With sessions it
- * can send the command again. Each command has a number in a *session*, and the machine remembers
- * its result. A repeated command gets the result of the first one, and changes nothing.
+ * A client that gets no response to a command cannot know whether it took effect. With sessions it can safely retry.
+ * Each command has a sequence number in a *session*, and the machine caches its result. A duplicate returns the cached
+ * result and changes nothing.
  *
- * - A session's id comes from a counter in the state, so it is never used again. If an opening
- *   arrives twice, the second session stays unused.
- * - With each command, the owner says from which sequence on it still waits for results. Older
- *   results are dropped, and older commands are refused. This limit is the session's *floor*, which
- *   never falls.
- * - Memory is limited. Each node keeps its two most recently used sessions: its current one, and
- *   one more, because a late opening must not replace the current one. Above `maxSessions`, the
- *   least recently used session is dropped. Above `maxResults` in a session, or `maxResultBytes` in
- *   total, the oldest results are dropped, which raises the floor of their session.
+ * - Session IDs come from a counter in the state, so they are never reused. If an `openSession` command is applied
+ *   twice, the second session stays unused.
+ * - Each command carries the lowest sequence number whose result the owner still awaits. Older results are dropped, and
+ *   older commands are rejected. This low-water mark, the session's *floor*, never decreases.
+ * - Memory is bounded. Each node keeps its two most recently used sessions, so that a delayed `openSession` cannot
+ *   evict its current one. Above `maxSessions`, the least recently used session is evicted. Above `maxResults` in a
+ *   session, or `maxResultBytes` in total, the oldest results are dropped, which raises the floor of their session.
  *
  * All this depends only on the commands, so it is the same on every node. Ages are counted in
  * commands, not in time. **The limits and `sizeOf` must be the same on all nodes of a cluster**,
@@ -37,11 +35,11 @@ import { afterBeginning, restoringOf, snapshotPartsAfter } from './snapshot-part
 
 /** The limits of sessions. They must be the same on all nodes of a cluster. */
 export interface SessionLimits {
-  /** The most sessions. */
+  /** The maximum number of sessions. */
   readonly maxSessions: number;
-  /** The most results in one session. */
+  /** The maximum number of cached results per session. */
   readonly maxResults: number;
-  /** The most bytes of all results: for each, `sizeOf` and `resultOverheadBytes`. */
+  /** The maximum total size of cached results, in bytes. Each counts as `sizeOf` plus `resultOverheadBytes`. */
   readonly maxResultBytes: number;
 }
 
@@ -52,7 +50,7 @@ export const defaultSessionLimits: SessionLimits = {
   maxResultBytes: 16 * 1024 * 1024,
 };
 
-/** What sessions need to know about a machine's results. It must be the same on all nodes. */
+/** Options for caching a machine's results. They must be the same on all nodes. */
 export interface SessionOptions<Result> {
   /** The approximate size of a result in bytes. It may depend only on the result. */
   readonly sizeOf: (result: Result) => number;
@@ -62,20 +60,20 @@ export interface SessionOptions<Result> {
   readonly limits?: Partial<SessionLimits>;
 }
 
-/** The memory for remembering a result, without the result itself, in bytes. */
+/** The bookkeeping overhead of one cached result, in bytes. */
 export const resultOverheadBytes = 64;
 
 const maxSessionsOfNode = 2;
 
-/** A command with its place in a session. */
+/** A command with its session ID and sequence number. */
 type RepeatableCommand<Command> = Extract<SessionCommand<Command>, { kind: 'command' }>;
 
 const sessionExpired: SessionResult<never> = { kind: 'sessionExpired' };
 const forgotten: SessionResult<never> = { kind: 'forgotten' };
 
 /**
- * Wraps a machine so that a repeated command takes effect once. (Dissertation 6.3) Each command has
- * a number in a session, and its result is remembered. `exactlyOnce` creates this.
+ * Wraps a machine so that a retried command takes effect once. (Dissertation 6.3) Each command has a sequence number in
+ * a session, and its result is cached for deduplication. Use `exactlyOnce` to create one.
  */
 export class SessionMachine<Command, Query, Result>
   implements SteppingMachine<SessionCommand<Command>, Query, SessionResult<Result>, Uint8Array>
@@ -86,7 +84,7 @@ export class SessionMachine<Command, Query, Result>
   #state: SessionState<Result> = { nextSession: 1, now: 0, sessions: new Map() };
   #resultBytes = 0;
   #repeatedCommands = 0;
-  /** Only there if the machine has one, because it costs time. */
+  /** Defined only if the wrapped machine defines it, because preparing adds overhead. */
   readonly prepare?: (commands: readonly SessionCommand<Command>[]) => Promise<void> | null;
   readonly prepareQuery?: (query: Query) => Promise<void> | null;
   readonly files?: MachineFiles;
@@ -118,7 +116,7 @@ export class SessionMachine<Command, Query, Result>
     return this.#state.sessions.size;
   }
 
-  /** The number of commands that this copy has answered from remembered results. */
+  /** The number of duplicate commands that this instance has answered from cached results. */
   get repeatedCommands(): number {
     return this.#repeatedCommands;
   }
@@ -198,7 +196,7 @@ export class SessionMachine<Command, Query, Result>
     this.#state.sessions.delete(session.id);
   }
 
-  /** The result of a command that was applied before, or cannot be any more. Null: apply it. */
+  /** Returns the result for a duplicate or expired command, or null if the command must be applied. */
   #known({
     session: id,
     sequence,
@@ -272,7 +270,7 @@ export class SessionMachine<Command, Query, Result>
   }
 }
 
-/** The least recently used session. Two sessions are never used by the same command. */
+/** The least recently used session. There are no ties, because each command uses one session. */
 function leastRecentlyUsed<Result>(sessions: readonly Session<Result>[]): Session<Result> | null {
   let found: Session<Result> | null = null;
   for (const session of sessions) {

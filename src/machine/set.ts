@@ -15,7 +15,7 @@ export interface ReadSet {
   readonly kind: 'read';
 }
 
-/** Adding does not return the set, because results of commands are remembered and must be small. */
+/** `add` does not return the set, because command results are cached and must be small. */
 export type SetResult =
   | { readonly kind: 'added' }
   | { readonly kind: 'elements'; readonly elements: readonly Json[] };
@@ -45,7 +45,7 @@ export class SetMachine implements StateMachine<AddElement, ReadSet, SetResult, 
   }
 }
 
-/** Everything that is needed to replicate a set. */
+/** The factory, parsers and snapshot format for replicating a `SetMachine`. */
 export const setKit: MachineKit<AddElement, ReadSet, SetResult, readonly Json[], SetMachine> = {
   create: () => new SetMachine(),
   parseCommand(value) {
@@ -55,7 +55,7 @@ export const setKit: MachineKit<AddElement, ReadSet, SetResult, readonly Json[],
   },
   parseResult(value) {
     const { kind } = objectOf(value, 'a result');
-    if (kind !== 'added') throw new TypeError('a result of a command is only "added"');
+    if (kind !== 'added') throw new TypeError('the result of a set command must be "added"');
     return { kind };
   },
   sizeOfResult: () => 0,

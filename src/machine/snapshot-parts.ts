@@ -1,8 +1,8 @@
-/** Snapshots in parts: creating, wrapping and joining them. */
+/** Helpers that create, wrap and reassemble chunked snapshots. */
 
 import type { Assembler, StateMachine } from './machine.ts';
 
-/** Puts `first` before the machine's snapshot. The state is fixed now, its parts come later. */
+/** Prepends `first` to the machine's snapshot. The state is captured now, and its chunks are produced lazily. */
 export function snapshotPartsAfter(
   first: Uint8Array,
   machine: StateMachine<never, never, unknown, Uint8Array>,
@@ -15,7 +15,7 @@ function* inOrder(first: Uint8Array, rest: Iterable<Uint8Array>): Iterable<Uint8
   yield* rest;
 }
 
-/** Creates the first part now, because a generator reads its machine's state only then. */
+/** Produces the first chunk eagerly, because a generator captures the machine's state only when it first runs. */
 export function begun<Part>(parts: Iterable<Part>): Iterable<Part> {
   const iterator = parts[Symbol.iterator]();
   const first = iterator.next();
@@ -25,9 +25,9 @@ export function begun<Part>(parts: Iterable<Part>): Iterable<Part> {
 }
 
 /**
- * Joins the parts in memory, for code that needs the whole.
+ * Buffers all chunks in memory, for code that needs the complete snapshot.
  *
- * @param bytes the size of all parts together
+ * @param bytes the total size of all chunks
  */
 export function inOnePiece<Whole>(
   bytes: number,
@@ -57,12 +57,11 @@ export function restoringOf(
 }
 
 /**
- * Reads a snapshot that has its own beginning, followed by the snapshot of a wrapped machine, which
- * may be much longer.
+ * Reads a snapshot that consists of a header followed by a wrapped machine's snapshot, which may be much larger.
  *
- * @param bytes the size of all parts together
- * @param begin gets the bytes so far. It returns null when they do not contain the whole beginning;
- * otherwise the remaining bytes, and the receiver for them and all later parts
+ * @param bytes the total size of all chunks
+ * @param parseHeader receives the bytes buffered so far. It returns null if the header is incomplete; otherwise the
+ * remaining bytes, and the assembler for them and all later chunks
  */
 export function afterBeginning(
   bytes: number,
@@ -86,7 +85,7 @@ export function afterBeginning(
       if (taker !== null) return taker.add(part);
       known = known.length === 0 ? part : joined([known, part]);
       const isAll = known.length >= bytes;
-      // Wait for twice as many bytes each time, so that all attempts together cost at most two.
+      // Retry only when the buffer has doubled, so that all attempts together cost at most twice as much as the last.
       if (known.length < nextBytes && !isAll) return;
       nextBytes = 2 * known.length;
       tryToBegin(isAll);

@@ -1,4 +1,4 @@
-/** Parses transactions, their results and snapshots from outside. */
+/** Parses and validates transactions, their results and snapshots. */
 
 import { arrayOf, countOf, objectOf, required, weightOf } from './fields.ts';
 import type { Json } from './json.ts';
@@ -14,7 +14,7 @@ import {
   type TransactionsSnapshot,
 } from './transactions.ts';
 
-/** Everything that is needed to replicate transactions. */
+/** The factory, parsers and snapshot format for replicating a `TransactionsMachine`. */
 export const transactionsKit: MachineKit<
   Transaction,
   Transaction,
@@ -48,7 +48,7 @@ function parseResult(value: unknown): TransactionResult {
   if (kind === 'committed') return { kind, reads: arrayOf(reads, 'reads') };
   if (kind !== 'aborted') throw new TypeError('a result has an unknown kind');
   if (reason !== 'notAList' && reason !== 'tooLarge') {
-    throw new TypeError('a transaction was aborted for no known reason');
+    throw new TypeError('an aborted transaction has an unknown reason');
   }
   return { kind, reason };
 }

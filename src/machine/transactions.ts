@@ -9,20 +9,20 @@ export type MicroOperation =
   | { readonly kind: 'append'; readonly key: Json; readonly value: Json }
   | { readonly kind: 'write'; readonly key: Json; readonly value: Json };
 
-/** Steps that take effect together or not at all. */
+/** A list of micro-operations that take effect atomically. */
 export type Transaction = readonly MicroOperation[];
 
 /** The result of a transaction. */
 export type TransactionResult =
   /** The results of the reads, in order; null for a missing key. */
   | { readonly kind: 'committed'; readonly reads: readonly Json[] }
-  /** Nothing was changed, because a value to append to is not a list, or something is too large. */
+  /** Nothing was changed, because an append targeted a non-list, or a value or the reads exceeded the size limit. */
   | { readonly kind: 'aborted'; readonly reason: 'notAList' | 'tooLarge' };
 
 /** All keys and their values. */
 export type TransactionsSnapshot = readonly Item[];
 
-/** An item. It is replaced, never changed. */
+/** A key and its value. Items are immutable: an update replaces the item. */
 export type Item = {
   readonly key: Json;
   /** The approximate size in bytes. */
@@ -39,7 +39,7 @@ export type Item = {
 );
 
 /**
- * The most bytes that the reads of one transaction may return, because the result is remembered and
+ * The maximum size of one transaction's reads, in bytes, because the result is cached and
  * sent between nodes. The same limit applies to each key, so that every key can be read.
  */
 export const maxReadBytes: number = 2 * 1024 * 1024;
@@ -62,7 +62,7 @@ export class TransactionsMachine
     return result;
   }
 
-  /** Returns what `apply` would, without a change. Enough for a transaction that only reads. */
+  /** Returns the same result as `apply` without changing the state. Use it for read-only transactions. */
   query(transaction: Transaction): TransactionResult {
     return this.#run(transaction, new Map());
   }
@@ -111,7 +111,7 @@ function append(item: Item | undefined, { key, value }: Writing): Item | null {
   if (item?.kind === 'value' && !Array.isArray(item.value)) return null;
   const elements = item?.kind === 'list' ? item.elements : [...((item?.value ?? []) as Json[])];
   const length = item?.kind === 'list' ? item.length : elements.length;
-  elements.length = length; // without what a transaction has left that was aborted
+  elements.length = length; // drop elements left by an aborted transaction
   elements.push(value);
   const weight = (item?.weight ?? 8) + 8 + weightOf(value);
   return { kind: 'list', key, elements, length: length + 1, weight };

@@ -16,7 +16,7 @@ export class UniqueIdsMachine implements StateMachine<GenerateId, never, Generat
   #last = 0;
 
   apply(_command: GenerateId): GeneratedId {
-    // At a billion ids a second, the last exact number is reached after a hundred days.
+    // Even at a billion IDs per second, the safe integer range lasts a hundred days.
     return ++this.#last;
   }
 
@@ -33,7 +33,7 @@ export class UniqueIdsMachine implements StateMachine<GenerateId, never, Generat
   }
 }
 
-/** Everything that is needed to replicate this machine. */
+/** The factory, parsers and snapshot format for replicating a `UniqueIdsMachine`. */
 export const uniqueIdsKit: MachineKit<GenerateId, never, GeneratedId, number, UniqueIdsMachine> = {
   create: () => new UniqueIdsMachine(),
   parseCommand(value) {

@@ -35,7 +35,7 @@ function drawn<C, Q, R, S, M extends StateMachine<C, Q, R, S>>(
 
 const whole = (random: Random, below: number): number => Math.floor(random() * below);
 
-/** Without numbers that a double would change: the simulator's own copies have none. */
+/** Unusual JSON values. Inexact numbers are excluded, because the simulator's copies cannot hold them. */
 const oddValues = ['null', '"é\\n\\u2028"', '[]', '{"__proto__":1}', '1.5', '-7', '"1"'];
 
 function value(random: Random): Json {

@@ -7,7 +7,7 @@ import { keyValueSnapshotFormat } from '../../src/machine/key-value-wire.ts';
 
 const create = () => new EncodedSnapshots(new KeyValueMachine(), keyValueSnapshotFormat);
 
-test('a machine restored from bytes answers as the one that gave them', () => {
+test('a machine restored from an encoded snapshot returns the same results as the original', () => {
   const machine = create();
   const texts = ['1', '"1"', '[1]', '{"b":1,"a":"x\\ny"}', 'null', '9007199254740993', '"ü"'];
   for (const text of texts) {
@@ -24,7 +24,7 @@ test('a machine restored from bytes answers as the one that gave them', () => {
   assert.deepEqual(copy.query({ kind: 'read', key: 'gone' }), { kind: 'absent' });
 });
 
-test('a snapshot does not change when the machine does, and an empty one is one', () => {
+test('an encoded snapshot is unaffected by later commands, and an empty one is valid', () => {
   const machine = create();
   const empty = machine.snapshot();
   machine.apply({ kind: 'write', key: 1, value: 1 });
@@ -32,7 +32,7 @@ test('a snapshot does not change when the machine does, and an empty one is one'
   assert.deepEqual(machine.query({ kind: 'read', key: 1 }), { kind: 'absent' });
 });
 
-test('bytes that are no snapshot are refused', () => {
+test('EncodedSnapshots rejects bytes that are not a valid snapshot', () => {
   const machine = create();
   for (const text of ['{}', '[1]', '[1,2]\n', 'x']) {
     assert.throws(() => machine.restore(new TextEncoder().encode(text)), text);

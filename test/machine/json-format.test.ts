@@ -1,4 +1,4 @@
-/** Values that JSON would change silently are refused, with their place and a suggestion. */
+/** Values that JSON would silently change are rejected, with their path and a suggested fix. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -22,13 +22,13 @@ const carried: readonly unknown[] = [
   JSON.parse('{"__proto__":{"x":1},"toString":1}'),
 ];
 
-test('what JSON can carry comes back as it went in', () => {
+test('jsonFormat round-trips JSON values', () => {
   for (const value of carried) {
     assert.deepEqual(anything.decode(anything.encode(value)), value);
   }
 });
 
-test('numbers that a double would change are carried as they were written', () => {
+test('jsonFormat preserves numbers that a double cannot represent', () => {
   const value = { big: new ExactNumber('9007199254740993') };
   assert.deepEqual(anything.decode(anything.encode(value)), value);
 });
@@ -60,7 +60,7 @@ const refused: readonly [value: unknown, fault: RegExp][] = [
 ];
 
 for (const [value, fault] of refused) {
-  test(`refused: ${fault.source}`, () => {
+  test(`jsonFormat rejects a non-JSON value with the error: ${fault.source}`, () => {
     assert.match(jsonFault(value) ?? '', fault);
     assert.throws(() => anything.encode(value), {
       name: 'TypeError',
@@ -69,7 +69,7 @@ for (const [value, fault] of refused) {
   });
 }
 
-test('bytes are copied on their way in and out', () => {
+test('bytesFormat copies bytes when encoding and decoding', () => {
   const bytes = Uint8Array.of(1, 2);
   const written = bytesFormat.encode(bytes);
   bytes[0] = 9;
@@ -79,9 +79,9 @@ test('bytes are copied on their way in and out', () => {
   assert.throws(() => bytesFormat.encode('no bytes' as never), /no Uint8Array/);
 });
 
-test('what is longer than any text can be is refused by that name, and with what to do', (t) => {
+test('jsonFormat explains the error when data exceeds the maximum string length', (t) => {
   const tooLong = { name: 'RangeError', message: /longer than 512 MiB.*linesFormat.*bytesFormat/ };
-  // Nothing is written to it, so it takes no memory.
+  // The buffer is never written, so it uses no physical memory.
   assert.throws(() => anything.decode(new Uint8Array(2 ** 31)), tooLong);
   t.mock.method(TextDecoder.prototype, 'decode', () => {
     throw Object.assign(new Error('Cannot create a string'), { code: 'ERR_STRING_TOO_LONG' });

@@ -9,7 +9,7 @@ import {
 } from '../../src/machine/json.ts';
 import { costInWorks } from '../support/cost.ts';
 
-test('values come back as they came, numbers that a double would change included', () => {
+test('parseJson and stringifyJson round-trip values, including numbers beyond double precision', () => {
   const texts = [
     'null',
     'true',
@@ -36,13 +36,13 @@ test('values come back as they came, numbers that a double would change included
   for (const text of texts) assert.equal(stringifyJson(parseJson(text)), text);
 });
 
-test('plain values stay plain, so that the common case costs nothing', () => {
+test('parseJson returns plain JavaScript values for ordinary JSON', () => {
   assert.equal(parseJson('12'), 12);
   assert.deepEqual(parseJson('[1,{"a":0.5}]'), [1, { a: 0.5 }]);
   assert.ok(parseJson('1e400') instanceof ExactNumber);
 });
 
-test('what is not JSON is refused in the words of JSON.parse, exact numbers or not', () => {
+test('parseJson rejects invalid JSON with the same error as JSON.parse', () => {
   const texts = [
     ...['', '01', '1.', '--1', '[9007199254740993', 'NaN', '1e', '"a', '1 2', 'e1.50', '[1.0,]'],
     ...['{12345678901234567890:1}', '{"a":1,1.0:2}', '{-0:1}', '[1.0"a"]', '[01.0]', '[1.0,-]'],
@@ -58,11 +58,11 @@ test('what is not JSON is refused in the words of JSON.parse, exact numbers or n
   }
 });
 
-test('an exact number cannot be written by JSON.stringify, which would lose it', () => {
+test('JSON.stringify throws on an ExactNumber instead of losing precision', () => {
   assert.throws(() => JSON.stringify({ a: parseJson('1e400') }));
 });
 
-test('nesting has a limit, whatever the text is', () => {
+test('parseJson limits the nesting depth', () => {
   const nest = (depth: number) => '['.repeat(depth) + ']'.repeat(depth);
   assert.equal(stringifyJson(parseJson(nest(maxJsonDepth))), nest(maxJsonDepth));
   assert.throws(() => parseJson(nest(maxJsonDepth + 1)), /nested more than/);
@@ -71,14 +71,14 @@ test('nesting has a limit, whatever the text is', () => {
   assert.throws(() => parseJson('1e99999999999999999'), /exponent out of range/);
 });
 
-test('no string is taken for a number, and no number for a string', () => {
+test('parseJson never confuses numeric strings with numbers', () => {
   const text = '{"1.0":["1.0",1.0,"number:5"],"number:1.0":"9007199254740993"}';
   assert.equal(stringifyJson(parseJson(text)), text);
   assert.equal(stringifyJson(parseJson('{"a":1.0,"a":"1.0"}')), '{"a":"1.0"}');
   assert.equal(stringifyJson(parseJson('{"a":"1.0","a":1.0}')), '{"a":1.0}');
 });
 
-test('the canonical text is the same for equal values, and for no others', () => {
+test('canonicalJson returns equal strings exactly for equal values', () => {
   const equal: [string, string][] = [
     ['1', '1.0'],
     ['1', '10e-1'],
@@ -126,10 +126,10 @@ test('the canonical text is the same for equal values, and for no others', () =>
   );
 });
 
-test('a long number with many zeros is compared in time that grows with its length only', async () => {
+test('canonicalJson takes linear time for a long number with many zeros', async () => {
   const zeros = '0'.repeat(1_000_000);
   const canonical = (last: number): string => canonicalJson(parseJson(`1${zeros}${last}`));
   const works = await costInWorks(() => assert.notEqual(canonical(1), canonical(2)));
-  // Quadratic time would be minutes, or thousands of works.
+  // Quadratic time would take minutes, thousands of times the reference workload.
   assert.ok(works < 100, `${works} works`);
 });

@@ -14,7 +14,7 @@ const cas = (key: Json, from: Json, to: Json, createIfNotExists = false): KeyVal
   createIfNotExists,
 });
 
-test('a key is absent until it is written, and then holds what was written last', () => {
+test('KeyValueMachine reports a key as absent until it is written, then returns the last value', () => {
   const machine = new KeyValueMachine();
   assert.deepEqual(read(machine, 'k'), { kind: 'absent' });
   assert.deepEqual(machine.apply(write('k', 1)), { kind: 'written' });
@@ -22,7 +22,7 @@ test('a key is absent until it is written, and then holds what was written last'
   assert.deepEqual(read(machine, 'k'), { kind: 'value', value: null }, 'null is a value');
 });
 
-test('compare-and-set: absent, mismatch, written', () => {
+test('compare-and-set returns absent, mismatch or written, depending on the current value', () => {
   const machine = new KeyValueMachine();
   assert.deepEqual(machine.apply(cas('k', 1, 2)), { kind: 'absent' });
   machine.apply(write('k', 1));
@@ -39,7 +39,7 @@ test('createIfNotExists writes an absent key, and compares one that exists', () 
   assert.deepEqual(machine.apply(cas('k', 6, 7, true)), { kind: 'mismatch', actual: 5 });
 });
 
-test('keys and values of any JSON are told apart, except for member order', () => {
+test('KeyValueMachine distinguishes all JSON keys and values, ignoring property order', () => {
   const machine = new KeyValueMachine();
   const keys = ['1', '"1"', '[1]', '{"a":1}', 'null', '"null"', '[[1]]', '1.5', 'true', '""'];
   keys.forEach((key, position) => {
@@ -60,7 +60,7 @@ test('keys and values of any JSON are told apart, except for member order', () =
   assert.deepEqual(machine.apply(cas('n', '1', 0)), { kind: 'mismatch', actual: 1 });
 });
 
-test('a snapshot restores the state elsewhere, and later commands do not change it', () => {
+test('a KeyValueMachine snapshot restores on another machine and is unaffected by later commands', () => {
   const machine = new KeyValueMachine();
   machine.apply(write([1], { a: 1 }));
   machine.apply(write(null, 'none'));
@@ -74,7 +74,7 @@ test('a snapshot restores the state elsewhere, and later commands do not change 
   assert.deepEqual(read(other, null), { kind: 'value', value: 'none' });
 });
 
-test('the wire format accepts what the machine has, and refuses everything else', () => {
+test('the key-value parsers accept valid commands and results, and reject invalid ones', () => {
   const commands = [write('k', null), cas(1, null, [2], true)];
   for (const command of commands) assert.deepEqual(parseKeyValueCommand(command), command);
   const results = [
@@ -92,11 +92,11 @@ test('the wire format accepts what the machine has, and refuses everything else'
   }
   assert.throws(
     () => parseKeyValueCommand({ kind: 'cas', key: 1, from: 1, to: 2, createIfNotExists: 1 }),
-    /neither true nor false/,
+    /must be a boolean/,
   );
 });
 
-test('a machine weighs its keys and values as JSON, and goes on weighing once it was asked', () => {
+test('KeyValueMachine.weight reports the JSON size of its contents and tracks later writes', () => {
   const machine = new KeyValueMachine();
   machine.apply(write('k', 'abc'));
   assert.equal(machine.weight, 3 + 5);

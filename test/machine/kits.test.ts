@@ -1,4 +1,4 @@
-/** Rules that every replicated state machine must keep. */
+/** Properties that every built-in state machine must have. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -19,7 +19,7 @@ for (const drawn of drawnMachines) {
   const { name, kit } = drawn;
   const operations = operationsOf(drawn, 300);
 
-  test(`${name}: commands and results that have travelled as text are what they were`, () => {
+  test(`${name}: commands and results survive a JSON round trip`, () => {
     const [machine, other] = [kit.create(), kit.create()];
     for (const operation of operations) {
       if (operation.kind === 'query') continue;
@@ -33,7 +33,7 @@ for (const drawn of drawnMachines) {
     }
   });
 
-  test(`${name}: a result weighs what its text has at least, but for its frame`, () => {
+  test(`${name}: sizeOfResult plus the fixed overhead is at least the JSON size of a result`, () => {
     const machine = kit.create();
     for (const operation of operations) {
       if (operation.kind === 'query') continue;
@@ -44,12 +44,12 @@ for (const drawn of drawnMachines) {
     }
   });
 
-  test(`${name}: a machine that is restored on the way answers as the one that gave the bytes`, () => {
+  test(`${name}: a machine restored mid-run returns the same results as the original`, () => {
     const machine = kit.create();
     const copy = kit.create();
     for (const [position, operation] of operations.entries()) {
       if (position % 50 === 0) {
-        // The copy has a past of its own, which must not show.
+        // The copy has earlier state, which the restore must replace completely.
         for (const other of operations.slice(0, position + 20)) {
           if (other.kind === 'command') copy.apply(other.command);
         }
@@ -64,7 +64,7 @@ for (const drawn of drawnMachines) {
     assert.deepEqual(bytes[1], bytes[0], 'the same bytes on every node');
   });
 
-  test(`${name}: the parts of a snapshot are of its moment, whatever happens between them`, () => {
+  test(`${name}: a chunked snapshot is unaffected by commands applied between its chunks`, () => {
     const machine = kit.create();
     const commands = operations.flatMap((each) => (each.kind === 'command' ? [each.command] : []));
     for (const command of commands.slice(0, 100)) machine.apply(command);
@@ -80,7 +80,7 @@ for (const drawn of drawnMachines) {
     assert.deepEqual(Buffer.concat(parts), whole);
   });
 
-  test(`${name}: what is no command, result or snapshot is refused by a TypeError`, () => {
+  test(`${name}: invalid commands, results and snapshots throw a TypeError`, () => {
     const nonsense = [
       null,
       1,
@@ -96,13 +96,13 @@ for (const drawn of drawnMachines) {
       assert.throws(() => kit.parseCommand(value), TypeError, stringifyJson(value));
       assert.throws(() => kit.parseResult(value), TypeError, stringifyJson(value));
     }
-    // A set has any JSON.
+    // Any JSON value is a valid set element.
     const spoilt = name === 'set' ? 'x' : '{"x":1}';
     assert.throws(() => kit.snapshots.decode(Buffer.from(spoilt)), Error);
   });
 }
 
-test('a command that almost makes sense is refused, and the refusal names what is wrong', () => {
+test('parseCommand rejects a nearly valid command with an error that names the problem', () => {
   for (const [name, command, fault] of [
     ['key-value', { kind: 'cas', key: 1, from: 1, to: 2 }, /createIfNotExists/],
     ['transactions', [{ kind: 'read' }], /key/],
@@ -124,7 +124,7 @@ test('a command that almost makes sense is refused, and the refusal names what i
   }
 });
 
-test('a snapshot of many items comes in parts that nobody has to wait for', () => {
+test('a snapshot with many items is encoded in small chunks', () => {
   for (const name of ['key-value', 'transactions', 'logs', 'set']) {
     const kit = drawnMachines.find((each) => each.name === name)?.kit;
     assert.ok(kit !== undefined);
@@ -137,10 +137,10 @@ test('a snapshot of many items comes in parts that nobody has to wait for', () =
   }
 });
 
-test('a snapshot is read in pieces, cut where lines end', () => {
+test('a large snapshot is decoded in pieces that end at line boundaries', () => {
   const kit = drawnMachines.find((each) => each.name === 'set')?.kit;
   assert.ok(kit !== undefined);
-  // A piece ends with the first line that goes beyond a megabyte, or at the end of one that does not.
+  // A piece ends with the line that crosses or ends at the one-megabyte boundary.
   for (const lengths of [[700_000, 700_000, 1], [2 ** 20 - 2, 5], [2 ** 20 - 3, 5], [2 ** 21]]) {
     const elements = lengths.map((length, position) => `${position}${'ü'.repeat(length / 2)}`);
     const bytes = kit.snapshots.encode(elements);
@@ -150,7 +150,7 @@ test('a snapshot is read in pieces, cut where lines end', () => {
   }
 });
 
-test('numbers that a double would change are kept as they came, on every way', () => {
+test('state machines preserve numbers beyond double precision through serialization', () => {
   const exact = parseJson('[9007199254740993,1.0,1e400]');
   for (const [name, command, query] of [
     ['key-value', { kind: 'write', key: 'k', value: exact }, { kind: 'read', key: 'k' }],

@@ -27,14 +27,14 @@ function committed(machine: LogsMachine, ...keys: string[]): readonly KeyOffset[
   return result.offsets;
 }
 
-test('offsets count the messages of each key from 0, without a gap', () => {
+test('LogsMachine assigns consecutive offsets per key, starting at 0', () => {
   const machine = new LogsMachine();
   assert.deepEqual(send(machine, 'a', 10), { kind: 'sent', offset: 0 });
   assert.deepEqual(send(machine, 'b', 20), { kind: 'sent', offset: 0 });
   assert.deepEqual(send(machine, 'a', 11), { kind: 'sent', offset: 1 });
 });
 
-test('a poll gives what follows on the offset asked for, and leaves out keys without messages', () => {
+test('a poll returns messages from the requested offset and omits keys without messages', () => {
   const machine = new LogsMachine();
   for (const message of [10, 11, 12]) send(machine, 'a', message);
   send(machine, '__proto__', null);
@@ -45,7 +45,7 @@ test('a poll gives what follows on the offset asked for, and leaves out keys wit
   assert.deepEqual(poll(machine, ['a', 3], ['constructor', 0]), []);
 });
 
-test('a committed offset never moves back, and stands for its own key', () => {
+test('committed offsets are tracked per key and never decrease', () => {
   const machine = new LogsMachine();
   assert.deepEqual(committed(machine, 'a'), []);
   assert.deepEqual(commit(machine, ['a', 5], ['b', 0]), { kind: 'done' });
@@ -56,7 +56,7 @@ test('a committed offset never moves back, and stands for its own key', () => {
   ]);
 });
 
-test('a poll is limited in messages, which are shared out among the keys', () => {
+test('a poll shares its message limit among the requested keys', () => {
   const machine = new LogsMachine();
   for (let count = 0; count < 2 * maxPolledMessages; count++) send(machine, 'long', count);
   for (const message of [1, 2, 3]) send(machine, 'short', message);
@@ -66,7 +66,7 @@ test('a poll is limited in messages, which are shared out among the keys', () =>
   assert.deepEqual(long?.messages.slice(0, 3), [0, 1, 2]);
 });
 
-test('a poll is limited in size, but always gives something', () => {
+test('a poll is limited in size, but returns at least one message', () => {
   const machine = new LogsMachine();
   const third = 'x'.repeat(maxPolledLength / 3);
   for (let count = 0; count < 4; count++) send(machine, 'a', third);
@@ -77,7 +77,7 @@ test('a poll is limited in size, but always gives something', () => {
   assert.equal(poll(machine, ['b', 1])[0]?.messages.length, 1);
 });
 
-test('a poll of many logs takes time that grows with what is asked and given, not with both', async () => {
+test('the cost of a poll grows with the sum of keys and messages, not their product', async () => {
   const machine = new LogsMachine();
   for (let count = 0; count < maxPolledMessages; count++) send(machine, 'a', count);
   const ended = Array.from({ length: 200_000 }, (_, count): KeyOffset => [`ended ${count}`, 0]);
@@ -86,11 +86,11 @@ test('a poll of many logs takes time that grows with what is asked and given, no
     assert.ok(result.kind === 'messages');
     assert.equal(result.polled[0]?.messages.length, maxPolledMessages);
   });
-  // A search of all logs for each message costs some 80 works.
+  // Scanning all logs for each message would cost about 80 times the reference workload.
   assert.ok(works < 20, `${works} works`);
 });
 
-test('a snapshot is of its moment, while logs grow; a restored machine goes on by itself', () => {
+test('a LogsMachine snapshot is unaffected by later sends, and a restored machine is independent', () => {
   const machine = new LogsMachine();
   send(machine, 'a', 1);
   commit(machine, ['a', 0]);

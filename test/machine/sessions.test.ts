@@ -7,7 +7,7 @@ import { type SessionLimits, SessionMachine } from '../../src/machine/sessions.t
 import { createRandom, nextFraction, nextInteger } from '../../src/raft/index.ts';
 import { Sum } from '../replica/world.ts';
 
-/** Counts how often it was asked to add something. */
+/** Counts the commands that it applies. */
 class CountingSum extends Sum {
   applied = 0;
 
@@ -53,7 +53,7 @@ const applied = (result: number) => ({ kind: 'applied', result }) as const;
 const forgotten = { kind: 'forgotten' } as const;
 const expired = { kind: 'sessionExpired' } as const;
 
-test('a command that is repeated takes effect once, and has the result of the first', () => {
+test('a duplicate session command takes effect once and returns the first result', () => {
   const machine = new Sums();
   const session = machine.open('n1');
   assert.deepEqual(machine.add(session, 1, 1, 5), applied(5));
@@ -63,7 +63,7 @@ test('a command that is repeated takes effect once, and has the result of the fi
   assert.equal(machine.repeatedCommands, 1);
 });
 
-test('commands may come in any order', () => {
+test('a session accepts commands in any sequence order', () => {
   const machine = new Sums();
   const session = machine.open('n1');
   assert.deepEqual(machine.add(session, 3), applied(1));
@@ -72,14 +72,14 @@ test('commands may come in any order', () => {
   assert.equal(machine.sum.total, 2);
 });
 
-test('the same number in two sessions is two commands, also of one node', () => {
+test('equal sequence numbers in different sessions are distinct commands, even from one node', () => {
   const machine = new Sums();
   const [first, other, second] = [machine.open('n1'), machine.open('n2'), machine.open('n1', 2)];
   for (const session of [first, other, second]) machine.add(session, 1);
   assert.equal(machine.sum.total, 3);
 });
 
-test('results are forgotten when their owner does not wait for them, and not before', () => {
+test('a cached result is dropped only when the session owner no longer waits for it', () => {
   const machine = new Sums();
   const session = machine.open('n1');
   for (const sequence of [1, 2, 3]) machine.add(session, sequence);
@@ -90,16 +90,16 @@ test('results are forgotten when their owner does not wait for them, and not bef
   assert.equal(machine.sum.applied, 4);
 });
 
-test('a number that was skipped is refused once the owner does not wait for it', () => {
+test('a skipped sequence number is rejected once firstOpen has passed it', () => {
   const machine = new Sums();
   const session = machine.open('n1');
   machine.add(session, 5, 5);
   assert.deepEqual(machine.add(session, 4, 1), forgotten);
-  // However far a number jumps, it takes no longer.
+  // A large jump in the sequence number takes no extra time.
   assert.deepEqual(machine.add(session, 2 ** 52, 2 ** 52), applied(2));
 });
 
-test('a session that was never opened, or has ended, is told from one that is open', () => {
+test('a command in an unknown or evicted session returns sessionExpired', () => {
   const machine = new Sums();
   assert.deepEqual(machine.add(1, 1), expired);
   assert.equal(machine.open('n1'), 1);
@@ -107,7 +107,7 @@ test('a session that was never opened, or has ended, is told from one that is op
   assert.deepEqual(machine.add(1, 1), applied(1));
 });
 
-test('of a node the two sessions that were used last stay, so a late opening does no harm', () => {
+test('each node keeps two sessions, so a delayed openSession does not evict the active one', () => {
   const machine = new Sums();
   const [first, used] = [machine.open('n1', 1), machine.open('n1', 2)];
   machine.add(used, 1);
@@ -121,7 +121,7 @@ test('of a node the two sessions that were used last stay, so a late opening doe
   assert.equal(machine.sessionCount, 2);
 });
 
-test('beyond the limit the session goes that was used the longest time ago', () => {
+test('exceeding maxSessions evicts the least recently used session', () => {
   const machine = new Sums({ maxSessions: 3 });
   const [a, b, c] = ['n1', 'n2', 'n3'].map((node) => machine.open(node));
   assert.ok(a !== undefined && b !== undefined && c !== undefined);
@@ -137,7 +137,7 @@ test('beyond the limit the session goes that was used the longest time ago', () 
   assert.equal(machine.sessionCount, 3);
 });
 
-test('beyond the limit of a session the oldest results go, and are not done again', () => {
+test('exceeding maxResults drops the oldest results, and their commands are not applied again', () => {
   const machine = new Sums({ maxResults: 2 });
   const session = machine.open('n1');
   for (const sequence of [1, 2, 3]) machine.add(session, sequence);
@@ -147,8 +147,8 @@ test('beyond the limit of a session the oldest results go, and are not done agai
   assert.equal(machine.sum.applied, 3);
 });
 
-test('beyond the limit of bytes the oldest results go, of whatever session', () => {
-  // Each result weighs 100 bytes with what it takes to remember it.
+test('exceeding maxResultBytes drops the oldest results across all sessions', () => {
+  // Each result counts as 100 bytes, including the overhead.
   const machine = new Sums({ maxResultBytes: 300 });
   const [a, b] = [machine.open('n1'), machine.open('n2')];
   machine.add(b, 1);
@@ -164,7 +164,7 @@ test('beyond the limit of bytes the oldest results go, of whatever session', () 
   assert.deepEqual(machine.add(a, 3), applied(5));
 });
 
-test('a session that ends gives its bytes back', () => {
+test('evicting a session frees its share of maxResultBytes', () => {
   const machine = new Sums({ maxResultBytes: 300, maxSessions: 1 });
   const a = machine.open('n1');
   for (const sequence of [1, 2, 3]) machine.add(a, sequence);
@@ -173,7 +173,7 @@ test('a session that ends gives its bytes back', () => {
   assert.deepEqual(machine.add(b, 1), applied(4));
 });
 
-test('a snapshot carries sessions, numbers and results', () => {
+test('a snapshot preserves sessions, sequence numbers and cached results', () => {
   const machine = new Sums();
   const [a, b] = [machine.open('n1'), machine.open('\u{FEFF}nü')];
   for (const sequence of [1, 2, 3, 300]) machine.add(a, sequence, Math.min(sequence, 2));
@@ -189,7 +189,7 @@ test('a snapshot carries sessions, numbers and results', () => {
   assert.equal(copy.open('n3'), 3, 'an id is not used again');
 });
 
-test('a snapshot does not change when the machine does', () => {
+test('a SessionMachine snapshot is unaffected by later commands', () => {
   const machine = new Sums();
   const session = machine.open('n1');
   machine.add(session, 1);
@@ -200,20 +200,20 @@ test('a snapshot does not change when the machine does', () => {
   assert.deepEqual(snapshot, before);
 });
 
-test('a snapshot of a machine without sessions, or half of one, is refused with a reason', () => {
+test('SessionMachine rejects a truncated snapshot, and one from a machine without sessions', () => {
   const machine = new Sums();
   machine.add(machine.open('n1'), 1);
   const snapshot = machine.snapshot();
   const copy = new Sums();
   assert.throws(() => copy.restore(new TextEncoder().encode('["k","v"]')), /without sessions/);
   assert.throws(() => copy.restore(new Uint8Array()), /without sessions/);
-  assert.throws(() => copy.restore(snapshot.subarray(0, 12)), /ends in the middle/);
+  assert.throws(() => copy.restore(snapshot.subarray(0, 12)), /is truncated/);
   const tooLong = Uint8Array.from([...snapshot.subarray(0, 9), ...new Array(10).fill(255)]);
   assert.throws(() => copy.restore(tooLong), /too long/);
   assert.deepEqual(copy.snapshot(), new Sums().snapshot(), 'and nothing is changed');
 });
 
-test('results of the key-value machine weigh what they carry', () => {
+test('the size of a key-value result reflects the value that it contains', () => {
   const weigh = (result: KeyValueResult): number => sizeOfKeyValueResult(result);
   assert.equal(weigh({ kind: 'written' }), 0);
   assert.ok(weigh({ kind: 'mismatch', actual: 'x'.repeat(1000) }) >= 1000);
@@ -226,7 +226,7 @@ interface Kept {
   readonly result: number;
 }
 
-/** Sessions as one would write them down without a thought of cost. */
+/** A simple, inefficient reference model of sessions. */
 class NaiveSums {
   readonly #limits: SessionLimits;
   #sessions: { id: number; node: string; usedAt: number; floor: number }[] = [];
@@ -295,7 +295,7 @@ class NaiveSums {
   }
 }
 
-test('whatever comes, it does what a naive account says, on every copy, through snapshots', async () => {
+test('SessionMachine matches a reference model under random commands and snapshot restores', async () => {
   const seen = new Map<string, number>();
   for (let seed = 1; seed <= 300; seed++) {
     const random = createRandom(seed);
@@ -326,7 +326,7 @@ test('whatever comes, it does what a naive account says, on every copy, through 
       if (nextFraction(random) < 0.9) continue;
       const snapshot = machine.snapshot();
       assert.deepEqual(copy.snapshot(), snapshot, `seed ${seed}, step ${step}: equal copies`);
-      // What is restored has a past of its own, which must not show.
+      // The restored machine has earlier state, which the restore must replace completely.
       if (nextFraction(random) < 0.5) copy = new Sums(limits, new SteppingSum());
       for (let more = integer(12); more > 0; more--) {
         if (nextFraction(random) < 0.3) copy.open(`n${integer(9)}`);

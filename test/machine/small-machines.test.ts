@@ -8,7 +8,7 @@ import { type Json, parseJson, stringifyJson } from '../../src/machine/json.ts';
 import { SetMachine } from '../../src/machine/set.ts';
 import { UniqueIdsMachine } from '../../src/machine/unique-ids.ts';
 
-test('a set has each element once, as it first came, in the order in which they came', () => {
+test('SetMachine keeps the first copy of each element, in insertion order', () => {
   const machine = new SetMachine();
   for (const text of ['3', '"3"', '1', '3.0', '{"a":1,"b":2}', '{"b":2,"a":1}', 'null', '[]']) {
     machine.apply({ kind: 'add', element: parseJson(text) });
@@ -18,7 +18,7 @@ test('a set has each element once, as it first came, in the order in which they 
   assert.equal(stringifyJson(elements), '[3,"3",1,{"a":1,"b":2},null,[]]');
 });
 
-test('what a set was does not change afterwards, in an answer or a snapshot', () => {
+test('SetMachine query results and snapshots are unaffected by later additions', () => {
   const machine = new SetMachine();
   machine.apply({ kind: 'add', element: 1 });
   const [answer, snapshot] = [machine.query({ kind: 'read' }), machine.snapshot()];
@@ -27,19 +27,19 @@ test('what a set was does not change afterwards, in an answer or a snapshot', ()
   assert.deepEqual(snapshot, [1]);
 });
 
-test('to add to a set says nothing of the set, however large it is', () => {
+test('the result of adding to a SetMachine does not contain the set', () => {
   const machine = new SetMachine();
   const results = [1, 1, 2].map((element) => machine.apply({ kind: 'add', element }));
   assert.deepEqual(results, Array(3).fill({ kind: 'added' }));
 });
 
-test('a counter is the sum of what was added', () => {
+test('CounterMachine returns the sum of all deltas', () => {
   const machine = new CounterMachine();
   for (const delta of [5, -7, 0]) machine.apply({ kind: 'add', delta });
   assert.deepEqual(machine.query({ kind: 'read' }), { kind: 'value', value: -2 });
 });
 
-test('a counter refuses what it could not count exactly, and goes on', () => {
+test('CounterMachine rejects an addition beyond the safe integer range and stays usable', () => {
   const { MAX_SAFE_INTEGER: most, MIN_SAFE_INTEGER: least } = Number;
   for (const [limit, one] of [
     [most, 1],
@@ -54,7 +54,7 @@ test('a counter refuses what it could not count exactly, and goes on', () => {
   }
 });
 
-test('no id is given out twice, by a machine or by one that takes over from it', () => {
+test('UniqueIdsMachine never repeats an ID, even after a restore', () => {
   const machine = new UniqueIdsMachine();
   const before = [1, 2].map(() => machine.apply({ kind: 'generate' }));
   const successor = new UniqueIdsMachine();
@@ -62,7 +62,7 @@ test('no id is given out twice, by a machine or by one that takes over from it',
   assert.deepEqual([...before, successor.apply({ kind: 'generate' })], [1, 2, 3]);
 });
 
-test('an echo answers by the question, and knows no commands', () => {
+test('EchoMachine returns each query unchanged and rejects commands', () => {
   const question: Json = { a: [null] };
   assert.equal(new EchoMachine().query(question), question);
   assert.throws(() => echoKit.parseCommand({ kind: 'anything' }), TypeError);

@@ -1,4 +1,4 @@
-/** Snapshots in parts of any size are the same as whole ones. */
+/** Chunked snapshots are equivalent to whole ones, for any chunk size. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -10,7 +10,7 @@ import { keyValueSnapshotFormat } from '../../src/machine/key-value-wire.ts';
 import type { Assembler, StateMachine } from '../../src/machine/machine.ts';
 import type { SessionMachine } from '../../src/machine/sessions.ts';
 
-/** Keeps bytes, and what it was asked for. */
+/** Stores bytes, and records the calls that it receives. */
 class Journal implements StateMachine<Uint8Array, null, number, Uint8Array> {
   bytes: Uint8Array = new Uint8Array(0);
   readonly asked: string[] = [];
@@ -31,7 +31,7 @@ class Journal implements StateMachine<Uint8Array, null, number, Uint8Array> {
 }
 
 class JournalInParts extends Journal {
-  /** A generator: it looks at the state only when the first part is asked for. */
+  /** As a generator, it reads the state only when the first chunk is requested. */
   *snapshotParts(): Iterable<Uint8Array> {
     const { bytes } = this;
     for (let at = 0; at < bytes.length; at += 5) yield bytes.subarray(at, at + 5);
@@ -77,7 +77,7 @@ function restore(
 
 const partSizes = [1, 2, 7, 9, 64, 1000, 1_000_000];
 
-test('a machine in sessions gets its own part of a snapshot, wherever that is cut', () => {
+test('SessionMachine restores the wrapped machine correctly for any chunk size', () => {
   for (const Machine of [Journal, JournalInParts]) {
     const machine = inSessions(new Machine(), bytesFormat);
     write(machine, Buffer.from('a line\n'));
@@ -95,7 +95,7 @@ test('a machine in sessions gets its own part of a snapshot, wherever that is cu
   }
 });
 
-test('a snapshot in parts is of the state as it was when it was asked for', () => {
+test('a chunked snapshot reflects the state at the time it was requested', () => {
   const machine = inSessions(new JournalInParts(), bytesFormat);
   write(machine, Buffer.from('before '));
   const snapshot = Buffer.from(machine.snapshot());
@@ -104,7 +104,7 @@ test('a snapshot in parts is of the state as it was when it was asked for', () =
   assert.deepEqual(Buffer.concat([...parts]), snapshot);
 });
 
-test('a snapshot of lines is read wherever it is cut, in the middle of a character too', () => {
+test('linesFormat decodes chunks split anywhere, even inside a UTF-8 character', () => {
   const machine = new EncodedSnapshots(new KeyValueMachine(), keyValueSnapshotFormat);
   for (const key of ['ž', 'a\nb', '', '\ufeff', '😀'])
     machine.apply({ kind: 'write', key, value: key });
@@ -119,7 +119,7 @@ test('a snapshot of lines is read wherever it is cut, in the middle of a charact
   assert.deepEqual(machine.snapshot(), empty.snapshot());
 });
 
-test('parts of something else are refused as the whole is', () => {
+test('a chunked restore rejects invalid data, as a whole restore does', () => {
   const machine = (): SessionMachine<Uint8Array, never, number> =>
     inSessions(new JournalInParts(), bytesFormat);
   const used = machine();
@@ -127,7 +127,7 @@ test('parts of something else are refused as the whole is', () => {
   const cut = used.snapshot().subarray(0, 40);
   for (const partBytes of partSizes) {
     assert.throws(() => restore(machine(), Buffer.from('something else'), partBytes), /sessions1/);
-    assert.throws(() => restore(machine(), cut, partBytes), /ends in the middle/);
+    assert.throws(() => restore(machine(), cut, partBytes), /is truncated/);
     assert.throws(() => restore(machine(), new Uint8Array(0), partBytes), /sessions1/);
   }
 });

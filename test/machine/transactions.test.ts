@@ -14,14 +14,14 @@ const append = (key: Json, value: Json): MicroOperation => ({ kind: 'append', ke
 const write = (key: Json, value: Json): MicroOperation => ({ kind: 'write', key, value });
 const committed = (...reads: Json[]): TransactionResult => ({ kind: 'committed', reads });
 
-test('a key that does not exist reads null, and an append begins its list', () => {
+test('a missing key reads as null, and an append creates its list', () => {
   const machine = new TransactionsMachine();
   assert.deepEqual(machine.query([read('k')]), committed(null));
   assert.deepEqual(machine.apply([append('k', 1)]), committed());
   assert.deepEqual(machine.query([read('k')]), committed([1]));
 });
 
-test('a transaction sees what it has done itself, step by step', () => {
+test('a transaction reads its own earlier writes', () => {
   const machine = new TransactionsMachine();
   machine.apply([append(1, 8)]);
   const result = machine.apply([
@@ -40,7 +40,7 @@ test('a transaction sees what it has done itself, step by step', () => {
   );
 });
 
-test('what was read does not change afterwards', () => {
+test('read results are unaffected by later transactions', () => {
   const machine = new TransactionsMachine();
   machine.apply([append('k', 1)]);
   const before = machine.query([read('k')]);
@@ -48,7 +48,7 @@ test('what was read does not change afterwards', () => {
   assert.deepEqual(before, committed([1]));
 });
 
-test('a transaction that is aborted has changed nothing, whatever it did before', () => {
+test('an aborted transaction discards all of its writes', () => {
   const machine = new TransactionsMachine();
   machine.apply([append('list', 1), write('value', 5)]);
   const aborted: TransactionResult = { kind: 'aborted', reason: 'notAList' };
@@ -60,7 +60,7 @@ test('a transaction that is aborted has changed nothing, whatever it did before'
   assert.deepEqual(machine.query([read('list')]), committed([1, 3]), 'nothing of it comes back');
 });
 
-test('a list that was written can be appended to, and what was written stays as it was', () => {
+test('appending to a written list does not mutate the original value', () => {
   const machine = new TransactionsMachine();
   const value: Json = [1, 2];
   machine.apply([write('k', value), append('k', 3)]);
@@ -68,7 +68,7 @@ test('a list that was written can be appended to, and what was written stays as 
   assert.deepEqual(value, [1, 2]);
 });
 
-test('reads that are too large for one answer abort the transaction, on the way as at the end', () => {
+test('reads beyond maxReadBytes abort a transaction, in both query and apply', () => {
   const machine = new TransactionsMachine();
   const large = 'x'.repeat(maxReadBytes / 8);
   machine.apply([append('k', large), append('k', large), append('k', large)]);
@@ -79,7 +79,7 @@ test('reads that are too large for one answer abort the transaction, on the way 
   assert.deepEqual(machine.query([read('other')]), committed(null));
 });
 
-test('what could not be read any more is not written', () => {
+test('a write or append that would make a value too large to read aborts its transaction', () => {
   const machine = new TransactionsMachine();
   const third = 'x'.repeat(maxReadBytes / 6);
   const tooLarge: TransactionResult = { kind: 'aborted', reason: 'tooLarge' };
@@ -89,7 +89,7 @@ test('what could not be read any more is not written', () => {
   assert.deepEqual(machine.query([read('v'), read('k')]), committed(null, [third, third]));
 });
 
-test('what the reads may weigh bounds what is remembered of them', () => {
+test('the estimated size of a transaction result covers the JSON size of its reads', () => {
   const machine = new TransactionsMachine();
   const values: Json[] = [1, 'text', null, { a: [1, 2] }, parseJson('1e400')];
   for (const value of values) machine.apply([append('k', value)]);
@@ -98,7 +98,7 @@ test('what the reads may weigh bounds what is remembered of them', () => {
   assert.ok(weight >= JSON.stringify(values.slice(0, 4)).length, `${weight}`);
 });
 
-test('keys of any JSON are told apart', () => {
+test('TransactionsMachine distinguishes keys of all JSON types', () => {
   const machine = new TransactionsMachine();
   const keys = ['1', '"1"', '[1]', 'null', '"null"', '{"a":1}', '"__proto__"'].map((text) =>
     parseJson(text),
@@ -108,7 +108,7 @@ test('keys of any JSON are told apart', () => {
   assert.deepEqual(machine.query([read(parseJson('1.0'))]), committed(0), '1.0 is 1');
 });
 
-test('a snapshot is of its moment, while lists grow; a restored machine goes on by itself', () => {
+test('a transactions snapshot is unaffected by later appends, and a restored machine is independent', () => {
   const machine = new TransactionsMachine();
   machine.apply([append('k', 1), write('v', [5])]);
   const snapshot = machine.snapshot();
@@ -122,10 +122,10 @@ test('a snapshot is of its moment, while lists grow; a restored machine goes on 
   assert.deepEqual(second.query(all), committed([1], [5], null));
 });
 
-test('long lists grow without being copied', () => {
+test('TransactionsMachine appends to long lists without copying them', () => {
   const machine = new TransactionsMachine();
   const appends = Array.from({ length: 100_000 }, (_, position) => append('k', position));
-  // Copies of the whole list would be five thousand million elements.
+  // Copying the list on each append would copy five billion elements.
   assert.deepEqual(machine.apply(appends), committed());
   for (let count = 0; count < 10_000; count++) machine.apply([append('k', count)]);
   const result = machine.query([read('k')]);

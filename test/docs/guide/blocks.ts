@@ -1,6 +1,5 @@
 /**
- * Generated blocks of a chapter: a comment that says what is to stand there, and below it a fenced
- * block of code.
+ * The generated blocks of a chapter. Each is a directive comment, followed by a fenced code block with its output.
  *
  *     <!-- scenario: guided/figure-8-d.txt from "crash n1" to "restart n1" -->
  *     ```text
@@ -12,23 +11,23 @@ import type { Part } from './part.ts';
 import type { Bug } from './scripts.ts';
 
 export interface Block {
-  /** Of the comment, in its file, from 1 on. */
+  /** The 1-based line number of the directive. */
   readonly line: number;
   /** `scenario`, `play`, ... */
   readonly kind: string;
-  /** What follows the kind: `guided/figure-8-d.txt`; empty for none. */
+  /** The directive's argument, such as `guided/figure-8-d.txt`; empty if there is none. */
   readonly subject: string;
   readonly bug: Bug | null;
-  /** What of it is shown, or null for all. */
+  /** The excerpt to show, or null for the whole output. */
   readonly part: Part | null;
-  /** What stands between the fences now. */
+  /** The current contents of the fenced block. */
   readonly lines: readonly string[];
 }
 
-/** What is written in a chapter cannot be carried out. */
+/** A directive in a chapter is invalid or has failed. */
 export class GuideFault extends Error {}
 
-/** The text of a chapter: as it stands, or a block of it. */
+/** A piece of a chapter: literal text or a generated block. */
 type Piece =
   | { readonly kind: 'text'; readonly lines: readonly string[] }
   | {
@@ -44,7 +43,7 @@ const form =
 /**
  * The chapter with all its blocks regenerated.
  *
- * @param make gives the lines of a block; blocks are made in their order
+ * @param make generates the lines of a block; it is called for the blocks in order
  * @throws GuideFault naming file and line.
  */
 export async function renewBlocks(
@@ -69,7 +68,7 @@ export async function renewBlocks(
   return lines.join('\n');
 }
 
-/** @throws GuideFault when a comment is no instruction, or nothing stands below it. */
+/** @throws GuideError when a comment is not a valid directive, or no fenced block follows it. */
 export function blocksOf(path: string, text: string): readonly Block[] {
   return pieces(path, text).flatMap((piece) => (piece.kind === 'block' ? [piece.block] : []));
 }
@@ -98,7 +97,7 @@ function pieces(path: string, text: string): readonly Piece[] {
 
 function parseComment(place: string, row: string): Omit<Block, 'line' | 'lines'> {
   const [, kind, subject = '', exhibit, unjudged, from, to] = form.exec(row) ?? [];
-  if (kind === undefined) throw new GuideFault(`${place}: no instruction of the guide: ${row}`);
+  if (kind === undefined) throw new GuideFault(`${place}: invalid guide directive: ${row}`);
   return {
     kind,
     subject,

@@ -10,13 +10,13 @@ const pages = readGuide();
 const guide = pages.filter(({ path }) => /\/(README|\d\d-)/.test(path));
 
 for (const chapter of guide) {
-  test(`${chapter.path}: its form`, () => {
+  test(`${chapter.path} has the standard structure`, () => {
     assert.deepEqual(faultsOfForm(chapter, guide), []);
   });
 }
 
 for (const chapter of pages) {
-  test(`${chapter.path}: links, files and names`, () => {
+  test(`${chapter.path} refers only to links, files and names that exist`, () => {
     assert.deepEqual(brokenReferences(chapter), []);
   });
 }

@@ -1,4 +1,4 @@
-/** Commands of the shell, as a reader types them at the root of the repository, and what they print. */
+/** Runs shell commands as a reader would from the repository root, and captures their output. */
 
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { hangMs, repositoryFile } from '../../support/process.ts';
 
-/** A directory that looks like the repository's; what is written to it is gone when it is closed. */
+/** A temporary directory that mirrors the repository. Files written to it are deleted on close. */
 export class Shell {
   readonly #directory: string = mkdtempSync(join(tmpdir(), 'guide-'));
 
@@ -15,7 +15,7 @@ export class Shell {
     for (const name of names) symlinkSync(repositoryFile(name), join(this.#directory, name));
   }
 
-  /** Lines of `$ COMMAND`, each with what it prints, to stderr as well. */
+  /** Runs each `$ COMMAND` line, and returns it followed by its stdout and stderr. */
   run(block: readonly string[]): readonly string[] {
     const commands = block.filter((line) => line.startsWith('$ '));
     if (commands.length === 0) throw new Error('no line begins with "$ "');

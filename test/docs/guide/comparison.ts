@@ -1,4 +1,4 @@
-/** Compares the nets of the museum: defects that only some of them catch. */
+/** Compares the detectors of the mutation tests, by listing the seeded bugs that only some of them catch. */
 
 import { exhibits, listedCount } from '../../search/museum/exhibits/index.ts';
 import { nets } from '../../search/museum/nets/index.ts';
@@ -7,10 +7,10 @@ import { isCaught, readRecord } from '../../search/museum/record.ts';
 const form = /^(\w+(?: or \w+)*), and (?:no other|not (\w+(?: or \w+)*))$/;
 
 /**
- * Below each line, the numbers of the exhibits that it speaks of.
+ * Returns each query line, followed by the numbers of the matching seeded bugs.
  *
  * @param lines such as `rules or stories, and no other`, `specification, and not simulation`
- * @throws Error when a line says something else, or names a net that there is not.
+ * @throws Error when a line is malformed or names an unknown detector.
  */
 export function compare(lines: readonly string[]): readonly string[] {
   return lines
@@ -41,7 +41,7 @@ function parse(line: string): (caught: readonly string[]) => boolean {
 function netsIn(words: string): readonly string[] {
   const names = words.split(' or ');
   for (const name of names) {
-    if (!nets.some((net) => net.name === name)) throw new Error(`there is no net "${name}"`);
+    if (!nets.some((net) => net.name === name)) throw new Error(`unknown detector "${name}"`);
   }
   return names;
 }

@@ -1,4 +1,4 @@
-/** Runs the scenario runner or the command line with one defect of the museum. */
+/** Runs the scenario runner or the command line with one seeded bug. */
 
 import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
@@ -11,7 +11,7 @@ export type Runner = new () => ScenarioRun;
 
 const made = new Map<number, Promise<Runner>>();
 
-/** @throws Error when no scenario runs the file that the exhibit changes. */
+/** @throws Error when no scenario runs the file that the seeded bug changes. */
 export function runnerWith(exhibit: Exhibit): Promise<Runner> {
   const runner = made.get(exhibit.number) ?? makeRunner(exhibit);
   made.set(exhibit.number, runner);

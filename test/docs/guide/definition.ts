@@ -12,13 +12,13 @@ export function definitionOf(file: string, name: string): readonly string[] {
   return findDefinition(readFileSync(repositoryFile(file), 'utf8').split('\n'), name);
 }
 
-/** Lines as the formatter leaves them: what ends a definition stands below its beginning. */
+/** Assumes formatted source, in which a definition's closing line is indented like its first line. */
 export function findDefinition(lines: readonly string[], name: string): readonly string[] {
   const beginning = new RegExp(
     `^( *)(export )?(async )?(function|const|class|interface|type) ${name}\\b|^( {2})(static )?(async )?${name}[(<]`,
   );
   const start = lines.findIndex((line) => beginning.test(line));
-  if (start < 0) throw new Error(`nothing of the name ${name} is defined there`);
+  if (start < 0) throw new Error(`no definition of ${name} found`);
   const [, outside, , , , inside] = beginning.exec(lines[start] ?? '') ?? [];
   const margin = outside ?? inside ?? '';
   const end = endOf(lines, start, margin);
@@ -32,7 +32,7 @@ function endOf(lines: readonly string[], start: number, margin: string): number 
     const blank = lines.indexOf('', start);
     return (blank < 0 ? lines.length : blank) - 1;
   }
-  // Not `}: Options): void {`, which ends what is handed in.
+  // Skips `}: Options): void {`, which closes the parameter list.
   const closes = new RegExp(`^${margin}[}\\]].*[^{]$|^${margin}[}\\]]$`);
   return lines.findIndex((line, at) => at > start && closes.test(line));
 }

@@ -1,4 +1,4 @@
-/** Exhibits of the museum, as chapters show them. */
+/** Renders seeded bugs for the chapters. */
 
 import { readFileSync } from 'node:fs';
 import type { Exhibit } from '../../search/museum/exhibit.ts';
@@ -9,7 +9,7 @@ import { isCaught, readRecord } from '../../search/museum/record.ts';
 import { repositoryFile } from '../../support/process.ts';
 import { wrap } from './wrap.ts';
 
-/** What stands at the margin and has a name. */
+/** Matches a named top-level definition. */
 const definition = /^(?:export )?(?:async )?(?:function|const|class|interface|type) (\w+)/gm;
 
 /** @throws Error when there is no such exhibit. */
@@ -19,7 +19,7 @@ export function exhibitOf(number: number): Exhibit {
   return exhibit;
 }
 
-/** The lines that the exhibit changes, and in which definition they stand. */
+/** The diff of a seeded bug, with the name of the enclosing definition. */
 export function diffOf({ file, find, replace }: Exhibit): readonly string[] {
   const text = readFileSync(repositoryFile(`src/${file}`), 'utf8');
   const at = text.indexOf(find);
@@ -37,7 +37,7 @@ export function diffOf({ file, find, replace }: Exhibit): readonly string[] {
   ];
 }
 
-/** What both begin and end with stands once. */
+/** Marks lines as removed or added. The common prefix and suffix appear once, as context. */
 function marked(was: readonly string[], is: readonly string[]): readonly [string, string][] {
   const shorter = Math.min(was.length, is.length);
   let first = 0;
@@ -54,12 +54,12 @@ function marked(was: readonly string[], is: readonly string[]): readonly [string
   ];
 }
 
-/** Without those that are empty. */
+/** The non-empty lines of a string. */
 function linesOf(text: string): readonly string[] {
   return text.split('\n').filter((line) => line.trim() !== '');
 }
 
-/** Which nets have caught the exhibit, and by what, as in test/search/museum/README.md; then those that have not. */
+/** Lists the detectors that catch a seeded bug, each with the failing test, and then those that miss it. */
 export function catchesOf(exhibit: Exhibit): readonly string[] {
   const findings = readRecord()[exhibit.number] ?? {};
   const caught: string[] = [];

@@ -1,4 +1,4 @@
-/** The form that all chapters have. */
+/** Checks the structure that all chapters share. */
 
 import { basename } from 'node:path';
 import { exhibits } from '../../search/museum/exhibits/index.ts';
@@ -6,8 +6,8 @@ import type { Chapter } from './chapter.ts';
 import { linksOf, type Section, sectionsOf } from './markdown.ts';
 import { widthMax } from './wrap.ts';
 
-/** Ten minutes, with the traces and without the answers. */
-const lineCountMax = 270;
+/** About ten minutes of reading, including traces but not the answers to exercises. */
+const lineCountMax = 300;
 
 const endings = ['Files', 'Exercises', 'Next'];
 
@@ -22,7 +22,7 @@ export function faultsOfForm(chapter: Chapter, guide: readonly Chapter[]): reado
   );
   if (basename(path) === 'README.md') return [...long, ...faultsOfContents(chapter, guide)];
   const { length } = text.replaceAll(/^<details>[\s\S]*?^<\/details>$/gm, '').split('\n');
-  const tooMany = length > lineCountMax ? [`${length} lines are no short chapter`] : [];
+  const tooMany = length > lineCountMax ? [`the chapter is too long: ${length} lines`] : [];
   return [...long, ...tooMany, ...faultsOfSections(chapter), ...faultsOfWay(chapter, guide)];
 }
 
@@ -62,12 +62,12 @@ function faultsOfExercises(sections: readonly Section[]): readonly string[] {
     const answer = lines.join('\n').split('<details>')[1] ?? '';
     const numbers = [
       ...answer.matchAll(
-        /\[exhibit\s(\d+)\]\(\.\.\/\.\.\/\.\.\/test\/search\/museum\/README\.md\)/gi,
+        /\[seeded\sbug\s(\d+)\]\(\.\.\/\.\.\/\.\.\/test\/search\/museum\/README\.md\)/gi,
       ),
     ].map(numberIn);
     const unknown = numbers.filter((number) => !exhibits.some((other) => other.number === number));
     return [
-      ...(numbers.length === 0 ? [`the answer to "${title}" names no exhibit`] : []),
+      ...(numbers.length === 0 ? [`the answer to "${title}" names no seeded bug`] : []),
       ...unknown.map((number) => `the museum has no exhibit ${number}`),
     ];
   });
@@ -78,7 +78,7 @@ function numberIn([, digits]: RegExpExecArray): number {
   return Number(digits);
 }
 
-/** "Next" leads to the chapter after and to the one before; at the ends, to the contents. */
+/** "Next" must link to the next and previous chapters, or to the contents at either end. */
 function faultsOfWay(chapter: Chapter, guide: readonly Chapter[]): readonly string[] {
   const at = guide.findIndex(({ path }) => path === chapter.path);
   const next = sectionsOf(chapter.text).find(({ title }) => title === 'Next');

@@ -11,7 +11,7 @@ import { GuideFault } from './blocks.ts';
 import { readGuide } from './chapter.ts';
 import { renew } from './renew.ts';
 
-/** Fails without a stack: what went wrong is in the chapter, not here. */
+/** Fails without a stack trace, because the error is in the chapter rather than in this file. */
 function failWith(message: string): never {
   const error = new Error(message);
   error.stack = message;
@@ -19,7 +19,7 @@ function failWith(message: string): never {
 }
 
 for (const chapter of readGuide()) {
-  test(`${chapter.path}: what is generated is current`, async () => {
+  test(`the generated blocks of ${chapter.path} are up to date`, async () => {
     const renewed = await renew(chapter).catch((error: unknown) => {
       if (!(error instanceof GuideFault)) throw error;
       return failWith(error.message);

@@ -4,11 +4,11 @@ export interface Section {
   /** 1 for the title of the page. */
   readonly depth: number;
   readonly title: string;
-  /** What follows, up to the next heading of any depth. */
+  /** The section's lines, up to the next heading of any level. */
   readonly lines: readonly string[];
 }
 
-/** The page without what stands in fenced blocks. */
+/** The page without its fenced blocks. */
 export function proseOf(text: string): string {
   return text.replaceAll(/^```[\s\S]*?^```$/gm, '');
 }
@@ -23,7 +23,7 @@ export function sectionsOf(text: string): readonly Section[] {
   return sections;
 }
 
-/** The address of a heading within its page, as GitHub makes it. */
+/** The anchor that GitHub generates for a heading. */
 export function anchorOf(title: string): string {
   return title
     .toLowerCase()
@@ -50,7 +50,7 @@ export function linksOf(text: string): readonly Link[] {
   );
 }
 
-/** Of a list: each entry with the lines that belong to it. */
+/** The items of a bullet list, each with its continuation lines. */
 export function bulletsOf(lines: readonly string[]): readonly string[] {
   const bullets: string[] = [];
   for (const line of lines) {

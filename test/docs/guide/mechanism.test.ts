@@ -1,4 +1,4 @@
-/** The generator of the guide's blocks and the checks of its chapters notice errors. */
+/** Tests of the guide's block generator and chapter checks. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -14,14 +14,14 @@ import { brokenReferences } from './references.ts';
 import { renew } from './renew.ts';
 import { fold } from './wrap.ts';
 
-/** A chapter of one block; what it should be is what `make guide` makes of it. */
+/** Runs the generator on a chapter with a single block, and returns that block's new contents. */
 async function made(comment: string, ...lines: readonly string[]): Promise<readonly string[]> {
   const text = [comment, '```text', ...lines, '```', ''].join('\n');
   const renewed = await renew({ path: 'docs/learn/guide/x.md', text });
   return renewed.split('\n').slice(2, -2);
 }
 
-test('a script that is written in a chapter gets its trace, in place of an old one', async () => {
+test('a play block replaces the old trace of its script with a new one', async () => {
   const lines = await made('<!-- play -->', 'cluster n1', 'elect n1', '  what it was', 'logs');
   assert.deepEqual(lines.slice(0, 3), [
     'cluster n1',
@@ -32,14 +32,14 @@ test('a script that is written in a chapter gets its trace, in place of an old o
   assert.deepEqual(await made('<!-- play -->', ...lines), lines);
 });
 
-test('a script goes on where another block has left it', async () => {
+test('a "play: on" block continues the previous script', async () => {
   const text =
     '<!-- play -->\n```text\ncluster n1\n```\n<!-- play: on -->\n```text\nelect n1\n```\n';
   const renewed = await renew({ path: 'docs/learn/guide/x.md', text });
   assert.match(renewed, /on -->\n```text\nelect n1\n {2}n1 is leader of term 1, commit 1\n```\n$/);
 });
 
-test('an expectation that does not hold is a fault, unless a bug is shown', async () => {
+test('a failed expectation in a play block is an error, unless a bug is seeded', async () => {
   const script = ['cluster n1 n2 n3', 'elect n1 by n2', 'expect n1 follower'];
   await assert.rejects(made('<!-- play -->', ...script), /x\.md:1: .*\n.*expect n1 follower/);
   assert.match(
@@ -48,7 +48,7 @@ test('an expectation that does not hold is a fault, unless a bug is shown', asyn
   );
 });
 
-test('a bug shows, and the run ends where it has made the cluster unsafe', async () => {
+test('a scenario block with a seeded bug ends at the first safety violation', async () => {
   const comment = '<!-- scenario: guided/figure-8-d.txt with exhibit 1 from "elect n5" -->';
   assert.deepEqual(await made(comment), [
     'elect n5 by n2 n3 n4',
@@ -56,18 +56,18 @@ test('a bug shows, and the run ends where it has made the cluster unsafe', async
   ]);
 });
 
-test('a bug that no scenario can show is refused', async () => {
+test('runnerWith rejects a seeded bug in a file that scenarios do not run', async () => {
   const exhibit = exhibits.find(({ file }) => file === 'persistence/file-store.ts');
   assert.ok(exhibit !== undefined);
   await assert.rejects(runnerWith(exhibit), /no scenario runs src\/persistence\/file-store\.ts/);
 });
 
-test('commands are run at the root of the repository, and see what those before them wrote', async () => {
+test('a commands block runs in the repository root and keeps files between commands', async () => {
   const lines = await made('<!-- commands -->', '$ ls Makefile > out.txt', '$ cat out.txt', 'old');
   assert.deepEqual(lines, ['$ ls Makefile > out.txt', '$ cat out.txt', 'Makefile']);
 });
 
-test('nets are compared by what they caught of the well-known defects', async () => {
+test('a compare block lists the well-known bugs that the given detectors catch', async () => {
   const lines = await made('<!-- compare -->', 'crashes, and no other', '  1 2 3');
   assert.deepEqual(lines, ['crashes, and no other', '  44']);
   const [, late = ''] = await made('<!-- compare -->', 'exploration, and not simulation');
@@ -76,19 +76,19 @@ test('nets are compared by what they caught of the well-known defects', async ()
     'crashes, and not crashes',
     '  none',
   ]);
-  await assert.rejects(made('<!-- compare -->', 'luck, and no other'), /no net "luck"/);
+  await assert.rejects(made('<!-- compare -->', 'luck, and no other'), /unknown detector "luck"/);
   await assert.rejects(made('<!-- compare -->', 'rules alone'), /"rules alone" is neither/);
 });
 
-test('what is no instruction is refused, with its place', async () => {
+test('an invalid guide directive is rejected with its file and line', async () => {
   assert.throws(() => blocksOf('a.md', 'x\n<!-- note to myself -->'), /a\.md:2/);
   assert.throws(() => blocksOf('a.md', '<!-- play -->\n\n```text\n```'), /a block of code/);
-  await assert.rejects(made('<!-- show: it -->'), /no kind of block "show"/);
+  await assert.rejects(made('<!-- show: it -->'), /unknown block kind "show"/);
   await assert.rejects(made('<!-- exhibit: 9999 -->'), /no exhibit 9999/);
-  await assert.rejects(made('<!-- code: src/raft/log.ts nothing -->'), /nothing of the name/);
+  await assert.rejects(made('<!-- code: src/raft/log.ts nothing -->'), /no definition of nothing/);
 });
 
-test('a part begins with the one line that begins so, and has what is indented below its end', () => {
+test('takePart needs a unique start line and includes the lines indented under the end line', () => {
   const lines = ['a', '  1', 'b', '  2', '    3', 'c', 'b'];
   assert.deepEqual(takePart(lines, { from: 'a', to: 'b' }), ['a', '  1', 'b', '  2', '    3']);
   assert.deepEqual(takePart(lines, { from: '2', to: null }), ['  2', '    3', 'c', 'b']);
@@ -96,7 +96,7 @@ test('a part begins with the one line that begins so, and has what is indented b
   assert.throws(() => takePart(lines, { from: 'c', to: 'a' }), /no line begins with "a"/);
 });
 
-test('a definition is found whole: functions, types, constants, methods', () => {
+test('findDefinition extracts complete functions, types, constants and methods', () => {
   const one = [
     '/** Why. */',
     'export function f(',
@@ -124,7 +124,7 @@ test('a definition is found whole: functions, types, constants, methods', () => 
   assert.equal(definitionOf('src/raft/raft.ts', 'Raft').at(-1), '}');
 });
 
-test('an exhibit is shown as whole lines, with what it leaves as it was', () => {
+test('the diff of a seeded bug shows whole lines, with unchanged context', () => {
   assert.deepEqual(diffOf(exhibitOf(31)), [
     '@@ src/raft/log.ts, isUpToDate @@',
     '- return otherTerm !== ownTerm ? otherTerm > ownTerm : otherIndex >= lastIndex(log);',
@@ -133,7 +133,7 @@ test('an exhibit is shown as whole lines, with what it leaves as it was', () => 
   for (const exhibit of exhibits) assert.ok(diffOf(exhibit).length > 1, exhibit.title);
 });
 
-test('long lines of traces are folded', () => {
+test('long trace lines are wrapped', () => {
   const words = 'word '.repeat(20).trimEnd();
   assert.deepEqual(fold(words), [words]);
   assert.deepEqual(fold(`  ${words} end of it`), [
@@ -158,7 +158,7 @@ See [the log](x.md#files).
 
 <details>
 
-[Exhibit 1](../../../test/search/museum/README.md).
+[Seeded bug 1](../../../test/search/museum/README.md).
 
 </details>
 
@@ -166,7 +166,7 @@ See [the log](x.md#files).
 
 <details>
 
-[Exhibit 2](../../../test/search/museum/README.md).
+[Seeded bug 2](../../../test/search/museum/README.md).
 
 </details>
 
@@ -183,7 +183,7 @@ const formOf = (text: string): readonly string[] => {
   return guide.flatMap((chapter) => faultsOfForm(chapter, guide));
 };
 
-test('a chapter has its form, or it is said what is missing', () => {
+test('the chapter structure check reports each missing element', () => {
   assert.deepEqual(formOf(sound), []);
   const without = (part: string): string => formOf(sound.replace(part, 'x')).join('\n');
   assert.deepEqual(formOf(sound.replace('See [the log](x.md#files).', '')), []);
@@ -192,17 +192,17 @@ test('a chapter has its form, or it is said what is missing', () => {
   assert.match(without('## Files'), /the last sections/);
   assert.match(without('### Two'), /1 exercises/);
   assert.match(
-    without('[Exhibit 2](../../../test/search/museum/README.md)'),
-    /"Two" names no exhibit/,
+    without('[Seeded bug 2](../../../test/search/museum/README.md)'),
+    /"Two" names no seeded bug/,
   );
-  assert.match(without('hibit 1]'), /"One" names no exhibit/);
-  assert.match(formOf(sound.replace('Exhibit 1', 'Exhibit 999')).join(), /no exhibit 999/);
+  assert.match(without('bug 1]'), /"One" names no seeded bug/);
+  assert.match(formOf(sound.replace('Seeded bug 1', 'Seeded bug 999')).join(), /no exhibit 999/);
   assert.match(without('[Contents](README.md)'), /does not lead to README/);
   assert.match(formOf(sound.replace('Title', 'Other')).join(), /of the list is not "1. Other"/);
   assert.match(formOf(`${sound}${'long '.repeat(21)}`).join(), /has 105 characters/);
 });
 
-test('what a chapter refers to is there, or it is said what is not', () => {
+test('the chapter reference check reports broken links, files and names', () => {
   const faults = (text: string): string =>
     brokenReferences({ path: 'docs/learn/guide/README.md', text }).join('\n');
   assert.equal(
@@ -213,7 +213,7 @@ test('what a chapter refers to is there, or it is said what is not', () => {
   );
   assert.equal(faults('[a](../theatre/index.html#scenario=guided%2Felection.txt)'), '');
   assert.match(faults('[a](nothing.md)'), /nothing\.md, which is not there/);
-  assert.match(faults('[a](../../../test/scenarios/rules.md#nothing)'), /no heading is so/);
+  assert.match(faults('[a](../../../test/scenarios/rules.md#nothing)'), /no such heading exists/);
   assert.match(faults('[a](../theatre/index.html#scenario=nothing.txt)'), /no scenario of/);
   assert.match(faults('see `src/raft/nothing.ts`'), /src\/raft\/nothing\.ts is named/);
   assert.match(faults('dist/test/nothing.js'), /test\/nothing\.js is named/);

@@ -1,13 +1,13 @@
-/** Selects a part of a text by the beginnings of its first and its last line. */
+/** Selects an excerpt by the prefixes of its first and last lines. */
 
 export interface Part {
-  /** Null: from the beginning on. One line only begins so. */
+  /** The prefix of the first line, which must be unique; null to start at the beginning. */
   readonly from: string | null;
-  /** Null: to the end. The first line from there on that begins so. */
+  /** The prefix of the last line (the first match from the start line on); null to continue to the end. */
   readonly to: string | null;
 }
 
-/** Of lines with what is indented below them: the last line has that with it. */
+/** Returns the excerpt, including any lines indented under its last line. */
 export function takePart(lines: readonly string[], part: Part | null): readonly string[] {
   const { from, to } = part ?? { from: null, to: null };
   const start = from === null ? 0 : lineOf(lines, from);
@@ -28,9 +28,7 @@ function lineOf(lines: readonly string[], beginning: string): number {
   const [first, second] = found;
   if (first === undefined) throw new Error(`no line begins with "${beginning}"`);
   if (second !== undefined) {
-    throw new Error(
-      `${found.length} lines begin with "${beginning}": name one that nothing else begins with`,
-    );
+    throw new Error(`${found.length} lines begin with "${beginning}": use a unique prefix`);
   }
   return first;
 }

@@ -1,5 +1,5 @@
 /**
- * Plays a script on the core, with a bug of the museum in it if one is named:
+ * Runs a script on the core, optionally with a seeded bug:
  *
  *     node dist/test/docs/guide/play.js [--exhibit N [--unjudged]] FILE
  */

@@ -1,19 +1,18 @@
 /**
- * The command line, with a bug of the museum in it:
+ * Runs the CLI with a seeded bug:
  *
  *     node dist/test/docs/guide/raftwright.js --exhibit N COMMAND [flags]
  *
- * What needs other files of the build does not work so: pages, and several seeds at once.
+ * Features that need other build outputs do not work here: HTML pages, and running several seeds in parallel.
  */
 
 import { importWith } from './defect.ts';
 import { exhibitOf } from './exhibits.ts';
 
 const [flag, number, ...args] = process.argv.slice(2);
-if (flag !== '--exhibit')
-  throw new Error('which exhibit? raftwright.js --exhibit N COMMAND [flags]');
+if (flag !== '--exhibit') throw new Error('Usage: raftwright.js --exhibit N COMMAND [flags]');
 const exhibit = exhibitOf(Number(number));
 const module = await importWith(exhibit, 'src/main.ts');
-if (module === null) throw new Error(`src/${exhibit.file} is no part of the command line`);
+if (module === null) throw new Error(`src/${exhibit.file} is not part of the command line`);
 const main = module['main'] as (args: readonly string[]) => Promise<number>;
 process.exitCode = await main(args);

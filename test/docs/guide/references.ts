@@ -21,10 +21,12 @@ function faultOfLink({ path, text }: Chapter, { file, anchor }: Link): readonly 
   if (target.endsWith('.html')) return faultOfPlace(anchor);
   const page = file === '' ? text : readFileSync(repositoryFile(target), 'utf8');
   const anchors = sectionsOf(page).map(({ title }) => anchorOf(title));
-  return anchors.includes(anchor) ? [] : [`a link to ${file}#${anchor}, but no heading is so`];
+  return anchors.includes(anchor)
+    ? []
+    : [`a link to ${file}#${anchor}, but no such heading exists`];
 }
 
-/** In the theatre: the scenario that is played. */
+/** Checks that a link into the theatre page names an existing scenario. */
 function faultOfPlace(fragment: string): readonly string[] {
   const place = parseFragment(fragment);
   if (place === null) return [`the theatre does not know the place #${fragment}`];

@@ -1,4 +1,4 @@
-/** Generates the blocks of a chapter again. `Maker` lists the kinds of blocks. */
+/** Regenerates the blocks of a chapter. `BlockGenerator` lists the kinds of blocks. */
 
 import { readFileSync } from 'node:fs';
 import { scenarioFile } from '../../scenarios/collection.ts';
@@ -27,23 +27,23 @@ export async function renew({ path, text }: Chapter): Promise<string> {
   }
 }
 
-/** What was taken from the middle of a doc comment. */
+/** Strips the leading `*` from an excerpt of a doc comment. */
 function withoutStars(lines: Lines): Lines {
   const isInside = lines.every((line) => line.startsWith('*') && line !== '*/');
   return isInside ? lines.map((line) => line.slice(2)) : lines;
 }
 
-/** Everything a person writes in a script or a list of commands is shown. */
+/** Inline scripts and command lists are their own source, so they cannot be excerpted. */
 function partOf({ kind, part }: Block): Block['part'] {
   if (part !== null && (kind === 'play' || kind === 'commands')) {
-    throw new Error('what is written here is shown as a whole; no part can be taken of it');
+    throw new Error('"from" and "to" cannot be used with inline scripts or commands');
   }
   return part;
 }
 
-/** Blocks of a chapter may go on with what those before them began. */
+/** Generates the blocks of one chapter. It keeps state, because a block may continue an earlier one. */
 class Maker {
-  /** The script so far that is written in the chapter. */
+  /** The chapter's current inline script, up to this block. */
   #script: Lines = [];
   #shell: Shell | null = null;
 
@@ -71,14 +71,15 @@ class Maker {
         return compare(block.lines);
       default:
         throw new Error(
-          `no kind of block "${kind}"; known: scenario play replay code commands exhibit caught compare`,
+          `unknown block kind "${kind}"; known: scenario play replay code commands exhibit caught compare`,
         );
     }
   }
 
   /** `play` starts a new scenario, and `play: on` continues the last one. */
   async #play({ subject, bug, lines }: Block): Promise<Lines> {
-    if (subject !== '' && subject !== 'on') throw new Error(`play: ${subject}? Only "play: on"`);
+    if (subject !== '' && subject !== 'on')
+      throw new Error(`unknown directive "play: ${subject}"; expected "play" or "play: on"`);
     const written = lines.filter((line) => !line.startsWith(' '));
     const before = subject === 'on' ? this.#script : [];
     this.#script = [...before, ...written];
@@ -91,14 +92,14 @@ class Maker {
   }
 }
 
-/** Where the traces of the first lines of a script end. */
+/** The position in the output after the first `count` script lines and their traces. */
 function startOfLast(played: Lines, count: number): number {
   let seen = 0;
   const start = played.findIndex((line) => !line.startsWith(' ') && seen++ === count);
   return start < 0 ? played.length : start;
 }
 
-/** As it is checked in, where another test holds it against the core; or played with a bug. */
+/** Returns the checked-in trace, which another test verifies, or reruns the scenario with a seeded bug. */
 function scenario(path: string, bug: Bug | null): Lines | Promise<Lines> {
   const lines = readFileSync(scenarioFile(path), 'utf8').trimEnd().split('\n');
   return bug === null ? lines : playScript(lines, bug);

@@ -1,27 +1,26 @@
-/** Runs scripts with or without a defect of the museum, and returns them with their traces. */
+/** Runs scripts with or without a seeded bug, and returns them with their traces. */
 
 import { type Played, ScenarioRun } from '../../../src/lab/simulate/scenario/run.ts';
 import { parseScript, type Step } from '../../../src/lab/simulate/scenario/script.ts';
 import { type Runner, runnerWith } from './defect.ts';
 import { exhibitOf } from './exhibits.ts';
 
-/** A bug that is put into the core. */
+/** A bug seeded into the core. */
 export interface Bug {
-  /** Its number in the museum. */
+  /** The number of the seeded bug. */
   readonly exhibit: number;
   /**
-   * Whether every step is judged, so that the run ends where the first rule is broken; otherwise it
-   * goes on to what comes of that.
+   * Whether every step is checked, so that the run ends at the first rule violation. Otherwise it continues and shows
+   * the consequences.
    */
   readonly isJudged: boolean;
 }
 
 /**
- * The lines of a script, each command with its trace. With a bug, an expectation may fail, which is
- * said below it; and what makes a cluster unsafe ends the script.
+ * Runs a script, and returns each command with its trace. With a seeded bug, failed expectations are reported inline,
+ * and a safety violation ends the script.
  *
- * @throws Error when the script cannot be carried out, or something it expects is not so without a
- * bug.
+ * @throws Error when the script is invalid, or an expectation fails without a seeded bug.
  */
 export async function playScript(
   script: readonly string[],
@@ -44,7 +43,7 @@ export async function playScript(
 
 interface Told {
   readonly trace: readonly string[];
-  /** What follows is of no interest. */
+  /** Whether to skip the rest of the script. */
   readonly isOver: boolean;
 }
 
@@ -57,7 +56,7 @@ function playStep(run: ScenarioRun, step: Step, hasBug: boolean): Told {
     throw new Error(`${command}\n  ${(error as Error).message}`, { cause: error });
   }
   const { findings, breach } = played;
-  // How the nodes came to contradict each other was shown before.
+  // The steps that led to the safety violation were already shown.
   const trace = breach?.by === 'safety' ? played.trace.slice(-1) : played.trace;
   const failures = findings
     .filter(({ wanted, actual }) => wanted !== actual)

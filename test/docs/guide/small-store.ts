@@ -11,7 +11,7 @@ import { entry, vote } from '../../persistence/written-store.ts';
 
 const [directory] = process.argv.slice(2);
 if (directory === undefined)
-  throw new Error('where? node dist/test/docs/guide/small-store.js DIRECTORY');
+  throw new Error('Usage: node dist/test/docs/guide/small-store.js DIRECTORY');
 const store = new FileStore({
   disk: nodeDisk(directory),
   node: 'n1',

@@ -2,7 +2,7 @@
 
 export const widthMax = 100;
 
-/** A line that is too long goes on in the next, further in; a comment as a comment. */
+/** Wraps a long line with a deeper indent. The continuation of a comment remains a comment. */
 export function fold(line: string): readonly string[] {
   if (line.length <= widthMax) return [line];
   const [label = ''] = /^ *(# )?/.exec(line) ?? [];
@@ -10,7 +10,7 @@ export function fold(line: string): readonly string[] {
   return rows.map((row, at) => (at > 0 ? row : `${label}${row.trimStart().replace(/^# /, '')}`));
 }
 
-/** The first line begins with the label, the others as far in. */
+/** Wraps text after a label, with a hanging indent of the label's width. */
 export function wrap(text: string, label: string): readonly string[] {
   const lines: string[] = [];
   for (const word of text.split(' ')) {

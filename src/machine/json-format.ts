@@ -1,7 +1,7 @@
 /**
  * Formats for values: as JSON in UTF-8, or as plain bytes.
  *
- * The error messages of `encode` can become replicated state, so they must not change: see json-fault.ts.
+ * The error messages of `encode` can become replicated state, so they must not change: see json-problem.ts.
  */
 
 import { isUint8Array } from '../common/realm.ts';

@@ -48,7 +48,7 @@ export interface ReplicateMode {
   /** The unacknowledged appends, in log order. */
   readonly inflight: InflightAppend[];
   inflightBytes: number;
-  /** How much the window has grown; see `firstWindowBytes`. */
+  /** How much the window has grown; see `initialWindowBytes`. */
   grownBytes: number;
 }
 

@@ -6,7 +6,7 @@
  *
  * Time is divided into *terms*. Each term has at most one *leader*, elected by a majority
  * (elections.ts). Only the leader adds to the log (leadership.ts). It makes the other logs equal to
- * its own (replication.ts on the leader, following.ts on the followers). An entry is committed when
+ * its own (replication.ts on the leader, follower.ts on the followers). An entry is committed when
  * a majority has it on disk (commitment.ts).
  *
  * Committed entries are never lost, because every new leader has them all: a node votes only for a

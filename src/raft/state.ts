@@ -49,7 +49,7 @@ export interface PreCandidate {
   readonly firstRound: number;
   /** The nodes that would vote for this one, itself included. */
   readonly granted: NodeId[];
-  /** Whether the node is probing: asking one voter at a time until one responds. See timing/trials.ts. */
+  /** Whether the node is probing: asking one voter at a time until one responds. See timing/pre-vote-probing.ts. */
   isTrial?: boolean;
   ticksSinceRequest: number;
 }
@@ -305,7 +305,7 @@ export interface RaftState<Command> {
    * timing/backoff.ts.
    */
   campaigns: number;
-  /** The number of pre-vote requests sent since the last timely response; see timing/trials.ts. */
+  /** The number of pre-vote requests sent since the last timely response; see timing/pre-vote-probing.ts. */
   unansweredPreVotes: number;
   /** T, the shortest election timeout, adapted to the network; see timing/adaptive-timeout.ts. */
   electionTicks: number;

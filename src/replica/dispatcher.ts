@@ -32,7 +32,7 @@ import type { ForwardQuestion, ForwardRequest, ForwardResponse } from './transpo
 export interface DispatcherOptions<Command, Query, Result> {
   readonly id: NodeId;
   readonly clock: Clock;
-  /** The node's incarnation number: see raft/life.ts. */
+  /** The node's incarnation number: see raft/incarnation.ts. */
   readonly life: number;
   /** How long a leader has to answer a command before a retry, in milliseconds. */
   readonly patienceMs: () => number;

@@ -26,7 +26,7 @@ export function tickVoteRequests(
 
 /**
  * The interval at which a pre-candidate or candidate retransmits its requests. It is shorter than a round trip only in
- * the first campaign of a small cluster. Pre-vote probes (trials.ts) are half as frequent.
+ * the first campaign of a small cluster. Pre-vote probes (pre-vote-probing.ts) are half as frequent.
  */
 function voteRequestInterval(state: RaftState<unknown>, role: PreCandidate | Candidate): number {
   const { heartbeatTicks } = state.settings;

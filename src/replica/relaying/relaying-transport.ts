@@ -5,9 +5,9 @@
  * Normally a message goes directly to its receiver, and nothing else is sent. When a peer does not
  * answer for much longer than usual, this node *suspects* it and looks for another path:
  *
- * - Clusters of up to seven nodes probe all their links (survey.ts). Within a few network delays, every node
+ * - Clusters of up to seven nodes probe all their links (link-probe.ts). Within a few network delays, every node
  *   knows the shortest path to every other, however many links are broken.
- * - Larger clusters try one relay route after the other (detours.ts).
+ * - Larger clusters try one relay route after the other (relay-routes.ts).
  *
  * The sender writes the path into a message, so the message passes each node at most once.
  */

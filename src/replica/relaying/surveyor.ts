@@ -1,5 +1,5 @@
 /**
- * Schedules link probes (survey.ts) and paces their messages.
+ * Schedules link probes (link-probe.ts) and paces their messages.
  *
  * A probe costs a few messages per link. Therefore only small clusters start probes, probe messages are rate-limited,
  * and the interval between probes backs off while their result does not change.

@@ -12,10 +12,11 @@ const maxCommandDepth = maxJsonDepth - 15;
 /** @throws RpcError when the command is too large, or nested too deeply */
 export function checkedSizeOf(command: unknown): number {
   const bytes = sizeOf(command);
-  if (bytes > maxCommandBytes) throw malformed(`${bytes} bytes are more than ${maxCommandBytes}`);
-  // Each level needs two bytes.
+  if (bytes > maxCommandBytes)
+    throw malformed(`command size of ${bytes} bytes exceeds the limit of ${maxCommandBytes}`);
+  // Each nesting level takes at least two bytes, so small commands can skip the check.
   if (bytes > 2 * maxCommandDepth && isDeeperThan(maxCommandDepth, command as Json)) {
-    throw malformed(`what is to be stored is nested more than ${maxCommandDepth} levels deep`);
+    throw malformed(`the command is nested more than ${maxCommandDepth} levels deep`);
   }
   return bytes;
 }

@@ -9,10 +9,10 @@
 import { cpus } from 'node:os';
 import { type Clock, realClock } from '../replica/index.ts';
 
-/** How long a measurement is used, in milliseconds. */
+/** The sampling interval, in milliseconds. */
 const periodMs = 500;
 
-/** A node with its own clock is simulated, so its load is always 0. */
+/** Returns a function that reads the CPU load. A custom clock implies a simulation, where the load is always 0. */
 export function cpuLoadFor(clock: Clock): () => number {
   return clock === realClock ? measureCpuLoad(clock) : () => 0;
 }

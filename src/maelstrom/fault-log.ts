@@ -1,6 +1,6 @@
-/** Logs lines that could not be handled, up to a limit. */
+/** Logs malformed input lines, up to a limit. */
 
-/** The most faults to log. */
+/** The maximum number of malformed lines to log. */
 const maxLogged = 1000;
 
 export class FaultLog {
@@ -20,7 +20,7 @@ export class FaultLog {
   }
 }
 
-/** The beginning of a text, short enough for a log line. */
+/** Truncates a string to fit in a log line. */
 export function beginning(text: string): string {
   return text.length <= 120 ? text : `${text.slice(0, 120)}…`;
 }

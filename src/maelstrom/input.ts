@@ -2,7 +2,7 @@
  * Reads the bytes of the input stream.
  *
  * Allocating memory for each read and passing it through a stream takes about as long as parsing
- * and answering a request. So a pipe on stdin is read into one buffer that is used again.
+ * and answering a request. So a pipe on stdin is read into one buffer that is reused.
  */
 
 import { fstatSync } from 'node:fs';
@@ -16,7 +16,7 @@ const bufferBytes = 64 * 1024;
  * Calls `onChunk` for each chunk. The chunk is valid only during the call, so copy what you keep.
  *
  * @param input default: the process's stdin, which nothing else may read then
- * @returns the stream that ends or fails
+ * @returns the stream on which to listen for `end` and `error`
  */
 export function readChunks(
   input: Readable | undefined,

@@ -1,4 +1,4 @@
-/** The lin-kv workload on its own; see workloads/lin-kv.ts. */
+/** Types, formats and `serveWorkload` specialized for lin-kv; see workloads/lin-kv.ts. */
 
 import type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
 import type {

@@ -1,4 +1,4 @@
-/** Splits a stream of bytes into lines, whatever the size of the chunks, within limits. */
+/** Splits a byte stream into lines of bounded length, regardless of chunk boundaries. */
 
 import { isAscii, isUtf8 } from 'node:buffer';
 import { JsonTexts } from '../machine/json.ts';
@@ -16,7 +16,7 @@ export type Line =
 
 const newline = 0x0a;
 
-/** How much of a line to keep that is too long, in bytes. */
+/** The number of leading bytes kept from an oversized line. */
 const keptBytes = 1024;
 
 export class LineReader {

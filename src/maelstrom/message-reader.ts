@@ -1,8 +1,8 @@
 /**
- * Reads messages: bytes become lines, lines become values, and values become messages.
+ * Splits the input into lines, parses them as JSON and validates them as messages.
  *
  * All messages of a chunk are parsed before the first one is handled. This is a sixth cheaper than
- * parsing and handling in turns, because it makes better use of the processor's caches.
+ * alternating between parsing and handling, because it makes better use of the CPU caches.
  */
 
 import { type Json, parseJson } from '../machine/json.ts';
@@ -14,12 +14,12 @@ import {
   returnAddress,
 } from './message.ts';
 
-/** A message, or a fault and, if it is known, the address to report it to. */
+/** A valid message, or a parse error with the address to report it to, if known. */
 export type Received =
   | {
       readonly ok: true;
       readonly message: MaelstromMessage;
-      /** The length of the line, including its end. */
+      /** The length of the line, including the newline. */
       readonly bytes: number;
     }
   | {
@@ -83,7 +83,7 @@ function refused(fault: string, text: string, value: Json): Received {
   return { ok: false, fault, text, replyTo: returnAddress(value) };
 }
 
-/** Parses a faulty line only to find its sender, so the limits of `parseJson` do not apply. */
+/** Parses a malformed line only to find its sender, so the limits of `parseJson` do not apply. */
 function tryParse(text: string): Json {
   try {
     return JSON.parse(text);

@@ -8,7 +8,7 @@ import { quoteName } from './quoted-names.ts';
 export interface Body {
   /** The kind of the message. The other fields depend on it. */
   readonly type: string;
-  /** Set when the sender wants an answer. Unique among the sender's messages. */
+  /** Set when the sender expects a reply. Unique among the sender's messages. */
   readonly msg_id?: number;
   /** The `msg_id` of the message that this one answers. */
   readonly in_reply_to?: number;
@@ -26,17 +26,17 @@ export interface MaelstromMessage {
   readonly body: Body;
 }
 
-/** The message as the end of a JSON object, so that the caller can put other members before it. */
+/** Serializes the message as JSON without the opening brace, so that the caller can prepend fields. */
 export function membersOf({ src, dest, body }: MaelstromMessage): string {
   // Half as much work as JSON.stringify for the whole message.
   return `"src":${quoteName(src)},"dest":${quoteName(dest)},"body":${stringifyJson(body)}}`;
 }
 
-/** The address for an answer to a malformed message. */
+/** Where to send the reply to a request, even a malformed one. */
 export interface ReturnAddress {
-  /** The receiver of the answer. */
+  /** The recipient of the reply. */
   readonly to: string;
-  /** The node that was asked. */
+  /** The node that the request was addressed to. */
   readonly from: string;
   readonly msgId: number;
 }
@@ -50,8 +50,8 @@ export type CheckedMessage =
 export function checkMessage(value: Json): CheckedMessage {
   if (!isJsonObject(value)) return wrong('not a JSON object');
   const { id, src, dest, body } = value;
-  if (typeof src !== 'string' || src === '') return wrong('src is not a name');
-  if (typeof dest !== 'string' || dest === '') return wrong('dest is not a name');
+  if (typeof src !== 'string' || src === '') return wrong('src must be a non-empty string');
+  if (typeof dest !== 'string' || dest === '') return wrong('dest must be a non-empty string');
   if (!isJsonObject(body)) return wrong('body is not an object');
   const { type, msg_id, in_reply_to } = body;
   if (typeof type !== 'string' || type === '') return wrong('body has no type');
@@ -71,7 +71,7 @@ function isAbsentOrId(value: Json | undefined): boolean {
   return value === undefined || Number.isSafeInteger(value);
 }
 
-/** The sender of a message, if it can be seen that it waits for an answer. */
+/** Extracts the return address from a possibly malformed message. Null unless it clearly expects a reply. */
 export function returnAddress(value: Json): ReturnAddress | null {
   if (!isJsonObject(value) || !isJsonObject(value['body'])) return null;
   const { src, dest } = value;
@@ -83,17 +83,19 @@ export function returnAddress(value: Json): ReturnAddress | null {
     dest !== '' &&
     typeof msg_id === 'number' &&
     Number.isSafeInteger(msg_id);
-  // Never answer an answer, because two nodes would continue for ever.
+  // Never reply to a reply, because two nodes could then exchange errors forever.
   return isAnswerable && in_reply_to === undefined ? { to: src, from: dest, msgId: msg_id } : null;
 }
 
-/** The names of the cluster's nodes, from `init`. */
+/** Validates and returns the `node_ids` field of `init`. */
 export function checkNodeIds(value: Json | undefined): string[] {
   if (!Array.isArray(value)) throw malformed('node_ids is not an array');
   const nodeIds = value.map((name: Json) => {
-    if (typeof name !== 'string' || name === '') throw malformed('node_ids has what is no name');
+    if (typeof name !== 'string' || name === '')
+      throw malformed('node_ids contains an invalid node ID');
     return name;
   });
-  if (new Set(nodeIds).size !== nodeIds.length) throw malformed('node_ids names a node twice');
+  if (new Set(nodeIds).size !== nodeIds.length)
+    throw malformed('node_ids contains a duplicate node ID');
   return nodeIds;
 }

@@ -17,11 +17,11 @@ import { type Body, checkNodeIds, type MaelstromMessage, type ReturnAddress } fr
 import { MessageReader, type Received } from './message-reader.ts';
 import { lineWriterTo, type MessageSink } from './output.ts';
 
-/** What a handler gets besides the body. */
+/** Request metadata that is passed to a handler along with the body. */
 export interface RequestContext {
   /** The sender of the request. */
   readonly src: string;
-  /** Whether the sender wants an answer. */
+  /** Whether the sender expects a reply. */
   readonly wantsReply: boolean;
   /** Whether the message was sent before `init`. Maelstrom keeps some messages for a node that is down. */
   readonly isOlderThanInit?: boolean;
@@ -57,7 +57,7 @@ export interface NodeObserver {
 
 /** The options of a node. All are optional: by default, a node uses the process's own streams. */
 export interface NodeOptions {
-  /** Default: the process's stdin and stdout. stdout is then protected from other writers. */
+  /** Default: the process's stdin and stdout. Other writes to stdout are then redirected to stderr. */
   readonly input?: Readable;
   readonly output?: Writable;
   /** Receives messages instead of `output`. Pass incoming messages to `receive`. */
@@ -68,11 +68,11 @@ export interface NodeOptions {
   readonly clock?: Clock;
   /** Receives all events, for metrics. */
   readonly observer?: NodeObserver;
-  /** A longer line is refused with error 12. In bytes. */
+  /** The maximum line length, in bytes. A longer line is rejected with error 12. */
   readonly maxLineBytes?: number;
-  /** How long handlers may run after the input has ended, and then their answers; in ms. */
+  /** After the input ends, how long to wait for running handlers, and again for the output to flush, in ms. */
   readonly maxDrainMs?: number;
-  /** Default: random, so that a late answer to a request from before a restart matches nothing. */
+  /** The first `msg_id`. Default: random, so that a late reply from before a restart matches no new request. */
   readonly firstMsgId?: number;
 }
 
@@ -88,7 +88,7 @@ const optionKinds: OptionKinds<NodeOptions> = {
   firstMsgId: 'number',
 };
 
-/** How long to wait for an answer, and how to stop waiting. */
+/** The timeout and abort signal of an RPC. */
 export interface RpcOptions {
   /** Default: 1000. After this time, the call rejects with code 0. */
   readonly timeoutMs?: number;
@@ -113,7 +113,7 @@ interface Identity {
 
 const defaultMaxLineBytes = 12 * 1024 * 1024;
 
-/** The most messages that may wait while the node is being initialized. */
+/** The maximum number of messages queued while the node is initializing. */
 const maxEarlyMessages = 10_000;
 
 /**
@@ -208,7 +208,7 @@ export class MaelstromNode {
   /** Sets the handler for one type of message. Throws when the type has one, or is "init". */
   handle<RequestBody extends Body>(type: string, handler: Handler<RequestBody>): void {
     if (type === 'init') throw new Error('init is answered by the node itself; use onInit');
-    if (this.#handlers.has(type)) throw new Error(`there is a handler for ${type} already`);
+    if (this.#handlers.has(type)) throw new Error(`a handler for ${type} is already registered`);
     this.#handlers.set(type, handler as unknown as Handler);
   }
 
@@ -285,7 +285,7 @@ export class MaelstromNode {
     if (isStdin(input)) process.exit(0);
   }
 
-  /** Resolves when `begin` has finished, or after the time limit. */
+  /** Resolves when `begin` calls `done`, or after `maxDrainMs`. */
   #inTime(begin: (done: () => void) => void): Promise<void> {
     return new Promise((resolve) => {
       const cancel = this.#clock.after(this.#maxDrainMs, resolve);
@@ -296,7 +296,7 @@ export class MaelstromNode {
     });
   }
 
-  /** Handles the message of a line. If the line is faulty, its sender gets an error, if known. */
+  /** Handles a parsed line. If it is malformed, replies with an error, provided that the sender is known. */
   #take(received: Received): void {
     if (received.ok) {
       this.#observer.onLineRead?.(received.message.src, received.bytes);
@@ -354,14 +354,14 @@ export class MaelstromNode {
     try {
       this.#reply(replyTo, await reply);
     } catch (error) {
-      // Also when the reply cannot be written.
+      // This also catches a reply that cannot be serialized.
       this.#replyError(replyTo, this.#asRpcError(error));
     }
     this.#runningHandlers--;
     this.#noteIdle();
   }
 
-  /** Calls `onIdle` if no request is left. If not, the end of the last one does. */
+  /** Calls `onIdle` now if no request is pending, and otherwise when the last one completes. */
   #noteIdle(onIdle = this.#onIdle): void {
     this.#onIdle = onIdle;
     if (this.#runningHandlers === 0 && this.#early.length === 0) onIdle?.();
@@ -378,13 +378,13 @@ export class MaelstromNode {
   #takeReply({ src, body }: MaelstromMessage, inReplyTo: number): void {
     this.#observer.onReceived?.('reply');
     const rpc = this.#rpcs.get(inReplyTo);
-    if (rpc === undefined || rpc.dest !== src) return; // late, or somebody else's
+    if (rpc === undefined || rpc.dest !== src) return; // late, or from the wrong sender
     if (body.type !== 'error') return rpc.resolve(body);
     const { code, text } = body;
     rpc.reject(
       new RpcError(
         typeof code === 'number' ? code : errorCodes.crash,
-        typeof text === 'string' ? text : 'error without a text',
+        typeof text === 'string' ? text : 'error reply has no text field',
       ),
     );
   }
@@ -409,7 +409,8 @@ export class MaelstromNode {
       const text = `already initialized as ${this.#identity.id}`;
       throw new RpcError(errorCodes.preconditionFailed, text);
     }
-    if (typeof node_id !== 'string' || node_id === '') throw malformed('node_id is not a name');
+    if (typeof node_id !== 'string' || node_id === '')
+      throw malformed('node_id must be a non-empty string');
     const nodeIds = checkNodeIds(node_ids);
     if (!nodeIds.includes(node_id)) throw malformed(`node_ids does not contain ${node_id}`);
     const isRestarted = Number(/^c(\d+)$/.exec(src)?.[1]) > nodeIds.length;

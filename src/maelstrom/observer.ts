@@ -3,7 +3,7 @@
 import type { SessionMachine } from '../machine/sessions.ts';
 import type { Observer, Replica } from '../replica/index.ts';
 
-/** What observers may read from a replica and do with it, for any workload. */
+/** The subset of `Replica` that is available to observers, for any workload. */
 export type ServingReplica = Pick<
   Replica<unknown, unknown, unknown>,
   | 'status'
@@ -15,7 +15,7 @@ export type ServingReplica = Pick<
   | 'stop'
 >;
 
-/** What observers may read from the sessions of a machine. */
+/** The subset of `SessionMachine` that is available to observers. */
 export type ServingSessions = Pick<
   SessionMachine<unknown, unknown, unknown>,
   'sessionCount' | 'repeatedCommands' | 'snapshot'

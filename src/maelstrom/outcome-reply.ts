@@ -18,7 +18,7 @@ export function outcomeReply<Result>(
     case 'refused':
       return errorReply(errorCodes.temporarilyUnavailable, refusals[outcome.reason]);
     case 'unknown':
-      return errorReply(errorCodes.timeout, 'no answer in time; it may have happened');
+      return errorReply(errorCodes.timeout, 'request timed out; it may have been applied');
   }
 }
 
@@ -26,11 +26,11 @@ const refusals: { readonly [R in RefusedReason]: string } = {
   notLeader: 'not the leader',
   noLeader: 'no leader was found in time',
   overloaded: 'overloaded',
-  timedOut: 'no answer in time; nothing was changed',
+  timedOut: 'request timed out; nothing was changed',
   stopped: 'this node has stopped',
 };
 
-/** An error that clients may get often. It is not an exception, because it needs no stack trace. */
+/** Builds an error reply. For frequent errors this is cheaper than throwing, which captures a stack trace. */
 export function errorReply(code: number, text: string): Reply {
   return { type: 'error', code, text };
 }

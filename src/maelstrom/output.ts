@@ -12,18 +12,18 @@ import { type MaelstromMessage, membersOf } from './message.ts';
 
 /** Receives a node's messages, one by one. */
 export interface MessageSink {
-  /** The size of the messages that were not taken yet, in bytes. */
+  /** The size of the messages that the reader has not consumed yet, in bytes. */
   readonly bufferedBytes: number;
   /** Adds a message. It may be sent at once, or at the next `flush`. */
   push(message: MaelstromMessage): void;
-  /** Sends all messages, and calls `taken` when they were taken or the reader is gone. */
+  /** Sends all messages, and calls `taken` once they are written or the reader has closed the stream. */
   flush(taken?: () => void): void;
 }
 
 /** Called for each line that is written, with its receiver and its size in bytes. */
 export type OnLine = (dest: string, bytes: number) => void;
 
-/** This many characters are written without waiting for the end of the turn. */
+/** Once this many characters are buffered, they are written without waiting for the next event loop turn. */
 const writeLength = 32 * 1024;
 
 export class LineWriter implements MessageSink {
@@ -85,7 +85,7 @@ export class LineWriter implements MessageSink {
   }
 }
 
-/** Writes lines to a stream, or to stdout. What others write to stdout then goes to stderr. */
+/** Creates a writer for `output`. If it uses stdout, the default, other writes to stdout are redirected to stderr. */
 export function lineWriterTo(output: Writable | undefined, onLine: OnLine | null): LineWriter {
   const writer = new LineWriter(output ?? process.stdout, onLine);
   if (output === undefined) process.stdout.write = process.stderr.write.bind(process.stderr);

@@ -26,7 +26,7 @@ import { type ServeOptions, settingsOf } from './serve-options.ts';
 import { Peers } from './transport/peer-transport.ts';
 import type { OpenedStore } from './workload-store.ts';
 
-/** What request handlers need from Raft. */
+/** The interface through which request handlers use Raft. */
 export interface RaftService<Command, Query, Result> {
   /** Commits a command or runs a linearizable query, wherever the leader is. */
   submit(operation: Operation<Command, Query>, timeoutMs: number): Promise<Outcome<Result>>;

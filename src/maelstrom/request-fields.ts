@@ -35,16 +35,16 @@ export function membersField(body: Body, name: string): readonly (readonly [stri
   return Object.entries(value);
 }
 
-/** @throws RpcError of code 12 when the field is missing or not a whole number up to 2^53 - 1 */
+/** @throws RpcError of code 12 when the field is missing or not an integer up to 2^53 - 1 */
 export function integerField(body: Body, name: string): number {
   return asInteger(field(body, name), name);
 }
 
-/** Accepts any notation: 1.0, 1e0 and -0 are whole numbers. */
+/** Accepts any notation: 1.0, 1e0 and -0 are integers. */
 export function asInteger(value: Json, name: string): number {
   const number = value instanceof ExactNumber ? asDouble(value) : value;
   if (typeof number === 'number' && Number.isSafeInteger(number)) return number;
-  throw malformed(`${name} is not a whole number up to 2^53 - 1`);
+  throw malformed(`${name} is not an integer up to 2^53 - 1`);
 }
 
 export function asString(value: Json, name: string): string {

@@ -9,7 +9,7 @@ import type { WorkloadObserver } from './observer.ts';
 
 /** How a node runs a workload: its store, its time limits, and its observer. */
 export interface ServeOptions<Command, Query, Result, Machine> {
-  /** Default: in a test, files that survive a kill and end with the run; otherwise memory. */
+  /** Default: in a test, files that survive a kill and are removed after the run; otherwise memory. */
   readonly createStore?: () => ReplicaOptions<Command, Query, Result>['store'];
   /** The seed of the cluster. Each node derives its own seed from it. */
   readonly seed: number;
@@ -25,11 +25,11 @@ export interface ServeOptions<Command, Query, Result, Machine> {
   readonly isUnderMaelstrom?: boolean;
   readonly clock?: Clock;
   readonly observer?: WorkloadObserver<Machine>;
-  /** The settings of the core. Default: defaultSettings, with longer times beyond seven nodes. */
+  /** The settings of the core. Default: defaultSettings, with longer timeouts beyond seven nodes. */
   readonly settings?: Settings;
   /** Whether reads use leases: see Settings.leaseReads, which this sets. */
   readonly leaseReads?: boolean;
-  /** Whether messages are sent around broken links. Must be the same on all nodes. Default: true. */
+  /** Whether messages are relayed around broken links. Must be the same on all nodes. Default: true. */
   readonly relaying?: boolean;
   /** Must be the same on all nodes. */
   readonly sessionLimits?: Partial<SessionLimits>;
@@ -37,7 +37,7 @@ export interface ServeOptions<Command, Query, Result, Machine> {
   readonly snapshotEntries?: number | null;
   /** The length of a tick, in milliseconds. */
   readonly tickMs?: number;
-  /** Runs before `init` is answered, unless the node is restarted: then its clients wait for it. */
+  /** Runs before the reply to `init`. Skipped after a restart, because clients are already waiting. */
   readonly warmUp?: () => Promise<void>;
   /** Wraps the state machine, for example to record its inputs. */
   readonly wrapMachine?: (

@@ -1,4 +1,4 @@
-/** A node's store in files. */
+/** The file-backed log store of a Maelstrom node. */
 
 import type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
 import { parseJson, stringifyJson } from '../machine/json.ts';
@@ -53,9 +53,7 @@ export function workloadStore<Command>(
     onRepair: (repair) => {
       options.onRepair?.(repair);
       const { file, offset, bytes } = repair;
-      node.log(
-        `${file}: a write that a crash had cut off was removed: ${bytes} bytes at ${offset}`,
-      );
+      node.log(`${file}: removed a torn write left by a crash: ${bytes} bytes at ${offset}`);
     },
   });
 }
@@ -72,7 +70,7 @@ function clusterName(nodeIds: readonly string[], machine: string): string {
 const patienceMs = 3000;
 const retryMs = 50;
 
-/** Waits for the directory, because a process that was just killed may still hold it. */
+/** Retries acquiring the directory lock, because a process that was just killed may still hold it. */
 function patiently(disk: Disk, clock: Clock): Disk {
   const acquire = async (): Promise<void> => {
     const deadlineMs = clock.now() + patienceMs;

@@ -1,4 +1,4 @@
-/** Recognises the requests of Maelstrom's workloads, to tell a tester who has started the wrong node. */
+/** Recognizes requests that belong to another workload, to tell the user which node to start instead. */
 
 import { errorCodes, RpcError } from './errors.ts';
 import type { Body } from './message.ts';
@@ -45,8 +45,8 @@ function workloadsTransacting({ txn }: Body): readonly string[] {
 }
 
 /**
- * Returns a function that adds the right command to the refusal of another workload's request, and
- * leaves other errors as they are. Each advice is logged once.
+ * Returns a function that appends the correct command line to the error for another workload's request, and leaves
+ * other errors unchanged. Each hint is logged once.
  */
 export function createAdviser(
   served: string,

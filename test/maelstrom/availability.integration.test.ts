@@ -8,7 +8,7 @@ import { createRandom } from '../../src/raft/index.ts';
 import { deepUnless } from '../support/tiers.ts';
 import { type Answer, VirtualCluster } from './virtual-cluster.ts';
 
-/** Writes at every node every 20 ms, and reads between, for so long; waits for all answers. */
+/** For `ms`, writes at every node every 20 ms and reads in between. Waits for all replies. */
 async function serve(cluster: VirtualCluster, ms: number): Promise<readonly Answer[]> {
   const open: Promise<Answer>[] = [];
   await ask(cluster, ms, open);
@@ -16,7 +16,7 @@ async function serve(cluster: VirtualCluster, ms: number): Promise<readonly Answ
   return await Promise.all(open);
 }
 
-/** The same, and waits for none. */
+/** Like `runLoad`, without waiting for the replies. */
 async function ask(cluster: VirtualCluster, ms: number, open: Promise<Answer>[]): Promise<void> {
   for (let elapsed = 0; elapsed < ms; elapsed += 20) {
     for (const [key, name] of cluster.names.entries()) {
@@ -37,7 +37,7 @@ function longestMs(answers: readonly Answer[]): number {
 
 for (const size of [3, 5]) {
   deepUnless(size === 3)(
-    `${size} nodes in a majorities ring serve everybody, and no term ends`,
+    `${size} nodes in a majorities-ring partition serve all clients without an election`,
     async () => {
       const cluster = await VirtualCluster.start(size);
       await serve(cluster, 500);
@@ -51,7 +51,7 @@ for (const size of [3, 5]) {
   );
 }
 
-test('rings of one-way links that take turns each second hold nobody up for long', async () => {
+test('one-way ring partitions that change every second delay clients only briefly', async () => {
   const cluster = await VirtualCluster.start(3);
   await serve(cluster, 500);
   const { terms } = cluster;
@@ -68,7 +68,7 @@ test('rings of one-way links that take turns each second hold nobody up for long
   assert.deepEqual(cluster.terms, terms);
 });
 
-test('a client of a node that cannot see the leader is served', async () => {
+test('a node without a direct link to the leader still serves its clients', async () => {
   const cluster = await VirtualCluster.start(3);
   await serve(cluster, 500);
   const { leader, terms } = cluster;
@@ -83,7 +83,7 @@ test('a client of a node that cannot see the leader is served', async () => {
   assert.deepEqual(cluster.terms, terms);
 });
 
-test('on a slow network, too, a broken link is gone round', async () => {
+test('messages are relayed around a broken link on a high-latency network', async () => {
   const cluster = await VirtualCluster.start(3, { meanMs: 50, distribution: 'exponential' });
   await serve(cluster, 3000);
   cluster.partition(drawPartition('majorities-ring', cluster.names, createRandom(3)));
@@ -92,7 +92,7 @@ test('on a slow network, too, a broken link is gone round', async () => {
   assert.ok(served > 0.9, `${served} of all`);
 });
 
-test('a node that is cut off waits, and refuses definitely, late', async () => {
+test('an isolated node waits until near the deadline and then returns a definite error', async () => {
   const cluster = await VirtualCluster.start(3);
   await serve(cluster, 200);
   const [follower = ''] = cluster.followers;
@@ -107,7 +107,7 @@ test('a node that is cut off waits, and refuses definitely, late', async () => {
   }
 });
 
-test('what arrives just before a heal is answered after it', async () => {
+test('a request that arrives just before a partition heals is served afterwards', async () => {
   const cluster = await VirtualCluster.start(3);
   await serve(cluster, 200);
   for (const node of [cluster.followers[0] ?? '', cluster.leader]) {
@@ -122,7 +122,7 @@ test('what arrives just before a heal is answered after it', async () => {
   }
 });
 
-test('a leader that has lost its quorum takes nothing into its log', async () => {
+test('a leader that has lost its quorum appends no new entries', async () => {
   const cluster = await VirtualCluster.start(3);
   await serve(cluster, 200);
   const { leader } = cluster;
@@ -136,7 +136,7 @@ test('a leader that has lost its quorum takes nothing into its log', async () =>
   assert.equal((await second).body?.['code'], 11, 'it never happens');
 });
 
-test('many operations share messages: below one an operation at 1,000 a second', async () => {
+test('at 1,000 operations per second, batching needs less than one message per operation', async () => {
   const cluster = await VirtualCluster.start(3);
   const before = cluster.messages;
   const open: Promise<Answer>[] = [];

@@ -1,4 +1,4 @@
-/** The measured load of the processors. */
+/** The measurement of CPU load. */
 
 import assert from 'node:assert/strict';
 import { syncBuiltinESMExports } from 'node:module';
@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { measureCpuLoad } from '../../src/maelstrom/cpu-load.ts';
 
-test('the load is that of the last half second', async () => {
+test('the CPU load is averaged over the last half second', async () => {
   const clock = new VirtualClock();
   const times = { idle: 5000, total: 90_000 };
   const load = measureCpuLoad(clock, () => ({ ...times }));
@@ -25,14 +25,14 @@ test('the load is that of the last half second', async () => {
   assert.equal(load(), 0);
 });
 
-test('processors that tell nothing count as idle', async () => {
+test('the CPU load is 0 if CPU times are unavailable', async () => {
   const clock = new VirtualClock();
   const load = measureCpuLoad(clock, () => ({ idle: 0, total: 0 }));
   await clock.advance(1000);
   assert.equal(load(), 0);
 });
 
-test('the load counts all processors, and every kind of work', async (t) => {
+test('the CPU load includes all CPUs and all non-idle modes', async (t) => {
   const none = { user: 0, nice: 0, sys: 0, irq: 0, idle: 0 };
   let processors = [none, none];
   t.mock.method(os, 'cpus', () => processors.map((times) => ({ times })));

@@ -1,4 +1,4 @@
-/** On many networks, a new leader answers soon, and there are no elections without a reason. */
+/** Across many network latencies, failover is fast, and there are no spurious elections. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -16,10 +16,10 @@ const networks: readonly Latency[] = [
   { meanMs: 100, distribution: 'exponential' },
 ];
 
-/** On a fast network; on a slow one it is eight round trips. */
+/** The failover time limit on a fast network. On a slow one, the limit is eight round trips. */
 const boundMs = 300;
 
-/** From when the leader is cut off until a write is answered by the others. */
+/** The time from isolating the leader until the other nodes acknowledge a write. */
 async function failoverMs(latency: Latency, seed: number): Promise<number> {
   const cluster = await VirtualCluster.start(3, latency, seed);
   await cluster.clock.advance(1000 + 30 * latency.meanMs + 17 * seed);
@@ -45,19 +45,19 @@ for (const [at, latency] of networks.entries()) {
   const isUsual = at === 0 || at === 3;
 
   deepUnless(isUsual)(
-    `${name}: the others answer writes again within 300 ms or eight round trips`,
+    `latency ${name}: writes resume within 300 ms or eight round trips of losing the leader`,
     async () => {
       const times: number[] = [];
       for (let seed = 1; seed <= 20; seed++) times.push(await failoverMs(latency, seed));
       const median = times.sort((a, b) => a - b)[10] ?? Number.NaN;
-      // What the leader had sent last may still be on its way, and arrives. Some of it takes long.
+      // The leader's last messages may still be in flight, and some of them arrive late.
       const lateMs = distribution === 'exponential' ? 3 * meanMs : meanMs;
       const limitMs = Math.max(boundMs, 8 * 2 * meanMs) + lateMs;
       assert.ok(median <= limitMs, `${median} ms: ${times.join(' ')}`);
     },
   );
 
-  deepUnless(isUsual)(`${name}: no other election in ten minutes`, async () => {
+  deepUnless(isUsual)(`latency ${name}: no spurious election occurs in ten minutes`, async () => {
     const cluster = await VirtualCluster.start(3, latency);
     await cluster.clock.advance(5000);
     const { terms } = cluster;
@@ -69,13 +69,13 @@ for (const [at, latency] of networks.entries()) {
   });
 }
 
-test('a cluster that has little to do says little: below five messages an operation', async () => {
+test('a lightly loaded cluster sends fewer than five messages per operation', async () => {
   const cluster = await VirtualCluster.start(3);
   await cluster.clock.advance(5000);
   const before = cluster.messages;
   const count = 1200;
   for (let operation = 0; operation < count; operation++) {
-    // Gaps from 0 to 200 ms, 100 ms on average; half of it reads.
+    // Gaps from 0 to 200 ms, 100 ms on average; half of the requests are reads.
     await cluster.clock.advance((operation * 79) % 201);
     const node = cluster.names[operation % 3] ?? '';
     const isRead = Math.floor(operation / 3) % 2 === 0;

@@ -36,7 +36,7 @@ function repliesIn(output: string): Reply[] {
     .map((said) => JSON.parse(said).body);
 }
 
-/** Requests of all lengths up to many times what is read at once, and some that are not ASCII. */
+/** Requests of many lengths, up to several read buffers, including some that are not ASCII. */
 function requests(): { readonly lines: string; readonly echoes: readonly string[] } {
   const lengths = [0, 1, 100, 65_000, 65_536, 70_000, 3, 200_000, 1_000_000, 5];
   const echoes = lengths.flatMap((length) => ['x'.repeat(length), `${'é'.repeat(length)}☃`]);
@@ -44,7 +44,7 @@ function requests(): { readonly lines: string; readonly echoes: readonly string[
   return { lines: lines.join(''), echoes };
 }
 
-test('a pipe is read to its end, however its lines lie in what is read at once', async () => {
+test('a node reads all lines from a pipe, even those that span read buffers', async () => {
   const { lines, echoes } = requests();
   const child = spawn(process.execPath, command, { stdio: ['pipe', 'pipe', 'inherit'] });
   const ended = once(child, 'close');
@@ -54,13 +54,13 @@ test('a pipe is read to its end, however its lines lie in what is read at once',
   assert.equal((await next()).type, 'init_ok');
   child.stdin.write(lines);
   for (const echo of echoes) assert.ok((await next()).echo === echo, 'another text came back');
-  // The last line lacks its end.
+  // The last line has no newline.
   child.stdin.end(line({ type: 'late', msg_id: 9 }).trimEnd());
   assert.deepEqual(await next(), { in_reply_to: 9, type: 'late_ok' });
   assert.equal((await ended)[0], 0);
 });
 
-test('a slow reader still gets every answer, after the input has ended', async () => {
+test('a slow stdout reader still gets every reply after stdin has ended', async () => {
   const child = spawn(process.execPath, command, { stdio: ['pipe', 'pipe', 'inherit'] });
   const echo = 'x'.repeat(1_000_000);
   const asked = [1, 2, 3].map((at) => line({ type: 'echo', msg_id: 10 + at, echo }));
@@ -77,7 +77,7 @@ test('a slow reader still gets every answer, after the input has ended', async (
   );
 });
 
-test('a pipe of a shell is read, and so is a file, and nothing at all', () => {
+test('a node reads stdin from a shell pipe, a file or an empty input', () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-input-'));
   try {
     const file = join(directory, 'lines');

@@ -9,7 +9,7 @@ import { createRandom } from '../../src/raft/index.ts';
 import { deepUnless } from '../support/tiers.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
-/** What a node may send in a second without a client's request: see docs/internals/protocol/network.md. */
+/** The maximum messages per second of a node without client load: see docs/internals/protocol/network.md. */
 const budget = 400;
 
 function start(size: number, meanMs: number, seed = 5): Promise<VirtualCluster> {
@@ -47,7 +47,7 @@ async function serve(cluster: VirtualCluster, ms: number): Promise<{ ok: number;
   return counts;
 }
 
-test('25 nodes answer every broadcast on a slow network, with below 20 messages each', async () => {
+test('25 nodes answer every broadcast on a slow network, with fewer than 20 messages each', async () => {
   const cluster = await start(25, 100);
   const { ok, all } = await serve(cluster, 10_000);
   await cluster.clock.advance(5000);
@@ -57,7 +57,7 @@ test('25 nodes answer every broadcast on a slow network, with below 20 messages 
 });
 
 for (const size of [3, 9, 25]) {
-  test(`${size} idle nodes send only heartbeats and their answers`, async () => {
+  test(`${size} idle nodes send only heartbeats and heartbeat responses`, async () => {
     for (const latencyMs of [0.5, 100, 400]) {
       const cluster = await start(size, latencyMs);
       await cluster.clock.advance(15_000);
@@ -69,7 +69,7 @@ for (const size of [3, 9, 25]) {
 
 for (const size of [3, 7, 9, 25, 60]) {
   deepUnless(size === 7 || size === 25)(
-    `each of ${size} nodes keeps its budget, in any partition and with any delay`,
+    `each of ${size} nodes stays within its message budget under any partition and latency`,
     async () => {
       for (const latencyMs of [0.5, 100, 3000]) {
         const cluster = await start(size, latencyMs);
@@ -88,7 +88,7 @@ for (const size of [3, 7, 9, 25, 60]) {
   );
 }
 
-test('a follower that is cut off costs less than a message a second for each node', async () => {
+test('an isolated follower causes less than one extra message per second per node', async () => {
   const cluster = await start(25, 100);
   await cluster.clock.advance(5000);
   const healthy = (await sentIn(cluster, 10_000)).length;
@@ -110,7 +110,7 @@ test('a failover among 25 nodes costs a few campaigns, not one for each node', a
   }
 });
 
-test('25 nodes in a majorities ring serve everybody', async () => {
+test('25 nodes in a majorities-ring partition serve all clients', async () => {
   const cluster = await start(25, 20);
   cluster.partition(drawPartition('majorities-ring', cluster.names, createRandom(3)));
   const { ok, all } = await serve(cluster, 5000);
@@ -118,7 +118,7 @@ test('25 nodes in a majorities ring serve everybody', async () => {
 });
 
 for (const size of [5, 25]) {
-  test(`${size} nodes serve everybody again within seconds of an overload`, async () => {
+  test(`${size} nodes serve all clients again within seconds of an overload`, async () => {
     const cluster = await start(size, 1);
     cluster.limit(4 * size);
     await serve(cluster, 10_000);
@@ -134,7 +134,7 @@ for (const [size, capacity] of [
   [5, 200],
   [25, 300],
 ] as const) {
-  test(`${size} nodes go on answering on a network that carries ${capacity} messages a second`, async () => {
+  test(`${size} nodes keep serving on a network limited to ${capacity} messages per second`, async () => {
     const cluster = await start(size, 0.5);
     await serve(cluster, 1000);
     cluster.limit(capacity);

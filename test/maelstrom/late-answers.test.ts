@@ -67,7 +67,7 @@ async function answerAfter(
   return node.answerTo(2)?.['code'];
 }
 
-test('an answer that would come too late is not sent', async () => {
+test('a reply is dropped if it would arrive after the client has timed out', async () => {
   assert.equal(await answerAfter('g-set', 1000), undefined, 'it still tries');
   assert.equal(await answerAfter('g-set', 4600), 11);
   assert.equal(await answerAfter('g-set', 6000), undefined);
@@ -75,7 +75,7 @@ test('an answer that would come too late is not sent', async () => {
   assert.equal(await answerAfter('g-set', 9100, 9000), 11, 'a patient client is answered');
 });
 
-test('on a starved machine, half of the time is left for delays in Maelstrom', () => {
+test('under CPU starvation, the reply cutoff is half of the client timeout', () => {
   assert.equal(lastAnswerMs('g-set', 0.9), 4900);
   assert.equal(lastAnswerMs('g-set', 1), 2500);
   assert.equal(lastAnswerMs('lin-kv', 1), Number.POSITIVE_INFINITY);
@@ -100,7 +100,7 @@ test('a request that waited during a long pause is not answered, but later ones 
   }
 });
 
-test('a request that Maelstrom kept while the node was down is not answered', async () => {
+test('a request that Maelstrom queued while the node was down is not answered', async () => {
   for (const isUnderMaelstrom of [true, false]) {
     const node = await start('g-set', ['n0'], { isUnderMaelstrom });
     node.ask(2, {}, 99);

@@ -23,7 +23,7 @@ function launcherAmong(commands: readonly string[], more: Partial<Origin> = {}):
 
 const maelstrom = '/usr/bin/java -Djava.awt.headless=true -jar lib/maelstrom.jar test -w lin-kv';
 
-test('Maelstrom is found behind any wrapper, however it was started', () => {
+test('Maelstrom is detected as the launcher behind any wrapper, however it was started', () => {
   for (const command of [
     maelstrom,
     'java -cp classes maelstrom.core test',
@@ -36,13 +36,13 @@ test('Maelstrom is found behind any wrapper, however it was started', () => {
   }
 });
 
-test('the bench is found behind any wrapper, also when Java has started it', () => {
+test('the test harness is detected as the launcher behind any wrapper, even if Java started it', () => {
   const bench = 'node bin/raftwright test --bin wrap.py';
   const found = launcherAmong(['python3 wrap.py', bench, 'java -jar ide.jar maelstrom']);
   assert.deepEqual(found, { pid: 99, kind: 'bench' });
 });
 
-test('any program that names its run is a launcher, unless it is a shell script', () => {
+test('a program that sets RAFTWRIGHT_RUN is the launcher, unless it is a shell script', () => {
   const commands = ['/bin/sh ./wrap', 'bash wrap', 'python3 test.py', 'java -jar ci.jar'];
   assert.deepEqual(launcherAmong(commands, { hasRunName: true }), { pid: 98, kind: 'bench' });
   assert.deepEqual(launcherAmong([], { hasRunName: true }), { pid: 100, kind: 'bench' });
@@ -77,7 +77,7 @@ test('a node that is started from an interactive shell has no launcher', () => {
   }
 });
 
-test('any other program is a launcher, also behind shell scripts', () => {
+test('an unrecognized parent program counts as the launcher, even behind shell scripts', () => {
   assert.deepEqual(launcherAmong(['python3 test.py', '-zsh']), { pid: 100, kind: 'program' });
   for (const script of [
     'sh ./wrap',
@@ -89,7 +89,7 @@ test('any other program is a launcher, also behind shell scripts', () => {
   }
 });
 
-test("a shell that only passes on a program's input is a wrapper", () => {
+test("a shell that only forwards a program's input counts as a wrapper, not as the launcher", () => {
   const program = { pid: 99, kind: 'program' };
   assert.deepEqual(launcherAmong(['/bin/sh -c lin-kv', 'python3 test.py']), program);
   assert.deepEqual(
@@ -99,6 +99,6 @@ test("a shell that only passes on a program's input is a wrapper", () => {
   assert.equal(launcherAmong(['sh -c lin-kv', '-zsh'])?.kind, 'script');
 });
 
-test('if the system hides its processes, the parent is the launcher', () => {
+test('the parent counts as the launcher if the process table cannot be read', () => {
   assert.deepEqual(launcherAmong([]), { pid: 100, kind: 'unknown' });
 });

@@ -13,7 +13,7 @@ import { quiet, StreamedNode } from './streams.ts';
 
 const malformed: string[] = [];
 
-/** Nothing happens of itself: nobody campaigns, however slow the machine is. */
+/** A clock without ticks, so that no node campaigns, however slow the machine is. */
 const withoutTicks: Clock = { ...realClock, every: () => () => {} };
 
 function linKv(node: MaelstromNode, clock: Clock, requestTimeoutMs: number): void {
@@ -46,11 +46,11 @@ async function start(
 /** A cluster of one, which is its own majority. */
 const alone = (): Promise<StreamedNode> => start(['n1']);
 
-/** A node of three, whose peers are silent. */
+/** One node of three, whose peers never respond. */
 const forsaken = (clock: Clock, requestTimeoutMs?: number): Promise<StreamedNode> =>
   start(['n1', 'n2', 'n3'], clock, requestTimeoutMs);
 
-test('read, write and cas are answered with closed bodies and the right codes', async () => {
+test('lin-kv replies to read, write and cas with exactly the expected fields and error codes', async () => {
   const node = await alone();
   const absent = await node.ask({ type: 'read', key: 1 });
   assert.deepEqual([absent.type, absent['code']], ['error', 20]);
@@ -72,7 +72,7 @@ test('read, write and cas are answered with closed bodies and the right codes', 
   assert.equal((await node.ask({ type: 'read', key: 1 }))['value'], 5);
 });
 
-test('cas can create: create_if_not_exists', async () => {
+test('cas with create_if_not_exists creates a missing key', async () => {
   const node = await alone();
   const cas = { type: 'cas', key: 'k', from: 0, to: 1, create_if_not_exists: true };
   assert.equal((await node.ask(cas)).type, 'cas_ok');
@@ -80,7 +80,7 @@ test('cas can create: create_if_not_exists', async () => {
   assert.equal((await node.ask({ ...cas, create_if_not_exists: 'yes' }))['code'], 12);
 });
 
-test('keys and values are any JSON and come back exactly, wherever they went', async () => {
+test('lin-kv accepts any JSON as keys and values, and returns it unchanged', async () => {
   const node = await alone();
   const values = [
     'null',
@@ -106,7 +106,7 @@ test('keys and values are any JSON and come back exactly, wherever they went', a
   }
 });
 
-test('requests that lack something get 12, and change nothing', async () => {
+test('a lin-kv request with a missing field gets error 12 and changes nothing', async () => {
   const node = await alone();
   for (const body of [
     { type: 'read' },
@@ -121,7 +121,7 @@ test('requests that lack something get 12, and change nothing', async () => {
   assert.equal((await node.ask({ type: 'read', key: 1 }))['code'], 20);
 });
 
-test('what is nested too deeply to travel between nodes is refused where it arrives', async () => {
+test('a value nested too deeply for peer messages is rejected by the receiving node', async () => {
   const node = await alone();
   const nested = (levels: number): string => `${'['.repeat(levels)}${']'.repeat(levels)}`;
   const write = async (id: number, value: string): Promise<unknown> => {
@@ -134,10 +134,10 @@ test('what is nested too deeply to travel between nodes is refused where it arri
   const entry = `{"command":{"command":{"key":1,"value":${nested(484)}}}}`;
   const relay = `{"type":"relay","message":{"entries":[${entry}]}}`;
   parseJson(`{"src":"n1","dest":"n2","body":${relay}}`);
-  parseJson(`[${relay}]`); // as a bundle has it
+  parseJson(`[${relay}]`); // with the extra nesting of a bundle
 });
 
-test('a node that finds no leader answers in time, and definitely', async () => {
+test('a node without a leader returns a definite error before the deadline', async () => {
   const clock = new VirtualClock();
   const node = await forsaken(clock, 200);
   const reply = node.ask({ type: 'write', key: 1, value: 1 });
@@ -208,7 +208,7 @@ test('peer messages with impossible contents are dropped and counted; the node k
   assert.deepEqual(types, ['forwardRequest', 'appendResponse'], 'a good one is answered');
 });
 
-test('a peer that forwards to a node that does not lead is told so', async () => {
+test('a node that is not the leader rejects a forwarded request', async () => {
   const node = await forsaken(withoutTicks);
   const command = { kind: 'openSession', owner: { node: 'n2', life: 1 } };
   node.send({ type: 'forwardRequest', id: 7, attempt: 2, command, timeoutMs: 500 }, 'n2');
@@ -222,7 +222,7 @@ test('a peer that forwards to a node that does not lead is told so', async () =>
   });
 });
 
-test('a node writes to nobody outside of its cluster, whatever a peer says of the members', async () => {
+test('a node never sends to an ID outside node_ids, even if a peer lists it as a member', async () => {
   const clock = new VirtualClock();
   const node = await forsaken(clock);
   const membership = { voters: ['n1', 'n8'], outgoing: ['n9'], learners: [] };

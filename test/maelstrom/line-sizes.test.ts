@@ -31,14 +31,14 @@ async function counted(): Promise<Counted> {
   return { node, read, written };
 }
 
-/** What the lines that were written to some node have in all, by their own account. */
+/** The total size of the lines written to `dest`, measured from the output itself. */
 function bytesTo(lines: readonly string[], dest: string): number {
   return lines
     .filter((line) => line !== '' && JSON.parse(line).dest === dest)
     .reduce((sum, line) => sum + Buffer.byteLength(line) + 1, 0);
 }
 
-test('each line that is written is measured in bytes, plain or not', async () => {
+test('the observer gets the byte size of each written line, ASCII or not', async () => {
   const { node, written } = await counted();
   const before = node.writes.length;
   for (const value of ['plain', 'grün', '😀😀', '', 'x'.repeat(100_000), 'é'.repeat(100_000)]) {
@@ -54,7 +54,7 @@ test('each line that is written is measured in bytes, plain or not', async () =>
   }
 });
 
-test('each message that is read is measured in bytes; what is no message is nobody’s', async () => {
+test('the observer gets the byte size of each message read, but not of malformed lines', async () => {
   const { node, read } = await counted();
   const line = (value: string): string =>
     `${JSON.stringify({ src: 'n2', dest: 'n1', body: { type: 'note', value } })}\n`;

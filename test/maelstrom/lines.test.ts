@@ -13,7 +13,7 @@ function read(chunks: readonly (string | Buffer)[], maxBytes = 1000): Line[] {
 
 const texts = (lines: readonly Line[]): string[] => lines.map(({ text }) => text);
 
-test('lines are the same however the stream is cut into chunks', () => {
+test('LineReader returns the same lines however the stream is split into chunks', () => {
   const whole = Buffer.from('one\n\nthrée ☃\n{"a":"𝄞"}\nlast');
   const expected = ['one', '', 'thrée ☃', '{"a":"𝄞"}', 'last'];
   assert.deepEqual(texts(read([whole])), expected);
@@ -29,7 +29,7 @@ test('lines are the same however the stream is cut into chunks', () => {
   }
 });
 
-test('what is kept of a chunk is kept apart from it', () => {
+test('LineReader copies a partial line, so the chunk can be reused', () => {
   const lines: Line[] = [];
   const reader = new LineReader(10, (line) => lines.push(line));
   const buffer = Buffer.alloc(4);
@@ -41,7 +41,7 @@ test('what is kept of a chunk is kept apart from it', () => {
   assert.deepEqual(texts(lines), ['one', 'two and 3', 'éfourfivesix']);
 });
 
-test('a line that is too long is reported with its length and its beginning, and is over', () => {
+test('LineReader reports an oversized line with its length and prefix, and then continues', () => {
   const lines = read(['x'.repeat(700), 'y'.repeat(700), 'z\nnext\n']);
   assert.deepEqual(
     lines.map(({ kind }) => kind),
@@ -54,7 +54,7 @@ test('a line that is too long is reported with its length and its beginning, and
   assert.equal(next?.text, 'next');
 });
 
-test('what is not UTF-8 is a fault; U+FFFD itself is not', () => {
+test('LineReader rejects invalid UTF-8, but accepts a literal U+FFFD', () => {
   const [faulty] = read([Buffer.from([0x7b, 0xff, 0xfe, 0x7d, 0x0a])]);
   assert.equal(faulty?.kind === 'faulty' && faulty.fault, 'not UTF-8');
   const [fine] = read(['{"a":"\ufffd"}\n']);

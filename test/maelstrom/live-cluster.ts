@@ -1,4 +1,4 @@
-/** Real processes of bin/lin-kv under the bench's network, for benchmarks that act on them. */
+/** Real bin/lin-kv processes on the test harness's network, for benchmarks that control them. */
 
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,20 +19,20 @@ import { repositoryFile } from '../support/process.ts';
 export interface LiveOptions {
   readonly nodeCount: number;
   readonly latency: Latency;
-  /** Of the node program, besides the data directory. */
+  /** The flags of the node program, apart from the data directory. */
   readonly args?: readonly string[];
-  /** Told of everything that passes, and when. */
+  /** Called for all network traffic, with its time. */
   readonly onMessage?: (event: NetworkEvent, envelope: Envelope, nowMs: number) => void;
 }
 
-/** A node said that it leads. */
+/** A node's announcement that it has become leader. */
 export interface Election {
   readonly leader: string;
   readonly term: number;
   readonly atMs: number;
 }
 
-/** A request to one node, and what came of it; a reply of null is none. */
+/** A request to one node and its outcome. The reply is null if none arrived. */
 export interface Answer {
   readonly node: string;
   readonly type: string;
@@ -43,7 +43,7 @@ export interface Answer {
 
 const clientTimeoutMs = 5000;
 
-/** How often a node is asked of which one waits to hear. */
+/** How often to poll a node while waiting for it to respond. */
 const askEveryMs = 20;
 
 export class LiveCluster {
@@ -52,7 +52,7 @@ export class LiveCluster {
   readonly processes: Cluster;
   readonly elections: Election[] = [];
   readonly #metricsPorts = new Map<string, number>();
-  /** Told of every answer, and of every request that was given up. */
+  /** Called for every reply, and for every request that timed out. */
   onAnswer: (answer: Answer) => void = () => {};
   readonly #clock = new TimerScope(realClock);
   readonly #directory = mkdtempSync(join(tmpdir(), 'raftwright-live-'));
@@ -87,7 +87,7 @@ export class LiveCluster {
     });
   }
 
-  /** Resolves when somebody leads and every node has answered a write. */
+  /** Resolves when there is a leader and every node has answered a write. */
   static async start(options: LiveOptions): Promise<LiveCluster> {
     const live = new LiveCluster(options);
     await live.processes.start();
@@ -116,7 +116,7 @@ export class LiveCluster {
     return newest.leader;
   }
 
-  /** Of the nodes that have been told to serve metrics, in the order of the nodes. */
+  /** The metrics endpoints of the nodes that serve metrics, in node order. */
   get metricsPorts(): number[] {
     return this.nodes.flatMap((node) => this.#metricsPorts.get(node) ?? []);
   }
@@ -127,7 +127,7 @@ export class LiveCluster {
     await Promise.race([over, this.processes.failed]);
   }
 
-  /** Resolves when each of these nodes has answered a write; what is lost on the way is no matter. */
+  /** Resolves when each of these nodes has acknowledged a write. Lost requests are ignored. */
   async settle(nodes: readonly string[]): Promise<void> {
     await Promise.all(
       nodes.map(
@@ -161,7 +161,7 @@ export class LiveCluster {
     });
   }
 
-  /** Asks so often a second, at each node in turn, waiting for nothing; until it is cancelled. */
+  /** Sends requests at a given rate to each node in turn, without waiting for replies, until it is cancelled. */
   load(perSecond: number, types: readonly ('read' | 'write')[]): Cancel {
     const random = createRandom(2);
     const startMs = this.nowMs;
@@ -177,7 +177,7 @@ export class LiveCluster {
     });
   }
 
-  /** One node hears nobody and is heard by nobody. */
+  /** Isolates one node in both directions. */
   isolate(node: string): void {
     const others = this.nodes.filter((other) => other !== node);
     this.network.partition(
@@ -202,7 +202,7 @@ export class LiveCluster {
   }
 }
 
-/** Around a mean, so that nothing keeps step with what nodes do at intervals. */
+/** A jittered interval, so that requests do not synchronize with the nodes' timers. */
 function spacing(meanMs: number, random: Random): number {
   return meanMs * (0.5 + nextFraction(random));
 }

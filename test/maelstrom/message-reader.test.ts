@@ -12,12 +12,12 @@ function received(chunks: readonly string[], maxLineBytes = 200): Received[] {
 
 const line = (body: object): string => JSON.stringify({ src: 'c1', dest: 'n1', body });
 
-/** What came, in short. */
+/** Summarizes the parsed lines. */
 function told(all: readonly Received[]): (string | null)[] {
   return all.map((each) => (each.ok ? each.message.body.type : each.fault.slice(0, 8)));
 }
 
-test('messages and what is none come in the order of their lines', () => {
+test('MessageReader delivers valid and malformed lines in input order', () => {
   const lines = [
     line({ type: 'one' }),
     'garbage',
@@ -32,7 +32,7 @@ test('messages and what is none come in the order of their lines', () => {
   assert.deepEqual(told(received([...text])), expected, 'the same in single characters');
 });
 
-test('whom to tell is made out of what is JSON', () => {
+test('MessageReader extracts the return address from a rejected line if it is valid JSON', () => {
   const replyTo = { to: 'c1', from: 'n1', msgId: 5 };
   const lines = [
     line({ type: 4, msg_id: 5 }),

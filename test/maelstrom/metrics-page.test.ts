@@ -9,7 +9,7 @@ import { fullRegistry, renderTables } from './metrics-page.ts';
 const page = repositoryFile('docs/maelstrom/metrics.md');
 const mark = '<!-- What follows is written by `make metrics`. -->\n\n';
 
-test('docs/maelstrom/metrics.md has the families that a node has', () => {
+test('docs/maelstrom/metrics.md lists exactly the metric families of a node', () => {
   const [head = '', ...rest] = readFileSync(page, 'utf8').split(mark);
   assert.equal(rest.length, 1, `one mark, where the tables begin: ${mark}`);
   const text = head + mark + renderTables(fullRegistry().collect());
@@ -21,15 +21,15 @@ test('docs/maelstrom/metrics.md has the families that a node has', () => {
   );
 });
 
-test('every help is a sentence that ends', () => {
+test("every metric's help text is a complete sentence", () => {
   for (const { name, help } of fullRegistry().families()) {
     assert.match(help, /^[A-Z0-9].*\.$/, name);
     assert.ok(help.length <= 400, `${name}: ${help.length} characters are too many to read`);
   }
 });
 
-test('a counter whose label values are known has each of them at 0 from the start', () => {
-  // Members are known when a node has started; the registry's own families are about the others.
+test('counters export all known label values as 0 from the start', () => {
+  // Peer labels are known only after startup, and the registry's own counters are labelled by family.
   const isOpen = (label: string): boolean => label === 'peer' || label === 'family';
   for (const family of fullRegistry().collect()) {
     if (family.type !== 'counter' || family.labels.some(isOpen)) continue;
@@ -41,7 +41,7 @@ test('a counter whose label values are known has each of them at 0 from the star
   }
 });
 
-test('durations are in seconds and sizes in bytes, and say so', () => {
+test('metrics use seconds and bytes, and declare their unit', () => {
   for (const { name, unit } of fullRegistry().families()) {
     for (const known of ['seconds', 'bytes']) {
       if (new RegExp(`_${known}(_total)?$`).test(name)) assert.equal(unit, known, name);

@@ -6,14 +6,14 @@ import { registerWalMetrics } from '../../src/observe/instruments/wal.ts';
 import type { CollectedFamily } from '../../src/observe/metrics/family.ts';
 import { Registry } from '../../src/observe/metrics/registry.ts';
 
-/** Families that are read together. */
+/** A group of related metric families. */
 interface Topic {
   readonly title: string;
   readonly note?: string;
   readonly names: RegExp;
 }
 
-/** The first that fits has the family. */
+/** A family belongs to the first topic that matches its name. */
 const topics: readonly Topic[] = [
   {
     title: 'Role and leader',
@@ -34,7 +34,7 @@ const topics: readonly Topic[] = [
     names: /^raft_(proposals|commit_duration|apply|forwarded_requests)_/,
   },
   { title: 'Reads', names: /^raft_(reads|read_index)_/ },
-  { title: 'The other nodes', names: /^raft_peer_|^raft_append_rejections_total$/ },
+  { title: 'Peers', names: /^raft_peer_|^raft_append_rejections_total$/ },
   {
     title: 'Links',
     note: 'Members of the store and nodes of your own program have these. Maelstrom has no links to measure.',
@@ -56,7 +56,7 @@ const topics: readonly Topic[] = [
     names: /^kv_(requests|request|duplicate_requests)_/,
   },
   { title: 'The key-value store', note: 'Only lin-kv has these.', names: /^kv_/ },
-  { title: 'Lines of Maelstrom', names: /^maelstrom_/ },
+  { title: 'Maelstrom messages', names: /^maelstrom_/ },
   { title: 'The process', names: /^process_|^raft_tick_delay_seconds$/ },
   { title: 'Node.js', names: /^nodejs_/ },
   { title: 'The metrics themselves', names: /^metrics_/ },
@@ -70,7 +70,7 @@ export function fullRegistry(): Registry {
   return registry;
 }
 
-/** @throws Error when a family belongs nowhere */
+/** @throws Error when a family matches no topic */
 export function renderTables(families: readonly CollectedFamily[]): string {
   const left = [...families];
   const sections = topics.map(({ title, note, names }) => {

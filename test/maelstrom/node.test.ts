@@ -10,7 +10,7 @@ function echo(node: MaelstromNode): void {
   node.handle('echo', (body) => ({ type: 'echo_ok', echo: body['echo'] ?? null }));
 }
 
-test('init tells a node who it is, and is answered after the initializers', async () => {
+test("init sets the node's identity, and is answered after the initializers have run", async () => {
   const order: string[] = [];
   const node = new StreamedNode((it) => {
     it.onInit(async () => {
@@ -24,7 +24,7 @@ test('init tells a node who it is, and is answered after the initializers', asyn
   assert.deepEqual(order, ['n1 of n1,n2']);
 });
 
-test('the answer to init leaves before any other, whatever arrives together with it', async () => {
+test('init_ok is sent before the replies to messages that arrived with init', async () => {
   const node = new StreamedNode(echo);
   const init = { type: 'init', node_id: 'n1', node_ids: ['n1'], msg_id: 1 };
   const lines = [init, { type: 'echo', echo: 1, msg_id: 2 }].map((body) =>
@@ -35,7 +35,7 @@ test('the answer to init leaves before any other, whatever arrives together with
   assert.equal((await node.next()).body.type, 'echo_ok');
 });
 
-test('what a handler returns is the reply, at once or later; undefined is none', async () => {
+test("a handler's sync or async result becomes the reply, and undefined sends none", async () => {
   const node = await StreamedNode.initialized((it) => {
     echo(it);
     it.handle('later', async () => {
@@ -55,7 +55,7 @@ test('what a handler returns is the reply, at once or later; undefined is none',
   assert.deepEqual([reply?.src, reply?.dest], ['n1', 'c1']);
 });
 
-test('a message without msg_id is handled and not answered', async () => {
+test('a message without msg_id is handled but gets no reply', async () => {
   let handled = 0;
   const node = await StreamedNode.initialized((it) => {
     it.handle('note', (_body, { wantsReply }) => {
@@ -71,7 +71,7 @@ test('a message without msg_id is handled and not answered', async () => {
   assert.equal(node.messages.length, 1, 'only init_ok');
 });
 
-test('a thrown RpcError is the reply; anything else is error 13 and is logged', async () => {
+test('a thrown RpcError becomes the reply; other exceptions are logged and become error 13', async () => {
   const node = await StreamedNode.initialized((it) => {
     it.handle('refuse', () => {
       throw new RpcError(errorCodes.preconditionFailed, 'not that');
@@ -89,7 +89,7 @@ test('a thrown RpcError is the reply; anything else is error 13 and is logged', 
   assert.equal((await node.ask({ type: 'refuse' }))['code'], 22, 'it keeps serving');
 });
 
-test('a reply that cannot be written is error 13, at once or later', async () => {
+test('an unserializable reply becomes error 13, for sync and async handlers', async () => {
   const reply = { type: 'number_ok', value: 5n } as never;
   const node = await StreamedNode.initialized((it) => {
     it.handle('now', () => reply);
@@ -98,7 +98,7 @@ test('a reply that cannot be written is error 13, at once or later', async () =>
   for (const type of ['now', 'later']) assert.equal((await node.ask({ type }))['code'], 13);
 });
 
-test('an unknown type gets 10; anything before init gets 11', async () => {
+test('an unknown message type gets error 10, and a request before init gets error 11', async () => {
   const node = new StreamedNode(echo);
   assert.equal((await node.ask({ type: 'echo' }))['code'], 11);
   await node.ask({ type: 'init', node_id: 'n1', node_ids: ['n1'] });
@@ -106,7 +106,7 @@ test('an unknown type gets 10; anything before init gets 11', async () => {
   assert.equal((await node.ask({ type: 'toString' }))['code'], 10);
 });
 
-test('what arrives right behind init waits until it is done', async () => {
+test('a request that arrives right after init waits for the initialization', async () => {
   const node = new StreamedNode((it) => {
     echo(it);
     it.onInit(() => quiet());
@@ -120,7 +120,7 @@ test('what arrives right behind init waits until it is done', async () => {
   assert.deepEqual((await node.next()).body, { type: 'echo_ok', echo: 5, in_reply_to: 2 });
 });
 
-test('a second init is refused, and so is one that makes no sense', async () => {
+test('a duplicate or malformed init is rejected', async () => {
   const bad = new StreamedNode();
   const bodies = [
     { node_id: 5, node_ids: ['n1'] },
@@ -141,7 +141,7 @@ test('a second init is refused, and so is one that makes no sense', async () => 
   assert.equal(bad.node.id, 'n1');
 });
 
-test('an initializer that fails is error 13, and the node stays uninitialized', async () => {
+test('a failing initializer causes error 13 and leaves the node uninitialized', async () => {
   const node = new StreamedNode((it) => {
     echo(it);
     it.onInit(async () => {
@@ -157,7 +157,7 @@ test('an initializer that fails is error 13, and the node stays uninitialized', 
   assert.equal((await node.ask({ type: 'echo' }))['code'], 11);
 });
 
-test('malformed lines: counted, logged once, answered with 12 where there is somebody', async () => {
+test('a malformed line is counted, logged once, and gets error 12 if its sender is known', async () => {
   let counted = 0;
   const node = await StreamedNode.initialized(echo, {
     observer: { onMalformedLine: () => counted++ },
@@ -206,7 +206,7 @@ test('malformed lines: counted, logged once, answered with 12 where there is som
   assert.equal(node.messages.at(-1)?.body.type, 'echo_ok', 'it keeps serving');
 });
 
-test('a log line has no control characters, and a stack has a line for each frame', async () => {
+test('log lines escape control characters, and stack traces get one line per frame', async () => {
   const node = await StreamedNode.initialized((it) =>
     it.handle('fail', () => {
       throw new Error('\x1b[2J\nforged');
@@ -219,18 +219,18 @@ test('a log line has no control characters, and a stack has a line for each fram
   assert.match(node.logged[2] ?? '', /^ {4}at /);
 });
 
-test('a line beyond the limit is answered with 12, its sender made out exactly', async () => {
+test('an oversized line gets error 12, addressed to the correct sender', async () => {
   const node = await StreamedNode.initialized(echo, { maxLineBytes: 1000 });
   const long = await node.ask({ type: 'echo', echo: 'x'.repeat(2000), msg_id: 42 });
   assert.deepEqual([long['code'], long['in_reply_to']], [12, 42]);
   assert.match(String(long['text']), /bytes long/);
-  // Beyond a multiple of the limit nothing is kept, so nobody can be told.
+  // Beyond a multiple of the limit, the line is discarded, so its sender is unknown.
   node.send({ type: 'echo', echo: 'x'.repeat(9000), msg_id: 43 });
   assert.equal((await node.ask({ type: 'echo', echo: 1 })).type, 'echo_ok');
   assert.ok((node.logged.at(-1)?.length ?? 0) < 300, 'only the beginning is logged');
 });
 
-test('an answer is never answered, so that two nodes cannot go on for ever', async () => {
+test('a node never replies to a reply, which prevents endless loops', async () => {
   const node = await StreamedNode.initialized();
   node.send({ type: 'error', code: 10, text: 'x', in_reply_to: 5, msg_id: 6 }, 'n2');
   node.write('{"src":"n2","dest":"n1","body":{"type":5,"in_reply_to":5,"msg_id":6}}\n');
@@ -238,7 +238,7 @@ test('an answer is never answered, so that two nodes cannot go on for ever', asy
   assert.equal(node.messages.length, 1);
 });
 
-test('rpc resolves with the answer, and rejects with an error reply', async () => {
+test('rpc resolves with the reply, and rejects on an error reply', async () => {
   const node = await StreamedNode.initialized();
   const answer = node.node.rpc('n2', { type: 'ask', question: 6 });
   const sent = (await node.next()).body;
@@ -257,7 +257,7 @@ test('rpc resolves with the answer, and rejects with an error reply', async () =
   });
 });
 
-test('an answer to an earlier life of the node is not taken for one to this life', async () => {
+test('a reply to an RPC from before a restart does not match a new RPC', async () => {
   const earlier = await StreamedNode.initialized();
   earlier.node.rpc('n2', { type: 'ask', question: 6 }).catch(() => {});
   const { msg_id } = (await earlier.next()).body;
@@ -269,7 +269,7 @@ test('an answer to an earlier life of the node is not taken for one to this life
   assert.equal((await answer)['answer'], 49);
 });
 
-test('rpc gives up after its time, indefinitely, or when it is aborted', async () => {
+test('rpc rejects with an indefinite error on timeout, and can be aborted', async () => {
   const clock = new VirtualClock();
   const node = await StreamedNode.initialized(undefined, { clock });
   const late = node.node.rpc('n2', { type: 'ask' }, { timeoutMs: 250 });
@@ -292,7 +292,7 @@ test('rpc gives up after its time, indefinitely, or when it is aborted', async (
   assert.deepEqual(warnings, []);
 });
 
-test('the services are spoken to in their own words', async () => {
+test("the service clients use the message formats of Maelstrom's services", async () => {
   const node = await StreamedNode.initialized();
   const answerNext = async (reply: object, expected: object, dest: string): Promise<void> => {
     const request = await node.next();
@@ -320,7 +320,7 @@ test('the services are spoken to in their own words', async () => {
   assert.equal(await timestamp, 9);
 });
 
-test('all that is said in one turn of the event loop is one write', async () => {
+test('all messages of one event loop turn are sent in one write', async () => {
   const node = await StreamedNode.initialized(echo);
   const before = node.writes.length;
   for (let i = 0; i < 50; i++) node.send({ type: 'echo', echo: i, msg_id: 100 + i });
@@ -330,7 +330,7 @@ test('all that is said in one turn of the event loop is one write', async () => 
   assert.ok(node.writes.length - before <= 2, `${node.writes.length - before} writes`);
 });
 
-test('when the input ends, what is being handled is still answered; then the node is done', async () => {
+test('when the input ends, the node answers pending requests and then stops', async () => {
   const node = await StreamedNode.initialized((it) => {
     it.handle('slow', async () => {
       await quiet();
@@ -343,7 +343,7 @@ test('when the input ends, what is being handled is still answered; then the nod
   assert.equal(node.messages.at(-1)?.body.type, 'slow_ok');
 });
 
-test('a handler that never ends does not keep the node alive for ever', async () => {
+test('a handler that never settles does not prevent shutdown', async () => {
   const clock = new VirtualClock();
   const node = await StreamedNode.initialized(
     (it) => it.handle('never', () => new Promise(() => {})),
@@ -356,15 +356,15 @@ test('a handler that never ends does not keep the node alive for ever', async ()
   await node.ended;
 });
 
-test('when nobody reads any more, the node ends quietly', async () => {
+test('the node stops cleanly when its output is closed', async () => {
   const node = await StreamedNode.initialized();
   node.output.destroy(Object.assign(new Error('write EPIPE'), { code: 'EPIPE' }));
   await node.ended;
   assert.deepEqual(node.logged, []);
 });
 
-test('a type has one handler', () => {
+test('registering a second handler for a message type throws', () => {
   const { node } = new StreamedNode(echo);
-  assert.throws(() => echo(node), /a handler for echo already/);
+  assert.throws(() => echo(node), /a handler for echo is already registered/);
   assert.throws(() => node.handle('init', () => undefined), /use onInit/);
 });

@@ -49,7 +49,7 @@ class Paced {
     this.pacing.send({ kind, from: n1, to, ...fields } as unknown as PeerMessage<string, string>);
   }
 
-  /** Asks a node something every millisecond. */
+  /** Sends a request to a node every millisecond. */
   async ask(count: number, to: NodeId = n2): Promise<void> {
     for (let at = 0; at < count; at++) {
       this.send('forwardRequest', to);
@@ -58,7 +58,7 @@ class Paced {
   }
 }
 
-test('a node with few messages sends each at once', async () => {
+test('pacing: an idle node sends each message immediately', async () => {
   const paced = new Paced();
   for (let count = 1; count <= 50; count++) {
     const kind = ['appendRequest', 'appendResponse', 'forwardRequest', 'commitHint'][count % 4];
@@ -69,7 +69,7 @@ test('a node with few messages sends each at once', async () => {
   }
 });
 
-test('a node with much to say sends waves: every 10 ms, or every 35 on busy processors', async () => {
+test('pacing: a busy node sends a batch every 10 ms, or every 35 ms under high CPU load', async () => {
   const paced = new Paced();
   for (const [load, spacingMs] of [
     [0, 10],
@@ -88,7 +88,7 @@ test('a node with much to say sends waves: every 10 ms, or every 35 on busy proc
   }
 });
 
-test('waves are further apart in a large cluster, and on a slow network', async () => {
+test('pacing: the batch interval grows with the cluster size and the round-trip time', async () => {
   for (const [size, roundTripMs, spacingMs] of [
     [7, 350, 10],
     [3, 400, 60],
@@ -107,7 +107,7 @@ test('waves are further apart in a large cluster, and on a slow network', async 
   }
 });
 
-test('an answer waits a little for others, and takes along what is there', async () => {
+test('pacing: a response lingers briefly, and is sent with other queued messages', async () => {
   const paced = new Paced();
   await paced.ask(100, n3);
   paced.sent.length = 0;
@@ -123,7 +123,7 @@ test('an answer waits a little for others, and takes along what is there', async
   assert.ok((first?.atMs ?? 0) > startMs, 'it has waited');
 });
 
-test('elections wait for nothing', async () => {
+test('pacing: election messages are never delayed', async () => {
   const paced = new Paced();
   await paced.ask(100);
   for (const kind of ['preVoteRequest', 'voteRequest', 'voteResponse', 'timeoutNow']) {
@@ -134,7 +134,7 @@ test('elections wait for nothing', async () => {
   }
 });
 
-test('a wave goes to a majority that can be reached, and to the others soon after', async () => {
+test('pacing: a batch goes to a reachable majority first, and to the other followers later', async () => {
   const paced = new Paced();
   const wave = async (): Promise<NodeId[]> => {
     await paced.ask(100);

@@ -23,7 +23,7 @@ function linksOf(): {
   return { clock, links, sent };
 }
 
-test('what is sent in one moment is one message, and a lone one is as it is', async () => {
+test('peer messages of one event loop turn are bundled, and a single one is sent unwrapped', async () => {
   const { clock, links, sent } = linksOf();
   links.send('n2', word);
   await clock.advance(1);
@@ -33,7 +33,7 @@ test('what is sent in one moment is one message, and a lone one is as it is', as
   assert.equal(sent[0], word);
 });
 
-test('a large one travels alone, as it is', async () => {
+test('a large peer message is not bundled', async () => {
   const { clock, links, sent } = linksOf();
   const large = { type: 'word', text: 'x'.repeat(1024 * 1024) };
   for (const body of [word, large, large, word, word]) links.send('n2', body);
@@ -42,7 +42,7 @@ test('a large one travels alone, as it is', async () => {
   assert.deepEqual(sent.slice(0, 3), [word, large, large]);
 });
 
-test('whatever a bundle carries comes out as it went in', () => {
+test('bundling and unbundling preserves any message content', () => {
   const values = [`"`, `'`, `\\"`, `\\'`, `'"\\`, '\u2028 \n é 🚀', `{"a":'b'}`, 1e21, null];
   for (const value of values) {
     const bodies = [{ type: 'word', value, [String(value)]: [value] }, word];
@@ -51,7 +51,7 @@ test('whatever a bundle carries comes out as it went in', () => {
   }
 });
 
-test('many entries travel as a text, which costs Maelstrom less', () => {
+test('an append with several entries is encoded as one string, which is cheaper for Maelstrom', () => {
   const entries = [{ index: 1 }, { index: 2 }];
   const append = { type: 'appendRequest', entries };
   const body = bundleBody([append]);
@@ -60,7 +60,7 @@ test('many entries travel as a text, which costs Maelstrom less', () => {
   for (const either of [body, received]) assert.deepEqual(payloads(either), [append]);
 });
 
-test('parts that are none are refused', () => {
+test('a bundle with malformed parts is rejected', () => {
   for (const parts of [undefined, [], '', '[', '{}', "['x']", "[{'type':'bundle'}]"]) {
     const body = { type: 'bundle', ...(parts === undefined ? {} : { parts }) };
     assert.throws(() => parsePackets(body), /part|bundle/, String(parts));

@@ -34,7 +34,7 @@ for (const [latencyMs, clientTimeoutMs] of [
   [100, 1000],
   [300, 3000],
 ] as const) {
-  test(`with a latency of ${latencyMs} ms, an isolated node refuses before its client times out`, async () => {
+  test(`with a latency of ${latencyMs} ms, an isolated node returns an error before its client times out`, async () => {
     const cluster = await clusterWith(latencyMs);
     const [follower = ''] = cluster.followers;
     cluster.cutOff(follower);

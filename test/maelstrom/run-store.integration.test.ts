@@ -120,7 +120,7 @@ async function withValue(
   return jvm;
 }
 
-test('a restarted node finds its data, and the next test of that Maelstrom does not', async (t) => {
+test('a restarted node recovers its data, but the next Maelstrom test starts empty', async (t) => {
   // A name that Maelstrom has inherited is the same in all its tests.
   const jvm = await withValue(t, 7, { TMPDIR: temporary(), RAFTWRIGHT_RUN: 'inherited' });
   assert.equal(await jvm.valueAfterKill(), 7);
@@ -131,7 +131,7 @@ test('a restarted node finds its data, and the next test of that Maelstrom does 
   assert.equal(existsSync(await jvm.data()), false, 'the data of the first test is removed');
 });
 
-test('two runs at the same time have their own data, and only that of an ended one is removed', async (t) => {
+test('concurrent runs have separate data, and only the data of finished runs is removed', async (t) => {
   const env = { TMPDIR: temporary() };
   const [ended, paused] = await Promise.all([withValue(t, 1, env), withValue(t, 2, env)]);
   assert.equal(await ended.valueAfterKill(), 1);
@@ -146,7 +146,7 @@ test('two runs at the same time have their own data, and only that of an ended o
   assert.equal(statSync(rootIn(env.TMPDIR)).mode & 0o777, 0o700);
 });
 
-test('a Maelstrom with the process id of an earlier one starts empty', async (t) => {
+test('a Maelstrom run that reuses an earlier process ID starts with empty data', async (t) => {
   const env = { TMPDIR: temporary() };
   const earlier = await withValue(t, 1, env);
   await earlier.kill();
@@ -190,7 +190,7 @@ test('a node finds its data without ps and /proc', async (t) => {
   assert.equal(await jvm.valueAfterKill(), 'error 20');
 });
 
-test('a wrapper script need not use exec', {
+test('a node recovers its data behind a wrapper script that does not use exec', {
   skip: existsSync('/bin/ps') ? false : 'only ps tells the parent of another process',
 }, async (t) => {
   for (const env of [{ TMPDIR: temporary() }, withoutProc(temporary())]) {
@@ -199,7 +199,7 @@ test('a wrapper script need not use exec', {
   }
 });
 
-test('a machine of your own keeps its data too', async (t) => {
+test('a node with a custom state machine recovers its data after a kill', async (t) => {
   const auction = [process.execPath, repositoryFile('dist/examples/auction-node.js')];
   const jvm = new Jvm(t, { TMPDIR: temporary() }, auction);
   // The node's time limit is short, and a bid is safe to retry.
@@ -214,7 +214,7 @@ test('a machine of your own keeps its data too', async (t) => {
   assert.equal((await answerTo({ type: 'highest' }))['bidder'], 'Ada');
 });
 
-test('kills in the middle of writes and snapshots repeat no id', async (t) => {
+test('unique-ids repeats no ID when it is killed during writes and snapshots', async (t) => {
   const flags = ['--machine', 'unique-ids', '--snapshot-entries', '5', '--seed', '1', ...patience];
   const command = [repositoryFile('bin/raft-node'), ...flags];
   const jvm = new Jvm(t, { TMPDIR: temporary() }, command);
@@ -231,14 +231,14 @@ test('kills in the middle of writes and snapshots repeat no id', async (t) => {
   assert.equal(new Set(ids).size, ids.length);
 });
 
-test('a restarted node whose data is gone stays out of the cluster, and says so', async (t) => {
+test('a restarted node that has lost its data refuses to join the cluster and logs why', async (t) => {
   const jvm = await withValue(t, 7, { TMPDIR: temporary() });
   await jvm.kill();
   const data = await jvm.data();
   for (const name of readdirSync(data)) rmSync(join(data, name));
   assert.equal((await jvm.restart())['code'], 13);
   assert.equal((await jvm.ask(write(8)))['code'], 11);
-  await jvm.logs(/restarted, and stays out of the cluster/);
+  await jvm.logs(/restarted, and cannot rejoin the cluster/);
 });
 
 const unusable: { readonly [what: string]: (tmp: string) => void } = {
@@ -252,7 +252,7 @@ const unusable: { readonly [what: string]: (tmp: string) => void } = {
 };
 
 for (const [what, spoil] of Object.entries(unusable)) {
-  test(`if the temporary directory ${what}, a node says so, and serves until a kill`, async (t) => {
+  test(`if the temporary directory ${what}, a node warns and serves from memory until it is killed`, async (t) => {
     const tmp = temporary();
     spoil(tmp);
     const jvm = await withValue(t, 7, { TMPDIR: tmp });
@@ -323,7 +323,7 @@ for (const [how, command, end] of [
   });
 }
 
-test('a program that starts another machine with the init of a restart gets a new node', async () => {
+test('a node of another workload starts empty even if its init looks like a restart', async () => {
   const env = { TMPDIR: temporary() };
   await readInNewProcess(linKv, env, 'c0', 'kill');
   const node = new Child(repositoryFile('bin/raft-node'), ['--machine', 'echo', ...patience], env);
@@ -348,7 +348,7 @@ test('without /proc, --data-dir and --trace keep the tests of Maelstrom apart, a
   await later.kill();
 });
 
-test('a restarted node whose --data-dir is gone stays out of the cluster', async (t) => {
+test('a restarted node whose --data-dir is gone refuses to join the cluster', async (t) => {
   const jvm = await withValue(t, 7, {}, [...linKv, '--data-dir', temporary()]);
   await jvm.kill();
   rmSync(await jvm.data(), { recursive: true });

@@ -1,4 +1,4 @@
-/** A narrow network drains after a stall, and the backoff does not delay the end of a partition. */
+/** A low-capacity network drains after a stall, and the backoff does not delay the end of a partition. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -50,7 +50,7 @@ for (const [size, capacity, rate] of [
   [25, 250, 2],
 ] as const) {
   for (const [name, stall] of Object.entries(stalls)) {
-    test(`${size} nodes with ${capacity} messages a second serve all clients after ${name}`, async () => {
+    test(`${size} nodes limited to ${capacity} messages per second serve all clients after ${name}`, async () => {
       const cluster = await start(size);
       const answers = load(cluster, rate);
       await stall(cluster, capacity);
@@ -65,7 +65,7 @@ for (const [size, capacity, rate] of [
 }
 
 for (const size of [3, 7, 25]) {
-  test(`${size} nodes that were all alone for a minute have a leader within half a second`, async () => {
+  test(`${size} nodes elect a leader within 500 ms after a minute of total isolation`, async () => {
     for (const seed of [100, 200, 300]) {
       const cluster = await start(size, seed);
       cluster.partition(new Map(cluster.names.map((name) => [name, new Set(cluster.names)])));

@@ -15,14 +15,14 @@ import { linKv } from '../../src/maelstrom/workloads/lin-kv.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
 import { createRandom } from '../../src/raft/index.ts';
 
-/** What a client was told, and how long it took. */
+/** The reply that a client received, and its latency. */
 export interface Answer {
-  /** Null when it was told nothing. */
+  /** Null if no reply arrived. */
   readonly body: Body | null;
   readonly tookMs: number;
 }
 
-/** What a test wants of a node that is not as usual. */
+/** The node options that a test overrides. */
 export type NodeExtras = Partial<
   Pick<LinKvOptions, 'createStore' | 'observer' | 'settings' | 'leaseReads' | 'requestTimeoutMs'>
 >;
@@ -132,7 +132,7 @@ export class VirtualCluster {
     return this.#network.congestion;
   }
 
-  /** The only node that takes itself for the leader. */
+  /** The only node that considers itself the leader. */
   get leader(): string {
     const leaders = this.names.filter((name) => this.#statusOf(name)?.role === 'leader');
     if (leaders.length !== 1) throw new Error(`leaders: ${leaders.join()}`);
@@ -170,17 +170,17 @@ export class VirtualCluster {
     );
   }
 
-  /** How many messages were sent to somebody so far. */
+  /** The number of messages sent to a recipient so far. */
   linesTo(name: string): number {
     return this.#sentTo.get(name) ?? 0;
   }
 
-  /** Tells a node something, and hears no answer. */
+  /** Sends a message to a node without expecting a reply. */
   tell(node: string, body: Body): void {
     this.#network.send({ src: 'c0', dest: node, body });
   }
 
-  /** Asks a node for something, lets time pass, and gives what it has answered, all of it. */
+  /** Sends a request, advances time, and returns the whole reply. */
   async answer(node: string, body: Body): Promise<Reply> {
     const asked = this.ask(node, body);
     await this.clock.advance(5000);

@@ -58,7 +58,7 @@ const machinesIn = (text: unknown): string =>
   `${`${text}`.match(/(?<=`raft-node --machine )[\w-]+/g)}`;
 
 for (const { name, requests: own } of workloads) {
-  test(`${name} answers its own requests, and names the machines for all others`, async () => {
+  test(`${name} serves its own requests, and suggests the right --machine for those of other workloads`, async () => {
     const { ask, log } = await start(name);
     const untried = new Set(Object.keys(own));
     for (const [body, ...names] of requests) {
@@ -78,7 +78,7 @@ for (const { name, requests: own } of workloads) {
   });
 }
 
-test('a request that no other workload sends gets no advice', async () => {
+test('a request that belongs to no workload gets no --machine hint', async () => {
   const { ask, log } = await start('lin-kv');
   assert.equal((await ask({ type: 'dance' }))?.['text'], 'unknown type: dance');
   assert.equal((await ask({ type: 'write', key: 1 }))?.['text'], 'write has no value');

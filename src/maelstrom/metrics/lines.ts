@@ -23,7 +23,7 @@ export function registerLines(
   const received = startAtZero(
     registry.counter({
       name: 'maelstrom_messages_received_total',
-      help: 'Messages read from stdin, by type. Answers to this node\'s own requests are "reply", those of no known type "unknown".',
+      help: 'Messages read from stdin, by type. Replies to this node\'s requests count as "reply", and unrecognized types as "unknown".',
       labels: ['type'],
     }),
     [...asked, ...betweenNodes, 'reply', 'unknown'],
@@ -31,7 +31,7 @@ export function registerLines(
   const sent = startAtZero(
     registry.counter({
       name: 'maelstrom_messages_sent_total',
-      help: 'Messages written to stdout, by type. A "bundle" is several messages between nodes in one.',
+      help: 'Messages written to stdout, by type. A "bundle" combines several peer messages.',
       labels: ['type'],
     }),
     [...asked.map((type) => `${type}_ok`), ...betweenNodes, 'error'],

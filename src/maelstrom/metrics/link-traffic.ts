@@ -1,15 +1,15 @@
-/** Metrics of the traffic between this node and each other one, in bytes of their lines. */
+/** Counts the bytes sent to and received from each peer. */
 
 import type { Counter } from '../../observe/metrics/counter.ts';
 import type { Registry } from '../../observe/metrics/registry.ts';
 import type { NodeObserver } from '../node.ts';
 
-/** The most senders to remember before the node knows which nodes are in the cluster. */
+/** The maximum number of senders to track before the cluster membership is known. */
 const maxEarlySenders = 1000;
 
 export interface LinkTraffic {
   readonly node: Pick<NodeObserver, 'onLineRead' | 'onLineWritten'>;
-  /** The cluster's nodes are known from now on. Lines of other senders are not counted. */
+  /** Sets the peers once they are known. Lines from other senders are not counted. */
   readonly begin: (peers: readonly string[]) => void;
 }
 

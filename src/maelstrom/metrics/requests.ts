@@ -27,7 +27,7 @@ export function registerRequests<Machine>(
   registry.collectCounter(
     {
       name: 'kv_duplicate_requests_total',
-      help: 'Retried commands that had already taken effect, and were answered with the first result. Normally some around a change of leader.',
+      help: 'Retried commands that had already taken effect, and were answered with the first result. A few are normal after a leader change.',
     },
     () => sessions?.repeatedCommands,
   );
@@ -51,19 +51,19 @@ function registerAnswers(
 ): Pick<WorkloadObserver, 'onRequest' | 'onReply'> {
   const ended = registry.counter({
     name: 'kv_requests_total',
-    help: 'Requests of clients that were answered, by operation and error code of Maelstrom, "ok" for none. Codes 14, 20 and 22 are answers like any other; 0 means that nobody knows whether it happened, 11 that it did not.',
+    help: 'Completed client requests, by operation and Maelstrom error code ("ok" for success). Codes 14, 20 and 22 are normal results; 0 means that the outcome is unknown, and 11 that the operation was not applied.',
     labels: ['op', 'code'],
   });
   const durations = registry.histogram({
     name: 'kv_request_duration_seconds',
-    help: 'Time from the arrival of a request to its answer, by operation, in seconds.',
+    help: 'Time from the arrival of a request to its reply, by operation, in seconds.',
     unit: 'seconds',
     labels: ['op'],
     upperBounds: exponentialBuckets(0.0005, 2, 12),
   });
   const inflight = registry.gauge({
     name: 'kv_requests_inflight',
-    help: 'Requests of clients that are not answered yet.',
+    help: 'Client requests in flight.',
   });
   const instruments = new Map(
     Object.entries(requests).map(([operation, { codes = [] }]) => {

@@ -1,6 +1,6 @@
 /**
- * Takes the samples of a node. The sampler always runs, so it counts little, and looks at the log
- * once for each batch. The registry's instruments follow each proposal, which costs more.
+ * Takes periodic samples of a node's state. The sampler is always on, so it keeps few counters and inspects the log
+ * only once per batch. The Prometheus instruments track each proposal, which costs more.
  */
 
 import { type NodeSample, sampleIntervalMs, type TermRun } from '../../observe/samples/sample.ts';
@@ -10,7 +10,7 @@ import type { NodeObserver } from '../node.ts';
 import type { WorkloadObserver } from '../observer.ts';
 import { DurationTally, Tally } from './tally.ts';
 
-/** The number of terms whose entries a sample describes. */
+/** The maximum number of terms in a sample's summary of the log. */
 const termsMax = 12;
 
 export interface SamplerOptions {

@@ -1,6 +1,6 @@
 /**
- * How long Maelstrom's clients wait for an answer, and how long a node may take. (Maelstrom's
- * `client.clj`, and `workload/lin_kv.clj`, which has its own time)
+ * The timeouts of Maelstrom's clients, and the request timeouts derived from them. (Maelstrom's `client.clj`, and
+ * `workload/lin_kv.clj`, which overrides the timeout)
  */
 
 /** The workloads whose clients leave the network after a timeout. */
@@ -22,8 +22,8 @@ const patient: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * A write at a follower takes four latencies, and a lin-kv client waits for ten. The timeout stays
- * below ten, because the node overestimates the latency.
+ * The request timeout as a multiple of the one-way latency. A write at a follower takes four message delays, and a
+ * lin-kv client waits for ten. The timeout stays below ten, because the node overestimates the latency.
  */
 const timeoutLatencies = 9;
 
@@ -43,18 +43,18 @@ export function clientTimeoutMs(workload: string, meanLatencyMs = 0): number {
   return patient.has(workload) ? 5000 : Math.max(1000, 10 * meanLatencyMs);
 }
 
-/** The time limit for an answer, in milliseconds. It leaves enough time to reach the client. */
+/** The default request timeout, in milliseconds. It leaves enough time for the reply to reach the client. */
 export function defaultRequestTimeoutMs(workload: string, meanLatencyMs: number): number {
   if (patient.has(workload)) return 4500;
   return Math.max(950, timeoutLatencies * Math.min(meanLatencyMs, maxLatencyMs));
 }
 
 /**
- * A node should send no answer after this time, in milliseconds. The client may have left, and
+ * The request age in milliseconds beyond which replies are dropped. The client may have left, and
  * Maelstrom stops reading from a node that answers a client which no longer exists.
  *
- * @param cpuLoad of Maelstrom's machine, from 0 to 1. If it is starved, request and answer
- * may wait in Maelstrom for seconds, which the node cannot see.
+ * @param cpuLoad the load of Maelstrom's host, from 0 to 1. Under CPU starvation, the request and the reply may be
+ * queued in Maelstrom for seconds, which the node cannot observe.
  */
 export function lastAnswerMs(workload: string, cpuLoad = 0): number {
   // Clients of lin-kv wait for a time that depends on the latency, but they never leave.

@@ -1,6 +1,6 @@
 /**
  * A test harness does not identify itself to its nodes. So a node searches its ancestors for the
- * *launcher*: the process that starts and restarts all nodes of a run. Wrapper scripts may stand
+ * *launcher*: the process that starts and restarts all nodes of a run. Wrapper scripts may run
  * between the two. A node that is started from an interactive shell has no launcher.
  */
 
@@ -14,14 +14,14 @@ export interface Launcher {
    * - `bench`: `raftwright test`, or any program that sets RAFTWRIGHT_RUN.
    * - `program`: any other program, which writes the node's input. It may be a harness.
    * - `script`: the node's parent is a shell script, which may be a harness, a wrapper or a manual experiment.
-   * - `unknown`: the system does not show its processes.
+   * - `unknown`: the process table cannot be read.
    */
   readonly kind: 'maelstrom' | 'bench' | 'program' | 'script' | 'unknown';
 }
 
 /** The facts from which a process infers its launcher. */
 export interface Origin {
-  /** The parent comes first. Empty if the system does not show them. */
+  /** The parent comes first. Empty if the process table cannot be read. */
   readonly ancestors: Iterable<Ancestor>;
   readonly parentPid: number;
   readonly hasRunName: boolean;
@@ -42,7 +42,7 @@ const plainCommand = /^\S+ -c [^|<]*$/;
 
 const isScript = (command: string): boolean => shell.test(command) && !onlyFlags.test(command);
 
-/** Any test has `--bin`. Leiningen hides the arguments, but names the project. */
+/** Every Maelstrom test has `--bin`. Under Leiningen the arguments are hidden, but the project name is visible. */
 const maelstromArguments =
   / (test (.* )?--bin[ =]|-Dmaelstrom\.version=|maelstrom\.core\b|-jar (\S*\/)?maelstrom[^/ ]*\.jar)/;
 

@@ -1,6 +1,6 @@
 /**
  * While a node is paused, requests wait in its pipe and in Maelstrom. They look new when they arrive,
- * although their clients may have left. So this detects pauses, to date such requests.
+ * although their clients may have left. So this detects pauses, to estimate the age of such requests.
  */
 
 import type { Cancel, Clock } from '../../replica/index.ts';

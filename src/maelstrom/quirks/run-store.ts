@@ -39,7 +39,7 @@ export async function storeForRun<Command>(
 ): Promise<OpenedStore<Command>> {
   try {
     if (launcher !== null) return await storeInFiles(node, workload, launcher);
-    node.log('data in memory, because no test has started this node');
+    node.log('data in memory, because this node was not started by a test harness');
   } catch (error) {
     const message = messageOf(error);
     if (isKnownRestart(node, launcher)) {
@@ -66,7 +66,10 @@ export function givenStore<Command>(
   return { store, mayHaveData: false };
 }
 
-/** Only a harness gives meaning to the sender of `init`. A hidden launcher that numbers its messages counts as one. */
+/**
+ * Whether the node is known to have restarted. The sender of `init` indicates this only under a test harness. An
+ * unidentified launcher that assigns message IDs is assumed to be one.
+ */
 export function isKnownRestart(node: MaelstromNode, launcher: Launcher | null): boolean {
   const isHiddenHarness = launcher?.kind === 'unknown' && node.initId > 0;
   return node.isRestarted && (isTestHarness(launcher) || isHiddenHarness);
@@ -93,13 +96,16 @@ async function storeInFiles<Command>(
   return { store, mayHaveData: found !== null };
 }
 
-/** An unknown launcher may start an unrelated cluster with an `init` that looks like a restart. */
+/**
+ * A directory name that is unique per cluster, because an unknown launcher may start an unrelated cluster with an
+ * `init` that looks like a restart.
+ */
 function nodeInCluster({ id, nodeIds }: MaelstromNode, workload: string): string {
   const hash = createHash('sha256').update(JSON.stringify([workload, nodeIds.toSorted()]));
   return `${id}-${hash.digest('hex').slice(0, 8)}`;
 }
 
-/** In a script, each `… | lin-kv` is an experiment of its own, so only a kill leaves data behind. */
+/** Removes the data on a clean exit, because each `… | lin-kv` in a script is an independent run. */
 function removeAtEndOfInput(node: MaelstromNode, path: string): void {
   const parentPid = process.ppid;
   node.onEnd(() => {
@@ -113,7 +119,7 @@ function earlierData(node: MaelstromNode, run: Run, owner: string): string | nul
   const path = node.isRestarted || run.name !== '' ? findNodeData(run, owner) : null;
   if (path !== null && existsSync(join(path, identityFile))) return path;
   if (!node.isRestarted) return null;
-  throw new Error(`there is no data of a run of process ${run.launcherPid}`);
+  throw new Error(`no data found for the run started by process ${run.launcherPid}`);
 }
 
 /** Creates the store at once, so that the node can fall back to memory if that fails. */
@@ -140,14 +146,14 @@ export function checkDataDirectory(node: MaelstromNode, run: TestRun, path: stri
   if (node.isRestarted && !existsSync(path)) throw dataLost(node, `${path} does not exist`);
   if (!node.isRestarted && existsSync(path)) {
     node.log(
-      `WARNING: ${path} has data of an earlier test. Unset RAFTWRIGHT_RUN; without /proc, install lsof`,
+      `WARNING: ${path} contains data from an earlier test. Unset RAFTWRIGHT_RUN; without /proc, install lsof`,
     );
   }
 }
 
 /** Logs and returns the reply to `init` of a restarted node whose data is gone. */
 function dataLost(node: MaelstromNode, why: string): RpcError {
-  const text = `this node was restarted, and stays out of the cluster without its term, vote and log: ${why}`;
+  const text = `this node was restarted, and cannot rejoin the cluster without its term, vote and log: ${why}`;
   node.log(text);
   return new RpcError(errorCodes.crash, text);
 }

@@ -9,7 +9,7 @@ export function hasProc(): boolean {
   return existsSync('/proc/self/stat');
 }
 
-/** What a command prints, whatever its exit status; empty if it is missing. */
+/** Returns a command's stdout regardless of its exit status, or an empty string if the command is missing. */
 export function outputOf(command: string, args: readonly string[]): string {
   const { spawnSync } = process.getBuiltinModule('node:child_process');
   // Other variables, such as COLUMNS, change the output. On macOS, lsof is in /usr/sbin.

@@ -2,16 +2,15 @@
  * Under Maelstrom, a message between nodes costs about as much CPU time as a client's request, and
  * all processes share the same CPUs. So the number of messages limits throughput.
  *
- * This transport sends each message at once while the node is idle, and batches them while it is
- * busy. It is a token bucket: a batch of requests takes a token, and a new token arrives after each
- * *spacing*. Responses linger for up to a quarter of the spacing, to share a line with other
- * messages. The spacing grows with the CPU load.
+ * This transport sends each message immediately while the node is idle, and batches messages while it is busy. It is a
+ * token bucket: a batch of requests takes a token, and one token is added per *batch interval*. Responses linger for up
+ * to a quarter of the interval, to share a line with other messages. The interval grows with the CPU load.
  *
- * A leader's batch costs two messages for each follower. So beyond seven nodes, the spacing also
- * grows with the cluster and with the round trip. Smaller clusters slow down only for a long round trip.
+ * A leader's batch costs two messages per follower. So beyond seven nodes, the interval also grows with the cluster
+ * size and the round-trip time. In smaller clusters, only a long round trip increases it.
  *
- * A busy leader sends a batch only to as many followers as it needs for a majority. The others get
- * their entries with the next response to them, or one spacing later.
+ * A busy leader sends a batch only to as many followers as it needs for a majority. The others get their entries with
+ * the next response to them, or one interval later.
  */
 
 import { smallClusterSize } from '../../raft/settings.ts';
@@ -32,38 +31,38 @@ export interface PacingOptions {
   readonly peers: readonly NodeId[];
   /** The recent CPU load, from 0 to 1. */
   readonly cpuLoad: () => number;
-  /** The time in which this node's followers answer, in milliseconds; 0 if it does not lead. */
+  /** The round-trip time to this node's followers, in milliseconds; 0 if it is not the leader. */
   readonly roundTripMs: () => number;
 }
 
 /** The number of batches that may be sent immediately. */
 const burst = 8;
 
-/** The time between later batches on idle and on busy CPUs, in milliseconds. */
+/** The batch interval once the burst is used up, with idle and with busy CPUs, in milliseconds. */
 const spacingsMs = { idle: 10, busy: 35 };
 
-/** Each node beyond seven adds this time to the spacing, or this share of the round trip if more. */
+/** Each node beyond seven adds this time to the batch interval, or this fraction of the round trip if greater. */
 const perNode = { ms: 4, share: 0.04 };
 
-/** A longer round trip suggests a backlog. A cluster of any size adds the excess to the spacing. */
+/** A longer round trip suggests a backlog. A cluster of any size adds the excess to the batch interval. */
 const longRoundTripMs = 350;
 
-/** The most that the round trip adds to the spacing. */
+/** Caps how much the round-trip time adds to the batch interval. */
 const maxByRoundTrip = { ms: 300, share: 0.3 };
 
-/** Between these loads, the spacing grows from the idle to the busy value. */
+/** Between these loads, the batch interval grows from the idle to the busy value. */
 const loads = { idle: 0.6, busy: 0.8 };
 
-/** The share of the spacing that an answer waits for other messages. */
+/** The fraction of the batch interval for which a response waits for other messages. */
 const lingerShare = 1 / 4;
 
-/** What a message waits for when the node is busy. */
+/** How a message is delayed while the node is busy. */
 type Delay =
-  /** Nothing, because elections and snapshots are rare. */
+  /** Sent immediately, because elections and snapshots are rare. */
   | 'none'
-  /** Other messages to the same node, for a short time. */
+  /** Waits briefly for other messages to the same node. */
   | 'linger'
-  /** The next batch. */
+  /** Waits for the next batch. */
   | 'batch';
 
 const delayOf: { readonly [K in PeerMessageKind]: Delay } = {
@@ -89,12 +88,12 @@ const delayOf: { readonly [K in PeerMessageKind]: Delay } = {
 
 const doNothing = (): void => {};
 
-/** The messages that wait for one node. */
+/** The outgoing messages queued for one peer. */
 interface Queue<Command, Result> {
   messages: PeerMessage<Command, Result>[];
-  /** Whether the next batch sends it. */
+  /** Whether the next batch flushes this queue. */
   isInBatch: boolean;
-  /** When it is sent if no batch comes before. */
+  /** The time at which the queue is flushed, unless a batch flushes it earlier. */
   dueMs: number;
   cancel: Cancel;
   readonly flush: () => void;
@@ -109,7 +108,7 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
   #refilledAtMs: number;
   #isBatchDue = false;
   #spacingMs = spacingsMs.idle;
-  /** The part of the spacing that a large cluster or a long round trip adds. */
+  /** The part of the batch interval that a large cluster or a long round trip adds. */
   #crowdingMs = 0;
 
   constructor(inner: InnerTransport<Command, Result>, options: PacingOptions) {
@@ -118,7 +117,7 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
     this.#refilledAtMs = options.clock.now();
   }
 
-  /** Sends a message at once, or when it is efficient. */
+  /** Sends a message immediately, or queues it for batching if the node is busy. */
   send(message: PeerMessage<Command, Result>): void {
     const { kind, to } = message;
     const queue = this.#queueTo(to);
@@ -257,7 +256,7 @@ export function isOutdated(earlier: AnyMessage, later: AnyMessage): boolean {
     case 'readIndexRequest':
       return true;
     case 'readIndexResponse':
-      // Without an index it is a refusal, and refuses only the request that it answers.
+      // A response without an index rejects only its own request, so it does not supersede earlier responses.
       return later.index !== null;
     case 'appendResponse':
       return isAccepting(earlier) && isAccepting(later);
@@ -266,7 +265,7 @@ export function isOutdated(earlier: AnyMessage, later: AnyMessage): boolean {
   }
 }
 
-/** Whether the message says how much is durable, which only grows. */
+/** Whether the message acknowledges an append. The acknowledged index only grows. */
 function isAccepting(message: AnyMessage): boolean {
   return message.kind === 'appendResponse' && message.result.kind === 'accepted';
 }

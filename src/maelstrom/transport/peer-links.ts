@@ -13,7 +13,7 @@ export interface PeerLinksOptions {
   readonly send: (to: string, body: Body) => void;
 }
 
-/** About the largest message with several parts, in bytes. Larger packets are sent alone. */
+/** The approximate maximum size of a bundle, in bytes. Larger packets are sent alone. */
 const maxBundleBytes = 256 * 1024;
 
 interface Link {

@@ -18,10 +18,10 @@ import { parsePacket, typedFields } from '../../replica/relaying/packet-fields.t
 import { malformed } from '../errors.ts';
 import type { Body } from '../message.ts';
 
-/** The types of messages that carry packets, apart from those of the messages themselves. */
+/** The transport's own message types, in addition to the Raft message kinds. */
 export const packetTypes = ['relay', 'survey', 'bundle'] as const;
 
-/** The most parts of a bundle. No node sends more. */
+/** The maximum number of parts in a bundle. No correct node sends more. */
 const maxBundleParts = 100_000;
 
 const doubleQuote = 0x22;
@@ -78,10 +78,11 @@ export function parsePackets(body: Body): readonly Packet<Body>[] {
   try {
     if (body.type !== 'bundle') return [parsePacket(body)];
     const parts = partsOf(body);
-    if (parts.length > maxBundleParts) throw malformed(`a bundle of ${parts.length} parts`);
+    if (parts.length > maxBundleParts)
+      throw malformed(`bundle has too many parts: ${parts.length}`);
     return parts.map((part: Json) => {
       const inner = typedFields(part, 'a part') as Body;
-      if (inner.type === 'bundle') throw malformed('a bundle in a bundle');
+      if (inner.type === 'bundle') throw malformed('bundles must not be nested');
       return parsePacket(inner);
     });
   } catch (error) {
@@ -97,7 +98,7 @@ export function parsePackets(body: Body): readonly Packet<Body>[] {
 export function partsOf({ parts: text }: Body): readonly Json[] {
   // In a simulation, messages are not written as JSON.
   if (text instanceof BundledBodies) return text.bodies as readonly Json[];
-  if (typeof text !== 'string') throw malformed('parts is not a text');
+  if (typeof text !== 'string') throw malformed('parts is not a string');
   let parts: Json;
   try {
     parts = parseJson(exchangeQuotes(text));

@@ -111,7 +111,7 @@ export class Peers<Command, Result> {
   #receive(src: string, body: Body): undefined {
     const { id, nodeIds } = this.#node;
     try {
-      if (src === id || !nodeIds.includes(src)) throw malformed('the sender is no peer');
+      if (src === id || !nodeIds.includes(src)) throw malformed('the sender is not a peer');
       for (const packet of parsePackets(body)) this.#routing?.receive(asNodeId(src), packet);
     } catch (error) {
       this.#options.observer?.onMalformedPeerMessage?.(src, (error as Error).message);
@@ -123,7 +123,7 @@ export class Peers<Command, Result> {
   #decode(from: string, body: Body): ReplicaMessage<Command, Result> | null {
     try {
       const kind = peerMessageKinds.find((known) => known === body.type);
-      if (kind === undefined) throw malformed(`no message between nodes: ${body.type}`);
+      if (kind === undefined) throw malformed(`unknown peer message type: ${body.type}`);
       return parsePeerMessage(kind, from, this.#node.id, body, this.#format);
     } catch (error) {
       this.#options.observer?.onMalformedPeerMessage?.(from, (error as Error).message);
@@ -132,7 +132,7 @@ export class Peers<Command, Result> {
   }
 }
 
-/** Between nodes, a machine's commands and results are wrapped in those of a session. */
+/** Extends a state machine's wire format with the session envelope that peer messages use. */
 export function sessionWireFormat<Command, Result>(
   machine: WireFormat<Command, Result>,
 ): WireFormat<SessionCommand<Command>, SessionResult<Result>> {

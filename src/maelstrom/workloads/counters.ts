@@ -1,4 +1,4 @@
-/** The common part of g-counter and pn-counter: a sum of whole numbers. */
+/** The common part of g-counter and pn-counter: a sum of integers. */
 
 import {
   type AddDelta,
@@ -29,7 +29,8 @@ export function counter(name: string, mayShrink: boolean): CounterWorkload {
       add: {
         toOperation(body) {
           const delta = integerField(body, 'delta');
-          if (delta < 0 && !mayShrink) throw malformed(`delta is ${delta}: it must not be below 0`);
+          if (delta < 0 && !mayShrink)
+            throw malformed(`delta is ${delta}: it must not be negative`);
           return { kind: 'command', command: { kind: 'add', delta } };
         },
         toReply: (result) => toReply(result, 'add_ok'),
@@ -52,7 +53,7 @@ function toReply(result: CounterResult, type: string): Reply {
     case 'outOfRange':
       return errorReply(
         errorCodes.preconditionFailed,
-        'the counter would leave the whole numbers up to 2^53 - 1; nothing was added',
+        'the counter would overflow the safe integer range (2^53 - 1); nothing was added',
       );
   }
 }

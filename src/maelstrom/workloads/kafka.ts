@@ -1,4 +1,4 @@
-/** kafka: logs of messages. Offsets are contiguous from 0, and a poll is as fresh as any read. */
+/** kafka: logs of messages. Offsets are contiguous from 0, and polls are linearizable. */
 
 import type { Json } from '../../machine/json.ts';
 import type {
@@ -48,7 +48,7 @@ export const kafka: Workload<LogsCommand, LogsQuery, LogsResult, LogsSnapshot, L
     },
     list_committed_offsets: {
       toOperation(body) {
-        const keys = arrayField(body, 'keys').map((key) => asString(key, 'a key of keys'));
+        const keys = arrayField(body, 'keys').map((key) => asString(key, 'an element of keys'));
         return { kind: 'query', query: { kind: 'committed', keys } };
       },
       toReply,
@@ -60,7 +60,7 @@ function offsetsOf(body: Body): readonly KeyOffset[] {
   return membersField(body, 'offsets').map(([key, value]) => {
     const name = `the offset of ${beginning(key)}`;
     const offset = asInteger(value, name);
-    if (offset < 0) throw malformed(`${name} is below 0`);
+    if (offset < 0) throw malformed(`${name} is negative`);
     return [key, offset];
   });
 }

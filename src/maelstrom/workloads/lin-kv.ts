@@ -65,7 +65,7 @@ export const linKv: Workload<
 function parseCas(body: Body): Operation<KeyValueCommand, KeyValueQuery> {
   const createIfNotExists = body['create_if_not_exists'] ?? false;
   if (typeof createIfNotExists !== 'boolean') {
-    throw malformed('create_if_not_exists is neither true nor false');
+    throw malformed('create_if_not_exists must be a boolean');
   }
   const [key, from, to] = [field(body, 'key'), field(body, 'from'), field(body, 'to')];
   return { kind: 'command', command: { kind: 'cas', key, from, to, createIfNotExists } };

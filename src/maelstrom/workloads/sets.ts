@@ -28,7 +28,7 @@ export function adding(type: string, name: string): SetRequest {
   };
 }
 
-/** @param name the field for all elements */
+/** @param name the reply field that lists the elements */
 export function reading(name: string): SetRequest {
   return {
     toOperation: () => ({ kind: 'query', query: { kind: 'read' } }),

@@ -27,7 +27,7 @@ export type TransactionWorkload = Workload<
   TransactionsMachine
 >;
 
-/** @param writing the name of the write operation */
+/** @param writeFunction the name of the write operation */
 export function transactions(name: string, writing: 'append' | 'w'): TransactionWorkload {
   return {
     name,
@@ -54,9 +54,10 @@ function parseOperation(value: Json, name: string, writing: 'append' | 'w'): Mic
     throw malformed(`${name} is not an array of function, key and value`);
   }
   const [f, key, operand]: readonly Json[] = value;
-  if (key === undefined || operand === undefined) throw malformed(`${name} lacks something`);
+  if (key === undefined || operand === undefined)
+    throw malformed(`${name} is missing its key or value`);
   if (f === 'r') {
-    if (operand !== null) throw malformed(`the value of ${name}, a read, is not null`);
+    if (operand !== null) throw malformed(`${name} is a read, so its value must be null`);
     return { kind: 'read', key };
   }
   if (f !== writing) throw malformed(`the function of ${name} is neither "r" nor "${writing}"`);
@@ -77,8 +78,8 @@ function toReply(result: TransactionResult, body: Body): Reply {
 const reasons: {
   readonly [R in Extract<TransactionResult, { readonly kind: 'aborted' }>['reason']]: string;
 } = {
-  notAList: 'what was to be appended to is not a list; nothing was changed',
-  tooLarge: 'what is read, or would be to read, is too large for one answer; nothing was changed',
+  notAList: 'cannot append to a value that is not a list; nothing was changed',
+  tooLarge: 'the values read or written would exceed the reply size limit; nothing was changed',
 };
 
 /** txn-list-append: transactions of reads, and of appends to lists. */

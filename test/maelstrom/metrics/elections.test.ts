@@ -23,7 +23,7 @@ function required(member: Member | undefined): Member {
   return member;
 }
 
-test('a cluster that has just begun has held one election', async () => {
+test('metrics: a new cluster counts one election', async () => {
   const world = await measured(3);
   const { leader } = leaderAndFollower(world);
   const scrapes = world.members.map((member) => world.scrape(member));
@@ -51,7 +51,7 @@ test('a cluster that has just begun has held one election', async () => {
   assert.ok(leaderless > 0 && leaderless < 1.5, `${leaderless}`);
 });
 
-test('a leader that is cut off steps down, and knows nobody until it is back', async () => {
+test('metrics: an isolated leader steps down and is leaderless until it reconnects', async () => {
   const world = await measured(3);
   const old = required(leaderOf(world));
   const before = world.scrape(old).value('raft_leaderless_seconds_total') ?? 0;
@@ -79,7 +79,7 @@ test('a leader that is cut off steps down, and knows nobody until it is back', a
   assert.equal(world.scrape(old).value('raft_leader_changes_seen_total'), 2);
 });
 
-test('those who are left elect another, and see that as one change', async () => {
+test('metrics: after a failover, the remaining nodes count one leader change', async () => {
   const world = await measured(3);
   const old = required(leaderOf(world));
   const rest = followersOf(world);
@@ -93,7 +93,7 @@ test('those who are left elect another, and see that as one change', async () =>
   }
 });
 
-test('a follower that is cut off asks for pre-votes, and never raises its term', async () => {
+test('metrics: an isolated follower counts pre-votes and never raises its term', async () => {
   const world = await measured(3);
   const { follower } = leaderAndFollower(world);
   const term = world.scrape(follower).value('raft_term');
@@ -104,7 +104,7 @@ test('a follower that is cut off asks for pre-votes, and never raises its term',
   assert.equal(scrape.value('raft_elections_started_total', { kind: 'vote' }), 0);
   assert.equal(scrape.value('raft_term'), term);
   assert.equal(scrape.value('raft_state', { state: 'pre_candidate' }), 1);
-  // Back again, its campaign of many attempts counts once, from the first.
+  // After it reconnects, all its attempts count as one campaign, timed from the first.
   world.lose = () => false;
   await world.clock.advance(2000);
   const { count, sum } = world.scrape(follower).seen('raft_election_duration_seconds');
@@ -112,7 +112,7 @@ test('a follower that is cut off asks for pre-votes, and never raises its term',
   assert.ok(sum > 18, `${sum} seconds`);
 });
 
-test('a leader that hands over steps down for that, and its successor says why it campaigned', async () => {
+test('metrics: a leadership transfer is the reason for both the step-down and the election', async () => {
   const world = await measured(3);
   const old = required(leaderOf(world));
   const target = required(followersOf(world)[0]);
@@ -133,7 +133,7 @@ test('a leader that hands over steps down for that, and its successor says why i
   assert.equal(world.scrape(third).value('raft_vote_requests_total', asked), 1);
 });
 
-test('a transfer whose target does not answer times out, and the leader goes on', async () => {
+test('metrics: a transfer to an unresponsive target times out, and the leader stays', async () => {
   const world = await measured(3);
   const { leader, follower } = leaderAndFollower(world);
   world.lose = ({ kind }) => kind === 'timeoutNow';
@@ -144,7 +144,7 @@ test('a transfer whose target does not answer times out, and the leader goes on'
   assert.equal(scrape.value('raft_is_leader'), 1);
 });
 
-test('a transfer that makes no sense is refused, and no other request counts as one', async () => {
+test('metrics: an invalid leadership transfer counts as refused, but other rejected requests do not', async () => {
   const world = await measured(3);
   const { leader, follower } = leaderAndFollower(world);
   void leader.replica.transferLeadership(asNodeId('n9'));
@@ -157,7 +157,7 @@ test('a transfer that makes no sense is refused, and no other request counts as 
   assert.equal(refused(follower), 1);
 });
 
-test('a leader that is removed steps down for that', async () => {
+test('metrics: a removed leader counts a step-down with the reason "removed"', async () => {
   const world = await measured(3);
   const leader = required(leaderOf(world));
   const rest = followersOf(world).map(({ id }) => asNodeId(id));
@@ -173,7 +173,7 @@ test('a leader that is removed steps down for that', async () => {
   assert.deepEqual(scrape.labelValues('raft_peer_last_contact_timestamp_seconds', 'peer'), others);
 });
 
-test('a learner shows as one', async () => {
+test('metrics: a learner reports that it is a learner', async () => {
   const world = await measured(3, { voters: 2 });
   const leader = required(leaderOf(world));
   const [voter, other] = followersOf(world);
@@ -186,7 +186,7 @@ test('a learner shows as one', async () => {
   assert.equal(world.scrape(leader).value('raft_members', { role: 'learner' }), 1);
 });
 
-test('a leader whose store fails is no leader any more, and says so', async () => {
+test('metrics: a leader whose store fails counts a step-down with the reason "storage"', async () => {
   let failing: string | null = null;
   const world = await measured(3, {
     store: (id) => {
@@ -215,7 +215,7 @@ test('a leader whose store fails is no leader any more, and says so', async () =
   assert.ok((world.scrape(old).value('raft_leaderless_seconds_total') ?? 0) > leaderless + 0.99);
 });
 
-test('a machine that cannot go on is no fault of the store', async () => {
+test('metrics: a state machine failure is not counted as a storage failure', async () => {
   const world = await measured(3);
   const leader = required(leaderOf(world));
   await submit(world, leader, add(666), 100);

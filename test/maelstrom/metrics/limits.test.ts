@@ -6,7 +6,7 @@ import { registerRaftMetrics } from '../../../src/observe/instruments/raft.ts';
 import { Registry } from '../../../src/observe/metrics/registry.ts';
 import { asLogIndex, asNodeId, asTerm, membershipOf, Raft } from '../../../src/raft/index.ts';
 
-test('messages under any number of names leave a thousand series a family at most', () => {
+test('messages from arbitrarily many sender IDs create at most 1,000 series per metric family', () => {
   const registry = new Registry();
   const { observer } = registerRaftMetrics(registry, { version: '1.2.3' });
   const to = asNodeId('n1');

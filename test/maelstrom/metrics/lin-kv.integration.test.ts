@@ -28,13 +28,13 @@ async function measured(size: number, extras: NodeExtras = {}): Promise<Measured
   return { cluster, scrape };
 }
 
-/** Waits for what takes virtual time. */
+/** Awaits an action while advancing virtual time. */
 async function ended<T>({ clock }: VirtualCluster, action: Promise<T>, ms = 1500): Promise<T> {
   await clock.advance(ms);
   return await action;
 }
 
-test('a read by lease is counted as one, and takes no time to confirm', async () => {
+test('metrics: a lease read is counted as such and has no ReadIndex duration', async () => {
   const { cluster, scrape } = await measured(3, { leaseReads: true });
   const { leader, followers } = cluster;
   const [follower = ''] = followers;
@@ -50,7 +50,7 @@ test('a read by lease is counted as one, and takes no time to confirm', async ()
   assert.equal(reads(follower, 'read_index'), 1);
 });
 
-test('requests are counted by operation and code, where they were asked', async () => {
+test('metrics: the receiving node counts requests by operation and error code', async () => {
   const { cluster, scrape } = await measured(3);
   const [node = '', other = ''] = cluster.followers;
   await ended(cluster, cluster.read(node, 1));
@@ -63,11 +63,11 @@ test('requests are counted by operation and code, where they were asked', async 
   assert.equal(asked.seen('kv_request_duration_seconds', { op: 'write' }).count, 1);
   assert.equal(asked.value('kv_requests_inflight'), 0);
   assert.equal(scrape(other).value('kv_requests_total', { op: 'write', code: 'ok' }), 0);
-  // But all of them store it.
+  // But every node stores the key.
   for (const name of cluster.names) assert.equal(scrape(name).value('kv_keys'), 1, name);
 });
 
-test('what is stored is weighed from the first scrape on', async () => {
+test('kv_size_bytes tracks the size of keys and values from the first scrape', async () => {
   const { cluster, scrape } = await measured(1);
   const size = () => scrape('n0').value('kv_size_bytes');
   await ended(cluster, cluster.write('n0', 1, 12));
@@ -77,7 +77,7 @@ test('what is stored is weighed from the first scrape on', async () => {
   assert.equal(size(), 9);
 });
 
-test('a request that cannot be served is in flight until its time is over', async () => {
+test('metrics: a request that cannot be served counts as in flight until it times out', async () => {
   const { cluster, scrape } = await measured(3);
   const { leader } = cluster;
   cluster.cutOff(leader);
@@ -90,10 +90,10 @@ test('a request that cannot be served is in flight until its time is over', asyn
   assert.equal(scrape(leader).value('kv_requests_inflight'), 0);
 });
 
-test('a command whose answer was lost is tried again, and shows as a duplicate everywhere', async () => {
+test('metrics: a command that is retried after a lost reply counts as a duplicate on all nodes', async () => {
   const { cluster, scrape } = await measured(3);
   const [follower = ''] = cluster.followers;
-  // What the leader says does not arrive: it commits with the third node, and tells in vain.
+  // The leader commits with the third node, but its messages to the forwarding node are lost.
   cluster.partition(new Map([[follower, new Set([cluster.leader])]]));
   const answer = cluster.write(follower, 1, 5);
   await cluster.clock.advance(150);

@@ -22,9 +22,9 @@ import { hangMs } from '../../support/process.ts';
 
 export interface LiveCluster {
   readonly names: readonly string[];
-  /** Of the metrics servers, by node. */
+  /** The port of each node's metrics server. */
   readonly ports: readonly number[];
-  /** What a node shows. */
+  /** Scrapes a node. */
   scrape(node: number, accept?: string): Promise<{ readonly type: string; readonly text: string }>;
   /** Asks a node and waits for the answer. */
   ask(

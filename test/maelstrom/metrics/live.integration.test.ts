@@ -11,7 +11,7 @@ import { freePort } from '../../../src/lab/run/bench/free-ports.ts';
 import { Child, hangMs } from '../../support/process.ts';
 import { startLive, useAll } from './live-cluster.ts';
 
-/** The minimum of docs: these names are part of the interface. */
+/** The metric names that are part of the public interface. */
 const names = `
   raft_term raft_is_leader raft_has_leader raft_is_learner raft_state raft_node_info
   raft_leader_changes_seen_total raft_leaderless_seconds_total raft_members raft_commit_index
@@ -52,7 +52,7 @@ function without(tool: string): { readonly skip: string | false } {
   return { skip: isThere ? false : `${tool} is not installed: make tools` };
 }
 
-test('every name of the interface has samples in a running cluster, in both formats', {
+test('every public metric has samples in a running cluster, in both exposition formats', {
   timeout: hangMs,
 }, async (t) => {
   const cluster = await startLive(t);
@@ -64,7 +64,7 @@ test('every name of the interface has samples in a running cluster, in both form
     const scrapeAll = () =>
       Promise.all(cluster.names.map((_, node) => cluster.scrape(node, accept)));
     let scrapes = await scrapeAll();
-    // How long the loop took is known only if a node has measured it since its last scrape.
+    // The event loop lag is exported only if the node has sampled it since its last scrape.
     while (!scrapes.some(({ text }) => /^nodejs_eventloop_lag_min/m.test(text))) {
       await setTimeout(50);
       scrapes = await scrapeAll();
@@ -81,7 +81,7 @@ test('every name of the interface has samples in a running cluster, in both form
   }
 });
 
-test('what one node has written to another, the other has read', async (t) => {
+test('the bytes that a node counts as sent match the bytes that its peer counts as received', async (t) => {
   const cluster = await startLive(t, 2);
   await useAll(cluster);
   const value = (text: string, name: string): number =>
@@ -95,7 +95,7 @@ test('what one node has written to another, the other has read', async (t) => {
   assert.ok(received > 10_000, `${received} bytes`);
 });
 
-test('promtool has no complaint about what a node prints', without('promtool'), async (t) => {
+test("a node's metrics pass promtool", without('promtool'), async (t) => {
   const cluster = await startLive(t);
   await useAll(cluster);
   for (const node of cluster.names.keys()) {
@@ -106,7 +106,7 @@ test('promtool has no complaint about what a node prints', without('promtool'), 
   }
 });
 
-test('Prometheus takes what it asks for, exemplars too', without('prometheus'), async (t) => {
+test('Prometheus scrapes a node, including exemplars', without('prometheus'), async (t) => {
   const cluster = await startLive(t);
   await useAll(cluster);
   const directory = await mkdtemp(join(tmpdir(), 'raftwright-prometheus-'));
@@ -152,7 +152,7 @@ test('Prometheus takes what it asks for, exemplars too', without('prometheus'), 
   assert.match(JSON.stringify(found[0]?.exemplars[0]?.labels), /^\{"log_index":"\d+"\}$/);
 });
 
-/** What `look` finds, when it does. */
+/** Polls until the result is not null. */
 async function until<Found>(look: () => Promise<Found | null>): Promise<Found> {
   const deadlineMs = performance.now() + hangMs;
   for (;;) {

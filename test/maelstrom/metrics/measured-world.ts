@@ -7,7 +7,7 @@ import { type Member, start, type World, type WorldOptions } from '../../replica
 import { Scrape } from './scrape.ts';
 
 export interface MeasuredWorld extends World {
-  /** What a member shows now. */
+  /** Scrapes a member. */
   scrape(member: Member): Scrape;
 }
 
@@ -18,7 +18,7 @@ export async function measured(
 ): Promise<MeasuredWorld> {
   const nodes = new Map<string, { readonly registry: Registry; readonly metrics: RaftMetrics }>();
   let world: World | null = null;
-  // The world makes its clock itself; nothing is timed before it is there but the beginning, at 0.
+  // The world creates its own clock. Until that exists, only the startup is timed, at time 0.
   const clock: Pick<Clock, 'now'> = { now: () => world?.clock.now() ?? 0 };
   world = await start(size, {
     ...options,

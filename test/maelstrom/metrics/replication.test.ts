@@ -15,7 +15,7 @@ import {
 } from '../../replica/world.ts';
 import { measured } from './measured-world.ts';
 
-test('a commit takes a round trip, and is timed by the leader alone', async () => {
+test('metrics: the commit duration is one round trip, and only the leader records it', async () => {
   const world = await measured(3, { delayMs: 10 });
   const { leader, follower } = leaderAndFollower(world);
   const before = world.scrape(leader).seen('raft_commit_duration_seconds');
@@ -33,11 +33,11 @@ test('a commit takes a round trip, and is timed by the leader alone', async () =
   );
 });
 
-test('what a follower is asked goes to the leader, and is counted at both', async () => {
+test('metrics: a forwarded command is counted on both the follower and the leader', async () => {
   const world = await measured(3);
   const { leader, follower } = leaderAndFollower(world);
   const proposed = world.scrape(leader).value('raft_proposals_total') ?? 0;
-  // The first answer that it got was to the opening of its session.
+  // The first forwarded request opened the follower's session.
   const done = () =>
     world.scrape(follower).value('raft_forwarded_requests_total', { result: 'done' }) ?? 0;
   const before = done();
@@ -47,7 +47,7 @@ test('what a follower is asked goes to the leader, and is counted at both', asyn
   assert.equal(world.scrape(follower).value('raft_proposals_total'), 0);
 });
 
-test('a proposal that another leader replaces has failed, and says why', async () => {
+test('metrics: a proposal overwritten by a new leader counts as failed, with its reason', async () => {
   const world = await measured(3);
   const { leader } = leaderAndFollower(world);
   isolate(world, leader);
@@ -62,7 +62,7 @@ test('a proposal that another leader replaces has failed, and says why', async (
   assert.equal(scrape.value('raft_proposals_pending'), 0);
 });
 
-test('a read rests on a majority at the leader, and on the leader elsewhere', async () => {
+test('metrics: a ReadIndex read takes one round trip on the leader and on a follower', async () => {
   const world = await measured(3, { delayMs: 10 });
   const { leader, follower } = leaderAndFollower(world);
   await submit(world, leader, sum);
@@ -72,12 +72,12 @@ test('a read rests on a majority at the leader, and on the leader elsewhere', as
     assert.equal(world.scrape(member).value('raft_reads_total', served), 1);
     const { count, sum: seconds } = world.scrape(member).seen('raft_read_index_duration_seconds');
     assert.equal(count, 1);
-    // The follower's question is a word of its own, which makes a majority with the leader's.
+    // The follower's request counts as its acknowledgement, which forms a majority together with the leader.
     assert.ok(Math.abs(seconds - 0.02) < 1e-9, `${member.id}: ${seconds}`);
   }
 });
 
-test('a read that nobody can confirm is refused when the leadership is lost', async () => {
+test('metrics: an unconfirmed read counts as rejected when leadership is lost', async () => {
   const world = await measured(3);
   const { leader } = leaderAndFollower(world);
   isolate(world, leader);
@@ -87,7 +87,7 @@ test('a read that nobody can confirm is refused when the leadership is lost', as
   assert.ok((world.scrape(leader).value('raft_reads_total', lost) ?? 0) >= 1);
 });
 
-test('a slow follower shows in its round trips, its lag, and not in the commits', async () => {
+test('metrics: a slow follower raises its round-trip time and lag, but not the commit duration', async () => {
   let clock: VirtualClock | null = null;
   const slow = { id: '' };
   const world = await measured(3, {
@@ -126,7 +126,7 @@ test('a slow follower shows in its round trips, its lag, and not in the commits'
   assert.ok(seconds / count < 0.01, 'the quicker half is enough');
 });
 
-test('an append that was lost is seen as a rejection of the next, and never as a round trip', async () => {
+test('metrics: a lost append causes a rejection of the next one, and no round-trip sample', async () => {
   const world = await measured(3);
   const { leader, follower } = leaderAndFollower(world);
   const name = 'raft_append_rejections_total';
@@ -146,8 +146,8 @@ test('an append that was lost is seen as a rejection of the next, and never as a
   assert.ok(count > 0 && seconds / count < 0.0021, `${seconds} s in ${count}`);
 });
 
-test('the last contact with a node is a wall-clock time, if it is known', async (t) => {
-  // Only the clock of the nodes goes on.
+test('metrics: the last contact with a peer is a wall-clock timestamp, and absent if unknown', async (t) => {
+  // Only the nodes' clock advances.
   let timeOfDay = 1.7e9;
   t.mock.method(Date, 'now', () => 1000 * timeOfDay);
   const world = await measured(3);
@@ -176,7 +176,7 @@ test('the last contact with a node is a wall-clock time, if it is known', async 
   assert.ok(ago(peer) > 20);
 });
 
-test('messages are counted by type on both sides, and what is stale is dropped', async () => {
+test('metrics: messages are counted by type on both sides, and stale ones as dropped', async () => {
   const world = await measured(3);
   const { leader } = leaderAndFollower(world);
   await submit(world, leader, add(1), 900);

@@ -1,4 +1,4 @@
-/** The samples of nodes on virtual time, and the story that they tell. */
+/** The samples of nodes on virtual time, and the event summary that is derived from them. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -27,7 +27,7 @@ async function sampledCluster(settings = defaultSettings) {
   return { cluster, samples, latest, story };
 }
 
-test('regular samples are taken twice a second by the time of day, and are read back', async () => {
+test('samples are taken twice a second, aligned to the wall clock, and can be parsed back', async () => {
   const { samples } = await sampledCluster();
   for (const own of samples.values()) {
     const times = own.filter(({ reason }) => reason === undefined).map(({ atMs }) => atMs);
@@ -39,7 +39,7 @@ test('regular samples are taken twice a second by the time of day, and are read 
   }
 });
 
-test('a leader that is cut off keeps entries of its own, which are later replaced', async () => {
+test("samples show that an isolated leader's uncommitted entries are later overwritten", async () => {
   const { cluster, latest, story } = await sampledCluster();
   const old = cluster.leader;
   const { term, lastIndex } = latest(old);
@@ -63,7 +63,7 @@ test('a leader that is cut off keeps entries of its own, which are later replace
   }
 });
 
-test('the story reports a log that a snapshot replaces', async () => {
+test('the event summary reports when a snapshot replaces a log', async () => {
   const settings = { ...defaultSettings, snapshotEntries: 10, trailingEntries: 1 };
   const { cluster, latest, story } = await sampledCluster(settings);
   const [away = ''] = cluster.followers;
@@ -77,7 +77,7 @@ test('the story reports a log that a snapshot replaces', async () => {
   assert.equal(latest(away).commitIndex, latest(cluster.leader).commitIndex);
 });
 
-test('answers are counted by outcome, and a commit takes one round trip', async () => {
+test('samples count replies by outcome, and show that a commit takes one round trip', async () => {
   const { cluster, latest } = await sampledCluster();
   const { leader } = cluster;
   const before = latest(leader).commits;

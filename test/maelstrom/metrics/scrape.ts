@@ -19,7 +19,7 @@ export class Scrape {
     return family.samples.find((sample) => isLabelled(family, sample.labels, labels))?.value;
   }
 
-  /** What a histogram has seen. */
+  /** The observations of a histogram. */
   seen(name: string, labels: Labels = {}): { readonly count: number; readonly sum: number } {
     const family = this.#family(name);
     if (family.type !== 'histogram') throw new Error(`${name} is no histogram`);

@@ -13,7 +13,7 @@ const settings = {
   maxSnapshotChunkBytes: 8,
 };
 
-/** A world in which a follower has missed so much that it needs a snapshot, and none is on its way. */
+/** A cluster in which a follower is so far behind that it needs a snapshot, and none is in flight. */
 async function farBehind(
   options: Parameters<typeof measured>[1] = {},
 ): Promise<{ world: MeasuredWorld } & ReturnType<typeof leaderAndFollower>> {
@@ -24,14 +24,14 @@ async function farBehind(
   return { world, leader, follower };
 }
 
-test('a node without a snapshot has index 0 and no size', async () => {
+test('metrics: a node without a snapshot reports snapshot index 0 and no size', async () => {
   const world = await measured(3);
   const scrape = world.scrape(leaderAndFollower(world).leader);
   assert.equal(scrape.value('raft_snapshot_last_index'), 0);
   assert.equal(scrape.value('raft_snapshot_size_bytes'), undefined);
 });
 
-test('a snapshot that is taken shows its end, its size and its time, and cuts off the log', async () => {
+test('metrics: taking a snapshot records its index, size and duration, and the log compaction', async () => {
   const { world, leader } = await farBehind();
   const scrape = world.scrape(leader);
   const last = scrape.value('raft_snapshot_last_index') ?? 0;
@@ -47,7 +47,7 @@ test('a snapshot that is taken shows its end, its size and its time, and cuts of
   assert.ok((scrape.value('raft_log_size_bytes') ?? 0) > 0);
 });
 
-test('a snapshot that is installed is counted where it was sent and where it has arrived', async () => {
+test('metrics: an installed snapshot is counted on both the sender and the receiver', async () => {
   const { world, leader, follower } = await farBehind();
   const peer = follower.id;
   const abandoned = (): number | undefined =>
@@ -76,11 +76,11 @@ test('a snapshot that is installed is counted where it was sent and where it has
     sent.value('raft_snapshot_last_index'),
     'the same as the one that was sent',
   );
-  // What a snapshot from the leader replaces is not compacted.
+  // Entries that the leader's snapshot replaces do not count as compacted.
   assert.equal(scrape.value('raft_log_compacted_entries_total'), 0);
 });
 
-test('a snapshot whose leader is cut off half-way is given up on both sides', async () => {
+test('metrics: both sides count a snapshot as abandoned if the leader is isolated mid-transfer', async () => {
   const { world, leader, follower } = await farBehind();
   const peer = follower.id;
   const sent = (result: string): number =>
@@ -102,7 +102,7 @@ test('a snapshot whose leader is cut off half-way is given up on both sides', as
   assert.equal(result('installed'), 1, 'the next leader has sent another');
 });
 
-test('a snapshot that the store has lost is a failed one', async () => {
+test('metrics: a received snapshot that the store has lost counts as failed', async () => {
   const { world, follower } = await farBehind({
     store: () => {
       const store = new SumMemoryStore();
@@ -119,7 +119,7 @@ test('a snapshot that the store has lost is a failed one', async () => {
   assert.equal(scrape.seen('raft_snapshot_install_duration_seconds').count, 0);
 });
 
-test('a node that starts with a snapshot knows what it weighs', async () => {
+test('metrics: a node that starts from a snapshot reports its size', async () => {
   const stores = new Map<string, SumMemoryStore>();
   const store = (id: string): SumMemoryStore => {
     const kept = stores.get(id) ?? new SumMemoryStore();

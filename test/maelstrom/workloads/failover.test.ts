@@ -8,7 +8,7 @@ import type { ServingSessions } from '../../../src/maelstrom/observer.ts';
 import type { VirtualCluster } from '../virtual-cluster.ts';
 import { startWorkload } from './workload-cluster.ts';
 
-/** What is asked many times at once, and what must be read in the end if each was done once. */
+/** A request that is sent many times concurrently, and the expected state if each is applied exactly once. */
 interface Case {
   readonly name: string;
   readonly request: (position: number) => Body;
@@ -50,7 +50,7 @@ const cases: readonly Case[] = [
       const msgs = await read(cluster, { type: 'poll', offsets: { k: 0 } }, 'msgs');
       const { k } = msgs as { readonly k: readonly (readonly [number, number])[] };
       assert.deepEqual(numbers(k.map(([, msg]) => msg)), positions);
-      // Each message is at the offset that its sender was told.
+      // Each message is at the offset that was returned to its sender.
       for (const [position, { offset }] of replies.entries()) {
         assert.deepEqual(k[Number(offset)], [offset, position]);
       }
@@ -69,7 +69,7 @@ const cases: readonly Case[] = [
       const txn = await read(cluster, { type: 'txn', txn: [['r', 1, null]] }, 'txn');
       const [[, , list]] = txn as [[string, number, number[]]];
       assert.deepEqual(numbers(list), positions);
-      // Each has read what was there just before it.
+      // Each transaction has read the state left by the previous one.
       for (const [position, { txn: own }] of replies.entries()) {
         const [[, , before]] = own as unknown as [[string, number, number[] | null]];
         assert.deepEqual(before ?? [], list.slice(0, list.indexOf(position)));
@@ -79,7 +79,7 @@ const cases: readonly Case[] = [
 ];
 
 for (const { name, request, check } of cases) {
-  test(`${name}: what meets a change of leader is answered, and done once`, async () => {
+  test(`${name}: requests during a leader change succeed and are applied exactly once`, async () => {
     const sessions = new Map<string, ServingSessions>();
     const cluster = await startWorkload(name, 5, (node) => ({
       observer: { onStart: (_replica, _machine, started) => void sessions.set(node, started) },
@@ -89,7 +89,7 @@ for (const { name, request, check } of cases) {
       const at = followers[position % followers.length] ?? '';
       return cluster.ask(at, request(position));
     });
-    // The leader has them, and some of its followers; nobody hears that they are committed.
+    // The leader and some followers have the entries, but no node learns that they are committed.
     await cluster.clock.advance(1.2);
     cluster.cutOff(leader);
     await cluster.clock.advance(3000);
@@ -103,7 +103,7 @@ for (const { name, request, check } of cases) {
   });
 }
 
-test('a node that finds no leader says so definitely, for reads and writes of every kind', async () => {
+test('a node without a leader returns a definite error for every kind of read and write', async () => {
   for (const [name, body] of [
     ['broadcast', { type: 'read' }],
     ['g-counter', { type: 'add', delta: 1 }],
@@ -119,7 +119,7 @@ test('a node that finds no leader says so definitely, for reads and writes of ev
   }
 });
 
-test('a node that finds no leader tries for as long as its clients wait', async () => {
+test('a node without a leader retries for about as long as its clients wait', async () => {
   for (const [name, body, waitMs] of [
     ['lin-kv', { type: 'read', key: 1 }, 1000],
     ['g-set', { type: 'read' }, 5000],
@@ -135,7 +135,7 @@ test('a node that finds no leader tries for as long as its clients wait', async 
   }
 });
 
-test('an echo needs nobody else, and so do neighbours that are told', async () => {
+test('echo and topology requests succeed on an isolated node', async () => {
   for (const [name, body, type] of [
     ['echo', { type: 'echo', echo: 1 }, 'echo_ok'],
     ['broadcast', { type: 'topology', topology: { n1: ['n2'] } }, 'topology_ok'],
@@ -148,7 +148,7 @@ test('an echo needs nobody else, and so do neighbours that are told', async () =
   }
 });
 
-test('a write whose fate nobody knows is no definite error', async () => {
+test('a write with an unknown outcome gets an indefinite error', async () => {
   const cluster = await startWorkload('kafka');
   const { leader } = cluster;
   cluster.cutOff(leader);

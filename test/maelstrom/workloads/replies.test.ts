@@ -8,7 +8,7 @@ import { workloads } from '../../../src/maelstrom/workloads/index.ts';
 import type { VirtualCluster } from '../virtual-cluster.ts';
 import { startWorkload } from './workload-cluster.ts';
 
-/** Asks one node after the other, so that each answer is another node's. */
+/** Sends the requests round-robin, so that each reply comes from a different node. */
 async function expectReplies(
   name: string,
   exchanges: readonly (readonly [request: Body, reply: { readonly [field: string]: Json }])[],
@@ -21,7 +21,7 @@ async function expectReplies(
   return cluster;
 }
 
-test('echo: what is asked comes back', async () => {
+test('echo: the reply contains the payload of the request', async () => {
   const echo: Json = { a: [1, null, 'é'] };
   await expectReplies('echo', [
     [
@@ -35,7 +35,7 @@ test('echo: what is asked comes back', async () => {
   ]);
 });
 
-test('unique-ids: every request is given another id, at whatever node', async () => {
+test('unique-ids: every request gets a distinct ID, on any node', async () => {
   await expectReplies('unique-ids', [
     [{ type: 'generate' }, { type: 'generate_ok', id: 1 }],
     [{ type: 'generate' }, { type: 'generate_ok', id: 2 }],
@@ -43,7 +43,7 @@ test('unique-ids: every request is given another id, at whatever node', async ()
   ]);
 });
 
-test('g-set: what was added is read, once each', async () => {
+test('g-set: a read returns each added element once', async () => {
   await expectReplies('g-set', [
     [{ type: 'read' }, { type: 'read_ok', value: [] }],
     [{ type: 'add', element: 5 }, { type: 'add_ok' }],
@@ -53,7 +53,7 @@ test('g-set: what was added is read, once each', async () => {
   ]);
 });
 
-test('broadcast: what one node was told every node tells, whatever the topology', async () => {
+test('broadcast: every node returns a message sent to any node, regardless of the topology', async () => {
   const topology = { n0: ['n1'], n1: ['n0'], n2: [] };
   await expectReplies('broadcast', [
     [{ type: 'topology', topology }, { type: 'topology_ok' }],
@@ -75,7 +75,7 @@ test('broadcast: a message without msg_id takes effect and is not answered', asy
   assert.equal(cluster.linesTo('c0'), before);
 });
 
-test('g-counter: deltas are summed up, and none is negative', async () => {
+test('g-counter: deltas are summed, and negative deltas are rejected', async () => {
   const cluster = await expectReplies('g-counter', [
     [{ type: 'add', delta: 5 }, { type: 'add_ok' }],
     [{ type: 'add', delta: 0 }, { type: 'add_ok' }],
@@ -87,7 +87,7 @@ test('g-counter: deltas are summed up, and none is negative', async () => {
   assert.equal((await cluster.answer('n0', { type: 'read' }))['value'], 5);
 });
 
-test('pn-counter: deltas may be negative; a sum that is not exact is refused for good', async () => {
+test('pn-counter: deltas may be negative, and an overflow gets a definite error', async () => {
   const cluster = await expectReplies('pn-counter', [
     [{ type: 'add', delta: 5 }, { type: 'add_ok' }],
     [{ type: 'add', delta: -12 }, { type: 'add_ok' }],
@@ -98,7 +98,7 @@ test('pn-counter: deltas may be negative; a sum that is not exact is refused for
   assert.equal((await cluster.answer('n1', { type: 'read' }))['value'], -7);
 });
 
-test('whole numbers are taken however they are written, and what is none by no rounding', async () => {
+test('integer fields accept any notation, and are never rounded', async () => {
   const exact = (text: string): Json => new ExactNumber(text);
   const cluster = await expectReplies('pn-counter', [
     [{ type: 'add', delta: exact('1.0') }, { type: 'add_ok' }],
@@ -114,7 +114,7 @@ test('whole numbers are taken however they are written, and what is none by no r
   assert.equal((await cluster.answer('n0', { type: 'read' }))['value'], 198);
 });
 
-test('kafka: offsets, polls and commits', async () => {
+test('kafka: send assigns offsets, poll returns messages, and committed offsets are listed', async () => {
   await expectReplies('kafka', [
     [
       { type: 'send', key: 'a', msg: 10 },
@@ -161,7 +161,7 @@ test('kafka: offsets, polls and commits', async () => {
   ]);
 });
 
-test('kafka: a key may have any name', async () => {
+test('kafka: any string is a valid key', async () => {
   const cluster = await startWorkload('kafka');
   const offsets = JSON.parse('{"__proto__":0}');
   await cluster.answer('n0', { type: 'send', key: '__proto__', msg: 7 });
@@ -169,7 +169,7 @@ test('kafka: a key may have any name', async () => {
   assert.equal(JSON.stringify(msgs), '{"__proto__":[[0,7]]}');
 });
 
-test('txn-list-append: reads are filled in, step by step; what is missing reads null', async () => {
+test('txn-list-append: reads see earlier appends of the transaction, and null for missing keys', async () => {
   await expectReplies('txn-list-append', [
     [
       {
@@ -216,7 +216,7 @@ test('txn-list-append: reads are filled in, step by step; what is missing reads 
   ]);
 });
 
-test('txn-rw-register: the last write is read; what is missing reads null', async () => {
+test('txn-rw-register: reads return the last write, and null for missing keys', async () => {
   await expectReplies('txn-rw-register', [
     [
       {
@@ -263,7 +263,7 @@ test('txn-rw-register: the last write is read; what is missing reads null', asyn
   ]);
 });
 
-test('a transaction whose reads are too large is aborted, definitely, and changes nothing', async () => {
+test('a transaction whose reads are too large is aborted with a definite error and changes nothing', async () => {
   const cluster = await startWorkload('txn-rw-register');
   const large = 'x'.repeat(900_000);
   await cluster.answer('n0', { type: 'txn', txn: [['w', 1, large]] });
@@ -278,7 +278,7 @@ test('a transaction whose reads are too large is aborted, definitely, and change
   assert.deepEqual(read, [['r', 2, null]]);
 });
 
-/** Bodies that each lack, or have, something that makes no sense, and the field that is to be named. */
+/** Bodies with a missing or invalid field, and the field that the error must name. */
 const badBodies: { readonly [workload: string]: readonly (readonly [Body, RegExp])[] } = {
   echo: [[{ type: 'echo' }, /echo/]],
   'unique-ids': [],
@@ -333,16 +333,16 @@ const badBodies: { readonly [workload: string]: readonly (readonly [Body, RegExp
     ],
     [{ type: 'txn', txn: [['append', 1, 2, 3]] }, /txn\[0\]/],
     [{ type: 'txn', txn: [['w', 1, 2]] }, /txn\[0\].*"append"/],
-    [{ type: 'txn', txn: [['r', 1, 2]] }, /txn\[0\].*not null/],
+    [{ type: 'txn', txn: [['r', 1, 2]] }, /txn\[0\].*must be null/],
   ],
   'txn-rw-register': [
     [{ type: 'txn', txn: [['append', 1, 2]] }, /txn\[0\].*"w"/],
-    [{ type: 'txn', txn: [['r', 1, []]] }, /txn\[0\].*not null/],
+    [{ type: 'txn', txn: [['r', 1, []]] }, /txn\[0\].*must be null/],
   ],
 };
 
 for (const { name, requests } of workloads) {
-  test(`${name}: bodies that make no sense get 12, which names the field`, async () => {
+  test(`${name}: a malformed body gets error 12, which names the field`, async () => {
     const cluster = await startWorkload(name, 1);
     for (const [body, field] of badBodies[name] ?? []) {
       const reply = await cluster.answer('n0', body);
@@ -356,7 +356,7 @@ for (const { name, requests } of workloads) {
   });
 }
 
-test('what is too large or too deep to travel between nodes is refused by every workload', async () => {
+test('every workload rejects commands that are too large or too deeply nested', async () => {
   const long = 'x'.repeat(9 * 1024 * 1024);
   let deep: Json = 1;
   for (let level = 0; level < 490; level++) deep = [deep];

@@ -14,13 +14,13 @@ type AnyMachine = StateMachine<unknown, unknown, unknown, unknown>;
 
 interface Kept {
   readonly cluster: VirtualCluster;
-  /** What each node's machine holds, as it would be written down. */
+  /** The serialized state of each node's machine. */
   readonly states: () => string[];
   readonly snapshotsLoaded: () => number;
   readonly snapshotsTaken: () => number;
 }
 
-/** A cluster whose nodes find again what they had stored. */
+/** A cluster whose nodes keep their stores across restarts. */
 async function startKept(name: string, snapshotEntries: number): Promise<Kept> {
   const machines = new Map<string, AnyMachine>();
   const stores = new Map<string, MemoryStore<unknown>>();
@@ -108,7 +108,7 @@ for (const { name, write, read, expected } of stories) {
     ['its log', 100_000],
     ['a snapshot', 5],
   ] as const) {
-    test(`${name}: a cluster that was killed goes on from ${from}, the same on every node`, async () => {
+    test(`${name}: a killed cluster recovers from ${from}, with the same state on every node`, async () => {
       const { cluster, states, snapshotsLoaded, snapshotsTaken } = await startKept(
         name,
         snapshotEntries,
@@ -134,7 +134,7 @@ for (const { name, write, read, expected } of stories) {
     });
 
     if (from === 'its log') continue;
-    test(`${name}: a node that was away is given a snapshot, and knows what the others know`, async () => {
+    test(`${name}: a lagging node catches up through a snapshot`, async () => {
       const { cluster, states } = await startKept(name, snapshotEntries);
       const [away = '', other = ''] = cluster.followers;
       cluster.cutOff(away);

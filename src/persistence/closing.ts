@@ -1,6 +1,6 @@
 /**
- * Closes files when their use fails. A forgotten file keeps its descriptor and its disk space, and
- * Node.js 26 ends the process when it collects an open `FileHandle`.
+ * Helpers that close files on error paths. A leaked file keeps its descriptor and its disk space, and Node.js 26
+ * terminates the process when it garbage-collects an open `FileHandle`.
  */
 
 import type { Disk } from './disk.ts';

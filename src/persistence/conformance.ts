@@ -1,11 +1,11 @@
 /**
- * The contract of stores, as rules that run against any store with any test runner:
+ * A conformance test suite for `LogStore` implementations, usable with any test runner:
  *
  * ```ts
  * for (const { rule, run } of storeConformance) test(rule, () => run(new MyHarness()));
  * ```
  *
- * The contract is in store.ts, and the order of a write's parts in PersistEffect.
+ * The contract is in log-store.ts, and the order of a write's parts in PersistEffect.
  */
 
 import { type FailingStoreHarness, failingRules } from './conformance/failing.ts';
@@ -20,7 +20,7 @@ export type { FailingStoreHarness } from './conformance/failing.ts';
 export type { StoreRule } from './conformance/rule.ts';
 export type { StoreHarness } from './conformance/trial.ts';
 
-/** The rules of the contract, except those for a medium that fails. */
+/** The conformance tests for a `LogStore`, except those that inject storage failures. */
 export const storeConformance: readonly StoreRule[] = [
   ...writingRules,
   ...receivedSnapshotRules,
@@ -29,5 +29,5 @@ export const storeConformance: readonly StoreRule[] = [
   ...randomWalkRules,
 ];
 
-/** The rules for a medium that fails. They need a harness that can make it fail. */
+/** The conformance tests for storage failures. They need a harness that can inject failures. */
 export const failingStoreConformance: readonly StoreRule<FailingStoreHarness>[] = failingRules;

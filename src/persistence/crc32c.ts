@@ -12,7 +12,7 @@
 
 const polynomial = 0x82f63b78;
 
-/** From this length on, in bytes, folding is faster. */
+/** The minimum length, in bytes, at which folding is faster. */
 const longBytes = 3072;
 
 const divide = createDivision();
@@ -22,7 +22,7 @@ const fold = createFolding();
  * The checksum of `data` from `start` to `end`.
  *
  * @param before the checksum of the preceding data, to continue from; 0 at the beginning
- * @returns a whole number below 2**32
+ * @returns an integer below 2**32
  */
 export function crc32c(
   data: Uint8Array,
@@ -86,7 +86,7 @@ function createFolding(): Step<Uint8Array> {
   const words = new BigInt64Array(span + partBytes / 8);
   const bytes = new Uint8Array(words.buffer);
   const word = (at: number): bigint => words[at] as bigint;
-  /** Adds to `count` words from `first` on what earlier words pass to the part's first `count`. */
+  /** XORs into the `count` words at `first` the contributions of earlier words to the part's first `count` words. */
   const add = (first: number, count: number): void => {
     for (let at = 0; at < count; at++) {
       words[first + at] =
@@ -110,7 +110,7 @@ function createFolding(): Step<Uint8Array> {
       add(span, length / 8);
       bytes.copyWithin(0, length, length + 8 * span);
     }
-    // The last words stay. They pass nothing on, so zeros take their place as the part.
+    // The last `span` words are the result. They are not folded further, so the part is filled with zeros.
     bytes.fill(0, 8 * span, 16 * span);
     folded.set(data.subarray(last, end));
     add(2 * span, span);

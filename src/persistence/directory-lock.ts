@@ -61,7 +61,7 @@ export class DirectoryLock {
   }
 
   /**
-   * @param path of the lock's file
+   * @param path the path of the lock's file
    * @throws StoreRefusal when another living process holds the lock
    */
   static async acquire(path: string, directory: string): Promise<DirectoryLock> {
@@ -97,16 +97,16 @@ export class DirectoryLock {
    * Checks the lock. Restores this process's line if it is missing, and no other process has claimed the directory.
    *
    * @throws StoreRefusal when the directory does not belong to this process any more
-   * @throws the system's error when the line finds no space
+   * @throws the system error if the disk is too full to restore the line
    */
   check(): void {
     if (this.isHeld() || this.#repair()) return;
     const directory = dirname(this.#path);
-    const what = `it does not belong to this process any more, as ${this.#path} shows`;
+    const what = `this process no longer holds its lock, ${this.#path}`;
     throw new StoreRefusal('replaced', directory, what, directory);
   }
 
-  /** The damage that `check` has repaired since the last call, or null. */
+  /** The corruption that `check` has repaired since the last call, or null. */
   takeRepaired(): FileDamage | null {
     const repaired = this.#repaired;
     this.#repaired = null;
@@ -134,7 +134,7 @@ export class DirectoryLock {
       if (isDiskFull(error) && !this.#isLost) throw error;
       return false;
     }
-    this.#repaired = { where: path, what: 'the line of this process is gone' };
+    this.#repaired = { where: path, what: "this process's lock entry is missing" };
     return true;
   }
 
@@ -151,7 +151,7 @@ export class DirectoryLock {
  * The id of the living process that holds a directory, or null. It takes no lock, so the answer may
  * be out of date at once.
  *
- * @param path of the lock's file
+ * @param path the path of the lock's file
  */
 export async function lockHolder(path: string): Promise<number | null> {
   const text = await readFile(path, 'latin1').catch(() => '');
@@ -238,7 +238,7 @@ async function takeOver(path: string, claim: Claim, text: string): Promise<numbe
   return text.indexOf(lineOf(claim).toString());
 }
 
-/** @param file was written to, so its own position is at the end */
+/** Reads the whole file from offset 0, because the append has moved the file position to the end. */
 async function readFrom(file: FileHandle): Promise<string> {
   const { size } = await file.stat();
   const { buffer } = await file.read(Buffer.alloc(size), 0, size, 0);

@@ -1,6 +1,6 @@
 /**
- * What a file store needs from a file system: one flat directory. The real one is node-disk.ts. The
- * simulation has one that loses, tears and corrupts whatever a real one may.
+ * The file system interface of a file store: one flat directory. node-disk.ts is the real implementation. The simulated
+ * one loses, tears and corrupts writes as a real disk may.
  *
  * A write is not durable by itself. `persist` and `sync` make the contents of a file durable, and
  * `syncNames` makes created, renamed and removed names durable. Until then, a crash may undo any
@@ -30,7 +30,7 @@ export interface Disk {
   /**
    * Checks the lock, and repairs it if that is safe. Optional.
    *
-   * @returns the damage that was repaired since the last call, or null
+   * @returns the corruption that was repaired since the last call, or null
    * @throws Error when the directory does not belong to this process any more
    */
   checkLock?(): FileDamage | null;
@@ -46,15 +46,15 @@ export interface Disk {
   openToRead?(name: string): Promise<ReadableFile>;
   /** Renames a file in one step. Replaces any file that had the new name. */
   rename(from: string, to: string): Promise<void>;
-  /** Gives a file a second name: a hard link. Optional. */
+  /** Creates a hard link. Optional. */
   link?(from: string, to: string): Promise<void>;
   /** Removes a file. Rejects when it does not exist. */
   remove(name: string): Promise<void>;
-  /** Makes all created, renamed and removed names durable. */
+  /** Fsyncs the directory, which makes all file creations, renames and removals durable. */
   syncNames(): Promise<void>;
 }
 
-/** The operations that reading a store needs. They change nothing and take no lock. */
+/** The read-only subset of `Disk`. These operations take no lock. */
 export type DiskReading = Pick<Disk, 'path' | 'pathOf' | 'list' | 'read'>;
 
 /** The path of a file, for messages. */
@@ -79,7 +79,10 @@ export interface ReadableFile {
    * `into`, which has room for them.
    */
   read(offset: number, length: number, into?: Uint8Array): Promise<Uint8Array>;
-  /** Reads all bytes into `into` without waiting, or returns null. Then `read` must do it, and report a failure. Optional. */
+  /**
+   * Reads synchronously into `into`, or returns null. The caller then falls back to `read`, which reports any error.
+   * Optional.
+   */
   readAtOnce?(offset: number, length: number, into: Uint8Array): Uint8Array | null;
   /** Closes the file. */
   close(): Promise<void>;
@@ -101,7 +104,7 @@ export interface DiskFile {
 }
 
 /**
- * A long file is synced after each part of this many bytes. While the disk takes a part, the syncs of the log wait.
+ * Large files are synced every this many bytes, because the log's fsyncs stall while the disk flushes other data.
  * (`bytes_per_sync` in RocksDB)
  */
 export const syncedBytes: number = 1024 * 1024;

@@ -1,6 +1,5 @@
 /**
- * Examines a store without changing it: what it holds, and everything that would prevent a start,
- * as far as it can be seen.
+ * Inspects a store read-only, and reports its contents and every detectable problem that would prevent startup.
  */
 
 import type { HardState } from '../raft/index.ts';
@@ -26,21 +25,21 @@ import type { SegmentEnding } from './segment-scan.ts';
 import { findSnapshot, isSnapshotFile, lengthOf } from './snapshot-file.ts';
 import { contentsOf, type DirectoryContents, missingIdentity, readStore } from './store-reading.ts';
 
-/** Facts about a segment. */
+/** A summary of one segment. */
 export interface SegmentFacts {
   readonly number: number;
   readonly file: string;
   readonly fileBytes: number;
-  /** The number of records that a start reads in it. */
+  /** The number of records that recovery reads from this segment. */
   readonly records: number;
   readonly numbers: Range | null;
   /** The indices of its entries, including those that were truncated later. */
   readonly indices: Range | null;
   /** Whether its last record says that the log continues in the next segment. */
   readonly hasEndRecord: boolean;
-  /** The number of further records that were found after the damage. */
+  /** The number of further records that were found after the corruption. */
   readonly found: number;
-  /** Null when a start does not read this far. */
+  /** Null if recovery stops before this segment. */
   readonly ending: SegmentEnding | null;
 }
 
@@ -57,12 +56,12 @@ export interface Examination {
   readonly identity: Identity | null;
   readonly segments: readonly SegmentFacts[];
   readonly snapshots: readonly SnapshotFacts[];
-  /** The contents of the log, up to its end or the first damage; null when it was not read. */
+  /** The contents of the log, up to its end or the first corruption; null when it was not read. */
   readonly replay: Replay<OpaqueCommand> | null;
   readonly log: LogReading | null;
-  /** The rest of a torn write, which the next start cuts off. */
+  /** The remains of a torn write, which the next startup discards. */
   readonly tornTail: StoreRepair | null;
-  /** Everything that prevents a start, most important first. Empty when the store is sound. */
+  /** All problems that prevent startup, most important first. Empty if the store is intact. */
   readonly findings: readonly Damage[];
   /** Where the log becomes unreadable; null when all of it can be read. */
   readonly point: BreakingPoint | null;
@@ -70,14 +69,14 @@ export interface Examination {
   readonly later: LaterRecords | null;
 }
 
-/** Called for each record: first those that a start reads, then those found after the damage. */
+/** Called for each record: first those that recovery reads, then those found after the corruption. */
 export type OnExamined = (
   record: LogRecord<OpaqueCommand>,
   place: RecordPlace,
   isBeyondDamage: boolean,
 ) => void;
 
-/** @throws Error of the file system */
+/** @throws Error if a file system call fails */
 export async function examineStore(
   disk: DiskReading,
   onExamined: OnExamined = () => {},

@@ -1,10 +1,10 @@
-/** Damage of a file, whichever part of the program has found it. */
+/** A common representation of file corruption, for all components that detect it. */
 
 import { isError } from '../common/realm.ts';
 import { systemCodeOf } from '../common/system-remedy.ts';
 import { isOfDisk, ReadFailure } from './read-failure.ts';
 
-/** A file has changed, was cut, or is missing. */
+/** File corruption: a file was modified or truncated, or is missing. */
 export interface FileDamage {
   /** The path of the file, and the position in it if that is known. */
   readonly where: string;
@@ -15,7 +15,7 @@ export interface FileDamage {
 const isDamage = (problem?: string): boolean => problem === 'damaged' || problem === 'missing';
 
 /**
- * The damage that an error or one of its causes reports, or null. The errors of the log store and of the engine use the
+ * The corruption that an error or one of its causes reports, or null. Log store and engine errors use the
  * same fields for it.
  */
 export function damageOf(error: unknown): FileDamage | null {
@@ -34,11 +34,11 @@ export const changedText = 'it has changed since it was written';
 export const problemText = (problem: string, where: string, what: string): string =>
   isDamage(problem) ? damageText({ where, what }) : `${where}: ${what}`;
 
-/** A step of a check of files that are in use. */
+/** One step of a scrub, the background integrity check of files in use. */
 export interface ScrubStep {
   /** The number of bytes read in this step. */
   readonly bytes: number;
-  /** The damage of a file that this step has rewritten from memory. */
+  /** The corruption of a file that this step has rewritten from memory. */
   readonly repaired?: FileDamage;
 }
 
@@ -52,14 +52,14 @@ type Damaged = (problem: 'damaged' | 'missing', what: string) => Error;
 export function errorOfRead(path: string, error: unknown, damaged: Damaged): unknown {
   const code = systemCodeOf(error);
   if (code === 'ENOENT') return damaged('missing', missingText);
-  if (code === 'EISDIR') return damaged('damaged', 'a directory has taken its place');
+  if (code === 'EISDIR') return damaged('damaged', 'it was replaced by a directory');
   return isOfDisk(error) ? new ReadFailure(path, error as Error) : error;
 }
 
 /** Reads are retried generously, because giving up restarts the replica and may cost an election. */
 const readAttempts = 8;
 
-/** Reads a file that must exist, and repeats a read that the disk fails. @throws see `errorOfRead` */
+/** Reads a file that must exist, and retries after I/O errors. @throws see `classifyReadError` */
 export async function readingOrDamage<Result>(
   path: string,
   read: () => Promise<Result>,

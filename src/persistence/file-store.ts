@@ -50,15 +50,15 @@ type Task<Command> =
 
 const defaultSegmentBytes = 8 * 1024 * 1024;
 
-/** The most that goes into one sync, so that waiting clients are not delayed for long. */
+/** Limits on one group commit, which bound the latency of waiting clients. */
 const maxGroupEntries = 16_384;
 const maxGroupBytes = 64 * 1024 * 1024;
 
-/** Limits a segment, because a record stores how much of it was durable in 32 bits. */
+/** The maximum segment size. A record header stores the segment's durable length in 32 bits. */
 const maxSegmentBytes = 1024 ** 3;
 
 /**
- * A store on files: a write-ahead log in segments, and snapshots. docs/internals/log-on-disk.md describes each
+ * A file-backed log store: a write-ahead log in segments, and snapshots. docs/internals/log-on-disk.md describes each
  * file, the order in which things become durable, and what to do when a store does not open.
  *
  * Writes that arrive during a sync go into the next one together. After the first failure, every
@@ -117,7 +117,7 @@ export class FileStore<Command> implements LogStore<Command> {
    * @throws StoreRefusal, or the file system's own error
    */
   async loadLog(): Promise<StoredLog<Command>> {
-    if (this.#log !== null) throw new Error('a file store is loaded once');
+    if (this.#log !== null) throw new Error('a FileStore can only be loaded once');
     const { log, snapshots, scrub, state } = await openStore({
       cluster: '',
       segmentBytes: defaultSegmentBytes,
@@ -143,7 +143,7 @@ export class FileStore<Command> implements LogStore<Command> {
    * Reads all files of the store from the disk while it is in use, about `stepBytes` in each step. A damaged
    * `store.json` is written again. End the loop before you close the store.
    *
-   * @throws StoreRefusal at the first other damage, or the file system's own error
+   * @throws StoreRefusal at the first corruption in any other file, or the file system's own error
    */
   scrub(stepBytes: number): AsyncIterable<ScrubStep> {
     if (this.#scrub === null) throw new Error('load the store first');
@@ -323,7 +323,7 @@ export class FileStore<Command> implements LogStore<Command> {
     });
   }
 
-  /** The disk is not used again: see fail-stop-disk.ts. */
+  /** Records the first failure, after which the disk is not used again: see fail-stop-disk.ts. */
   #fail(failure: Error): Error {
     const { path } = this.#options.disk;
     this.#failure ??=

@@ -8,7 +8,7 @@ const goneCodes = ['ENOENT', 'ENOTDIR'];
 /**
  * Whether the file with this name contains these bytes at this position. It opens the file each
  * time, to notice that it was removed or replaced, and to make NFS ask its server. If this cannot
- * be checked, for example because too many files are open, the answer is yes.
+ * be checked, for example because too many files are open, it returns true.
  */
 export function hasBytesAt(path: string, position: number, expected: Uint8Array): boolean {
   try {
@@ -23,7 +23,7 @@ export function hasBytesAt(path: string, position: number, expected: Uint8Array)
   }
 }
 
-/** This runs after each write, so it uses the same memory again and again. */
+/** A reusable buffer, because the check runs after every write. */
 const found = new Uint8Array(256);
 
 function isAt(file: number, position: number, expected: Uint8Array): boolean {

@@ -30,7 +30,7 @@ export function seedOf({ store }: Identity): number {
   return crc32c(Buffer.from(store));
 }
 
-/** The name of the file until the store is complete. */
+/** The temporary name of the identity file while the store is being created. */
 export const identityDraft: string = `${identityFile}.tmp`;
 
 /** Marks the directory as a store that is being created. */
@@ -56,10 +56,10 @@ export async function readIdentity(disk: DiskReading): Promise<Identity> {
     throw new StoreRefusal('damaged', where, 'it is not JSON', disk.path);
   }
   const { format, store, node, cluster, checksum } = value ?? {};
-  // The checksum shows whether only the digit has changed.
+  // If the checksum matches the known format, the version number is corrupt rather than newer.
   const isKnown = checksum === checksumOf({ ...value, format: formatVersion } as Identity);
   if (typeof format === 'number' && format > formatVersion && !isKnown) {
-    const what = `it is of format ${format}, and this version knows those up to ${formatVersion}`;
+    const what = `it has format ${format}, but this version only supports formats up to ${formatVersion}`;
     throw new StoreRefusal('newerFormat', where, what, disk.path);
   }
   const isWhole =

@@ -1,6 +1,6 @@
 /**
- * Stores for replicas, in files and in memory, and the rules for testing your own store. This
- * module also exports all types of the core, because stores hold them.
+ * File-backed and in-memory log stores, and a conformance suite for testing your own store. This module also exports
+ * all types of the core, because stores hold them.
  *
  * ```ts
  * import { FileStore, nodeDisk } from 'raftwright/storage';

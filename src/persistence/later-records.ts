@@ -1,7 +1,6 @@
 /**
- * Finds records after a damage in the log. A start does not use them, because the records before
- * them are lost. But they show how much is lost, and some of them contain terms, votes and
- * snapshots.
+ * Finds intact records after a corrupt region of the log. Recovery does not use them, because earlier records are lost.
+ * But they show how much is lost, and some of them contain terms, votes and snapshots.
  *
  * Header and body have their own checksums, and the header's is seeded with the store's id. So a
  * match is a record of this store, and not part of a command.
@@ -30,9 +29,9 @@ export interface LaterRecords {
   readonly numbers: Range | null;
   /** The indices of the entries among them. */
   readonly indices: Range | null;
-  /** The newest known term and vote, from these records or from those before the damage. */
+  /** The newest known term and vote, from these records or from those before the corruption. */
   readonly hardState: HardState;
-  /** Whether no lost record can have contained a newer term or vote. */
+  /** True if `hardState` is certainly the latest, because no lost record can contain a newer term or vote. */
   readonly isTermKnown: boolean;
 }
 
@@ -110,7 +109,7 @@ class Tally {
   #hardStateNumber: number;
   #lastLostNumber = 0;
   lastNumber: number;
-  /** Whether no record can have followed the last one. */
+  /** True if the last record found is certainly the end of the log. */
   isEndKnown = false;
 
   constructor({ number, hardState }: BreakingPoint) {

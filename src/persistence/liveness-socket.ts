@@ -58,7 +58,7 @@ export function isListening(path: string): Promise<boolean | null> {
           resolve(true);
         });
         connection.on('error', ({ code }: NodeJS.ErrnoException) => {
-          // A pipe ends with its process. One that is busy, or of another user, gives another error.
+          // A pipe disappears with its process. A busy pipe, or another user's, fails with a different code.
           if (isWindows()) resolve(code !== 'ENOENT');
           else if (code === 'ECONNREFUSED') resolve(false);
           // EAGAIN: the queue of connections is full, because the process is stopped. It is still

@@ -13,12 +13,12 @@ import { readOrRefuse, type StoreProblem } from './refusal.ts';
 import { segmentName, segmentNumbers } from './segment-file.ts';
 import { type SegmentEnding, scanSegment } from './segment-scan.ts';
 
-/** Something that was durable and can no longer be read. */
+/** Corruption: durable data that can no longer be read. */
 export interface Damage {
   readonly problem: StoreProblem;
   /** The damaged file; null when the whole store is affected. */
   readonly file: string | null;
-  /** Where the damage is in the file; null when the whole file is affected. */
+  /** Where the corruption is in the file; null when the whole file is affected. */
   readonly offset: number | null;
   readonly what: string;
 }
@@ -41,7 +41,7 @@ export type LogReading = {
       /** The segment for the next write. */
       readonly current: SegmentReading;
     }
-  /** The first damage. Nothing was read after it. */
+  /** The first corruption. Nothing was read after it. */
   | { readonly damage: Damage; readonly current: null }
 );
 
@@ -111,7 +111,7 @@ export async function readLog<Command>(
 /**
  * Distinguishes a truncated segment from one whose last write is torn. A crash never shortens a file.
  *
- * @param filledBytes the length that the file has had, according to its first record
+ * @param filledBytes the preallocated length of the file, according to its first record
  * @param hasNext whether a later segment exists. The next segment is prepared only when this one has a durable record
  */
 function unlessCut(
@@ -130,7 +130,7 @@ function unlessCut(
   return {
     kind: 'damaged',
     offset,
-    problem: `the file ends too early: it has had ${filledBytes} bytes`,
+    problem: `the file is truncated: expected ${filledBytes} bytes`,
   };
 }
 
@@ -150,15 +150,15 @@ function checkPlace(
   identity: Identity,
 ): void {
   if ((record.kind === 'segmentStart') !== (offset === 0)) {
-    throw new Error('the segment does not begin as segments do');
+    throw new Error('the segment start record is missing or misplaced');
   }
   if (record.kind === 'segmentStart') checkStart(record.start, segment, identity);
 }
 
 function checkStart(start: SegmentStart, segment: number, { store, node }: Identity): void {
-  if (start.format > formatVersion) throw new Error(`it is of format ${start.format}`);
-  if (start.segment !== segment) throw new Error(`this is segment ${start.segment}`);
-  if (start.store !== store || start.node !== node) throw new Error('it is of another store');
+  if (start.format > formatVersion) throw new Error(`unsupported format ${start.format}`);
+  if (start.segment !== segment) throw new Error(`it belongs to segment ${start.segment}`);
+  if (start.store !== store || start.node !== node) throw new Error('it belongs to another store');
 }
 
 /**

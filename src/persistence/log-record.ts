@@ -21,7 +21,7 @@ export interface CommandFormat<Command> {
   decode(bytes: Uint8Array): Command;
 }
 
-/** What reading commands needs. */
+/** The decoding half of a `CommandFormat`. */
 export type CommandReading<Command> = Pick<CommandFormat<Command>, 'decode'>;
 
 /** The name and the expected contents of a snapshot file. */
@@ -159,7 +159,7 @@ function addJson(batch: RecordBatch, code: number, value: unknown): void {
 /**
  * Reads a record's body, whose checksum is correct.
  *
- * @throws Error when the body is not valid all the same
+ * @throws Error when the body is invalid despite its checksum
  */
 export function readRecord<Command>(
   code: number,
@@ -184,7 +184,7 @@ export function readRecord<Command>(
     case codes.segmentEnd:
       return { kind: 'segmentEnd' };
     default:
-      throw new Error(`a record is of the unknown kind ${code}`);
+      throw new Error(`unknown record kind ${code}`);
   }
 }
 

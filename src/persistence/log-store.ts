@@ -36,7 +36,7 @@ export interface OpenSnapshot {
   readonly bytes: number;
   /** Reads `maxBytes` bytes from `offset` on; fewer only at the end. Rejects when that fails. */
   read(offset: number, maxBytes: number): Promise<Uint8Array>;
-  /** Ends the use of the snapshot. */
+  /** Releases the snapshot. */
   close(): void;
 }
 
@@ -56,9 +56,8 @@ export interface LogStore<Command> {
    * Returns everything that is durable. For a new store this is the initial state: term 0, no vote,
    * no snapshot, no entries. It is called first, and once in each run of a node.
    *
-   * After a crash, the result contains every reported write. Of the unreported writes it may
-   * contain a first part, in the order of writing, which may end within a write. Parts of an
-   * incomplete snapshot are dropped.
+   * After a crash, the result contains every acknowledged write. It may also contain a prefix of the unacknowledged
+   * writes, which may end within a write. Chunks of an incomplete snapshot are dropped.
    */
   load(): Promise<StoredState<Command>>;
   /**
@@ -69,7 +68,7 @@ export interface LogStore<Command> {
   write(write: StoreWrite<Command>, done: (failure: Error | null) => void): void;
   /**
    * Makes a snapshot of this node durable, in place of older ones. Its entries were written and
-   * reported before, and the entries after its index stay. If the store already has a newer
+   * acknowledged before, and the entries after its index stay. If the store already has a newer
    * snapshot, nothing changes, and that is not a failure. After a failure, the previous snapshot
    * can still be read, and the next load may return either.
    *
@@ -81,7 +80,7 @@ export interface LogStore<Command> {
    * only at its end, and none after it. `maxBytes` may be infinite. Null when the newest complete
    * snapshot is another one, or cannot be read.
    *
-   * A read sees every write that was reported before it, and none that was handed in after it.
+   * A read sees every write that was acknowledged before it, and none that was submitted after it.
    */
   readSnapshot(
     index: LogIndex,

@@ -5,10 +5,10 @@ import { dirname, resolve } from 'node:path';
  * Creates a directory and its missing parents. Returns the uppermost one that it created, or null
  * when all existed.
  *
- * `mkdirSync` with `recursive` never returns if a parent exists but refuses with ENOENT, as /proc
- * does. The version with a promise has the same fault.
+ * `mkdirSync` with `recursive` never returns if a parent exists but fails with ENOENT, as /proc
+ * does. The promise-based version has the same bug.
  *
- * @throws Error of the file system
+ * @throws Error if a file system call fails
  */
 export function makeDirectories(path: string): string | null {
   const whole = resolve(path);
@@ -28,7 +28,7 @@ function makeDirectory(path: string): boolean {
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
-    mkdirSync(path, { recursive: true }); // refuses what is there and is no directory
+    mkdirSync(path, { recursive: true }); // throws if the existing path is not a directory
     return false;
   }
 }

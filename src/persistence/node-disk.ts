@@ -29,11 +29,11 @@ export interface DiskObserver {
   onPersisted?(bytes: number, writeMs: number, syncMs: number): void;
 }
 
-/** What is different from a usual disk. All are optional. */
+/** The options of `nodeDisk`. All are optional. */
 export interface NodeDiskOptions {
   /**
-   * Never waits for the disk in this thread. Otherwise it does while syncs and reads are quick, which
-   * saves time, but a sudden stall of the disk then stops the whole process. Default: false.
+   * Never block the event loop on disk I/O. By default, fsyncs and reads run synchronously as long as they are fast.
+   * That saves time, but a sudden disk stall then blocks the whole process. Default: false.
    */
   readonly neverWaits?: boolean;
 }
@@ -41,7 +41,7 @@ export interface NodeDiskOptions {
 /**
  * A directory of the real file system. Failures reject with the file system's own error.
  *
- * @param path of the directory, which `acquire` creates together with missing parents. A relative
+ * @param path the path of the directory, which `acquire` creates together with missing parents. A relative
  * path is resolved now, so it stays the same when the process changes its working directory
  * @throws TypeError when the path is empty
  */
@@ -54,7 +54,7 @@ export function nodeDisk(
   checkOptionsOf('the observer of nodeDisk', observer, { onPersisted: 'function' });
   checkOptionsOf('nodeDisk', options, { neverWaits: 'boolean' });
   if ('neverWaits' in observer && observer !== options) {
-    throw new TypeError('neverWaits belongs into the options: nodeDisk(path, observer, options)');
+    throw new TypeError('neverWaits belongs in the options: nodeDisk(path, observer, options)');
   }
   let lock: DirectoryLock | null = null;
   const directory = resolve(path);
@@ -102,7 +102,7 @@ export async function createDirectory(path: string): Promise<void> {
     () => makeDirectories(path),
   );
   for (let created = resolve(path); first !== null; created = dirname(created)) {
-    // The name of a directory is in the one above it.
+    // A directory entry is made durable by syncing the parent directory.
     await syncDirectory(dirname(created));
     if (created === first) break;
   }
@@ -193,7 +193,7 @@ class NodeReader implements ReadableFile {
     return this.#pooledReads.run(this.#readNow, offset, length, into);
   }
 
-  /** The file may have been closed while the read waited, and its number may belong to another one. */
+  /** The file may have been closed while the read was queued, and its descriptor may have been reused. */
   readonly #readNow: Read = (offset, length, into) =>
     this.#closing === null
       ? readAll(this.#fd, offset, length, into)
@@ -282,7 +282,7 @@ class NodeFile implements DiskFile {
     });
   }
 
-  /** The data is durable. */
+  /** Completes `persist` once the data is durable. */
   #finish(
     data: Uint8Array,
     position: number,
@@ -317,7 +317,7 @@ class NodeFile implements DiskFile {
   }
 }
 
-/** Call it once: the system gives the number of a closed file to the next one that is opened. */
+/** Must be called only once, because the OS reuses the descriptors of closed files. */
 async function closeAll(fds: readonly number[]): Promise<void> {
   await Promise.all(fds.map((fd) => finished((done) => fs.close(fd, done))));
 }
@@ -346,25 +346,25 @@ function writeAll(fd: number, data: Uint8Array, position: number, done: Done): v
 }
 
 function nothingWritten(): Error {
-  return new Error('the disk takes nothing more');
+  return new Error('write failed: the disk accepted 0 bytes');
 }
 
-/** The longest quick sync, in milliseconds, including the time to use another thread. */
+/** An fsync counts as quick up to this duration, in milliseconds, including the thread pool overhead. */
 const quickMs = 1;
 
 /** After this many quick syncs in a row, the next one is expected to be quick. */
 const neededInRow = 8;
 
-/** Larger writes always use another thread, in bytes. */
+/** Writes larger than this many bytes always use the thread pool. */
 const maxQuickBytes = 64 * 1024;
 
 /**
- * Decides whether to sync in this thread or in another one.
+ * Decides whether to fsync on the main thread or in the thread pool.
  *
- * Using another thread costs some 50 microseconds for each sync. If a disk needs 100 microseconds,
- * every write takes half as long again. If it needs 5,000, the cost does not matter, and the node
- * can do other work meanwhile. So small writes are synced in this thread as long as syncs are
- * quick. After a slow sync, several quick ones are needed before this thread is used again.
+ * The thread pool adds about 50 microseconds per fsync. If the disk takes 100 microseconds, that is a 50% overhead. If
+ * it takes 5,000, the overhead does not matter, and the node can do other work meanwhile. So small writes are synced on
+ * the main thread as long as fsyncs are quick. After a slow fsync, several quick ones are needed before the main thread
+ * is used again.
  */
 class QuickSyncs {
   #inRow = 0;

@@ -1,4 +1,4 @@
-/** Opens a store: creates or reads it, repairs what a crash has left, or refuses. */
+/** Opens a store: creates or reads it, and performs crash recovery. Fails if the store is corrupt. */
 
 import type { LogIndex, Term } from '../raft/index.ts';
 import { closingOnFailure } from './closing.ts';
@@ -27,12 +27,12 @@ import { isSnapshotFile } from './snapshot-file.ts';
 import { SnapshotFiles } from './snapshot-files.ts';
 import { contentsOf, missingIdentity, readStore, refusalOf } from './store-reading.ts';
 
-/** The rest of a torn write, which was cut off after a crash. It was never reported as durable. */
+/** A torn write that was discarded during crash recovery. It was never acknowledged as durable. */
 export interface StoreRepair {
   readonly kind: 'tornTail';
-  /** The file that was cut. */
+  /** The file that contained the torn write. */
   readonly file: string;
-  /** Where the rest began, and how long it was, in bytes. */
+  /** The offset and length of the discarded data, in bytes. */
   readonly offset: number;
   readonly bytes: number;
 }
@@ -48,7 +48,7 @@ export interface FileStoreOptions<Command> {
    * and log are valid only there, so the directory of another cluster is refused. Default: empty.
    */
   readonly cluster?: string;
-  /** Converts commands to bytes and back. Every later version of it must read what is in a log. */
+  /** Converts commands to bytes and back. Later versions must be able to decode existing logs. */
   readonly format: CommandFormat<Command>;
   /** The size of a segment of the log, unless one write is larger. Default: 8 MiB. */
   readonly segmentBytes?: number;
@@ -56,9 +56,9 @@ export interface FileStoreOptions<Command> {
   readonly segmentLimit?: () => number;
   /** Creates the id of a new store. Default: 16 random bytes, in hexadecimal digits. */
   readonly createId?: () => string;
-  /** Called when a start has cut off the rest of a torn write. */
+  /** Called when crash recovery has discarded a torn write. */
   readonly onRepair?: (repair: StoreRepair) => void;
-  /** Called when a read or a write of the open store meets damage, before it fails. */
+  /** Called when a read or write of the open store detects corruption, before the operation fails. */
   readonly onDamage?: (damage: FileDamage) => void;
 }
 
@@ -102,7 +102,7 @@ async function open<Command>(options: OpeningOptions<Command>): Promise<OpenedSt
   for (const { number, fileBytes } of logReading.segments) sizes.note(number, fileBytes);
   const file = await openCurrentSegment(options, logReading, current, sizes);
   const left = await closingOnFailure([file], async () => {
-    // Only now is the record durable that refers to another snapshot.
+    // Old snapshots can be removed only now that the record which refers to the current one is durable.
     await removeUnusedFiles(disk, replay.snapshot?.file ?? null);
     return await disk.list();
   });
@@ -195,7 +195,7 @@ async function rewriteLast(file: DiskFile, { lastWrite }: SegmentReading): Promi
 
 /**
  * Overwrites a torn tail with zeros, in an order that keeps it recognisable as torn if a crash
- * interrupts this. The last byte of the first record's header goes before its first byte, and
+ * interrupts this. The last byte of the first record's header is zeroed before its first byte, and
  * missing data after it stays missing. See segment-scan.ts.
  */
 async function cutTail(file: DiskFile, from: number, to: number): Promise<void> {
@@ -206,7 +206,7 @@ async function cutTail(file: DiskFile, from: number, to: number): Promise<void> 
 
 /**
  * Makes the directory a store. It writes a draft of the identity file, then the first segment, then
- * the identity file itself. Until that exists, no write can have been reported.
+ * the identity file itself. Until that exists, no write can have been acknowledged.
  */
 async function create<Command>(
   options: OpeningOptions<Command>,

@@ -1,4 +1,4 @@
-/** Shows a directory as it will be after some planned changes. */
+/** A read-only view of a directory with planned changes applied, for dry runs of a repair. */
 
 import type { DiskReading } from './disk.ts';
 
@@ -6,7 +6,7 @@ import type { DiskReading } from './disk.ts';
 export type Change =
   /** Replaces or creates the file. */
   | { readonly kind: 'write'; readonly file: string; readonly bytes: Uint8Array }
-  /** The file is no longer used. */
+  /** Quarantines the file. */
   | { readonly kind: 'setAside'; readonly file: string };
 
 export function plannedDisk(disk: DiskReading, changes: readonly Change[]): DiskReading {
@@ -22,7 +22,7 @@ export function plannedDisk(disk: DiskReading, changes: readonly Change[]): Disk
       const change = changed.get(name);
       if (change === undefined) return disk.read(name, offset, length);
       if (change.kind === 'write') return change.bytes.subarray(offset, offset + length);
-      throw Object.assign(new Error(`${name} is set aside`), { code: 'ENOENT' });
+      throw Object.assign(new Error(`${name} is quarantined`), { code: 'ENOENT' });
     },
   };
 }

@@ -1,8 +1,7 @@
 /**
  * Reads that may go to the disk, and so use the thread pool of Node.js.
  *
- * The pool has four threads and one queue, in which the writes of the log wait too. So only a few reads are there at a
- * time.
+ * The pool has four threads and one queue, which the log's writes share. So the number of concurrent reads is limited.
  *
  * The system reads ahead only for sequential reads. Scattered reads would bring a file into its cache block by block.
  * So a region that gets several reads in a short time is read as a whole, like the "random read-ahead" of InnoDB. That
@@ -13,10 +12,10 @@ const maxRunning = 16;
 
 const regionBytes = 256 * 1024;
 
-/** A region is read ahead when it gets this many reads, ... */
+/** A region is read ahead when it gets this many reads within one period. */
 const hotReads = 3;
 
-/** ... within a period of this many in all. */
+/** The length of a period, counted in reads of all regions. */
 const periodReads = 4096;
 
 export type Read = (offset: number, length: number, into?: Uint8Array) => Promise<Uint8Array>;
@@ -27,7 +26,7 @@ export class PooledReads {
   /** The reads of this period: for each file and region, and in all. */
   readonly #counts = new Map<Read, Map<number, number>>();
   #reads = 0;
-  /** Regions are only read for the system's cache, so they share their memory. */
+  /** A scratch buffer shared by all read-aheads, which only serve to fill the page cache. */
   #discarded: Uint8Array | null = null;
 
   /** @param read the same function for all reads of a file */
@@ -38,7 +37,7 @@ export class PooledReads {
       const region = Math.floor(offset / regionBytes);
       if (this.#count(read, region) === hotReads) {
         this.#discarded ??= new Uint8Array(regionBytes);
-        // A fault in another part of the region must not fail this read.
+        // An I/O error in another part of the region must not fail this read.
         await read(region * regionBytes, regionBytes, this.#discarded).catch(() => {});
       }
       return await read(offset, length, into);

@@ -1,26 +1,26 @@
 /**
- * Decides whether to read a file in this thread or in another one.
+ * Decides whether to read a file on the main thread or in the thread pool.
  *
- * Most reads are answered from the system's cache in some microseconds, and using another thread costs ten times as
- * much. But a read that goes to the disk stops this thread. So when slow reads have taken too much of its time, other
- * threads read for a while.
+ * Most reads are served from the page cache in microseconds, and the thread pool costs ten times as much. But a cache
+ * miss blocks the event loop. So when slow reads have used up their time budget, reads go to the thread pool for a
+ * while.
  */
 
-/** The longest quick read, in milliseconds. */
+/** A read counts as quick up to this duration, in milliseconds. */
 const quickMs = 0.2;
 
-/** Slow reads may take this share of the thread's time, ... */
+/** The fraction of the main thread's time that slow reads may take. */
 const slowShare = 0.05;
 
-/** ... and this many milliseconds in a row. On a busy machine, a read also seems slow when another process gets its turn. */
+/** The burst allowance for slow reads. On a busy machine, a read also seems slow when the process is preempted. */
 const burstMs = 50;
 
-/** Larger reads always use another thread, in bytes. */
+/** Reads larger than this many bytes always use the thread pool. */
 const maxQuickBytes = 64 * 1024;
 
 export class QuickReads {
   readonly #now: () => number;
-  /** By this time, the slow reads so far have no more than their share. */
+  /** The time at which the slow reads so far are back within `slowShare`. */
   #evenAtMs = 0;
 
   constructor(now: () => number = () => performance.now()) {

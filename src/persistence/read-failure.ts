@@ -38,7 +38,7 @@ export class ReadFailure extends Error {
 export function readFailureOf(error: unknown): ReadFailure | null {
   if (error instanceof ReadFailure) return error;
   if (!isError(error)) return null;
-  // The error of a listing names its directory, so no caller needs to wrap it.
+  // A readdir error already contains the directory's path, so callers do not need to wrap it.
   const { syscall, path } = error as NodeJS.ErrnoException;
   if (syscall === 'scandir' && path !== undefined && isOfDisk(error))
     return new ReadFailure(path, error);

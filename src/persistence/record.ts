@@ -5,7 +5,7 @@
  * ```
  *  0  u8   kind of the body, never 0        21  u32  how much of this segment was durable when
  *  1  u64  number in the log, from 1                 this record was written
- *  9  u32  length of the body               25  u32  CRC-32C of the bytes 0 to 24, begun with
+ *  9  u32  length of the body               25  u32  CRC-32C of the bytes 0 to 24, seeded with
  * 13  u32  CRC-32C of the body                       that of the store's id
  * 17  u32  CRC at 25 of the record before   29  u8   0xa5
  * 30  …    the body, and after it one byte more: 0x5a
@@ -146,7 +146,7 @@ export function isBodyIntact(bytes: Buffer, offset: number, header: RecordHeader
   return crc32c(bytes, start, end) === header.bodyChecksum;
 }
 
-/** Writes a whole number up to 2**53 - 1. */
+/** Writes an integer up to 2**53 - 1. */
 export function writeU64(buffer: Buffer, offset: number, value: number): void {
   buffer.writeUInt32LE(value >>> 0, offset);
   buffer.writeUInt32LE(Math.floor(value / 2 ** 32), offset + 4);

@@ -1,4 +1,4 @@
-/** Why a store does not open or stops writing: what is wrong, where, and what to do about it. */
+/** Errors that prevent a store from opening or writing, with advice for the operator. */
 
 import { either, joined, phrase, raftwright, rejoinSetting, type Text } from '../common/phrase.ts';
 import { systemRemedy } from '../common/system-remedy.ts';
@@ -25,7 +25,7 @@ export type StoreProblem =
   | 'failed';
 
 /**
- * A store does not open, or stops writing. The message says what is wrong, where, and what the
+ * The error thrown when a store cannot be opened, or stops writing. The message says what is wrong, where, and what the
  * operator can do. Programs can use `problem`.
  */
 export class StoreRefusal extends Error {
@@ -56,8 +56,8 @@ export class StoreRefusal extends Error {
 }
 
 /**
- * Whether the system has refused a read for a reason that says nothing about the file, such as a limit or an
- * error of the disk. Such a file is not damaged, and a repair must not give it up.
+ * Whether a read failed for a reason unrelated to the file's contents, such as a resource limit or an I/O error. The
+ * file is then not known to be corrupt, and a repair must not discard it.
  */
 export function isSystemRefusal(error: unknown): boolean {
   const { code, syscall } = error as NodeJS.ErrnoException;
@@ -79,7 +79,7 @@ export function readOrRefuse(
   return orRefusal(disk, name, () => disk.read(name, offset, length));
 }
 
-/** Like `readOrRefuse`, for any way to open or read the file. */
+/** Like `readRequiredFile`, for any way to open or read the file. */
 export function orRefusal<Result>(
   disk: DiskReading,
   name: string,
@@ -113,14 +113,14 @@ function adviceFor(problem: StoreProblem, directory: string, cause: unknown): Te
           operator: '`rejoinAs` (the store: `--rejoin`),',
           programmer: phrase`${rejoinSetting},`,
         }),
-        'or remove it from the membership and add it again with an empty directory. An only node needs a backup or a repair.',
-        phrase`\`${raftwright} wal verify ${directory}\` says what can be read and done.`,
+        'or remove it from the membership and add it again with an empty directory. A single-node cluster needs a backup or a repair.',
+        phrase`\`${raftwright} wal verify ${directory}\` shows what is readable and how to recover.`,
         'See docs/library/troubleshooting.md#when-a-node-refuses-to-start.',
       ]);
     case 'otherNode':
       return (
-        'Nothing was changed. Give each node, and each machine, a directory of its own. (The first ' +
-        'nodes identify the cluster: name the same ones at every start, even after members have ' +
+        'Nothing was changed. Use a separate directory for each node and state machine. (The initial ' +
+        'members identify the cluster: list the same ones at every start, even after members have ' +
         'changed.)'
       );
     case 'newerFormat':
@@ -128,12 +128,12 @@ function adviceFor(problem: StoreProblem, directory: string, cause: unknown): Te
     case 'inUse':
       return (
         'Nothing was changed. Two processes on one directory would destroy it: stop the other one, or ' +
-        'give this one another directory. The lock ends with its process, so leave its files alone.'
+        'give this one another directory. The lock is released when its process exits, so leave the lock files alone.'
       );
     case 'replaced':
       return (
         'Nothing more is written or acknowledged. Another host may use the directory, or it was ' +
-        'deleted, or a copy was put in its place: docs/library/troubleshooting.md says what to do.'
+        'deleted, or replaced by a copy. See docs/library/troubleshooting.md.'
       );
     case 'unsuitable':
       return (
@@ -142,7 +142,7 @@ function adviceFor(problem: StoreProblem, directory: string, cause: unknown): Te
       );
     case 'failed':
       return (
-        'Nothing more is written or acknowledged. What was acknowledged is on disk. To go on, ' +
+        'Nothing more is written or acknowledged. All acknowledged writes are on disk. To recover, ' +
         `${systemRemedy(cause) ?? 'check the disk'}. Then start the node again.`
       );
   }

@@ -1,7 +1,6 @@
 /**
- * Cuts off a log before a damage. The node loses entries by this, so the repair keeps whatever is
- * still known: term and vote, which records after the damage may contain, and the newest snapshot,
- * which may contain more than the rest of the log.
+ * Truncates a log at the first corruption. This loses entries, so the repair salvages what it can: the term and vote,
+ * which records after the corruption may contain, and the newest snapshot, which may cover more than the remaining log.
  */
 
 import type { HardState } from '../raft/index.ts';
@@ -22,16 +21,16 @@ import { Replay } from './replay.ts';
 import { segmentName } from './segment-file.ts';
 import { readStore } from './store-reading.ts';
 
-/** What the log contains up to the cut. */
+/** The contents of the log up to the truncation point. */
 interface Kept {
   readonly replay: Replay<OpaqueCommand>;
   /** Null when nothing is left of the log. */
   readonly chainEnd: ChainEnd | null;
-  /** The bytes of the segment that is cut. */
+  /** The retained bytes of the truncated segment. */
   readonly bytes: Uint8Array;
 }
 
-/** What the repair appends after the cut. */
+/** The records that the repair appends after the truncation point. */
 interface Added {
   readonly hardState: HardState;
   /** A snapshot that contains more than the log does. */
@@ -40,13 +39,13 @@ interface Added {
   readonly keepsEntries: boolean;
 }
 
-/** Plans the cut, or says why it is impossible. */
+/** Plans the truncation, or returns the reason why it is impossible. */
 export async function cutLog(found: Found, point: BreakingPoint): Promise<RepairStep | string> {
   const { disk, examination } = found;
   const file = segmentName(point.segment);
   const old = examination.segments.find(({ number }) => number === point.segment);
   const oldBytes = old === undefined ? null : Buffer.from(await disk.read(file));
-  // Keep a zero after the last record, so that the next start does not consider the file truncated.
+  // Keep a zero after the last record, so that the next startup does not consider the file truncated.
   const length = old === undefined ? 0 : Math.max(old.fileBytes, point.offset + 1);
   const bytes = oldBytes?.subarray(0, point.offset) ?? Buffer.alloc(0);
   const later = examination.segments.filter(({ number }) => number > point.segment);
@@ -58,13 +57,13 @@ export async function cutLog(found: Found, point: BreakingPoint): Promise<Repair
   ]);
   const added = missingRecords(found, kept);
   if (kept.chainEnd === null && added.snapshot === null) {
-    return 'nothing of the log can be read before the damage, and there is no snapshot';
+    return 'no part of the log can be read before the damage, and there is no snapshot';
   }
   const newBytes = filledUp(
     [bytes, recordsFor(found, point, kept, added), Buffer.alloc(1)],
     length,
   );
-  // Write this first. Until the later segments are gone, a start refuses the store, so nothing is
+  // Write this first. Until the later segments are gone, startup rejects the store, so nothing is
   // lost.
   const writes: Change[] =
     oldBytes?.equals(newBytes) === true ? [] : [{ kind: 'write', file, bytes: newBytes }];
@@ -72,7 +71,7 @@ export async function cutLog(found: Found, point: BreakingPoint): Promise<Repair
   const { findings } = await examineStore(plannedDisk(disk, changes));
   const [finding] = findings;
   if (finding !== undefined)
-    return `the log can be cut before the damage, but then ${finding.what}`;
+    return `the log can be truncated before the damage, but then ${finding.what}`;
   return { kind: 'cut', changes, loss: lossOf(found, point, kept, added) };
 }
 
@@ -130,7 +129,7 @@ function recordsFor(
   return Buffer.from(batch.bytes);
 }
 
-/** Sets aside the snapshots that the next start would remove. */
+/** Quarantines the snapshots that the next startup would remove. */
 function unusedSnapshots({ examination }: Found, { replay }: Kept, added: Added): Change[] {
   const used = added.snapshot ?? replay.snapshot;
   return examination.snapshots

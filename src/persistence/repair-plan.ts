@@ -1,6 +1,6 @@
 /**
- * Plans the repair of a store that a start refuses. Each repair is tried on files in memory, and
- * proposed only if a start would accept the result. Repairs without loss come first.
+ * Plans the repair of a store that fails to open. Each repair is tried in memory, and proposed only if the result would
+ * open. Lossless repairs are preferred.
  */
 
 import type { DiskReading } from './disk.ts';
@@ -23,10 +23,10 @@ export type RepairPlan =
   /** `why` is a sentence without its full stop. */
   | { readonly kind: 'impossible'; readonly why: string };
 
-/** A disk with more damages than this must be replaced. */
+/** A disk that needs more repair steps than this must be replaced. */
 const maxRepairSteps = 16;
 
-/** @throws Error of the file system */
+/** @throws Error if a file system call fails */
 export async function planRepair(disk: DiskReading): Promise<RepairPlan> {
   const repairSteps: RepairStep[] = [];
   for (;;) {
@@ -49,7 +49,7 @@ async function stepFor(disk: DiskReading, examination: Examination): Promise<Rep
   const { identity, findings, point } = examination;
   const [finding] = findings;
   if (finding?.problem === 'newerFormat') return 'a newer version of this program has written it';
-  if (identity === null) return 'no segment is left that says whose store this is';
+  if (identity === null) return 'no remaining segment identifies the owner of this store';
   if (finding?.file === identityFile) {
     const bytes = writtenIdentity(identity);
     return {
@@ -92,15 +92,14 @@ const hasGap = ({ point, replay }: Examination): boolean =>
 
 function explainUnrepairable({ examination }: Found): string {
   const { replay } = examination;
-  if (hasGap(examination))
-    return 'the missing entries are in no segment that is here, and in no snapshot';
+  if (hasGap(examination)) return 'no remaining segment or snapshot contains the missing entries';
   const [first] = replay?.entries ?? [];
   const rest = first === undefined ? 'no entry' : `no entry before ${first.index}`;
-  return `nothing else holds what was in the snapshot, since the log has ${rest}`;
+  return `the snapshot cannot be rebuilt from the log, which has ${rest}`;
 }
 
 const newerRecord =
-  'the record there is intact, but makes no sense to this program; a newer version may have written it';
+  'the record there is intact, but cannot be decoded; a newer version may have written it';
 
 /** Whether there is an intact record that still cannot be used. */
 async function isIntactAt({ disk, identity }: Found, point: BreakingPoint): Promise<boolean> {
@@ -131,7 +130,7 @@ async function clearAfterEnd({ disk, examination }: Found): Promise<RepairStep |
 }
 
 /**
- * Sets old segments aside. Each segment starts with term, vote and the newest snapshot. So if a
+ * Quarantines old segments. Each segment starts with term, vote and the newest snapshot. So if a
  * segment and the later ones have all entries that the snapshot does not cover, the earlier
  * segments are not needed.
  */

@@ -1,4 +1,4 @@
-/** One step in the repair of a store, and what is lost by it. */
+/** One step in the repair of a store, and the data that it loses. */
 
 import type { HardState } from '../raft/index.ts';
 import type { DiskReading } from './disk.ts';
@@ -10,24 +10,24 @@ import type { Change } from './planned-disk.ts';
 
 export interface RepairStep {
   readonly kind: 'identity' | 'afterEnd' | 'oldSegments' | 'withoutSnapshot' | 'cut';
-  /** In this order. If the repair is interrupted, it can start again. */
+  /** The changes, in the order in which they are applied. An interrupted repair can be run again. */
   readonly changes: readonly Change[];
   /** Null when nothing is lost. */
   readonly loss: Loss | null;
 }
 
 export interface Loss {
-  /** The log ends before this place. */
+  /** The position at which the log is truncated. */
   readonly segment: number;
   readonly offset: number;
   /** The last record and the last entry that are kept, in the log or the snapshot; 0 for none. */
   readonly lastNumber: number;
   readonly lastIndex: number;
-  /** The readable entries after the damage, which are lost too. */
+  /** The readable entries after the corruption, which are lost too. */
   readonly entries: Range | null;
   /** The term and vote with which the node will start. */
   readonly hardState: HardState;
-  /** Whether no lost record can have contained a newer term or vote. */
+  /** True if `hardState` is certainly the latest, because no lost record can contain a newer term or vote. */
   readonly isTermKnown: boolean;
   /** The snapshot that is used because it contains more than the rest of the log. */
   readonly snapshot: SnapshotReference | null;

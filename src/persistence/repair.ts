@@ -1,7 +1,6 @@
 /**
- * Carries out the repair of a store. Each file that changes is first kept under another name, which
- * ends in `.damaged`. After a crash during the repair, the store is either repaired, or a start
- * still refuses it and the repair can run again.
+ * Applies a repair plan. Each file that changes is first backed up under a name that ends in `.damaged`. After a crash
+ * during the repair, the store is either repaired, or still fails to open and can be repaired again.
  */
 
 import { writeAndClose } from './closing.ts';
@@ -21,7 +20,7 @@ export interface KeptAside {
 
 /**
  * @param disk must be locked by the caller
- * @throws Error of the file system, or when a start would still refuse the store
+ * @throws Error on a file system failure, or if the store would still fail to open
  */
 export async function repairStore(
   disk: Disk,

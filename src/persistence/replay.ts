@@ -49,7 +49,7 @@ export class Replay<Command> {
       if (!isAfterSnapshot) throw new Error(`entry ${entry.index} follows entry ${last.index}`);
       this.entries = [];
     } else if (last !== undefined && entry.term < last.term) {
-      throw new Error(`entry ${entry.index} is of an earlier term than the one before it`);
+      throw new Error(`entry ${entry.index} has a lower term than the previous entry`);
     }
     this.entries.push(entry);
     this.lastIndex = entry.index;

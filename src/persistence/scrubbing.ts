@@ -1,4 +1,4 @@
-/** Checks the files of a store that is in use. The end of the log is known, so damage cannot pass for a torn write. */
+/** Scrubs the files of an open store. The end of the log is known, so corruption is never mistaken for a torn write. */
 
 import type { Disk } from './disk.ts';
 import type { ScrubStep } from './file-damage.ts';

@@ -1,4 +1,4 @@
-/** Checks a segment in parts while the log writes to it: its records, the zeros after them, and its length. */
+/** Checks a segment incrementally while the log writes to it: its records, the zeros after them, and its length. */
 
 import { crc32c } from './crc32c.ts';
 import { type Disk, openToRead, pathIn } from './disk.ts';
@@ -53,7 +53,7 @@ export class SegmentCheck {
   }
 
   /**
-   * @param memory for the bytes of one step. New memory for each would cause many garbage collections
+   * @param memory the buffer that all steps reuse, to avoid frequent garbage collections
    * @throws StoreRefusal when the segment is damaged
    */
   async *steps(memory: Uint8Array): AsyncIterable<ScrubStep> {
@@ -88,7 +88,7 @@ export class SegmentCheck {
     while (!this.#isComplete && this.#offset < end) {
       const start = this.#offset;
       this.#check(await read(Math.min(stepBytes, end - start)));
-      if (this.#offset === start) throw this.#damaged(start, 'the file ends too early');
+      if (this.#offset === start) throw this.#damaged(start, 'the file is truncated');
       yield { bytes: this.#offset - start };
     }
   }
@@ -143,7 +143,7 @@ export class SegmentCheck {
       yield { bytes: bytes.length };
       if (bytes.length === stepBytes) continue;
       if (this.#offset >= before.fileBytes) return;
-      throw this.#damaged(this.#offset, 'the file ends too early');
+      throw this.#damaged(this.#offset, 'the file is truncated');
     }
   }
 

@@ -18,8 +18,9 @@ export function segmentNumbers(names: readonly string[]): number[] {
 }
 
 /**
- * Since Linux 6.16, ext4 caches a large write as one unit, a folio. Each later write and sync there goes through
- * all its blocks. With shorter writes, a segment would take too many turns of a busy event loop.
+ * The write size for preallocation. Since Linux 6.16, ext4 caches a large write as one folio, and each later write and
+ * fsync there iterates over all its blocks. With smaller writes, preallocation would take too many turns of a busy
+ * event loop.
  */
 const zeros = Buffer.alloc(256 * 1024);
 

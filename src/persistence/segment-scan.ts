@@ -1,10 +1,10 @@
 /**
- * Reads a segment record by record, and tells where it ends and why.
+ * Reads a segment record by record, and determines where it ends and why.
  *
  * A segment is filled with zeros before it is used, and each write is durable before the next one
  * begins. So after a crash, the parts of the last write that did not reach the disk are still 0:
  * everything from some byte on, or some sectors of 512 bytes. This is a *torn tail*. It was never
- * reported as durable, so it may be cut off. Everything else that cannot be read is *damage*, and
+ * reported as durable, so it may be cut off. Everything else that cannot be read is *corruption*, and
  * is never cut off silently:
  *
  * - data before a record which says that this data was already durable;
@@ -28,9 +28,9 @@ const sectorBytes = 512;
 
 /** How a segment ends. */
 export type SegmentEnding =
-  /** After the record before `offset`. The next `tornBytes` bytes are the rest of a torn write. */
+  /** The records end at `offset`. The next `tornBytes` bytes are the remains of a torn write. */
   | { readonly kind: 'open'; readonly offset: number; readonly tornBytes: number }
-  /** With the record that ends a segment. */
+  /** The segment ends with an end record. */
   | { readonly kind: 'complete' }
   /** Durable data can no longer be read. */
   | { readonly kind: 'damaged'; readonly offset: number; readonly problem: string };
@@ -46,7 +46,7 @@ export interface ScanOptions {
   readonly seed: number;
   /** The record before the first one; null when it is not known. */
   readonly after: ChainEnd | null;
-  /** Handles a record. Returns true for the segment's last one. If it throws, that is damage. */
+  /** Handles a record. Returns true for the segment's last one. If it throws, that is corruption. */
   readonly onRecord: (code: number, body: Buffer, offset: number, header: RecordHeader) => boolean;
 }
 
@@ -85,7 +85,7 @@ export function isNext(header: RecordHeader, { number, checksum }: ChainEnd): bo
 
 function endingAfter(bytes: Buffer, offset: number): SegmentEnding {
   if (lastNonZero(bytes, offset) === -1) return { kind: 'complete' };
-  return { kind: 'damaged', offset, problem: 'something stands after the end of the segment' };
+  return { kind: 'damaged', offset, problem: 'unexpected data after the end of the segment' };
 }
 
 /** Decides why no record can be read at `offset`. `header` is given if it is intact. */
@@ -99,7 +99,7 @@ function endingAt(
   if (last === -1) return { kind: 'open', offset, tornBytes: 0 };
   const witness = findLaterSync(bytes, offset, last, seed);
   if (witness !== null) {
-    const problem = `a record cannot be read, and was durable when record ${witness} was written`;
+    const problem = `a record cannot be read, although it was durable when record ${witness} was written`;
     return { kind: 'damaged', offset, problem };
   }
   const isTorn =

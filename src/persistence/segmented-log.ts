@@ -96,7 +96,7 @@ export class SegmentedLog<Command> {
   /** The sizes for which the current segment and the next one were prepared. */
   #plannedBytes: number;
   #nextBytes = 0;
-  /** The removals of segments, one after the other. False after one has failed. */
+  /** The chain of pending segment removals. Resolves to false once one has failed. */
   #removals: Promise<boolean> = Promise.resolve(true);
 
   constructor(options: LogOptions<Command>, position: LogPosition) {
@@ -282,7 +282,7 @@ export class SegmentedLog<Command> {
 
   /**
    * Removes the oldest segment first, and makes each removal durable before the next, so that no
-   * crash leaves a gap. A segment that cannot be removed only uses space. The next start finds it
+   * crash leaves a gap. A segment that cannot be removed only uses space. The next startup finds it
    * again.
    */
   async #remove(segment: number, before: Promise<boolean>): Promise<boolean> {

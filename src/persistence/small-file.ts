@@ -1,4 +1,4 @@
-/** Checks a small file whose contents a running node knows. */
+/** Scrubs a small file by comparing it with the contents held in memory. */
 
 import { writeAndClose } from './closing.ts';
 import { type Disk, type DiskReading, pathIn } from './disk.ts';
@@ -8,7 +8,7 @@ import { readOrRefuse } from './refusal.ts';
 /**
  * How a file differs from what was written, or null.
  *
- * @throws the file system's error, if that says nothing about the file
+ * @throws the file system's error, unless it indicates corruption
  */
 export async function differenceOf(
   disk: DiskReading,
@@ -35,7 +35,7 @@ export async function scrubSmallFile(
   const bytes = written.length;
   const repaired = await differenceOf(disk, name, written);
   if (repaired === null) return { bytes };
-  // A start removes temporary files of this name. It would mistake `store.json.tmp` for an unfinished store.
+  // Startup removes temporary files of this name. It would mistake `store.json.tmp` for an unfinished store.
   await replaceSmallFile(disk, name, written, `${name}.repair.tmp`);
   return { bytes, repaired };
 }
@@ -47,7 +47,7 @@ export async function replaceSmallFile(
   contents: Uint8Array,
   draft: string,
 ): Promise<void> {
-  // A longer draft would keep its end.
+  // Opening does not truncate, so a longer leftover file would keep its trailing bytes.
   if ((await disk.list()).includes(draft)) await disk.remove(draft);
   await writeAndClose(disk, draft, contents);
   await disk.rename(draft, name);

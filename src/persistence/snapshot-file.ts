@@ -14,7 +14,7 @@ import { isSystemRefusal, readOrRefuse } from './refusal.ts';
 
 export const snapshotFileSuffix = '.snapshot';
 
-/** Whether a store gives its snapshots such names. Others, such as `may.snapshot`, are the user's. */
+/** Whether the name matches the store's own snapshot files. Others, such as `may.snapshot`, belong to the user. */
 export function isSnapshotFile(name: string): boolean {
   return /^[0-9]{10,}\.snapshot$/.test(name);
 }
@@ -108,7 +108,7 @@ export class SnapshotReader {
     const { file, bytes, checksum } = reference;
     const json = footerIn(Buffer.from(await readOrRefuse(disk, file, bytes)));
     if (json === null) throw new Error('its footer cannot be read');
-    if (crc32c(json) !== checksum) throw new Error('it is not the snapshot that the log speaks of');
+    if (crc32c(json) !== checksum) throw new Error('it is not the snapshot that the log refers to');
     return new SnapshotReader(disk, reference, JSON.parse(json.toString()) as Footer);
   }
 

@@ -32,7 +32,7 @@ export class SnapshotFiles {
   readonly #held = new Set<Current>();
   #receiving: { readonly writer: SnapshotWriter; readonly file: string } | null = null;
 
-  /** @param names of all files in the directory */
+  /** @param names the names of all files in the directory */
   constructor(
     disk: Disk,
     store: string,
@@ -70,7 +70,7 @@ export class SnapshotFiles {
     if (chunk.offset === 0) await this.#startReceiving();
     const receiving = this.#receiving;
     if (receiving === null || receiving.writer.bytes !== chunk.offset) {
-      throw new Error(`no part of a snapshot was expected at byte ${chunk.offset}`);
+      throw new Error(`unexpected snapshot chunk at byte ${chunk.offset}`);
     }
     await receiving.writer.append(chunk.data);
     if (!chunk.isLast) return null;

@@ -1,6 +1,5 @@
 /**
- * Reads everything that a store holds, and finds what prevents a start. Both a start and an
- * examination use it, so that they always agree.
+ * Reads and validates a whole store. Startup and `examineStore` both use it, so that they always agree.
  */
 
 import { type DiskReading, pathIn } from './disk.ts';
@@ -21,9 +20,9 @@ import { damagedSnapshot } from './snapshot-files.ts';
 
 export type DirectoryContents =
   | 'store'
-  /** No store. A start creates one. */
+  /** No store. Startup creates one. */
   | 'nothing'
-  /** The creation of a store was interrupted. A start begins it again. */
+  /** The creation of a store was interrupted. Startup begins it again. */
   | 'unfinished'
   /** A store whose identity file is missing. */
   | 'withoutIdentity';
@@ -47,7 +46,7 @@ export const missingIdentity: Damage = {
 
 export type StoreReading<Command> = {
   readonly log: LogReading;
-  /** The contents of the log, up to the first damage. */
+  /** The contents of the log, up to the first corruption. */
   readonly replay: Replay<Command>;
 } & (
   | {

@@ -86,7 +86,7 @@ export class StoredContents<Command> implements StoredState<Command> {
   }
 }
 
-/** The parts of a write, in order. A crash may leave any number of them, from the first on. */
+/** The parts of a write, in order. A crash may leave any prefix of them. */
 export function partsOf<Command>(write: StoreWrite<Command>): StoreWrite<Command>[] {
   const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null, entries: [] };
   const { hardState, snapshotChunk, truncateFrom, entries } = write;

@@ -1,4 +1,4 @@
-/** Where the files of Windows differ from those of POSIX: syncs and renames. */
+/** Handles the differences between Windows and POSIX in fsync and rename. */
 
 import fs from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
@@ -11,8 +11,9 @@ const isOnWindows = (error: unknown, codes: readonly string[]): boolean =>
 export const syncFlags = (): string => (isWindows() ? 'r+' : 'r');
 
 /**
- * Throws the error of a directory's sync, unless Windows has only declined it. It does so for a directory in which the
- * user may not create files, such as C:\, and on some file systems. The names then depend on the journal of NTFS.
+ * Rethrows the error of a directory fsync, unless Windows merely does not allow it. That happens for a directory in
+ * which the user may not create files, such as C:\, and on some file systems. The durability of directory entries then
+ * depends on the NTFS journal.
  */
 export function unlessDeclined(error: unknown): void {
   if (!isOnWindows(error, ['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP'])) throw error;

@@ -1,4 +1,4 @@
-/** A store whose loading does something in addition. */
+/** Wraps a log store, and overrides its load methods. */
 
 import type { LogStore } from './log-store.ts';
 

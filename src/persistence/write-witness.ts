@@ -41,7 +41,7 @@ export class WriteWitness {
     // The file may have been deleted before the first write.
     const last = this.#last ?? written;
     if (!hasBytesAt(this.#file, last.position, last.bytes)) {
-      const what = 'what this process has written there before is gone';
+      const what = 'data that this process wrote earlier is missing';
       const refusal = new StoreRefusal('replaced', this.#file, what, this.#directory);
       // This process still owns the directory, so the file has lost data.
       refusal.cause = new StoreRefusal('damaged', this.#file, what, this.#directory);

@@ -67,7 +67,7 @@ test('a log store closes its files after any failure', () =>
     }
   }));
 
-test('an engine closes its files after any failure', () =>
+test('the LSM engine closes its files after any failure', () =>
   failEachCall(async (disk, life) => {
     const engine = await Engine.open(disk);
     try {
@@ -78,7 +78,7 @@ test('an engine closes its files after any failure', () =>
     }
   }));
 
-test('an engine that returns to a snapshot closes its tables if that fails', () =>
+test('the LSM engine closes its SSTables if restoring a snapshot fails', () =>
   failEachCall(async (disk, life) => {
     const engine = await Engine.open(disk);
     engine.write([[bytes(4), bytes(9)]], { index: life + 1, metadata: bytes(1) });

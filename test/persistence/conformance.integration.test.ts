@@ -17,7 +17,7 @@ import { wrongKeepers } from './wrong-keepers.ts';
 import { inParts, wrongAboutParts } from './wrong-parts.ts';
 import { wrongWriters } from './wrong-writers.ts';
 
-/** The medium is the store itself, which nothing can harm. */
+/** A harness whose medium is the store itself, so a crash loses nothing. */
 function keptHarness(store: LogStore<string>): StoreHarness {
   return {
     async open() {
@@ -30,13 +30,14 @@ function keptHarness(store: LogStore<string>): StoreHarness {
 }
 
 for (const { rule, run } of storeConformance) {
-  test(`a memory store: ${rule}`, () => run(keptHarness(new MemoryStore())));
-  test(`a store that takes its time: ${rule}`, () => run(delayedHarness()));
-  test(`a memory store in parts: ${rule}`, () => run(keptHarness(inParts(new MemoryStore()))));
+  test(`MemoryStore: ${rule}`, () => run(keptHarness(new MemoryStore())));
+  test(`store with delayed writes: ${rule}`, () => run(delayedHarness()));
+  test(`store with streaming snapshots: ${rule}`, () =>
+    run(keptHarness(inParts(new MemoryStore()))));
 }
 
 for (const { rule, run } of failingStoreConformance) {
-  test(`a store that takes its time: ${rule}`, () => run(delayedHarness()));
+  test(`store with delayed writes: ${rule}`, () => run(delayedHarness()));
 }
 
 /** The first rule that a store breaks, or null. */
@@ -58,14 +59,14 @@ async function firstBroken<Harness extends StoreHarness>(
 }
 
 for (const { defect, create } of [...wrongWriters, ...wrongKeepers, ...wrongAboutParts]) {
-  test(`caught: a store that ${defect}`, async () => {
+  test(`the conformance suite rejects a store that ${defect}`, async () => {
     const harness = (): StoreHarness => keptHarness(create(new MemoryStore()));
     assert.notEqual(await firstBroken(storeConformance, harness), null);
   });
 }
 
 for (const { defect, create } of wrongDelayedStores) {
-  test(`caught: a store that ${defect}`, async () => {
+  test(`the conformance suite rejects a store that ${defect}`, async () => {
     const rules: readonly StoreRule<FailingStoreHarness>[] = [
       ...failingStoreConformance,
       ...storeConformance,

@@ -33,12 +33,12 @@ import { type ComingWrite, type CrashPoint, recordDisk } from './recorded-disk.t
 
 export type OpenStore = (disk: Disk) => LogStore<string>;
 
-/** What is asked of a store. */
+/** The store operations that a script can use. */
 export interface StoreUser {
   write(write: Partial<StoreWrite<string>>): void;
   saveSnapshot(meta: SnapshotMeta, data: Uint8Array): void;
   compact(index: number): void;
-  /** Until nothing is under way any more. */
+  /** Waits until no operation is pending. */
   rest(): Promise<void>;
 }
 
@@ -67,7 +67,7 @@ const nothing: StoreWrite<string> = {
 /** Carries out a script on an empty disk, and returns all points at which it could have crashed. */
 export async function recordScript(open: OpenStore, script: StoreScript): Promise<StorePoint[]> {
   const clock = new VirtualClock();
-  // What comes while the disk is busy is written together.
+  // Writes that arrive while the disk is busy are batched.
   const faults = { ...sound, diskMs: 1 };
   const disk = new SimulatedDisk({ clock, random: createRandom(1), faults });
   const model = new LogStoreModel<string>();
@@ -102,7 +102,7 @@ export async function recordScript(open: OpenStore, script: StoreScript): Promis
   return points;
 }
 
-/** Loads what a crash has left, goes on with it, and says what is wrong with it, or null. */
+/** Loads the store after a crash and continues to use it. Returns a description of any problem, or null. */
 async function problemAfter(
   open: OpenStore,
   model: LogStoreModel<string>,
@@ -124,7 +124,7 @@ async function problemAfter(
   return await problemOfGoingOn(open, store, after, loaded, disk);
 }
 
-/** What was loaded is gone on with; that is held as well, and all of it. */
+/** Writes more to the recovered store, and checks that it retains all of the old and new data. */
 async function problemOfGoingOn(
   open: OpenStore,
   store: LogStore<string>,
@@ -167,7 +167,7 @@ async function problemOfGoingOn(
   }
 }
 
-/** What a crash at a point can leave: each as a disk, and in words. */
+/** Yields each disk state that a crash at this point can leave, with a description. */
 export function* disksAfter(
   { disk, next, write }: CrashPoint,
   random: ReturnType<typeof createRandom>,
@@ -203,8 +203,8 @@ function writeTo(disk: SimulatedDisk, { file, data, position }: ComingWrite, byt
 }
 
 /**
- * After how many of its bytes a write is cut. Zeros at the end of a file differ in their number
- * alone, and those over the rest of a file mostly lie over others.
+ * The lengths at which to tear a write. Writes of zeros are only sampled: at the end of a file they differ only in
+ * length, and elsewhere they mostly overwrite other zeros.
  */
 function lengthsOf(disk: SimulatedDisk, write: ComingWrite | null, everyBytes: number): number[] {
   if (write === null) return [0];
@@ -221,9 +221,9 @@ function lengthsOf(disk: SimulatedDisk, write: ComingWrite | null, everyBytes: n
 export interface CrashSampling {
   /** The steps between the lengths of an interrupted write. */
   readonly everyBytes: number;
-  /** The store is gone on with, crashes again, and is opened again. */
+  /** How often to write more, crash again and reopen. */
   readonly goesOnEvery: number;
-  /** The store crashes again while it is opened: at each point, and in each write. */
+  /** How often to crash again during recovery, at each point and in each write. */
   readonly crashesAgainEvery: number;
 }
 
@@ -247,7 +247,7 @@ export async function crashAtEveryByte(
   return crashes;
 }
 
-/** Crashes while a store is opened that has crashed; to open it is a script like any other. */
+/** Crashes during crash recovery, which is recorded like any other script. */
 async function crashAgain(
   open: OpenStore,
   model: LogStoreModel<string>,
@@ -269,8 +269,8 @@ async function crashAgain(
 }
 
 /**
- * Kills the process, and not the system, wherever that can come: what was written is in memory, and
- * the next process reads it there. From then on it may act on it, so a power cut must not take it.
+ * Kills the process, but not the OS, at every point. Unsynced data is still in the page cache, where the next process
+ * reads it. That process may act on the data, so it must then survive a power failure.
  *
  * @returns how many kills there were
  */
@@ -327,10 +327,12 @@ async function problemOfRestingOn(
   return await problemAfter(open, read, disk, false);
 }
 
-/** What comes of a store whose disk, after its last write, is damaged. */
+/** The outcome of opening a store whose disk was corrupted after its last write. */
 export type DamageOutcome = 'refused' | 'unharmed' | 'forgetful' | 'wrong';
 
-/** Forgetful is a store that holds what it held earlier, and says nothing. */
+/**
+ * Corrupts the disk and classifies the outcome. `forgetful` means that the store silently returned an earlier state.
+ */
 export async function damage(
   open: OpenStore,
   points: readonly StorePoint[],
@@ -350,7 +352,7 @@ export async function damage(
   return points.some(finds) ? 'forgetful' : 'wrong';
 }
 
-/** The disk as it is when all is written, and durable. */
+/** The disk after all writes are durable. */
 export function lastDisk(points: readonly StorePoint[]): SimulatedDisk {
   const disk = points.at(-1)?.disk.copy();
   assert.ok(disk !== undefined);

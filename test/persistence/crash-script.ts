@@ -1,4 +1,4 @@
-/** A short life of a store with every kind of operation. */
+/** A short script for a store, with every kind of operation. */
 
 import {
   asLogIndex,
@@ -50,19 +50,19 @@ const metaAt = (index: number, term: number): SnapshotMeta => ({
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** Longer than a sector, so that a crash can take its middle. */
+/** Longer than a sector, so that a crash can lose its middle. */
 const long = (letter: string): string => letter.repeat(1200);
 
 export async function crashScript(user: StoreUser): Promise<void> {
   user.write({ hardState: vote(1, 'n1'), entries: [noop(1, 1)] });
   await user.rest();
-  // Together: the first is on its way to the disk when the others come.
+  // A batch: the first write is in flight when the others arrive.
   user.write({ entries: [change(2, 1)] });
   user.write({ entries: [command(3, 1), command(4, 1, long('a'))] });
   user.write({ entries: [command(5, 1)] });
   user.write({ entries: [command(6, 1)] });
   await user.rest();
-  // A new leader cuts what the old one has left.
+  // A new leader truncates the old leader's entries.
   user.write({ hardState: vote(2, null), truncateFrom: asLogIndex(5), entries: [noop(5, 2)] });
   user.write({ truncateFrom: asLogIndex(5), entries: [command(5, 2, '\0'.repeat(1100))] });
   user.write({ entries: [command(6, 2, long('b'))] });

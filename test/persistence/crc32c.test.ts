@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32c } from '../../src/persistence/crc32c.ts';
 
-test('the checksums that RFC 3720 gives as examples', () => {
+test('crc32c matches the test vectors of RFC 3720', () => {
   assert.equal(crc32c(Buffer.alloc(32)), 0x8a9136aa);
   assert.equal(crc32c(Buffer.alloc(32, 0xff)), 0x62a8ab43);
   assert.equal(crc32c(Buffer.from(Array.from({ length: 32 }, (_, at) => at))), 0x46dd794e);
@@ -10,7 +10,7 @@ test('the checksums that RFC 3720 gives as examples', () => {
   assert.equal(crc32c(Buffer.from('123456789')), 0xe3069283);
 });
 
-/** The definition: a division bit by bit. */
+/** The reference implementation: bitwise polynomial division. */
 function byBits(data: Uint8Array, before: number): number {
   let crc = ~before;
   for (const byte of data) {
@@ -20,7 +20,7 @@ function byBits(data: Uint8Array, before: number): number {
   return ~crc >>> 0;
 }
 
-test('data of any length has the checksum of the definition, wherever it begins', () => {
+test('crc32c matches the bitwise reference for any length and offset', () => {
   const data = Buffer.alloc(100_100).map((_, at) => Math.imul(at * at, 0x9e3779b1) >>> 24);
   // Around the lengths at which folding begins, and at which it needs one more part.
   for (const middle of [20, 1200, 3072, 2 * 1672, 1672 + 16_384, 1672 + 32_768, 100_000]) {
@@ -32,7 +32,7 @@ test('data of any length has the checksum of the definition, wherever it begins'
   }
 });
 
-test('a checksum can go on where another has ended, at any byte', () => {
+test('crc32c can be computed incrementally, split at any byte', () => {
   const data = Buffer.from('what is written in two parts has the checksum of the whole');
   for (let cut = 0; cut <= data.length; cut++) {
     assert.equal(crc32c(data, cut, data.length, crc32c(data, 0, cut)), crc32c(data));

@@ -1,4 +1,4 @@
-/** How a start handles files that were truncated, emptied or deleted. */
+/** How recovery handles files that were truncated, emptied or deleted. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -31,7 +31,7 @@ async function damagedIn(disk: MemoryDisk): Promise<string | null> {
   }
 }
 
-test('no cut or missing segment loses an entry silently, and a repair opens what is left', async () => {
+test('a truncated or missing segment never loses entries silently, and a repair recovers the rest', async () => {
   const whole = await written();
   const segments = [...whole.files].filter(([name]) => name.endsWith('.wal'));
   assert.ok(segments.length >= 3);
@@ -52,7 +52,7 @@ test('no cut or missing segment loses an entry silently, and a repair opens what
   }
 });
 
-test('the first record of a segment has the length of its file', async () => {
+test('the first record of a segment stores the length of its file', async () => {
   const starts: unknown[] = [];
   await examineStore(await written(), (record) => {
     if (record.kind === 'segmentStart') starts.push(record.start.fileBytes);
@@ -60,14 +60,14 @@ test('the first record of a segment has the length of its file', async () => {
   assert.deepEqual(new Set(starts), new Set([600]));
 });
 
-test('the only segment with records is named when it is missing, and not the blank one', async () => {
+test('if the only used segment is missing, the error names it and not the preallocated one', async () => {
   const disk = new MemoryDisk();
   await (await Writing.begin(disk, 600)).end();
   disk.files.delete('0000000001.wal');
   assert.equal(await damagedIn(disk), '0000000001.wal');
 });
 
-test('a file that the system cannot read is named, and is not damaged', async () => {
+test('a read error names the file and is not reported as corruption', async () => {
   for (const file of ['store.json', '0000000002.wal']) {
     const disk = await written();
     const read = disk.read.bind(disk);

@@ -21,7 +21,7 @@ const forgetParts = { index: 1, term: 1, membership: { index: 0, membership: {} 
 export class Medium {
   readonly kept: MemoryStore<string> = new MemoryStore();
   isFailing = false;
-  /** How many parts of what waits a crash leaves. */
+  /** How many parts of the pending writes survive a crash. */
   survivors = 0;
 
   forget(): void {
@@ -89,7 +89,7 @@ export class DelayedStore implements LogStore<string> {
     this.medium.kept.compact(index);
   }
 
-  /** Of what waits, some parts reach the medium. */
+  /** Simulates a crash, in which only some parts of the pending writes reach the medium. */
   crash(): void {
     this.hasCrashed = true;
     const parts = this.waiting.splice(0).flatMap(({ write }) => partsOf(write));
@@ -99,7 +99,7 @@ export class DelayedStore implements LogStore<string> {
   }
 }
 
-/** Gives the rules stores of a class on one medium. */
+/** A conformance harness that opens stores of the given class on one medium. */
 export function delayedHarness(
   create: (medium: Medium) => DelayedStore = (medium) => new DelayedStore(medium),
 ): FailingStoreHarness {

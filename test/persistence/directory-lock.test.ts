@@ -24,7 +24,7 @@ import { DirectoryLock } from '../../src/persistence/directory-lock.ts';
 import { quotaError } from '../common/quota-error.ts';
 import { integrationTest } from '../support/tiers.ts';
 
-/** The claims in a lock's file, one a line. */
+/** The claims in a lock's file, one per line. */
 function claimsIn(path: string): string[] {
   return readFileSync(path, 'latin1').trim().split(/\n+/);
 }
@@ -68,7 +68,7 @@ const holdingScript = `
   setInterval(() => {}, 1000);
 `;
 
-test('a second claim is refused, with the process that holds the lock', async (t) => {
+test('acquiring a held directory lock fails with an error that names the holder', async (t) => {
   const path = lockFile(t);
   const first = await DirectoryLock.acquire(path, 'here');
   const message = new RegExp(`^here: it is in use by process ${process.pid} \\(this one\\)`);
@@ -79,7 +79,7 @@ test('a second claim is refused, with the process that holds the lock', async (t
   assert.ok(!existsSync(path), 'nothing is left');
 });
 
-test('a process that was killed holds nothing, and one that lives does, stopped or not', async (t) => {
+test('a killed process loses the directory lock, but a running or stopped one keeps it', async (t) => {
   const path = lockFile(t);
   const child = spawn(process.execPath, ['--input-type=module', '-e', holdingScript, path]);
   t.after(() => child.kill('SIGKILL'));
@@ -94,7 +94,7 @@ test('a process that was killed holds nothing, and one that lives does, stopped 
   await lock.release();
 });
 
-test("a process that was refused and lives on stands in nobody's way", async (t) => {
+test('a live process whose lock claim was rejected does not block later claims', async (t) => {
   const path = lockFile(t);
   const first = await DirectoryLock.acquire(path, 'here');
   const script = holdingScript.replace('process.exit(0)', 'setInterval(() => {}, 1000)');
@@ -102,7 +102,7 @@ test("a process that was refused and lives on stands in nobody's way", async (t)
   t.after(() => child.kill('SIGKILL'));
   const [said] = await once(child.stdout, 'data');
   assert.match(String(said), new RegExp(`in use by process ${process.pid}`));
-  // What a process leaves that is killed: the file.
+  // A killed process leaves the lock file behind.
   copyFileSync(path, `${path}.copy`);
   await first.release();
   renameSync(`${path}.copy`, path);
@@ -110,7 +110,7 @@ test("a process that was refused and lives on stands in nobody's way", async (t)
   await second.release();
 });
 
-test('a claim is found also after one that was cut off', async (t) => {
+test('a lock claim is still found after a truncated line', async (t) => {
   const path = lockFile(t);
   appendFileSync(path, '12');
   const lock = await DirectoryLock.acquire(path, 'here');
@@ -118,7 +118,7 @@ test('a claim is found also after one that was cut off', async (t) => {
   await lock.release();
 });
 
-test('a process id that is used again is not the process that had the directory', async (t) => {
+test('a reused process ID does not keep the directory lock held', async (t) => {
   const path = lockFile(t);
   appendFileSync(
     path,
@@ -129,7 +129,7 @@ test('a process id that is used again is not the process that had the directory'
   await lock.release();
 });
 
-test('a living process of an earlier version, which has no socket, keeps others out', async (t) => {
+test('a live process of an earlier version holds the directory lock without a socket', async (t) => {
   const path = lockFile(t);
   const child = spawn('sleep', ['1000']);
   t.after(() => child.kill('SIGKILL'));
@@ -143,7 +143,7 @@ test('a living process of an earlier version, which has no socket, keeps others 
   await lock.release();
 });
 
-test('an earlier version finds the claim that it looks for', async (t) => {
+test('lock claims stay readable by earlier versions', async (t) => {
   const path = lockFile(t);
   const lock = await DirectoryLock.acquire(path, 'here');
   const [claim = ''] = claimsIn(path);
@@ -153,7 +153,7 @@ test('an earlier version finds the claim that it looks for', async (t) => {
 });
 
 integrationTest(
-  'processes that cannot see each other keep each other out',
+  'the directory lock excludes processes in different PID namespaces',
   {
     skip: canUnshare ? false : 'it needs root, to make namespaces',
   },
@@ -188,7 +188,7 @@ async function acquireInThread(path: string): Promise<string> {
   return result;
 }
 
-test('threads of one process keep each other out', async (t) => {
+test('the directory lock excludes other threads of the same process', async (t) => {
   const path = lockFile(t);
   const lock = await DirectoryLock.acquire(path, 'here');
   assert.match(await acquireInThread(path), /in use by process [0-9]+ \(this one\)/);
@@ -197,7 +197,7 @@ test('threads of one process keep each other out', async (t) => {
   await (await DirectoryLock.acquire(path, 'here')).release();
 });
 
-test('the lock has a socket even if its path is too long for a socket address', async (t) => {
+test('the directory lock has a socket even if its path is too long for a socket address', async (t) => {
   const path = join(dirname(lockFile(t)), ...Array<string>(20).fill('a long name'), 'lock');
   mkdirSync(dirname(path), { recursive: true });
   const lock = await DirectoryLock.acquire(path, 'here');
@@ -208,7 +208,7 @@ test('the lock has a socket even if its path is too long for a socket address', 
   assert.deepEqual(readdirSync(dirname(path)), []);
 });
 
-test('on a file system without sockets the lock does without', async (t) => {
+test('the directory lock works on a file system without Unix sockets', async (t) => {
   const path = lockFile(t);
   t.mock.method(Server.prototype, 'listen', function (this: Server) {
     queueMicrotask(() => this.emit('error', new Error('listen EOPNOTSUPP')));
@@ -233,7 +233,7 @@ test("a process that has lost the directory notices, and does not release its su
   await other.release();
 });
 
-test('of many that come at once exactly one gets in', async (t) => {
+test('exactly one of many concurrent lock attempts succeeds', async (t) => {
   const path = lockFile(t);
   for (let round = 0; round < 20; round++) {
     const claims = await Promise.allSettled(
@@ -245,7 +245,7 @@ test('of many that come at once exactly one gets in', async (t) => {
   }
 });
 
-test('a directory is taken by one of several processes, each of which says so or who has it', async (t) => {
+test('one of several competing processes gets the directory lock, and the others name the holder', async (t) => {
   const path = lockFile(t);
   const children = Array.from({ length: 4 }, () =>
     spawn(process.execPath, ['--input-type=module', '-e', holdingScript, path]),
@@ -261,7 +261,7 @@ test('a directory is taken by one of several processes, each of which says so or
   for (const text of said) assert.match(text, new RegExp(`holds it|process ${winner?.pid}\\.`));
 });
 
-test('a deleted lock is taken again, but not after another process has taken it', async (t) => {
+test('a deleted lock file is restored, unless another process has taken the lock', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-lock-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const path = join(directory, 'lock');
@@ -280,7 +280,7 @@ test('a deleted lock is taken again, but not after another process has taken it'
   assert.throws(() => first.check(), { problem: 'replaced' });
 });
 
-test('a repair that finds no space does not give up the directory, and is made later', async (t) => {
+test('restoring the lock file on a full disk keeps the lock and is retried later', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-lock-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const path = join(directory, 'lock');

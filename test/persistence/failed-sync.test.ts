@@ -28,9 +28,9 @@ function storeOn(disk: SimulatedDisk): FileStore<string> {
   });
 }
 
-// A segment ends in some of these, so that the sync that fails is that of its end, or of the next.
+// In some of these cases a segment fills up, so the failing fsync is that of its end record or of the next segment.
 for (let before = 1; before <= 8; before++) {
-  test(`after a failed sync, what the next process reads is made durable: ${before}`, async () => {
+  test(`data recovered after a failed fsync is made durable (earlier entries: ${before})`, async () => {
     const random = createRandom(before);
     const disk = new SimulatedDisk({ clock: new VirtualClock(), random, faults: sound });
     const first = storeOn(disk);
@@ -38,14 +38,14 @@ for (let before = 1; before <= 8; before++) {
     for (let index = 1; index <= before; index++) {
       assert.equal(await persist(first, { entries: [command(index, 1, 'x'.repeat(40))] }), null);
     }
-    // The next segment is ready: file systems that cannot make a name durable stop altogether.
+    // Wait until the next segment is ready, because a failed directory fsync would stop the disk altogether.
     await settled();
     disk.faults = { ...sound, syncFailure: 1 };
     const lost = { hardState: hardState(7, 'n2'), entries: [command(before + 1, 7)] };
     assert.ok((await persist(first, lost)) instanceof Error);
     disk.faults = sound;
 
-    // The process ends; the system, and what it has in its memory, does not.
+    // The process exits, but the OS and its page cache survive.
     const second = storeOn(disk);
     const { hardState: found, entries } = await second.load();
     const last = entries.at(-1)?.index ?? 0;

@@ -1,4 +1,4 @@
-/** The file store keeps the conformance rules for stores, on a real file system. */
+/** The file store passes the conformance tests for stores, on a real file system. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -48,12 +48,12 @@ function fileHarness(segmentBytes: number): FailingStoreHarness {
 }
 
 for (const { rule, run } of storeConformance) {
-  // Small segments show more. With large ones, a walk or two are enough.
+  // Small segments exercise more code paths. With large ones, one or two random walks are enough.
   const register = deepUnless(!/random walk [3-9]/.test(rule));
   register(`in segments of 64 KiB: ${rule}`, () => run(fileHarness(64 * 1024)));
-  test(`in segments of 600 bytes: ${rule}`, () => run(fileHarness(600)));
+  test(`FileStore with 600-byte segments: ${rule}`, () => run(fileHarness(600)));
 }
 
 for (const { rule, run } of failingStoreConformance) {
-  test(`on a disk that fails: ${rule}`, () => run(fileHarness(64 * 1024)));
+  test(`FileStore on a failing disk: ${rule}`, () => run(fileHarness(64 * 1024)));
 }

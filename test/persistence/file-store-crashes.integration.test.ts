@@ -11,10 +11,10 @@ import { fileStoreTrials, openFileStore } from './file-store-trials.ts';
 
 for (const { rule, run } of fileStoreTrials) test(rule, run);
 
-/** Disks that say that something is durable and do nothing for it. */
+/** Disks that report data as durable without syncing it. */
 const lies: { readonly [what: string]: (disk: Disk) => Partial<Disk> } = {
-  'does not sync names': () => ({ syncNames: async () => {} }),
-  'does not sync what it persists': (disk) => ({
+  'does not sync the directory': () => ({ syncNames: async () => {} }),
+  'does not sync log writes': (disk) => ({
     open: async (name) => {
       const file = await disk.open(name);
       return {
@@ -40,7 +40,7 @@ const lies: { readonly [what: string]: (disk: Disk) => Partial<Disk> } = {
 };
 
 for (const [what, lie] of Object.entries(lies)) {
-  test(`a disk that ${what} is found out`, async () => {
+  test(`the crash tests detect a disk that ${what}`, async () => {
     const deceived: OpenStore = (disk) => {
       const honest: Disk = {
         path: disk.path,

@@ -28,7 +28,7 @@ const nothing: StoreWrite<string> = {
   entries: [],
 };
 
-/** One life: asks for this and that, as a node might, until the store or the process fails. */
+/** One incarnation: issues random operations, as a node might, until the store or the process fails. */
 class Life {
   readonly #store: SimulatedFileStore<string>;
   readonly #random: Random;
@@ -106,7 +106,7 @@ class Life {
   }
 }
 
-/** Some lives of a store on one disk; what is wrong with what they find, and what they did. */
+/** Runs several incarnations of a store on one disk. Returns the violations found and operation counts. */
 async function live(seed: number, faults: Partial<FileFaults>) {
   const clock = new VirtualClock();
   const random = createRandom(seed);
@@ -142,7 +142,7 @@ async function live(seed: number, faults: Partial<FileFaults>) {
       () => {},
     );
     for (let step = 0; step < 40 && !isOver; step++) {
-      // Some things are asked for together.
+      // Some operations are issued concurrently.
       if (step === 0 || nextFraction(random) < 0.5) await clock.advance(30);
       if (life === null || isOver) continue;
       const { hasFailed }: Life = life;
@@ -171,30 +171,30 @@ async function liveOften(faults: Partial<FileFaults>) {
   return failures;
 }
 
-test('a disk that only loses what was not synced', async () => {
+test('FileStore keeps acknowledged writes when crashes lose unsynced data', async () => {
   assert.equal(await liveOften({}), 0);
 });
 
-test('a slow one', async () => {
+test('FileStore keeps acknowledged writes on a slow disk', async () => {
   assert.equal(await liveOften({ diskMs: 20 }), 0);
 });
 
-test('one on which writes fail', async () => {
+test('FileStore keeps acknowledged writes when disk writes fail', async () => {
   assert.ok((await liveOften({ diskFailure: 0.02 })) > seeds / 4);
 });
 
-test('one on which syncs fail', async () => {
+test('FileStore keeps acknowledged writes when fsyncs fail', async () => {
   assert.ok((await liveOften({ syncFailure: 0.02 })) > seeds / 4);
 });
 
-test('a slow one on which syncs fail', async () => {
+test('FileStore keeps acknowledged writes when fsyncs fail on a slow disk', async () => {
   assert.ok((await liveOften({ diskMs: 20, syncFailure: 0.02 })) > seeds / 4);
 });
 
-test('one on which syncs fail, and what was not synced is still in memory', async () => {
+test('FileStore keeps acknowledged writes when fsyncs fail and the page cache survives', async () => {
   assert.ok((await liveOften({ syncFailure: 0.02, kills: 0.7 })) > seeds / 4);
 });
 
-test('one that is full again and again', async () => {
+test('FileStore keeps acknowledged writes when the disk repeatedly fills up', async () => {
   assert.ok((await liveOften({ diskRoomBytes: 3000 })) > seeds / 4);
 });

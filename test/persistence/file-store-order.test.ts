@@ -57,7 +57,7 @@ async function openStore(
   };
 }
 
-test('segments that a snapshot covers are removed oldest first, each for good before the next', async () => {
+test('compacted segments are removed oldest first, each durably before the next', async () => {
   const steps: string[] = [];
   const { store, append, save } = await openStore(({ next }) => steps.push(next));
   for (let index = 1; index <= 5; index++) await append(index);
@@ -73,7 +73,7 @@ test('segments that a snapshot covers are removed oldest first, each for good be
   ]);
 });
 
-test('no segment is removed before a later one has begun', async () => {
+test('a segment is not removed before the next one has its first record', async () => {
   const steps: string[] = [];
   let onStep: (point: CrashPoint) => void = () => {};
   const { store, append, save } = await openStore((point) => {
@@ -82,7 +82,7 @@ test('no segment is removed before a later one has begun', async () => {
   });
   await append(1);
   await save(1);
-  // Asked for when the first segment has ended, and the second is about to begin.
+  // Compact after the first segment has ended, and before the second has begun.
   onStep = ({ write }) => {
     const isBeginning = write?.position === 0 && write.data.some((byte) => byte !== 0);
     if (isBeginning && write.file === '0000000002.wal') store.compact(asLogIndex(1));
@@ -96,7 +96,7 @@ test('no segment is removed before a later one has begun', async () => {
   assert.ok(steps.includes('remove 0000000001.wal'));
 });
 
-test('who comes while a sync is under way waits for the next', async () => {
+test('a write that arrives during an fsync waits for the next fsync', async () => {
   const clock = new VirtualClock();
   const disk = new SimulatedDisk({ clock, random: createRandom(1), faults: sound });
   const store = new FileStore<string>({ disk: mountDisk(disk), node: 'n1', format: textFormat });
@@ -117,7 +117,7 @@ test('who comes while a sync is under way waits for the next', async () => {
   assert.deepEqual(durable, [1, 2, 3]);
 });
 
-test('a snapshot that is being read is removed when that has ended', async () => {
+test('a replaced snapshot is removed only after its reads have finished', async () => {
   const steps: string[] = [];
   let letRead: () => void = () => {};
   const isLetRead = new Promise<void>((resolve) => {
@@ -138,7 +138,7 @@ test('a snapshot that is being read is removed when that has ended', async () =>
   assert.ok(steps.includes('remove 0000000001.snapshot'));
 });
 
-test('names that a killed process has not synced, the next one does before all else', async () => {
+test('after a process kill, FileStore fsyncs the directory before it continues', async () => {
   const clock = new VirtualClock();
   const disk = new SimulatedDisk({ clock, random: createRandom(1), faults: sound });
   const left: SimulatedDisk[] = [];
@@ -159,7 +159,7 @@ test('names that a killed process has not synced, the next one does before all e
     });
     for (await settled(); !isOver; await settled()) assert.ok(clock.runNext(1000));
   };
-  // The next segment is being prepared meanwhile, and its name is synced, too: sooner or later.
+  // The next segment is being preallocated meanwhile, which also syncs the directory at some point.
   for (let attempt = 0; attempt < 8; attempt++) {
     const killed: SimulatedDisk = justNamed.copy();
     killed.faults = { ...sound, diskMs: 10 };

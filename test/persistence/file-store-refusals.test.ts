@@ -64,23 +64,23 @@ function overwrite(disk: SimulatedDisk, name: string, content: Uint8Array): void
   file.sync(file.writes);
 }
 
-test('rot that looks like a torn write is damage when more was written after it', async () => {
-  // A sector of zeros is what a write leaves that has not reached it.
+test('a zeroed sector counts as corruption, not as a torn write, if later writes follow it', async () => {
+  // A zeroed sector looks like one that a torn write did not reach.
   const disk = await diskWith('\0'.repeat(1100), 'the next');
   const at = contentOf(disk, '0000000001.wal').indexOf(Buffer.alloc(1100));
   disk.files.get('0000000001.wal')?.flip(8 * (at + 3));
   await assert.rejects(storeOn(disk).load(), {
     problem: 'damaged',
-    message: /a record cannot be read, and was durable when record \d+ was written/,
+    message: /a record cannot be read, although it was durable when record \d+ was written/,
   });
 });
 
-test('a segment of another time does not follow', async () => {
+test('the checksum chain detects a segment from another history of the store', async () => {
   const texts = Array.from({ length: 30 }, (_, at) => `command ${at} ${'x'.repeat(250)}`);
   const disk = await diskWith(...texts);
   const [first = '', ...others] = texts;
   const other = await diskWith(first.replaceAll('x', 'y'), ...others);
-  // As if it came from a backup. Its records have the same numbers, and say the same.
+  // As if it came from a backup. Its records have the same numbers, and the same contents.
   overwrite(disk, '0000000002.wal', contentOf(other, '0000000002.wal'));
   await assert.rejects(storeOn(disk).load(), {
     problem: 'damaged',
@@ -88,14 +88,14 @@ test('a segment of another time does not follow', async () => {
   });
 });
 
-test('the directory of another node, or of another cluster, is refused', async () => {
+test('FileStore rejects the directory of another node or cluster', async () => {
   const disk = await diskWith('a command');
   await assert.rejects(storeOn(disk, { node: 'n2' }).load(), { problem: 'otherNode' });
   await assert.rejects(storeOn(disk, { cluster: 'n1' }).load(), { problem: 'otherNode' });
   assert.equal((await storeOn(disk).load()).entries.length, 1);
 });
 
-test('a directory that a newer version has written is refused', async () => {
+test('FileStore rejects a directory written by a newer version', async () => {
   const disk = await diskWith('a command');
   const identity = JSON.parse(contentOf(disk, 'store.json').toString());
   const { store, node, cluster } = identity;
@@ -105,14 +105,14 @@ test('a directory that a newer version has written is refused', async () => {
   await assert.rejects(storeOn(disk).load(), { problem: 'newerFormat' });
 });
 
-test('a store that has lost its identity file is not created again', async () => {
+test('a store that has lost its identity file is not reinitialized', async () => {
   const disk = await diskWith('a command');
   disk.changeNames(['store.json', null]);
   await assert.rejects(storeOn(disk).load(), { problem: 'missing', message: /store\.json/ });
 });
 
 for (const code of ['EMFILE', 'EACCES']) {
-  test(`a snapshot that cannot be opened because of ${code} is not damaged, and no repair gives it up`, async () => {
+  test(`a snapshot that fails to open with ${code} is neither reported as corrupt nor dropped by a repair`, async () => {
     const disk = new MemoryDisk();
     const writing = await Writing.begin(disk, 4096);
     await writing.entries(1, 3, 1);

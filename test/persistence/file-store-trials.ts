@@ -1,4 +1,4 @@
-/** Damages and crashes for tests of the file store. */
+/** Corruption and crash test cases for the file store. */
 
 import assert from 'node:assert/strict';
 import { FileStore } from '../../src/persistence/file-store.ts';
@@ -34,7 +34,7 @@ export interface FileStoreTrial {
 export const fileStoreTrials: readonly FileStoreTrial[] = [
   {
     name: 'crash',
-    rule: 'whatever byte a crash comes at, what was acknowledged is there',
+    rule: 'FileStore keeps acknowledged writes after a crash at any byte',
     async run() {
       const points = await recordScript(openFileStore, crashScript);
       const sampling = isDeep
@@ -46,7 +46,7 @@ export const fileStoreTrials: readonly FileStoreTrial[] = [
   },
   {
     name: 'kill',
-    rule: 'what the next process reads when one was killed, a power cut does not take',
+    rule: 'data that FileStore recovers after a process kill survives a later power failure',
     async run() {
       const kills = await killAtEveryPoint(
         openFileStore,
@@ -57,7 +57,7 @@ export const fileStoreTrials: readonly FileStoreTrial[] = [
   },
   {
     name: 'rot',
-    rule: 'whatever bit of whatever file turns round, nothing is lost unnoticed',
+    rule: 'a bit flip in any FileStore file never loses data silently',
     async run() {
       const points = await recordScript(openFileStore, crashScript);
       const outcomes = new Map<DamageOutcome, number>();
@@ -76,7 +76,7 @@ export const fileStoreTrials: readonly FileStoreTrial[] = [
   },
   {
     name: 'cut',
-    rule: 'however much of whatever file is cut off, nothing wrong is read',
+    rule: 'truncating any FileStore file at any length never yields wrong data',
     async run() {
       const points = await recordScript(openFileStore, crashScript);
       for (const [name, { length }] of lastDisk(points).files) {

@@ -37,13 +37,13 @@ function storeIn(path: string, options: Partial<FileStoreOptions<string>> = {}):
   });
 }
 
-test('what was written is there in the next life, over many segments', async (t) => {
+test('FileStore recovers writes that span many segments after a restart', async (t) => {
   const path = directory(t);
   const first = storeIn(path);
   await first.load();
   const entries = Array.from({ length: 500 }, (_, at) => command(at + 1, 1, `command ${at}`));
   for (const each of entries) assert.equal(await persist(first, { entries: [each] }), null);
-  // No snapshot has them.
+  // No snapshot covers these entries.
   first.compact(asLogIndex(500));
   await first.close();
   const second = storeIn(path);
@@ -51,7 +51,7 @@ test('what was written is there in the next life, over many segments', async (t)
   await second.close();
 });
 
-test('a store knows what its log takes on the disk', async (t) => {
+test('FileStore reports the disk usage of its log', async (t) => {
   const path = directory(t);
   const onDisk = () => {
     const sizes = segmentsIn(path).map((name) => statSync(join(path, name)).size);
@@ -81,7 +81,7 @@ test('a store knows what its log takes on the disk', async (t) => {
   await second.close();
 });
 
-/** Lets what is under way beside the writes come to its end. */
+/** Retries a check until background work has finished. */
 async function until(check: () => void): Promise<void> {
   for (let turn = 0; turn < 1000; turn++) {
     try {
@@ -93,7 +93,7 @@ async function until(check: () => void): Promise<void> {
   check();
 }
 
-test('the oldest segment is missed, even when the later ones have no entry', async (t) => {
+test('a missing oldest segment is detected even if later segments have no entries', async (t) => {
   const path = directory(t);
   const first = storeIn(path);
   await first.load();
@@ -107,7 +107,7 @@ test('the oldest segment is missed, even when the later ones have no entry', asy
   await assert.rejects(storeIn(path).load(), /entries 1 to 1 are missing/);
 });
 
-test('a prefix that was truncated away whole is not missed', async (t) => {
+test('a missing oldest segment is tolerated if all its entries were truncated', async (t) => {
   const path = directory(t);
   const first = storeIn(path);
   await first.load();
@@ -123,7 +123,7 @@ test('a prefix that was truncated away whole is not missed', async (t) => {
   await second.close();
 });
 
-test('a store that is closed while a snapshot comes in keeps no file of it open', {
+test('closing a FileStore while it receives a snapshot leaks no file descriptor', {
   skip: !existsSync('/proc/self/fd') && 'there is no /proc',
 }, async (t) => {
   const path = directory(t);
@@ -144,7 +144,7 @@ test('a store that is closed while a snapshot comes in keeps no file of it open'
   );
 });
 
-test('a store that is closed while a snapshot is saved has it in the next life', async (t) => {
+test('closing a FileStore while it saves a snapshot keeps the snapshot', async (t) => {
   const path = directory(t);
   const first = storeIn(path);
   await first.load();
@@ -179,7 +179,7 @@ function segmentsIn(path: string): readonly string[] {
   return readdirSync(path).filter((name) => name.endsWith('.wal'));
 }
 
-test('a store whose files cannot be closed leaves its directory to the next one', async (t) => {
+test('FileStore releases the directory lock even if closing its files fails', async (t) => {
   const path = directory(t);
   const first = storeIn(path);
   await first.load();
@@ -192,7 +192,7 @@ test('a store whose files cannot be closed leaves its directory to the next one'
   await second.close();
 });
 
-test('a draft of store.json beside the files of a store is not taken for a new directory', async (t) => {
+test('a leftover store.json.tmp does not make an existing store look new', async (t) => {
   const path = directory(t);
   const first = storeIn(path);
   await first.load();
@@ -207,7 +207,7 @@ test('a draft of store.json beside the files of a store is not taken for a new d
   assert.deepEqual(segmentsIn(path), before);
 });
 
-test('a start rewrites the last write, even if the cache drops it after it was read', async (t) => {
+test('recovery rewrites the last write, even if the page cache drops it after it was read', async (t) => {
   const path = directory(t);
   const segment = join(path, '0000000001.wal');
   const entries = [command(1, 1, 'only in the cache, after a failed sync')];

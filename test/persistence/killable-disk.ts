@@ -8,7 +8,7 @@ import type { Disk, DiskFile } from '../../src/persistence/disk.ts';
 
 export interface KillableDisk {
   readonly disk: Disk;
-  /** Resolves when what was under way has ended. */
+  /** Resolves when the operations in flight have finished. */
   kill(): Promise<void>;
   /** Whether each write and sync fails. */
   isFailing: boolean;

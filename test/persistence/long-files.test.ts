@@ -9,7 +9,7 @@ import { MemoryDisk } from './memory-disk.ts';
 
 const writers: Record<string, (disk: Disk) => Promise<unknown>> = {
   'a new segment': (disk) => prepareSegment(disk, 1, 8 * syncedBytes),
-  'a table': async (disk) => {
+  'an SSTable': async (disk) => {
     const engine = await Engine.open(disk);
     for (let at = 0; at < 800; at++) engine.write([[Buffer.from(`${at}`), Buffer.alloc(10_000)]]);
     await engine.flush();
@@ -18,7 +18,7 @@ const writers: Record<string, (disk: Disk) => Promise<unknown>> = {
 };
 
 for (const [name, writeTo] of Object.entries(writers)) {
-  test(`${name} is synced in parts`, async (t) => {
+  test(`${name} is fsynced incrementally while it is written`, async (t) => {
     const disk = new MemoryDisk();
     const open = disk.open.bind(disk);
     const parts = [0];

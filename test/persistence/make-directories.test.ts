@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { makeDirectories } from '../../src/persistence/make-directories.ts';
 
-test('directories are made with those above them, and may exist; a file in the way is an error', () => {
+test('makeDirectories creates parents, accepts existing directories and rejects a file in the way', () => {
   const root = mkdtempSync(join(tmpdir(), 'raftwright-'));
   try {
     makeDirectories(join(root, 'a', 'b'));
@@ -19,7 +19,7 @@ test('directories are made with those above them, and may exist; a file in the w
   }
 });
 
-test('a directory below /proc is refused, and not tried for ever', {
+test('makeDirectories fails below /proc instead of looping forever', {
   skip: !existsSync('/proc/self') && 'there is no /proc',
 }, () => {
   assert.throws(() => makeDirectories('/proc/raftwright/pages'), { code: 'ENOENT' });

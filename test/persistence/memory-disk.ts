@@ -5,7 +5,7 @@ import type { Disk, DiskFile, ReadableFile } from '../../src/persistence/disk.ts
 export class MemoryDisk implements Disk {
   readonly path: string = '/data/n1';
   readonly files: Map<string, Buffer>;
-  /** Called before each change; what it throws is a crash. */
+  /** Called before each change. Throwing simulates a crash. */
   onChange: (what: 'open' | 'write' | 'rename' | 'remove') => void = () => {};
   /** How many files are open, to be written or read. */
   openFiles = 0;

@@ -14,7 +14,7 @@ function entry(index: number, term: number): Entry<string> {
   };
 }
 
-test('a memory store gives back what was written, truncations included', async () => {
+test('MemoryStore loads the written state, including truncations', async () => {
   const store = new MemoryStore<string>();
   assert.deepEqual(await store.load(), {
     hardState: { currentTerm: 0, votedFor: null },
@@ -41,7 +41,7 @@ test('a memory store gives back what was written, truncations included', async (
   assert.deepEqual(failures, [null, null, null]);
 });
 
-test('truncated entries do not come back', async () => {
+test('MemoryStore does not load truncated entries', async () => {
   const store = new MemoryStore<string>();
   const write = (truncateFrom: number | null, ...entries: Entry<string>[]) => {
     const from = truncateFrom === null ? null : asLogIndex(truncateFrom);
@@ -68,7 +68,7 @@ function partOf(store: MemoryStore<string>, index: number, offset: number, maxBy
   return [read, last];
 }
 
-test('a snapshot that is received takes the place of all entries when it is complete', async () => {
+test('MemoryStore replaces all entries when a received snapshot is complete', async () => {
   const store = new MemoryStore<string>();
   const write = (snapshotChunk: StoreWrite<string>['snapshotChunk'], ...indices: number[]) => {
     const entries = indices.map((index) => entry(index, 1));
@@ -85,7 +85,7 @@ test('a snapshot that is received takes the place of all entries when it is comp
   assert.deepEqual(entries, [entry(10, 1)]);
 });
 
-test('a snapshot is read in parts, until a newer one has taken its place', () => {
+test('MemoryStore reads a snapshot in chunks until a newer one replaces it', () => {
   const store = new MemoryStore<string>();
   store.saveSnapshot(metaAt(5), bytes('abcde'), () => {});
   assert.deepEqual(partOf(store, 5, 0, 2), ['ab', false]);
@@ -96,7 +96,7 @@ test('a snapshot is read in parts, until a newer one has taken its place', () =>
   assert.deepEqual(partOf(store, 5, 0, 9), [null, false]);
 });
 
-test('what is compacted is gone', async () => {
+test('MemoryStore deletes compacted entries', async () => {
   const store = new MemoryStore<string>();
   const entries = [1, 2, 3].map((index) => entry(index, 1));
   store.write({ hardState: null, snapshotChunk: null, truncateFrom: null, entries }, () => {});

@@ -17,7 +17,7 @@ import type { DiskFile } from '../../src/persistence/disk.ts';
 import { nodeDisk } from '../../src/persistence/node-disk.ts';
 import { StoreRefusal } from '../../src/persistence/refusal.ts';
 
-/** More writes than it takes until quick ones are waited for; see `QuickSyncs`. */
+/** Enough writes for the disk to switch to synchronous fsyncs; see `QuickSyncs`. */
 const manyWrites = 20;
 
 function directory(t: TestContext): string {
@@ -26,7 +26,7 @@ function directory(t: TestContext): string {
   return path;
 }
 
-/** A file on a disk on which all is quick, so that both ways to write are taken. */
+/** A file on a fast disk, so that both the synchronous and the thread pool path are used. */
 async function quickFile(
   t: TestContext,
 ): Promise<{ readonly file: DiskFile; readonly path: string }> {
@@ -41,7 +41,7 @@ function persist(file: DiskFile, data: string, position: number): Promise<Error 
   return new Promise((resolve) => file.persist(Buffer.from(data), position, resolve));
 }
 
-test('a write that is cut short is gone on with', async (t) => {
+test('nodeDisk continues after a short write', async (t) => {
   const { file, path } = await quickFile(t);
   const { write, writeSync } = fs;
   type Done = (failure: Error | null, count: number) => void;
@@ -57,13 +57,13 @@ test('a write that is cut short is gone on with', async (t) => {
   assert.ok(asynchronous.mock.callCount() > 0 && synchronous.mock.callCount() > 0);
 });
 
-test('no operation on a file is as long as Node.js refuses', async (t) => {
+test('nodeDisk splits reads and writes that exceed the size limit of Node.js', async (t) => {
   const limit = 2 ** 31 - 1;
   // The array is never touched, so it takes no memory.
   const large = new Uint8Array(2 ** 31 + 10);
   const counts: number[] = [];
   const { file, path } = await quickFile(t);
-  // The check after a write looks for its end.
+  // The verification after a write reads its last bytes.
   fs.truncateSync(path, large.length);
   for (const name of ['write', 'read'] as const) {
     t.mock.method(fs, name, ((
@@ -95,7 +95,7 @@ test('no operation on a file is as long as Node.js refuses', async (t) => {
   assert.ok(Math.max(...counts) <= limit);
 });
 
-test('a directory that cannot be synced is named, with what to do', async (t) => {
+test('an unsupported directory fsync fails with the path and a remedy', async (t) => {
   const path = directory(t);
   const { open } = fs.promises;
   t.mock.method(fs.promises, 'open', async (...request: Parameters<typeof open>) => {
@@ -109,15 +109,15 @@ test('a directory that cannot be synced is named, with what to do', async (t) =>
   await assert.rejects(nodeDisk(path).syncNames(), { problem: 'unsuitable', message });
 });
 
-test('a disk that takes nothing more is no disk to wait for', async (t) => {
+test('nodeDisk fails instead of retrying when a write makes no progress', async (t) => {
   const { file } = await quickFile(t);
   type Done = (failure: Error | null, count: number) => void;
   t.mock.method(fs, 'write', ((...request: readonly unknown[]) =>
     (request.at(-1) as Done)(null, 0)) as never);
-  assert.match(String(await persist(file, 'abc', 0)), /takes nothing more/);
+  assert.match(String(await persist(file, 'abc', 0)), /accepted 0 bytes/);
 });
 
-test('each write is synced, whether it is waited for or not', async (t) => {
+test('nodeDisk fsyncs every write, on the main thread or in the thread pool', async (t) => {
   const { file } = await quickFile(t);
   const asynchronous = t.mock.method(fs, 'fdatasync');
   const synchronous = t.mock.method(fs, 'fdatasyncSync');
@@ -127,7 +127,7 @@ test('each write is synced, whether it is waited for or not', async (t) => {
   assert.equal(later + now, manyWrites);
 });
 
-test('closing a file again does not close the one that has its number now', async (t) => {
+test('closing a file twice does not close another file that reuses its descriptor', async (t) => {
   const path = directory(t);
   const disk = nodeDisk(path);
   const written = await disk.open('a file');
@@ -139,7 +139,7 @@ test('closing a file again does not close the one that has its number now', asyn
   }
 });
 
-test('a disk that never waits writes and syncs in one call, where that is safe', async (t) => {
+test('with neverWaits, nodeDisk uses O_DSYNC on file systems where that is safe', async (t) => {
   const path = directory(t);
   const { open } = fs;
   const flags: number[] = [];
@@ -167,7 +167,7 @@ test('a disk that never waits writes and syncs in one call, where that is safe',
   assert.equal(bytes.length, 2 * manyWrites);
 });
 
-test('a sync that fails is not tried again', async (t) => {
+test('nodeDisk does not retry a failed fsync', async (t) => {
   const { file } = await quickFile(t);
   const failure = new Error('EIO: i/o error');
   type Done = (failure: Error | null) => void;
@@ -193,7 +193,7 @@ function watchDirectories(t: TestContext): string[] {
   return synced;
 }
 
-test('the names of directories that had to be made are synced, each where it stands', async (t) => {
+test('nodeDisk fsyncs the parent of each directory that it creates', async (t) => {
   const path = join(directory(t), 'one', 'two', 'three');
   const synced = watchDirectories(t);
   const disk = nodeDisk(path);
@@ -203,13 +203,13 @@ test('the names of directories that had to be made are synced, each where it sta
   assert.deepEqual(synced, [two, dirname(two), dirname(dirname(two))]);
 });
 
-test('where no directory can be made, that is said, and at once', async (t) => {
+test('nodeDisk fails promptly if its directory cannot be created', async (t) => {
   if (!existsSync('/proc/self')) return t.skip('there is no /proc');
-  // There mkdir says ENOENT though the parent exists; what looks for a missing parent never ends.
+  // There, mkdir fails with ENOENT although the parent exists, so a naive recursive mkdir never ends.
   await assert.rejects(nodeDisk('/proc/none/such').acquire(), /ENOENT.*mkdir '\/proc\/none'/);
 });
 
-test('names are synced in the directory that has them', async (t) => {
+test('syncNames fsyncs the directory of the disk', async (t) => {
   const path = directory(t);
   const synced = watchDirectories(t);
   await nodeDisk(path).syncNames();
@@ -221,7 +221,7 @@ const replacements: readonly [string, (path: string) => void, RegExp][] = [
   [
     'another host takes the directory',
     (path) => writeFileSync(join(path, 'lock'), '\n1 0badb007-1 1\n'),
-    /does not belong to this process any more/,
+    /this process no longer holds its lock/,
   ],
   [
     'the directory is deleted and made again',
@@ -229,25 +229,25 @@ const replacements: readonly [string, (path: string) => void, RegExp][] = [
       rmSync(path, { recursive: true });
       mkdirSync(path);
     },
-    /does not belong to this process any more/,
+    /this process no longer holds its lock/,
   ],
   [
     'an older copy of the file is written over it',
     (path) => writeFileSync(join(path, 'a file'), 'first\0\0\0\0\0\0'),
-    /a file: what this process has written there before is gone/,
+    /a file: data that this process wrote earlier is missing/,
   ],
   [
-    'a file is put in its place that is shorter',
+    'the file is replaced by a shorter one',
     (path) => {
       writeFileSync(join(path, 'copy'), 'first');
       renameSync(join(path, 'copy'), join(path, 'a file'));
     },
-    /a file: what this process has written there before is gone/,
+    /a file: data that this process wrote earlier is missing/,
   ],
 ];
 
 for (const [title, replace, message] of replacements) {
-  test(`nothing more is acknowledged when ${title}`, async (t) => {
+  test(`nodeDisk stops acknowledging writes when ${title}`, async (t) => {
     for (const writesBefore of [2, manyWrites]) {
       const path = directory(t);
       if (writesBefore === manyWrites) t.mock.method(performance, 'now', () => 0);
@@ -268,7 +268,7 @@ for (const [title, replace, message] of replacements) {
   });
 }
 
-test('a relative path stays where it was when the process changes its directory', async (t) => {
+test('a relative nodeDisk path is unaffected by a later chdir', async (t) => {
   const before = process.cwd();
   t.after(() => process.chdir(before));
   const parent = directory(t);

@@ -19,7 +19,7 @@ function createFile(): { read: Read; regions: number[] } {
   return { read, regions };
 }
 
-test('a region of one file is read ahead at its third read, and again in a later period', async () => {
+test('a file region is read ahead on its third read, and again in a later period', async () => {
   const reads = new PooledReads();
   const [hot, other] = [createFile(), createFile()];
   const readIn = async ({ read }: typeof hot, times: number): Promise<void> => {
@@ -45,7 +45,7 @@ test('reads that spread over 10 GB cause little read-ahead', async () => {
   assert.ok(regions.length * regionBytes < 0.2 * count * blockBytes, `${regions.length} regions`);
 });
 
-test('reads wait in their order for one of 16 places, which a failure frees too', async () => {
+test('pooled reads queue in order for one of 16 slots, and a failed read frees its slot', async () => {
   const reads = new PooledReads();
   const begun: number[] = [];
   let [running, most] = [0, 0];

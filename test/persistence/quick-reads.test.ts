@@ -10,18 +10,18 @@ function start(): { time: { ms: number }; read: (bytes: number, takesMs: number)
   return { time, read };
 }
 
-test('small reads stay in this thread while they are quick', () => {
+test('small reads run on the main thread while they are fast', () => {
   const { read } = start();
   assert.deepEqual([read(4096, 0.01), read(4096, 0.01), read(1e6, 0)], [true, true, false]);
 });
 
-test('a few slow reads do not end that, and many do', () => {
+test('reads move to the thread pool after many slow reads, but not after a few', () => {
   const { read } = start();
   const slow = Array.from({ length: 5 }, () => read(4096, 20));
   assert.deepEqual(slow, [true, true, true, false, false]);
 });
 
-test('a slow disk takes a twentieth of the time of this thread', () => {
+test("slow reads take about 5% of the main thread's time", () => {
   const { time, read } = start();
   let waitedMs = 0;
   for (; time.ms < 100_000; time.ms++) if (read(4096, 10)) waitedMs += 10;

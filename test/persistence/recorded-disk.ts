@@ -11,11 +11,11 @@ export interface ComingWrite {
   readonly position: number;
 }
 
-/** Between two things that are done with a disk: a crash can come here, or in what comes next. */
+/** A point between two disk operations. A crash can happen here, or during the next operation. */
 export interface CrashPoint {
-  /** What the disk holds, in its memory and on its medium. */
+  /** The contents of the disk, both cached and durable. */
   readonly disk: SimulatedDisk;
-  /** What comes next, in words. */
+  /** A description of the next operation. */
   readonly next: string;
   readonly write: ComingWrite | null;
 }

@@ -1,4 +1,4 @@
-/** The findings in damaged stores, and their repair. */
+/** The detection and repair of corrupt stores. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -60,7 +60,7 @@ async function snapshotStory(writing: Writing): Promise<void> {
   await writing.entries(15, 18, 4);
 }
 
-/** A snapshot from a leader, in the place of all entries. */
+/** A snapshot from a leader, which replaces all entries. */
 async function installedStory(writing: Writing): Promise<void> {
   await plainStory(writing);
   const data = Buffer.from('the state of another');
@@ -69,7 +69,7 @@ async function installedStory(writing: Writing): Promise<void> {
   await writing.entries(21, 24, 5);
 }
 
-/** What a start says: null when it refuses. */
+/** Loads the store. Null if it refuses to open. */
 async function start(disk: MemoryDisk): Promise<StoredState<string> | null> {
   const store = storeOn(disk, segmentBytes);
   try {
@@ -85,7 +85,7 @@ async function isSound(disk: MemoryDisk): Promise<boolean> {
   return (await examineStore(disk)).findings.length === 0;
 }
 
-/** Repairs it if that can be done, and checks what it holds then. */
+/** Repairs the store if possible, and checks its contents afterwards. */
 async function repairAndCheck(damaged: MemoryDisk, { states, last }: Written, what: string) {
   const plan = await planRepair(damaged);
   assert.notEqual(plan.kind, 'notNeeded', what);
@@ -115,14 +115,14 @@ async function repairAndCheck(damaged: MemoryDisk, { states, last }: Written, wh
   return 'lossless';
 }
 
-/** Removes each file. Every `step` bytes, changes a byte, loses it, or cuts the file there. */
+/** Removes each file. Every `step` bytes, changes a byte, loses it, or truncates the file there. */
 function* damagesOf(disk: MemoryDisk, step: number): Generator<readonly [string, MemoryDisk]> {
   for (const [name, bytes] of disk.files) {
     const removed = disk.copy();
     removed.files.delete(name);
     yield [`without ${name}`, removed];
     for (let at = 0; at < bytes.length; at++) {
-      // Of what is blank, some.
+      // Only sample the zero-filled space.
       if (at % step !== 0 || (bytes[at] === 0 && at % 16 !== 0)) continue;
       const changed = disk.copy();
       changed.files.get(name)?.writeUInt8((bytes[at] ?? 0) ^ (1 << (at % 8)), at);
@@ -152,7 +152,7 @@ const stores = [
 ];
 
 for (const { name: store, story, bytes, step } of stores) {
-  const name = `${store}: verify and a start agree on each damage, and no repair invents a thing`;
+  const name = `${store}: verify and startup agree on every corruption, and repairs never fabricate data`;
   const register = store === 'a snapshot of a leader, and segments' ? integrationTest : deepTest;
   register(name, async () => {
     const store = await written(story, bytes);
@@ -186,7 +186,7 @@ async function crashedRepair(damaged: MemoryDisk, change: number): Promise<Memor
   }
 }
 
-test('a repair that a crash interrupts is finished by the next, with the same outcome', async () => {
+test('a repair interrupted by a crash can be rerun with the same result', async () => {
   const { disk } = await written(snapshotStory, segmentBytes);
   const logs = [...disk.files.keys()].filter((name) => name.endsWith('.wal'));
   let crashes = 0;
@@ -212,7 +212,7 @@ test('a repair that a crash interrupts is finished by the next, with the same ou
   assert.ok(crashes > 20, `${crashes} crashes`);
 });
 
-test('old segments that the snapshot covers are set aside, and nothing is lost', async () => {
+test('repair quarantines corrupt segments that the snapshot covers, without data loss', async () => {
   const { disk, last } = await written(snapshotStory, segmentBytes);
   const [oldest = ''] = [...disk.files.keys()].filter((name) => name.endsWith('.wal')).sort();
   disk.files.get(oldest)?.writeUInt8(0x77, 40);
@@ -228,7 +228,7 @@ test('old segments that the snapshot covers are set aside, and nothing is lost',
   assert.deepEqual(state === null ? [] : afterSnapshot(state), afterSnapshot(last));
 });
 
-test('a log that is cut keeps the newest vote that can still be read behind the damage', async () => {
+test('a repair that truncates the log keeps the newest vote found after the corruption', async () => {
   const { disk, last } = await written(plainStory, segmentBytes);
   // The third record of the first segment: entry 1 of term 1. The vote of term 3 comes later.
   disk.files.get('0000000001.wal')?.writeUInt8(0x77, 300);
@@ -241,7 +241,7 @@ test('a log that is cut keeps the newest vote that can still be read behind the 
   assert.deepEqual((await start(disk))?.hardState, last.hardState);
 });
 
-test('where the end of the log is lost, a vote may be lost with it, and the plan says so', async () => {
+test('the repair plan warns of a possibly lost vote if the end of the log is lost', async () => {
   const { disk } = await written(plainStory, segmentBytes);
   const logs = [...disk.files.keys()].filter((name) => name.endsWith('.wal')).sort();
   for (const name of logs.slice(-2)) disk.files.delete(name);
@@ -250,9 +250,9 @@ test('where the end of the log is lost, a vote may be lost with it, and the plan
   assert.equal(plan.repairSteps[0]?.loss?.isTermKnown, false);
 });
 
-test('a log that ends before a snapshot that is there has lost its end, and perhaps a vote', async () => {
+test('a snapshot newer than the log reveals a lost log tail, and possibly a lost vote', async () => {
   const { disk, last } = await written(snapshotStory, 4096);
-  // As if nothing had ever been written there: all up to entry 14, and not the newer snapshot.
+  // Erase the tail without a trace: the log has entries up to 14, but no record of the newer snapshot.
   const records = disk.files.get('0000000001.wal');
   records?.fill(0, records.indexOf('e14.3') + 6);
   assert.equal(await start(disk.copy()), null);
@@ -265,7 +265,7 @@ test('a log that ends before a snapshot that is there has lost its end, and perh
   assert.equal(state?.entries.at(-1)?.index, 14);
 });
 
-test('a log with every entry from the first on does without a snapshot that is lost', async () => {
+test('repair drops a lost snapshot if the log still has every entry', async () => {
   const { disk, last } = await written(snapshotStory, 4096);
   const [snapshot = ''] = [...disk.files.keys()].filter((name) => name.endsWith('.snapshot'));
   disk.files.delete(snapshot);
@@ -282,7 +282,7 @@ test('a log with every entry from the first on does without a snapshot that is l
   assert.deepEqual(state?.hardState, last.hardState);
 });
 
-test('what stands after the end of a segment is cleared, and nothing is lost', async () => {
+test('repair clears data after the end of a segment, without data loss', async () => {
   const { disk, last } = await written(plainStory, segmentBytes);
   disk.files.get('0000000001.wal')?.writeUInt8(0x77, segmentBytes - 1);
   const plan = await planRepair(disk);
@@ -292,7 +292,7 @@ test('what stands after the end of a segment is cleared, and nothing is lost', a
   assert.deepEqual(await start(disk), last);
 });
 
-test('what a newer version has written into the log is not cut off', async () => {
+test('repair does not truncate records written by a newer version', async () => {
   const { disk } = await written(plainStory, 4096);
   const before = await examineStore(disk);
   const current = before.log?.current ?? null;
@@ -308,24 +308,24 @@ test('what a newer version has written into the log is not cut off', async () =>
 
 const impossible: { name: string; damage: (disk: MemoryDisk) => void; why: RegExp }[] = [
   {
-    name: 'a newer format',
+    name: 'the store has a newer format',
     damage: (disk) => disk.files.set('store.json', Buffer.from('{"format":7}')),
     why: /a newer version/,
   },
   {
-    name: 'a snapshot whose entries are gone from the log',
+    name: 'a snapshot is lost and its entries were compacted',
     damage: (disk) => removeAll(disk, '.snapshot'),
-    why: /nothing else holds what was in the snapshot/,
+    why: /the snapshot cannot be rebuilt from the log/,
   },
   {
-    name: 'all segments',
+    name: 'all segments are lost',
     damage: (disk) => removeAll(disk, '.wal', '.snapshot'),
-    why: /nothing of the log can be read/,
+    why: /no part of the log can be read/,
   },
   {
-    name: 'all files that say whose store it is',
+    name: 'all files that identify the store are lost',
     damage: (disk) => removeAll(disk, '.wal', '.json'),
-    why: /whose store this is/,
+    why: /identifies the owner of this store/,
   },
 ];
 
@@ -336,7 +336,7 @@ function removeAll(disk: MemoryDisk, ...suffixes: readonly string[]): void {
 }
 
 for (const { name, damage, why } of impossible) {
-  test(`what cannot be repaired: ${name}`, async () => {
+  test(`repair is impossible if ${name}`, async () => {
     const { disk } = await written(snapshotStory, segmentBytes);
     damage(disk);
     const plan = await planRepair(disk);

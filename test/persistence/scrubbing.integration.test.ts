@@ -26,7 +26,7 @@ async function usedStore(disk: MemoryDisk): Promise<FileStore<string>> {
 }
 
 for (const stepBytes of [97, 4096]) {
-  test(`steps of ${stepBytes} bytes find each change and cut of each file, and each missing file`, async () => {
+  test(`a scrub with ${stepBytes}-byte steps detects every modified, truncated or missing file`, async () => {
     const disk = diskByNames();
     const store = await usedStore(disk);
     assert.ok(disk.files.size >= 5);
@@ -44,7 +44,7 @@ for (const stepBytes of [97, 4096]) {
   });
 }
 
-test('an earlier copy of the current segment is damage', async () => {
+test('the scrub detects a stale copy of the current segment', async () => {
   const disk = diskByNames();
   const store = storeOn(disk);
   await store.load();
@@ -54,7 +54,7 @@ test('an earlier copy of the current segment is damage', async () => {
   assert.equal(await scrubbed(store.scrub(4096)), 'damaged 0000000001.wal');
 });
 
-test('a replaced snapshot is checked for as long as a restore has it open', async () => {
+test('the scrub checks a replaced snapshot while a restore has it open', async () => {
   const disk = diskByNames();
   const store = await usedStore(disk);
   const held = await store.openSnapshot(asLogIndex(3));
@@ -65,7 +65,7 @@ test('a replaced snapshot is checked for as long as a restore has it open', asyn
   assert.equal(await scrubbed(store.scrub(4096)), 'intact');
 });
 
-test('writes, snapshots and removals during a pass cause no alarm', async () => {
+test('concurrent writes, snapshots and compactions cause no false alarm in the scrub', async () => {
   const disk = diskByNames();
   const read = disk.read.bind(disk);
   let reads = 0;
@@ -103,7 +103,7 @@ test('a missing obsolete segment does not stop the removal of later ones', async
   assert.ok(!disk.files.has('0000000002.wal'));
 });
 
-test('a segment that a full disk has left short is intact', async () => {
+test('the scrub accepts a segment whose preallocation was cut short by a full disk', async () => {
   const disk = diskByNames();
   const open = disk.open.bind(disk);
   disk.open = async (name) => ({
@@ -117,7 +117,7 @@ test('a segment that a full disk has left short is intact', async () => {
   assert.equal(await scrubbed(store.scrub(4096)), 'intact');
 });
 
-test('an error of the disk, a limit or a permission is no damage, and a single EIO does not count', async () => {
+test('the scrub retries a single EIO, and does not report I/O, limit or permission errors as corruption', async () => {
   const disk = diskByNames();
   const store = await usedStore(disk);
   const read = disk.read.bind(disk);

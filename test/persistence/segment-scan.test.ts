@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { lastNonZero } from '../../src/persistence/segment-scan.ts';
 
-test('the last byte that is not 0 is found at any position, but not before the offset', () => {
+test('lastNonZero finds the last nonzero byte at any position, but not before the offset', () => {
   const bytes = Buffer.alloc(9000);
   assert.equal(lastNonZero(bytes, 0), -1);
   for (let at = 0; at < bytes.length; at++) {

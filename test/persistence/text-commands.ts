@@ -1,4 +1,4 @@
-/** Stores with texts as commands: their encoding, and waiting for a write. */
+/** Helpers for stores whose commands are strings. */
 
 import type { CommandFormat } from '../../src/persistence/log-record.ts';
 import type { LogStore, StoreWrite } from '../../src/persistence/log-store.ts';
@@ -15,7 +15,7 @@ export const nothing: StoreWrite<never> = {
   entries: [],
 };
 
-/** Writes these parts, and resolves with what is reported. */
+/** Writes these parts, and resolves with the store's result. */
 export function persist(
   store: LogStore<string>,
   parts: Partial<StoreWrite<string>>,

@@ -101,7 +101,7 @@ function done(call: (callback: (failure: Error | null) => void) => void): Promis
   });
 }
 
-/** What a store holds that its snapshot does not. */
+/** The entries that the store's snapshot does not cover. */
 export function afterSnapshot({ snapshot, entries }: StoredState<string>): Entry<string>[] {
   return entries.filter(({ index }) => index > (snapshot?.meta.index ?? 0));
 }

@@ -1,4 +1,4 @@
-/** Stores with errors in crashes and failures, or with pending operations. */
+/** Stores with seeded bugs that appear only with crashes, failures or pending operations. */
 
 import { partsOf } from '../../src/persistence/stored-contents.ts';
 import type { SnapshotMeta } from '../../src/raft/index.ts';
@@ -14,7 +14,7 @@ function delayed(
 
 export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
   delayed(
-    'reports before it has written',
+    'acknowledges a write before it is durable',
     (medium) =>
       new (class extends DelayedStore {
         override write(write: Write, done: Done): void {
@@ -24,7 +24,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
       })(medium),
   ),
   delayed(
-    'loses the first of what waited in a crash, and not the rest',
+    'loses only the first pending write in a crash',
     (medium) =>
       new (class extends DelayedStore {
         override crash(): void {
@@ -61,7 +61,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
     })(medium);
   }),
   delayed(
-    'reports the last write first',
+    'acknowledges writes in reverse order',
     (medium) =>
       new (class extends DelayedStore {
         protected override sync(): void {
@@ -77,7 +77,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
       })(medium),
   ),
   delayed(
-    'carries out a write from within a report at once',
+    'lets a write from a callback overtake queued writes',
     (medium) =>
       new (class extends DelayedStore {
         #isReporting = false;
@@ -102,7 +102,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
       })(medium),
   ),
   delayed(
-    'takes a failure for success',
+    'reports a failed write as successful',
     (medium) =>
       new (class extends DelayedStore {
         override write(write: Write, done: Done): void {
@@ -111,7 +111,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
       })(medium),
   ),
   delayed(
-    'believes that a later success makes up for a failure',
+    'accepts writes again after a failure',
     (medium) =>
       new (class extends DelayedStore {
         protected override sync(): void {
@@ -121,7 +121,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
       })(medium),
   ),
   delayed(
-    'takes a barrier after a failure for durable',
+    'acknowledges a barrier after a failure',
     (medium) =>
       new (class extends DelayedStore {
         override write(write: Write, done: Done): void {
@@ -131,7 +131,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
       })(medium),
   ),
   delayed(
-    'says that a snapshot was saved, and has not',
+    'acknowledges a snapshot that it has not saved',
     (medium) =>
       new (class extends DelayedStore {
         override saveSnapshot(meta: SnapshotMeta, data: Uint8Array, done: Done): void {

@@ -1,4 +1,4 @@
-/** Stores with errors in snapshots, which appear even without crashes. */
+/** Stores with seeded bugs in snapshot handling, which appear even without crashes. */
 
 import type { LogStore, MemoryStore, SnapshotPart } from '../../src/persistence/index.ts';
 import type { SnapshotMeta } from '../../src/raft/index.ts';
@@ -14,7 +14,7 @@ import {
   type Wrong,
 } from './wrong-store.ts';
 
-/** The same snapshot with all its parts since the last complete one, whatever their offsets. */
+/** Concatenates all chunks since the last complete snapshot, ignoring their offsets. */
 function gathering(isAnew: (chunk: Chunk, before: Chunk | null) => boolean) {
   return (inner: MemoryStore<string>): LogStore<string> => {
     let before: Chunk | null = null;
@@ -34,18 +34,18 @@ function gathering(isAnew: (chunk: Chunk, before: Chunk | null) => boolean) {
 }
 
 const wrongReceivers: readonly Wrong[] = [
-  { defect: 'never forgets the parts of an abandoned snapshot', create: gathering(() => false) },
+  { defect: 'never discards the chunks of an abandoned snapshot', create: gathering(() => false) },
   {
-    defect: 'tells snapshots apart by their index alone',
+    defect: 'distinguishes snapshots only by their index',
     create: gathering(({ snapshot }, before) => snapshot.index !== before?.snapshot.index),
   },
-  receiving('takes any part for the last', (chunk) => ({ ...chunk, isLast: true })),
-  receiving('keeps the last part only', (chunk) => ({ ...chunk, offset: 0 })),
-  receiving('takes the buffer for the view', (chunk) => ({
+  receiving('treats every snapshot chunk as the last', (chunk) => ({ ...chunk, isLast: true })),
+  receiving('keeps only the last snapshot chunk', (chunk) => ({ ...chunk, offset: 0 })),
+  receiving('stores the whole underlying buffer of a snapshot chunk', (chunk) => ({
     ...chunk,
     data: new Uint8Array(chunk.data.buffer),
   })),
-  receiving('keeps a megabyte of a part', (chunk) => ({
+  receiving('truncates snapshot chunks to 1 MiB', (chunk) => ({
     ...chunk,
     data: chunk.data.subarray(0, 2 ** 20 - 1),
   })),
@@ -68,7 +68,7 @@ const wrongReceivers: readonly Wrong[] = [
       }),
   },
   {
-    defect: 'takes a received snapshot after the entries beside it',
+    defect: 'installs a received snapshot after the entries of the same write',
     create: (inner) =>
       like(inner, {
         write({ snapshotChunk, ...write }, done) {
@@ -81,16 +81,16 @@ const wrongReceivers: readonly Wrong[] = [
 ];
 
 const wrongSavers: readonly Wrong[] = [
-  saving('takes the buffer of a saved snapshot for the view', (data) => {
+  saving('stores the whole underlying buffer of a saved snapshot', (data) => {
     return new Uint8Array(data.buffer);
   }),
-  saving('cuts a saved snapshot off', (data) => data.subarray(0, 4 * 2 ** 20)),
-  saving('wipes what it has saved', (data) => {
+  saving('truncates a saved snapshot', (data) => data.subarray(0, 4 * 2 ** 20)),
+  saving('zeroes the input buffer of a saved snapshot', (data) => {
     const copy = data.slice();
     data.fill(0);
     return copy;
   }),
-  loading('takes an empty snapshot for none', (state) => ({
+  loading('treats an empty snapshot as missing', (state) => ({
     ...state,
     snapshot: state.snapshot?.data.length === 0 ? null : state.snapshot,
   })),
@@ -105,7 +105,7 @@ const wrongSavers: readonly Wrong[] = [
       }),
   },
   {
-    defect: 'lets an older snapshot take the place of a newer one',
+    defect: 'replaces a newer snapshot with an older one',
     create(inner) {
       let last: { readonly meta: SnapshotMeta; readonly data: Uint8Array } | null = null;
       return like(inner, {
@@ -134,7 +134,7 @@ const wrongSavers: readonly Wrong[] = [
     },
   },
   {
-    defect: 'takes a saved snapshot for the beginning of one that is received',
+    defect: 'mixes up a saved snapshot with one that is being received',
     create: (inner) =>
       like(inner, {
         saveSnapshot(meta, data, done) {
@@ -147,7 +147,7 @@ const wrongSavers: readonly Wrong[] = [
   },
 ];
 
-/** Answers with a part that was changed. */
+/** A store whose snapshot reads return a modified chunk. */
 function answering(
   defect: string,
   change: (part: SnapshotPart, ...read: Read) => SnapshotPart,
@@ -161,8 +161,8 @@ function answering(
 }
 
 const wrongReaders: readonly Wrong[] = [
-  answering('never says that a part is the last', ({ data }) => ({ data, isLast: false })),
-  answering('calls only a short part the last', ({ data, isLast }, _, __, maxBytes) => ({
+  answering('never sets isLast on a snapshot chunk', ({ data }) => ({ data, isLast: false })),
+  answering('sets isLast only on a short snapshot chunk', ({ data, isLast }, _, __, maxBytes) => ({
     data,
     isLast: isLast && data.length < maxBytes,
   })),
@@ -170,17 +170,19 @@ const wrongReaders: readonly Wrong[] = [
     data: data.subarray(0, 65_536),
     isLast: data.length <= 65_536,
   })),
-  reading('cannot read without a limit', (inner, index, offset, maxBytes, done) =>
-    inner.readSnapshot(index, offset, Number.isFinite(maxBytes) ? maxBytes : 0, done),
+  reading(
+    'cannot read a snapshot with an infinite maxBytes',
+    (inner, index, offset, maxBytes, done) =>
+      inner.readSnapshot(index, offset, Number.isFinite(maxBytes) ? maxBytes : 0, done),
   ),
-  reading('reads from the beginning', (inner, index, _, maxBytes, done) =>
+  reading('ignores the offset of a snapshot read', (inner, index, _, maxBytes, done) =>
     inner.readSnapshot(index, 0, maxBytes, done),
   ),
-  reading('reads whatever snapshot there is', async (inner, _, offset, maxBytes, done) => {
+  reading('ignores the index of a snapshot read', async (inner, _, offset, maxBytes, done) => {
     const { snapshot } = await inner.load();
     inner.readSnapshot(snapshot?.meta.index ?? asIndex(0), offset, maxBytes, done);
   }),
-  reading('looks for the snapshot when it comes to it', (inner, ...read) => {
+  reading('lets a snapshot read see later writes', (inner, ...read) => {
     setImmediate(() => inner.readSnapshot(...read));
   }),
 ];
@@ -197,8 +199,8 @@ function compacting(
 
 const wrongCompactors: readonly Wrong[] = [
   compacting('compacts one entry too many', (inner, index) => inner.compact(asIndex(index + 1))),
-  compacting('compacts all', (inner) => inner.compact(asIndex(Number.MAX_SAFE_INTEGER))),
-  compacting('compacts the end', (inner, index) => {
+  compacting('compacts all entries', (inner) => inner.compact(asIndex(Number.MAX_SAFE_INTEGER))),
+  compacting('compacts the end of the log', (inner, index) => {
     const nothing = { hardState: null, snapshotChunk: null, entries: [] };
     inner.write({ ...nothing, truncateFrom: asIndex(index) }, () => {});
   }),

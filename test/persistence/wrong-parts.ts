@@ -1,4 +1,4 @@
-/** A memory store with snapshots in parts, and versions of it with errors in them. */
+/** A memory store with streaming snapshots, and variants of it with seeded bugs. */
 
 import type { LogStore, MemoryStore, OpenSnapshot } from '../../src/persistence/index.ts';
 import { like, type Wrong } from './wrong-store.ts';
@@ -44,7 +44,7 @@ const wrong = (
 });
 
 export const wrongAboutParts: readonly Wrong[] = [
-  wrong('forgets the snapshot when its data is not asked for', (inner) => ({
+  wrong('omits the snapshot from loadLog', (inner) => ({
     loadLog: async () => ({ ...(await inner.load()), snapshot: null }),
   })),
   wrong('reads the newest snapshot, whichever was opened', (inner) => ({
@@ -59,16 +59,16 @@ export const wrongAboutParts: readonly Wrong[] = [
       };
     },
   })),
-  wrong('opens any snapshot', (inner) => ({
+  wrong('ignores the index in openSnapshot', (inner) => ({
     openSnapshot: async () =>
       openSnapshot((await inner.load()).snapshot?.data ?? new Uint8Array(0)),
   })),
-  wrong('saves the first part only', (inner) => ({
+  wrong('saves only the first part of a snapshot', (inner) => ({
     saveSnapshotParts(meta, [first = new Uint8Array(0)], done) {
       inner.saveSnapshot(meta, first, done);
     },
   })),
-  wrong('saves what there was when the parts broke off', (inner) => ({
+  wrong('saves a partial snapshot when producing a part fails', (inner) => ({
     saveSnapshotParts(meta, parts, done) {
       const taken: Uint8Array[] = [];
       try {

@@ -1,4 +1,4 @@
-/** Creates a store with a single error. */
+/** Creates a store with a single seeded bug. */
 
 import type {
   LogStore,
@@ -17,7 +17,7 @@ export interface WrongStore<Inner> {
   readonly create: (inner: Inner) => LogStore<string>;
 }
 
-/** A store that does what another does, apart from what is given. */
+/** Wraps a store, and overrides the given methods. */
 export function like(inner: LogStore<string>, other: Partial<LogStore<string>>): LogStore<string> {
   return {
     load: () => inner.load(),

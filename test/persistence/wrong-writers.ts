@@ -1,4 +1,4 @@
-/** Stores with errors in writes, which appear even without crashes. */
+/** Stores with seeded bugs in writes, which appear even without crashes. */
 
 import { partsOf } from '../../src/persistence/stored-contents.ts';
 import type { HardState, NodeId, Term } from '../../src/raft/index.ts';
@@ -15,25 +15,25 @@ import {
 } from './wrong-store.ts';
 
 const wrongWrites: readonly Wrong[] = [
-  voting('forgets who was voted for', ({ currentTerm }) => ({ currentTerm, votedFor: null })),
-  voting('takes an empty name for none', ({ currentTerm, votedFor }) => ({
+  voting('loses the vote', ({ currentTerm }) => ({ currentTerm, votedFor: null })),
+  voting('treats a vote for an empty ID as no vote', ({ currentTerm, votedFor }) => ({
     currentTerm,
     votedFor: votedFor || null,
   })),
-  voting('takes the name null for none', ({ currentTerm, votedFor }) => ({
+  voting('treats a vote for the ID "null" as no vote', ({ currentTerm, votedFor }) => ({
     currentTerm,
     votedFor: votedFor === 'null' ? null : votedFor,
   })),
-  voting('keeps 255 characters of a name', ({ currentTerm, votedFor }) => ({
+  voting('truncates node IDs to 255 characters', ({ currentTerm, votedFor }) => ({
     currentTerm,
     votedFor: votedFor === null ? null : (votedFor.slice(0, 255) as NodeId),
   })),
-  voting('has terms of 32 bits', ({ currentTerm, votedFor }) => ({
+  voting('truncates the current term to 32 bits', ({ currentTerm, votedFor }) => ({
     currentTerm: (currentTerm >>> 0) as Term,
     votedFor,
   })),
   {
-    defect: 'keeps the last vote in a term without one',
+    defect: 'carries a vote over into a term without one',
     create(inner) {
       let votedFor: NodeId | null = null;
       const change = (hardState: HardState): HardState => {
@@ -43,20 +43,20 @@ const wrongWrites: readonly Wrong[] = [
       return voting('', change).create(inner);
     },
   },
-  writing('loses term and vote beside entries', ({ hardState, ...write }) => ({
+  writing('loses the term and vote of a write that has entries', ({ hardState, ...write }) => ({
     ...write,
     hardState: write.entries.length > 0 ? null : hardState,
   })),
   writing('does not truncate', (write) => ({ ...write, truncateFrom: null })),
-  writing('truncates one too few', (write) => ({
+  writing('truncates one entry too few', (write) => ({
     ...write,
     truncateFrom: write.truncateFrom && asIndex(write.truncateFrom + 1),
   })),
-  writing('truncates one too many', (write) => ({
+  writing('truncates one entry too many', (write) => ({
     ...write,
     truncateFrom: write.truncateFrom && asIndex(Math.max(1, write.truncateFrom - 1)),
   })),
-  writing('truncates only where something takes the place', (write) => ({
+  writing('truncates only if the write also appends', (write) => ({
     ...write,
     truncateFrom: write.entries.length > 0 ? write.truncateFrom : null,
   })),
@@ -84,12 +84,14 @@ const wrongWrites: readonly Wrong[] = [
 ];
 
 const wrongEntries: readonly Wrong[] = [
-  appending('has terms of entries of 48 bits', (entry) => [
+  appending('truncates entry terms to 48 bits', (entry) => [
     { ...entry, term: (entry.term % 2 ** 48) as Term },
   ]),
-  appending('has indices of 32 bits', (entry) => [{ ...entry, index: asIndex(entry.index >>> 0) }]),
+  appending('truncates indices to 32 bits', (entry) => [
+    { ...entry, index: asIndex(entry.index >>> 0) },
+  ]),
   appending('loses entries without a command', (entry) => (entry.kind === 'noop' ? [] : [entry])),
-  appending('weighs commands itself', (entry) => [
+  appending('recomputes the size of commands', (entry) => [
     entry.kind === 'command' ? { ...entry, bytes: utf8(entry.command).length } : entry,
   ]),
   appending('loses the outgoing voters', (entry) => [
@@ -113,13 +115,13 @@ const wrongEntries: readonly Wrong[] = [
   spelling('writes commands as latin1', (text) => Buffer.from(text, 'latin1').toString('latin1')),
   spelling('ends commands at a NUL', (text) => text.split('\u0000')[0] ?? ''),
   spelling('trims commands', (text) => text.trim()),
-  spelling('has lengths of 16 bits', (text) => text.slice(0, 65_535)),
-  spelling('cuts off what is longer than a segment', (text) => text.slice(0, 2 ** 20)),
+  spelling('limits command lengths to 16 bits', (text) => text.slice(0, 65_535)),
+  spelling('truncates commands that are longer than a segment', (text) => text.slice(0, 2 ** 20)),
 ];
 
 const wrongReports: readonly Wrong[] = [
   {
-    defect: 'reports twice',
+    defect: 'acknowledges a write twice',
     create: (inner) =>
       like(inner, {
         write(write, done) {
@@ -129,7 +131,7 @@ const wrongReports: readonly Wrong[] = [
       }),
   },
   {
-    defect: 'reports barriers at once',
+    defect: 'acknowledges barriers immediately',
     create: (inner) =>
       like(inner, {
         write(write, done) {
@@ -139,7 +141,7 @@ const wrongReports: readonly Wrong[] = [
       }),
   },
   {
-    defect: 'reports small writes sooner',
+    defect: 'acknowledges small writes out of order',
     create: (inner) =>
       like(inner, {
         write(write, done) {
@@ -152,7 +154,7 @@ const wrongReports: readonly Wrong[] = [
       }),
   },
   {
-    defect: 'has forgotten all when it is loaded a second time',
+    defect: 'loses all data on the second load',
     create(inner) {
       const empty = {
         hardState: { currentTerm: 0 as Term, votedFor: null },
@@ -163,7 +165,7 @@ const wrongReports: readonly Wrong[] = [
       return like(inner, { load: async () => (++loads > 2 ? empty : await inner.load()) });
     },
   },
-  loading('has a term to begin with', (state) => ({
+  loading('starts with a nonzero term', (state) => ({
     ...state,
     hardState: {
       ...state.hardState,

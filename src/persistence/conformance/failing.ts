@@ -1,4 +1,4 @@
-/** Rules for a store whose medium fails. */
+/** Conformance tests for a store whose storage medium fails. */
 
 import { type StoreRule, storeRule } from './rule.ts';
 import { command, commands, hardState, metaAt, text } from './samples.ts';
@@ -8,7 +8,7 @@ import { assertThat, type StoreHarness, type Trial } from './trial.ts';
 export interface FailingStoreHarness extends StoreHarness {
   /** From now until the next `open`, every attempt to make something durable fails. */
   fail(): void;
-  /** Called after `fail`: from now on, the medium would work again. */
+  /** Called after `fail`. Stops injecting failures. */
   recover(): void;
 }
 
@@ -31,7 +31,7 @@ async function assertAllFail(trial: Trial<FailingStoreHarness>): Promise<void> {
 
 export const failingRules: readonly StoreRule<FailingStoreHarness>[] = [
   storeRule(
-    'a write that fails is not reported as durable, and what was is kept',
+    'a failed write is not acknowledged, and earlier durable writes are kept',
     async (trial) => {
       await trial.write({ hardState: hardState(1, 'n1'), entries: commands(1, 5) });
       trial.harness.fail();
@@ -42,17 +42,20 @@ export const failingRules: readonly StoreRule<FailingStoreHarness>[] = [
     },
   ),
 
-  storeRule('after a failure every later write fails, though it could be done', async (trial) => {
-    await trial.write({ hardState: hardState(1, 'n1'), entries: commands(1, 5) });
-    trial.harness.fail();
-    await assertFails(trial.queue({ entries: [command(6)] }), 'a write that failed');
-    trial.harness.recover();
-    await assertFails(trial.queue({ entries: [command(7)] }), 'a write after a failed one');
-    await assertFails(trial.queue({}), 'a barrier after a failed write');
-    await trial.reopen();
-  }),
+  storeRule(
+    'after a failure, every later write fails even if the medium has recovered',
+    async (trial) => {
+      await trial.write({ hardState: hardState(1, 'n1'), entries: commands(1, 5) });
+      trial.harness.fail();
+      await assertFails(trial.queue({ entries: [command(6)] }), 'a write that failed');
+      trial.harness.recover();
+      await assertFails(trial.queue({ entries: [command(7)] }), 'a write after a failed one');
+      await assertFails(trial.queue({}), 'a barrier after a failed write');
+      await trial.reopen();
+    },
+  ),
 
-  storeRule('a snapshot that cannot be saved leaves the one before it', async (trial) => {
+  storeRule('a failed snapshot save keeps the previous snapshot', async (trial) => {
     await trial.write({ entries: commands(1, 9) });
     await trial.save(metaAt(4), text('before'));
     trial.harness.fail();

@@ -1,18 +1,18 @@
-/** Records what a store was given and what it has reported, and so what a load may return. */
+/** Tracks submitted and acknowledged writes, to determine which states a load may return. */
 
 import type { StoredState, StoreWrite } from '../log-store.ts';
 import { partsOf, StoredContents } from '../stored-contents.ts';
 import { loadFault, type Snapshot } from './load-fault.ts';
 
-/** A write that was handed to the store and is not reported yet. */
+/** A write that was submitted to the store but not yet acknowledged. */
 export interface Pending {
   readonly parts: readonly StoreWrite<string>[];
 }
 
 export class Ledger {
-  /** The writes that were reported. A load must return them. */
+  /** The acknowledged writes. A load must return them. */
   #reported = new StoredContents<string>();
-  /** The writes that are not reported yet, oldest first. */
+  /** The unacknowledged writes, oldest first. */
   #pending: Pending[] = [];
   readonly #saving = new Set<Snapshot>();
 
@@ -33,7 +33,7 @@ export class Ledger {
     return pending;
   }
 
-  /** Records that a write was reported. False when an earlier one is still unreported. */
+  /** Records that a write was acknowledged. Returns false if an earlier write is still unacknowledged. */
   report(pending: Pending): boolean {
     const isNext = this.#pending[0] === pending;
     this.#pending = this.#pending.filter((other) => other !== pending);
@@ -53,9 +53,8 @@ export class Ledger {
   }
 
   /**
-   * Checks a loaded state: it must contain everything reported, and may contain the first part of
-   * the unreported writes. A valid state counts as reported from then on. Otherwise returns what is
-   * wrong.
+   * Checks a loaded state: it must contain all acknowledged writes, and may contain a prefix of the unacknowledged
+   * ones. A valid state counts as acknowledged from then on. Returns a description of the mismatch, or null.
    */
   judge(state: StoredState<string>): string | null {
     let fault: string | null = null;
@@ -70,11 +69,11 @@ export class Ledger {
       }
       fault ??= problem;
     }
-    const whatever = 'whatever is taken of what was not reported, ';
+    const whatever = 'no prefix of the unacknowledged writes matches; ';
     return this.hasPending ? whatever + fault : fault;
   }
 
-  /** The reported state, and then that state with more and more of the unreported writes. */
+  /** Yields the acknowledged state, extended by each prefix of the unacknowledged writes. */
   *#candidates(): Generator<StoredContents<string>> {
     const parts = this.#pending.flatMap((pending) => pending.parts);
     for (const saved of subsets([...this.#saving])) {

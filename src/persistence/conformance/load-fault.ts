@@ -1,4 +1,4 @@
-/** Checks whether a store has loaded what it must hold. */
+/** Compares the state that a store has loaded with the expected state. */
 
 import type { Entry, SnapshotMeta } from '../../raft/index.ts';
 import type { StoredState } from '../log-store.ts';
@@ -61,7 +61,7 @@ function differs(what: string, expected: string, found: string): string | null {
   return `${what}: expected ${clipped(expected)}, found ${clipped(found)}`;
 }
 
-/** Shortens a long text for an error message. */
+/** Shortens a long string for an error message. */
 function clipped(text: string): string {
   return text.length <= 400 ? text : `${text.slice(0, 400)}… (${text.length} characters)`;
 }

@@ -1,4 +1,4 @@
-/** Rules for a node's own snapshots: saving, reading, and removing the entries they cover. */
+/** Conformance tests for locally created snapshots: saving, reading and log compaction. */
 
 import { type StoreRule, storeRule } from './rule.ts';
 import { bytes, chunk, command, commands, hardState, metaAt, text, truncate } from './samples.ts';
@@ -14,7 +14,7 @@ async function assertBeyond(trial: Trial, length: number): Promise<void> {
 }
 
 export const ownSnapshotRules: readonly StoreRule[] = [
-  storeRule('a saved snapshot comes back, and so do the entries after it', async (trial) => {
+  storeRule('a saved snapshot and the entries after it survive a restart', async (trial) => {
     await trial.write({ hardState: hardState(1), entries: commands(1, 10) });
     await trial.save(metaAt(4), text('up to the fourth'));
     await assertBeyond(trial, 6);
@@ -27,7 +27,7 @@ export const ownSnapshotRules: readonly StoreRule[] = [
     await assertBeyond(trial, 1);
   }),
 
-  storeRule('a saved snapshot never takes the place of a newer one', async (trial) => {
+  storeRule('a saved snapshot never replaces a newer one', async (trial) => {
     await trial.write({ entries: commands(1, 10) });
     await trial.save(metaAt(8), text('newer'));
     await trial.save(metaAt(5), text('older'));
@@ -51,7 +51,7 @@ export const ownSnapshotRules: readonly StoreRule[] = [
   }),
 
   storeRule(
-    'saving goes on beside writes, and beside a snapshot that is received',
+    'a snapshot can be saved concurrently with writes and with an incoming snapshot',
     async (trial) => {
       await trial.write({ entries: commands(1, 10) });
       await trial.write(chunk(metaAt(20), 0, text('received '), false));
@@ -67,37 +67,37 @@ export const ownSnapshotRules: readonly StoreRule[] = [
     },
   ),
 
+  storeRule('saving a snapshot is atomic across a crash', async (trial) => {
+    for (let round = 1; round <= 10; round++) {
+      const last = trial.reported.lastIndex;
+      await trial.write({ entries: commands(last + 1, last + 3) });
+      trial.queueSave(metaAt(last + 2), bytes(100 * round, round));
+      trial.queue({ entries: commands(last + 4, last + 5) });
+      await Promise.resolve();
+      await trial.reopen();
+    }
+  }),
+
   storeRule(
-    'a snapshot that was being saved in a crash is there or not, as a whole',
+    'a snapshot can be read in chunks, and the last chunk has isLast set',
     async (trial) => {
-      for (let round = 1; round <= 10; round++) {
-        const last = trial.reported.lastIndex;
-        await trial.write({ entries: commands(last + 1, last + 3) });
-        trial.queueSave(metaAt(last + 2), bytes(100 * round, round));
-        trial.queue({ entries: commands(last + 4, last + 5) });
-        await Promise.resolve();
-        await trial.reopen();
+      await trial.write({ entries: commands(1, 5) });
+      await trial.save(metaAt(5), text('abcde'));
+      for (const ending of ['crash', 'close'] as const) {
+        await trial.assertRead([5, 0, 2], text('ab'), false);
+        await trial.assertRead([5, 2, 2], text('cd'), false);
+        await trial.assertRead([5, 4, 2], text('e'));
+        await trial.assertRead([5, 3, 2], text('de'));
+        await trial.assertRead([5, 0, 4], text('abcd'), false);
+        await trial.assertRead([5, 0, 5], text('abcde'));
+        await trial.assertRead([5, 0, 6], text('abcde'));
+        await trial.assertRead([5, 1, all], text('bcde'));
+        await trial.assertRead([5, 5, 1], text(''));
+        await trial.assertRead([5, 9, 1], text(''));
+        await trial.reopen(ending);
       }
     },
   ),
-
-  storeRule('a snapshot is read in parts, and the last is known as such', async (trial) => {
-    await trial.write({ entries: commands(1, 5) });
-    await trial.save(metaAt(5), text('abcde'));
-    for (const ending of ['crash', 'close'] as const) {
-      await trial.assertRead([5, 0, 2], text('ab'), false);
-      await trial.assertRead([5, 2, 2], text('cd'), false);
-      await trial.assertRead([5, 4, 2], text('e'));
-      await trial.assertRead([5, 3, 2], text('de'));
-      await trial.assertRead([5, 0, 4], text('abcd'), false);
-      await trial.assertRead([5, 0, 5], text('abcde'));
-      await trial.assertRead([5, 0, 6], text('abcde'));
-      await trial.assertRead([5, 1, all], text('bcde'));
-      await trial.assertRead([5, 5, 1], text(''));
-      await trial.assertRead([5, 9, 1], text(''));
-      await trial.reopen(ending);
-    }
-  }),
 
   storeRule('only the newest complete snapshot can be read', async (trial) => {
     await trial.assertRead([0, 0, all], null);
@@ -114,7 +114,7 @@ export const ownSnapshotRules: readonly StoreRule[] = [
     await trial.assertRead([12, 0, all], text('third'));
   }),
 
-  storeRule('a read sees nothing that was handed in after it', async (trial) => {
+  storeRule('a snapshot read does not see writes submitted after it', async (trial) => {
     const content = bytes(200_000);
     await trial.write({ entries: commands(1, 9) });
     await trial.save(metaAt(5), content);
@@ -124,13 +124,13 @@ export const ownSnapshotRules: readonly StoreRule[] = [
     await saved;
     assertThat(whole?.data.length === 200_000, () => 'the snapshot was gone before it was read');
     assertThat(part?.data[0] === content[100_000], () => 'a part was gone before it was read');
-    assertThat(none === null, () => 'a snapshot was read that was not handed in yet');
+    assertThat(none === null, () => 'a read returned a snapshot that was submitted after it');
     const before = trial.read(8);
     await trial.write(chunk(metaAt(12), 0, text('received'), true));
     assertThat((await before) !== null, () => 'the snapshot was gone before it was read');
   }),
 
-  storeRule('many reads at once all get what they asked for', async (trial) => {
+  storeRule('concurrent snapshot reads each return the requested range', async (trial) => {
     const content = bytes(10_000);
     await trial.write(chunk(metaAt(5), 0, content, true));
     const reads = Array.from({ length: 100 }, (_, at) =>
@@ -139,7 +139,7 @@ export const ownSnapshotRules: readonly StoreRule[] = [
     await Promise.all(reads);
   }),
 
-  storeRule('compacting keeps the entries beyond', async (trial) => {
+  storeRule('compaction keeps the entries after the snapshot', async (trial) => {
     await trial.write({ entries: commands(1, 20) });
     await trial.save(metaAt(10), text('up to the tenth'));
     trial.compact(4);
@@ -176,7 +176,7 @@ export const ownSnapshotRules: readonly StoreRule[] = [
     await assertBeyond(trial, 3);
   }),
 
-  storeRule('a long log that is saved and compacted all along keeps its end', async (trial) => {
+  storeRule('repeated snapshots and compactions keep the tail of a long log', async (trial) => {
     for (let end = 50; end <= 1000; end += 50) {
       const writes = commands(end - 49, end).map((entry) => trial.queue({ entries: [entry] }));
       await Promise.all(writes);

@@ -26,7 +26,7 @@ const stepsPerWalk = 250;
 class Walk {
   readonly #trial: Trial;
   readonly #chance: (limit: number) => number;
-  /** What was handed to the store: the end of the log, and the last index that is committed. */
+  /** The last log index and the commit index, according to the writes submitted so far. */
   #lastIndex = 0;
   #committedIndex = 0;
   #term = 1;
@@ -144,7 +144,10 @@ class Walk {
       part !== null &&
       Buffer.compare(part.data, snapshot.data.subarray(offset, end)) === 0 &&
       part.isLast === (end === length);
-    assertThat(isRight, () => `${maxBytes} bytes from ${offset} on of ${length} were not read`);
+    assertThat(
+      isRight,
+      () => `wrong result for a read of ${maxBytes} bytes at offset ${offset} of ${length}`,
+    );
   }
 
   async #settle(): Promise<void> {
@@ -165,7 +168,7 @@ class Walk {
 }
 
 export const randomWalkRules: readonly StoreRule[] = [1, 2, 3, 4, 5].map((seed) =>
-  storeRule(`random walk ${seed}: each load brings what was reported`, (trial) =>
+  storeRule(`random walk ${seed}: each load returns all acknowledged writes`, (trial) =>
     new Walk(trial, seed).run(),
   ),
 );

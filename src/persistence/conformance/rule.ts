@@ -1,14 +1,14 @@
 import { isError } from '../../common/realm.ts';
 import { type StoreHarness, Trial } from './trial.ts';
 
-/** A rule of the contract of stores, in a form that any test runner can run. */
+/** One conformance test for a `LogStore`, in a form that any test runner can run. */
 export interface StoreRule<Harness extends StoreHarness = StoreHarness> {
-  /** The rule in a sentence. */
+  /** The name of the test: the rule that it checks. */
   readonly rule: string;
   /**
    * Tests a store of this harness, and destroys the harness at the end. Rejects when the store
    * breaks the rule, with an Error that names the rule, what was expected and what was found. If
-   * the store never reports a write, this never settles.
+   * the store never acknowledges a write, this never settles.
    */
   run(harness: Harness): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** Entries and snapshots as readable text. Equal texts mean equal values. */
+/** Formats entries and snapshots for comparison and error messages. Equal strings mean equal values. */
 
 import type { Entry, Membership, SnapshotMeta } from '../../raft/index.ts';
 

@@ -1,4 +1,4 @@
-/** Rules for stores that also save and read snapshots in parts. Other stores always pass. */
+/** Conformance tests for the optional streaming snapshot methods. Stores without them always pass. */
 
 import type { LogIndex, SnapshotMeta } from '../../raft/index.ts';
 import type { LogStore, OpenSnapshot, StoredLog } from '../log-store.ts';
@@ -45,7 +45,7 @@ function save(
 }
 
 export const snapshotPartsRules: readonly StoreRule[] = [
-  storeRule('loaded without the data of its snapshot, a store holds the same', async (trial) => {
+  storeRule('loadLog returns the same state as load, without the snapshot data', async (trial) => {
     await trial.write({ hardState: hardState(2), entries: commands(1, 10) });
     await trial.save(metaAt(4), bytes(200_000));
     const whole = await trial.reopen('close');
@@ -57,10 +57,10 @@ export const snapshotPartsRules: readonly StoreRule[] = [
     const found = shownLog(log);
     assertThat(found === expected, () => `expected ${expected}\nfound ${found}`);
     await assertData(await open(store, 4), bytes(200_000));
-    assertThat((await open(store, 3)) === null, () => 'a snapshot was opened that is not there');
+    assertThat((await open(store, 3)) === null, () => 'a nonexistent snapshot was opened');
   }),
 
-  storeRule('an open snapshot can be read when a newer one has taken its place', async (trial) => {
+  storeRule('an open snapshot stays readable after a newer one replaces it', async (trial) => {
     const { store } = trial;
     if (store.openSnapshot === undefined) return;
     await trial.write({ entries: commands(1, 10) });
@@ -77,7 +77,7 @@ export const snapshotPartsRules: readonly StoreRule[] = [
     await assertData(await open(store, 20), text('newest'));
   }),
 
-  storeRule('a snapshot that is saved in parts is all of them, or none', async (trial) => {
+  storeRule('saveSnapshotParts saves either all parts or none', async (trial) => {
     const { store } = trial;
     if (store.saveSnapshotParts === undefined) return;
     await trial.write({ entries: commands(1, 10) });
@@ -87,10 +87,10 @@ export const snapshotPartsRules: readonly StoreRule[] = [
     await trial.assertRead([4, 0, all], text('in three parts'));
     const breakingOff = function* (): Iterable<Uint8Array> {
       yield text('a beginning');
-      throw new Error('this is no part');
+      throw new Error('injected failure while producing a part');
     };
     const reason = await save(store, metaAt(8), breakingOff());
-    assertThat(reason !== null, () => 'parts that break off were saved');
+    assertThat(reason !== null, () => 'a snapshot was saved although producing a part failed');
     await trial.assertRead([8, 0, all], null);
     await trial.assertRead([4, 0, all], text('in three parts'));
     await trial.write({ entries: commands(11, 12) });

@@ -1,4 +1,4 @@
-/** Rules for snapshots that are received in parts from another node. */
+/** Conformance tests for snapshots that are received in chunks from another node. */
 
 import { type StoreRule, storeRule } from './rule.ts';
 import {
@@ -32,7 +32,7 @@ async function receive(trial: Trial, index: number, content: Uint8Array, size = 
 }
 
 export const receivedSnapshotRules: readonly StoreRule[] = [
-  storeRule('a received snapshot takes the place of all entries', async (trial) => {
+  storeRule('a received snapshot replaces all entries', async (trial) => {
     await trial.write({ entries: commands(1, 9) });
     await receive(trial, 5, text('up to the fifth'));
     await trial.reopen();
@@ -45,7 +45,7 @@ export const receivedSnapshotRules: readonly StoreRule[] = [
     await trial.reopen('close');
   }),
 
-  storeRule('a received snapshot takes the place of older ones', async (trial) => {
+  storeRule('a received snapshot replaces older snapshots', async (trial) => {
     await receive(trial, 5, text('the first, and the longer one of both'), 10);
     await receive(trial, 6, text('the second'), 3);
     await trial.reopen();
@@ -53,7 +53,7 @@ export const receivedSnapshotRules: readonly StoreRule[] = [
     await trial.assertRead([5, 0, all], null);
   }),
 
-  storeRule('nothing is seen of a snapshot before its last part', async (trial) => {
+  storeRule('a received snapshot is invisible until its last chunk is written', async (trial) => {
     await trial.write({ hardState: hardState(1), entries: commands(1, 3) });
     const snapshot = metaAt(9);
     await trial.write(chunk(snapshot, 0, text('hello '), false));
@@ -66,7 +66,7 @@ export const receivedSnapshotRules: readonly StoreRule[] = [
   }),
 
   storeRule(
-    'offset 0 starts a new snapshot: the parts of an abandoned snapshot are gone',
+    'a chunk at offset 0 starts a new snapshot and discards an incomplete one',
     async (trial) => {
       await trial.write(chunk(metaAt(7), 0, text('of another snapshot, '), false));
       await trial.write(chunk(metaAt(7), 21, text('and more of it'), false));
@@ -83,7 +83,7 @@ export const receivedSnapshotRules: readonly StoreRule[] = [
   ),
 
   storeRule(
-    'parts of a snapshot and entries share writes, in the order of the parts',
+    'a write with both a snapshot chunk and entries applies them in order',
     async (trial) => {
       await trial.write({ entries: commands(1, 6) });
       await trial.write({
@@ -103,7 +103,7 @@ export const receivedSnapshotRules: readonly StoreRule[] = [
     },
   ),
 
-  storeRule('snapshots and entries that wait together keep their places', async (trial) => {
+  storeRule('queued snapshot chunks and entries are written in submission order', async (trial) => {
     const writes: Promise<void>[] = [];
     for (let round = 0; round < 10; round++) {
       const end = 10 * round + 10;
@@ -115,26 +115,23 @@ export const receivedSnapshotRules: readonly StoreRule[] = [
     await trial.reopen();
   }),
 
-  storeRule(
-    'a received snapshot that waited in a crash is there or not, as a whole',
-    async (trial) => {
-      for (let round = 1; round <= 10; round++) {
-        const last = trial.reported.lastIndex;
-        const end = last + 5;
-        trial.queue({ hardState: hardState(round), entries: commands(last + 1, last + 3) });
-        trial.queue(chunk(metaAt(end), 0, text(`the first part of ${round}, `), false));
-        trial.queue({
-          ...chunk(metaAt(end), `the first part of ${round}, `.length, text('the last'), true),
-          entries: commands(end + 1, end + 2),
-        });
-        await Promise.resolve();
-        await trial.reopen();
-        await receive(trial, trial.reported.lastIndex + 1, text(`all of ${round}`));
-      }
-    },
-  ),
+  storeRule('installing a received snapshot is atomic across a crash', async (trial) => {
+    for (let round = 1; round <= 10; round++) {
+      const last = trial.reported.lastIndex;
+      const end = last + 5;
+      trial.queue({ hardState: hardState(round), entries: commands(last + 1, last + 3) });
+      trial.queue(chunk(metaAt(end), 0, text(`the first part of ${round}, `), false));
+      trial.queue({
+        ...chunk(metaAt(end), `the first part of ${round}, `.length, text('the last'), true),
+        entries: commands(end + 1, end + 2),
+      });
+      await Promise.resolve();
+      await trial.reopen();
+      await receive(trial, trial.reported.lastIndex + 1, text(`all of ${round}`));
+    }
+  }),
 
-  storeRule('indices up to 2 ** 53 - 1 come back', async (trial) => {
+  storeRule('indices up to 2 ** 53 - 1 survive a restart', async (trial) => {
     for (const exponent of [16, 31, 32, 33, 48, 52]) {
       await receive(trial, 2 ** exponent - 2, text(`${exponent}`));
       await trial.write({ entries: commands(2 ** exponent - 1, 2 ** exponent + 1) });
@@ -147,7 +144,7 @@ export const receivedSnapshotRules: readonly StoreRule[] = [
     await trial.reopen();
   }),
 
-  storeRule('a snapshot comes back with its membership', async (trial) => {
+  storeRule("a snapshot's membership survives a restart", async (trial) => {
     const joint = membership(['n1', 'n2', 'n3'], ['n1', 'n4'], oddNames);
     const meta = metaAt(9, 4, joint);
     const later = { ...meta, membership: { ...meta.membership, index: meta.index } };
@@ -159,7 +156,7 @@ export const receivedSnapshotRules: readonly StoreRule[] = [
     await trial.reopen();
   }),
 
-  storeRule('an empty snapshot is a snapshot', async (trial) => {
+  storeRule('an empty snapshot can be stored and read', async (trial) => {
     const empty = new Uint8Array(0);
     await trial.write(chunk(metaAt(3), 0, empty, true));
     await trial.assertRead([3, 0, 10], empty);
@@ -174,7 +171,7 @@ export const receivedSnapshotRules: readonly StoreRule[] = [
     await trial.assertRead([6, 0, all], empty);
   }),
 
-  storeRule('a snapshot of several megabytes comes back', async (trial) => {
+  storeRule('a snapshot of several megabytes survives a restart', async (trial) => {
     const content = bytes(5 * 2 ** 20 + 1);
     await receive(trial, 3, content, 2 ** 20);
     await trial.reopen();
@@ -188,7 +185,7 @@ export const receivedSnapshotRules: readonly StoreRule[] = [
     await trial.reopen();
   }),
 
-  storeRule('bytes may be a view of a part of a larger buffer', async (trial) => {
+  storeRule('snapshot data may be a view into a larger buffer', async (trial) => {
     const whole = bytes(1000);
     const before = whole.slice();
     await trial.write(chunk(metaAt(3), 0, whole.subarray(10, 20), false));
@@ -197,6 +194,6 @@ export const receivedSnapshotRules: readonly StoreRule[] = [
     await trial.write({ entries: [command(4)] });
     await trial.save(metaAt(4), whole.subarray(500, 900));
     await trial.reopen();
-    assertThat(Buffer.compare(whole, before) === 0, () => 'the bytes handed in were changed');
+    assertThat(Buffer.compare(whole, before) === 0, () => 'the store modified the input bytes');
   }),
 ];

@@ -1,6 +1,6 @@
 /**
- * A store under test, through several restarts. It records what the store was given and what it has
- * reported, and checks each load against that.
+ * Drives a store under test through several restarts. It records submitted and acknowledged writes, and checks each
+ * load against them.
  */
 
 import type { LogIndex, SnapshotMeta } from '../../raft/index.ts';
@@ -9,15 +9,14 @@ import type { StoredContents } from '../stored-contents.ts';
 import { Ledger } from './ledger.ts';
 import { firstDifference } from './shown.ts';
 
-/** Gives the rules stores on one medium: a directory, a bucket, an object. */
+/** Opens stores for the conformance tests, all on one storage medium, such as a directory, bucket or object. */
 export interface StoreHarness {
   /** Opens a store on the medium, which is empty at first. Only one store is open at a time. */
   open(): Promise<LogStore<string>>;
   /** Closes the open store normally. No write is in progress. */
   close(): Promise<void>;
   /**
-   * Ends the open store at once, like a crash of its process or a power failure. Writes that it has
-   * not reported may be lost.
+   * Stops the open store abruptly, like a process crash or a power failure. Unacknowledged writes may be lost.
    */
   crash(): Promise<void>;
   /** Closes the store if one is open, and removes the medium. */
@@ -38,7 +37,7 @@ export class Trial<Harness extends StoreHarness = StoreHarness> {
   readonly #ledger = new Ledger();
   #store: LogStore<string>;
   #life = 1;
-  /** A fault of the store that was found where no caller could be told. It is thrown later. */
+  /** A contract violation that was detected in a callback. It is thrown later. */
   #fault: string | null = null;
 
   private constructor(harness: Harness, store: LogStore<string>) {
@@ -67,8 +66,8 @@ export class Trial<Harness extends StoreHarness = StoreHarness> {
   }
 
   /**
-   * Ends the store and opens the next one. It must load everything that was reported. After a
-   * crash, it may also load the first part of the unreported writes.
+   * Closes or crashes the store, and reopens it. It must load all acknowledged writes. After a crash, it may also load
+   * a prefix of the unacknowledged ones.
    */
   async reopen(ending: Ending = 'crash'): Promise<StoredState<string>> {
     this.assertNoFault();
@@ -82,17 +81,16 @@ export class Trial<Harness extends StoreHarness = StoreHarness> {
     return state;
   }
 
-  /** Writes, and waits for the report. Parts that are left out do not change. */
+  /** Writes, and waits for the acknowledgement. Omitted fields are left unchanged. */
   async write(parts: Partial<StoreWrite<string>>): Promise<void> {
     await this.queue(parts);
     this.assertNoFault();
   }
 
   /**
-   * Hands a write to the store. The promise resolves when it is reported, and rejects when it
-   * fails.
+   * Submits a write to the store. The promise resolves when it is acknowledged, and rejects when it fails.
    *
-   * @param onReported called synchronously by the report
+   * @param onAcknowledged called synchronously from the store's callback
    */
   queue(parts: Partial<StoreWrite<string>>, onReported: () => void = () => {}): Promise<void> {
     const write = { ...nothing, ...parts };
@@ -102,14 +100,14 @@ export class Trial<Harness extends StoreHarness = StoreHarness> {
       (done) => this.#store.write(write, done),
       () => {
         if (!this.#ledger.report(pending)) {
-          this.#fault ??= 'a write was reported before one that was handed in before it';
+          this.#fault ??= 'writes were acknowledged out of order';
         }
         onReported();
       },
     );
   }
 
-  /** Saves a snapshot of this node, and waits for the report. */
+  /** Saves a local snapshot, and waits for the acknowledgement. */
   async save(meta: SnapshotMeta, data: Uint8Array): Promise<void> {
     await this.queueSave(meta, data);
     this.assertNoFault();
@@ -133,10 +131,10 @@ export class Trial<Harness extends StoreHarness = StoreHarness> {
     let reports = 0;
     const outcome = new Promise<void>((resolve, reject) => {
       start((failure) => {
-        // Reports from a store that has crashed do not count.
+        // Ignore callbacks from a store that has crashed.
         if (life !== this.#life) return;
         reports++;
-        if (reports > 1) this.#fault ??= `${what} was reported twice`;
+        if (reports > 1) this.#fault ??= `${what} was acknowledged twice`;
         else if (failure !== null) reject(new Error(`${what} failed: ${failure.message}`));
         else {
           onReported();
@@ -164,7 +162,7 @@ export class Trial<Harness extends StoreHarness = StoreHarness> {
     expected: Uint8Array | null,
     isLast = true,
   ): Promise<void> {
-    const what = `${maxBytes} bytes from ${offset} on of the snapshot at ${index}`;
+    const what = `${maxBytes} bytes at offset ${offset} of the snapshot at ${index}`;
     const part = await this.read(index, offset, maxBytes);
     if (part === null || expected === null) {
       assertThat(part === expected, () => `${what}: ${part === null ? 'null' : 'a part'} was read`);

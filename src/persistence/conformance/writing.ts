@@ -1,4 +1,4 @@
-/** Rules for writes: term and vote, entries, truncations, and their order. */
+/** Conformance tests for writes: term and vote, entries, truncations, and their order. */
 
 import { type StoreRule, storeRule } from './rule.ts';
 import {
@@ -17,11 +17,11 @@ import { assertThat, type Ending } from './trial.ts';
 const endings: readonly Ending[] = ['crash', 'close'];
 
 export const writingRules: readonly StoreRule[] = [
-  storeRule('an empty store loads the initial state, also the second time', async (trial) => {
+  storeRule('an empty store loads the initial state, also after reopening', async (trial) => {
     for (const ending of endings) await trial.reopen(ending);
   }),
 
-  storeRule('the last term and vote that were written come back', async (trial) => {
+  storeRule('the latest term and vote survive a restart', async (trial) => {
     await trial.write({ hardState: hardState(1) });
     await trial.reopen();
     await trial.write({ hardState: hardState(1, 'n1') });
@@ -31,21 +31,21 @@ export const writingRules: readonly StoreRule[] = [
     for (const ending of endings) await trial.reopen(ending);
   }),
 
-  storeRule('a vote for a node with an odd name comes back', async (trial) => {
+  storeRule('a vote for a node with an unusual ID survives a restart', async (trial) => {
     for (const [position, name] of oddNames.entries()) {
       await trial.write({ hardState: hardState(position + 1, name) });
       await trial.reopen();
     }
   }),
 
-  storeRule('what a write does not name stays as it is', async (trial) => {
+  storeRule('a write leaves the fields that it omits unchanged', async (trial) => {
     await trial.write({ hardState: hardState(2, 'n2'), entries: commands(1, 3) });
     await trial.write({ entries: [command(4)] });
     await trial.write({ hardState: hardState(3, 'n3') });
     await trial.reopen();
   }),
 
-  storeRule('entries of all kinds come back as they were', async (trial) => {
+  storeRule('entries of every kind survive a restart unchanged', async (trial) => {
     await trial.write({
       entries: [
         noop(1),
@@ -61,7 +61,7 @@ export const writingRules: readonly StoreRule[] = [
     for (const ending of endings) await trial.reopen(ending);
   }),
 
-  storeRule('commands come back as they were: empty, large, in any script', async (trial) => {
+  storeRule('empty, large and non-ASCII commands survive a restart unchanged', async (trial) => {
     const texts = ['', '\u0000', '{"json":[1]}\n', 'žluťoučký kůň 馬 🐎', 'x'.repeat(65_537)];
     await trial.write({ entries: texts.map((content, at) => command(at + 1, 1, content)) });
     await trial.reopen();
@@ -71,7 +71,7 @@ export const writingRules: readonly StoreRule[] = [
     await trial.reopen();
   }),
 
-  storeRule('terms up to 2 ** 53 - 1 come back', async (trial) => {
+  storeRule('terms up to 2 ** 53 - 1 survive a restart', async (trial) => {
     for (const exponent of [8, 16, 31, 32, 33, 48, 52]) {
       const term = 2 ** exponent - 1;
       const index = trial.reported.lastIndex + 1;
@@ -86,19 +86,19 @@ export const writingRules: readonly StoreRule[] = [
     await trial.reopen();
   }),
 
-  storeRule('a write is there after a crash as soon as it is reported', async (trial) => {
+  storeRule('an acknowledged write survives an immediate crash', async (trial) => {
     for (let index = 1; index <= 12; index++) {
       await trial.write({ hardState: hardState(index), entries: [command(index, index)] });
       await trial.reopen();
     }
   }),
 
-  storeRule('loading changes nothing', async (trial) => {
+  storeRule('loading does not change the stored state', async (trial) => {
     await trial.write({ hardState: hardState(1, 'n1'), entries: commands(1, 5) });
     for (const ending of [...endings, ...endings]) await trial.reopen(ending);
   }),
 
-  storeRule('writes that wait together are reported once each, in their order', async (trial) => {
+  storeRule('queued writes are acknowledged once each, in order', async (trial) => {
     const reports: number[] = [];
     const writes = Array.from({ length: 300 }, async (_, position) => {
       const index = position + 1;
@@ -110,24 +110,27 @@ export const writingRules: readonly StoreRule[] = [
     });
     await Promise.all(writes);
     assertThat(reports.length === 300 && reports.every((report, at) => report === at + 1), () =>
-      ['expected the reports 1 to 300 in this order, found', ...reports].join(' '),
+      ['expected acknowledgements 1 to 300 in this order, found', ...reports].join(' '),
     );
     await trial.reopen();
   }),
 
-  storeRule('a write from within a report comes after those that wait', async (trial) => {
-    const nested: Promise<void>[] = [];
-    const waiting = Array.from({ length: 20 }, (_, at) =>
-      trial.queue({ hardState: hardState(at + 1), entries: [] }, () => {
-        nested.push(trial.queue({ hardState: hardState(at + 1, 'from within') }));
-      }),
-    );
-    await Promise.all(waiting);
-    await Promise.all(nested);
-    await trial.reopen();
-  }),
+  storeRule(
+    'a write issued from a completion callback is ordered after queued writes',
+    async (trial) => {
+      const nested: Promise<void>[] = [];
+      const waiting = Array.from({ length: 20 }, (_, at) =>
+        trial.queue({ hardState: hardState(at + 1), entries: [] }, () => {
+          nested.push(trial.queue({ hardState: hardState(at + 1, 'from within') }));
+        }),
+      );
+      await Promise.all(waiting);
+      await Promise.all(nested);
+      await trial.reopen();
+    },
+  ),
 
-  storeRule('a write with nothing in it waits for those before it', async (trial) => {
+  storeRule('an empty write acts as a barrier for earlier writes', async (trial) => {
     await trial.write({});
     const before = trial.queue({ entries: commands(1, 200) });
     await trial.write({});
@@ -135,7 +138,7 @@ export const writingRules: readonly StoreRule[] = [
     await before;
   }),
 
-  storeRule('what waited in a crash is lost from some part of some write on', async (trial) => {
+  storeRule('a crash loses only a suffix of the unacknowledged writes', async (trial) => {
     await trial.write({ entries: commands(1, 2) });
     for (let round = 1; round <= 10; round++) {
       const from = trial.reported.lastIndex - 1;
@@ -151,7 +154,7 @@ export const writingRules: readonly StoreRule[] = [
     }
   }),
 
-  storeRule('a truncated entry does not come back', async (trial) => {
+  storeRule('a truncated entry does not reappear after a restart', async (trial) => {
     await trial.write({ entries: commands(1, 4) });
     await trial.write({ entries: commands(5, 8) });
     await trial.write({ entries: [command(9)] });
@@ -169,18 +172,15 @@ export const writingRules: readonly StoreRule[] = [
     await trial.reopen();
   }),
 
-  storeRule(
-    'entries are truncated before others are appended, at the same index',
-    async (trial) => {
-      await trial.write({ entries: commands(1, 3) });
-      await trial.write({ ...truncate(3), entries: commands(3, 5, 2) });
-      await trial.write({ ...truncate(4), entries: commands(4, 4, 3) });
-      await trial.write({ ...truncate(1), entries: commands(1, 6, 4) });
-      await trial.reopen();
-    },
-  ),
+  storeRule('a write applies its truncation before it appends at the same index', async (trial) => {
+    await trial.write({ entries: commands(1, 3) });
+    await trial.write({ ...truncate(3), entries: commands(3, 5, 2) });
+    await trial.write({ ...truncate(4), entries: commands(4, 4, 3) });
+    await trial.write({ ...truncate(1), entries: commands(1, 6, 4) });
+    await trial.reopen();
+  }),
 
-  storeRule('truncations that wait together with appends keep their places', async (trial) => {
+  storeRule('queued truncations and appends are applied in submission order', async (trial) => {
     const writes = [trial.queue({ entries: commands(1, 30) })];
     for (let term = 2; term <= 15; term++) {
       const from = 31 - 2 * term;
@@ -191,7 +191,7 @@ export const writingRules: readonly StoreRule[] = [
     await trial.reopen();
   }),
 
-  storeRule('what is handed in is not changed', async (trial) => {
+  storeRule('a write does not modify its arguments', async (trial) => {
     const handedIn = {
       hardState: hardState(2, 'n2'),
       ...truncate(2),

@@ -17,7 +17,7 @@ export type StoreEvent =
 
 export function encodeEvent(event: StoreEvent): string {
   return JSON.stringify(event, function (key, value) {
-    // A Buffer has become something else by now: look at what it was.
+    // `toJSON` has already converted a Buffer, so inspect the original value.
     const original: unknown = this[key];
     if (!(original instanceof Uint8Array)) return value;
     return { base64: Buffer.from(original).toString('base64') };
@@ -31,14 +31,14 @@ export function decodeEvent(line: string): StoreEvent {
 }
 
 export interface Account {
-  /** The first thing that the process did and must not do. */
+  /** The first contract violation of the process. */
   readonly fault: string | null;
   /** Why a write failed, if one did. */
   readonly failure: string | null;
   readonly reports: number;
 }
 
-/** Enters what a process has said into the ledger. */
+/** Records the events that a process has printed in the expected writes. */
 export function enter(ledger: Ledger, lines: readonly string[]): Account {
   const writes = new Map<number, Pending>();
   const saves = new Map<number, ReturnType<Ledger['handInSnapshot']>>();

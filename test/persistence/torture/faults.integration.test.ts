@@ -1,7 +1,6 @@
 /**
- * System calls of a real process fail, do a part of their work, report false success, or are its
- * last. After each, its directory must have all data that it has reported as durable. After a
- * failure it must not have reported any more data.
+ * Injects faults into the system calls of a real process: errors, partial work, false success and kills. After each,
+ * the directory must contain all acknowledged data. After a failure, no further write may be acknowledged.
  *
  * `make torture` tries every call of a run; this test tries some.
  */
@@ -34,7 +33,7 @@ function countOf(call: string, calls: readonly string[]): number {
   return calls.filter((line) => isMeant(line.split(' ')[0] ?? '')).length;
 }
 
-/** The numbers of the calls of one kind that are tried, of all that there are in a run. */
+/** Selects which occurrences of a system call in a run get the fault. */
 async function numbersOf(call: string, step: number, seed: number): Promise<number[]> {
   const calls = undisturbed.get(seed) ?? callsOf(seed);
   undisturbed.set(seed, calls);
@@ -44,7 +43,7 @@ async function numbersOf(call: string, step: number, seed: number): Promise<numb
   return isTorture ? all : all.filter((number) => number % step === Math.floor(step / 2));
 }
 
-/** Runs the ordeal at each of these calls, two at a time. */
+/** Injects the fault at each of these calls, two runs at a time. */
 async function eachCall(
   call: string,
   action: string,
@@ -57,7 +56,7 @@ async function eachCall(
       for (let number = numbers.shift(); number !== undefined; number = numbers.shift()) {
         const fault = `${call} ${number} ${action}`;
         const outcome = await ordeal(path, fault, seed);
-        // How much goes into one sync depends on time: there may be fewer calls than before.
+        // Batching depends on timing, so there may be fewer calls than in the reference run.
         const isReached = outcome.ended.status !== 0 || countOf(call, outcome.calls) >= number;
         if (!isReached) continue;
         judge(outcome, `seed ${seed}, ${fault}, ${outcome.calls.at(-1)}`);
@@ -67,7 +66,7 @@ async function eachCall(
   }
 }
 
-/** What was reported is there, and nothing was reported after a failure. */
+/** Asserts that all acknowledged writes survived, and that none was acknowledged after a failure. */
 function assertKept({ account, aftermath }: Ordeal, what: string): void {
   assert.equal(account.fault, null, what);
   if (aftermath.kind === 'refused') assert.fail(`${what}: ${aftermath.refusal.message}`);
@@ -79,7 +78,7 @@ const reports = (outcome: Ordeal): string => `${outcome.ended.stderr} ${outcome.
 for (const action of ['kill', 'torn', 'after']) {
   // A torn write is the hardest of the three.
   const register = deepUnless(action === 'torn');
-  register(`killed at a system call (${action}): what was reported is there`, { skip }, () =>
+  register(`acknowledged writes survive a kill at a system call (${action})`, { skip }, () =>
     eachCall('any', action, 31, (outcome, what) => {
       assert.equal(outcome.ended.signal, 'SIGKILL', what);
       assertKept(outcome, what);
@@ -100,7 +99,7 @@ for (const [call, action, step] of [
 ] as const) {
   const isUsual = call === 'sync' || action === 'ENOSPC';
   deepUnless(isUsual)(
-    `${call} fails once with ${action}: nothing is reported after that`,
+    `FileStore loses no acknowledged write when ${call} fails once with ${action}`,
     { skip },
     () =>
       eachCall(call, action, step, (outcome, what) => {
@@ -110,7 +109,7 @@ for (const [call, action, step] of [
   );
 }
 
-test('a sync of the log that fails is the end, though the next would succeed', { skip }, () =>
+test('a failed fsync of the log stops the store, even if the next would succeed', { skip }, () =>
   eachCall('fdatasync', 'EIO', 9, ({ ended, account }, what) => {
     assert.equal(ended.status, 3, what);
     assert.match(account.failure ?? '', /EIO/, what);
@@ -118,7 +117,7 @@ test('a sync of the log that fails is the end, though the next would succeed', {
 );
 
 for (const action of ['short', 'EINTR']) {
-  test(`writes that end with ${action} go on where they were`, { skip }, () =>
+  test(`FileStore resumes an interrupted write (${action})`, { skip }, () =>
     eachCall('write', action, 19, (outcome, what) => {
       assert.equal(outcome.ended.status, 0, `${what}: ${reports(outcome)}`);
       assertKept(outcome, what);
@@ -126,7 +125,7 @@ for (const action of ['short', 'EINTR']) {
   );
 }
 
-test('all writes and reads are cut short, to the last byte', { skip }, async () => {
+test('FileStore works when every read or write is short', { skip }, async () => {
   for (const call of ['write', 'read']) {
     const outcome = await ordeal(path, `${call} 1+ short`);
     assert.equal(outcome.ended.status, 0, reports(outcome));
@@ -134,7 +133,7 @@ test('all writes and reads are cut short, to the last byte', { skip }, async () 
   }
 });
 
-test('a sync that lies loses nothing when only the process ends', { skip }, async () => {
+test('a skipped fsync loses no data if only the process exits', { skip }, async () => {
   const outcome = await ordeal(path, 'sync 1+ lost');
   assert.equal(outcome.ended.status, 0, reports(outcome));
   assertKept(outcome, 'lies');
@@ -147,7 +146,9 @@ test('a full disk stops the process with a clear message', { skip }, async () =>
   assertKept(outcome, 'full');
 });
 
-test('a write that the disk has lost is noticed, or it was the last', { skip }, async () => {
+test('a write that the disk silently dropped is detected, unless it was the last', {
+  skip,
+}, async () => {
   let refusals = 0;
   await eachCall('write', 'lost', 7, ({ ended, account, aftermath, calls }, what) => {
     assert.equal(account.fault, null, what);

@@ -37,13 +37,13 @@ export interface Ordeal {
   readonly account: Account;
   /** The system calls on the directory, in their order. */
   readonly calls: readonly string[];
-  /** Of the store that was opened after it. */
+  /** The result of reopening the store afterwards. */
   readonly aftermath:
     | { readonly kind: 'opened'; readonly fault: string | null; readonly isBeginning: boolean }
     | { readonly kind: 'refused'; readonly refusal: StoreRefusal };
 }
 
-/** The process writes under a fault; then its directory is opened without one, and judged. */
+/** Runs the writer with an injected fault, then reopens its directory without faults and checks it. */
 export async function ordeal(library: string, fault: string, seed = 1): Promise<Ordeal> {
   const folder = scratchFolder();
   const directory = join(folder, 'data');
@@ -112,7 +112,7 @@ async function lifeIn<Result>(
   }
 }
 
-/** Whether the state is what a beginning of the writes leads to, whatever was reported of them. */
+/** Whether the state results from some prefix of the writes, acknowledged or not. */
 function isBeginning(lines: readonly string[], loaded: StoredState<string>): boolean {
   const ledger = new Ledger();
   for (const event of lines.map(decodeEvent)) {

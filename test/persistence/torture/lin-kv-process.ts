@@ -85,7 +85,7 @@ export class LinKvProcess {
     return true;
   }
 
-  /** The first thing that is wrong with what the node has; null when nothing is. */
+  /** Checks the node's data. Returns the first problem, or null. */
   async faultOf(keys: readonly number[]): Promise<string | null> {
     for (const key of keys) {
       const reply = await this.request('read', { key });

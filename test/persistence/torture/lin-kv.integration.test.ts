@@ -1,6 +1,6 @@
 /**
- * A lin-kv node that keeps its data in a directory is killed, and its system calls fail; what it has
- * acknowledged must be there in its next life. `make torture` does it for minutes.
+ * Kills a lin-kv node with a data directory, and makes its system calls fail. Acknowledged writes must survive the
+ * restart. `make torture` runs this for minutes.
  */
 
 import assert from 'node:assert/strict';
@@ -64,13 +64,13 @@ function load(node: LinKvProcess): { stop(): Promise<void>; readonly ended: Prom
   };
 }
 
-test('killed at random moments under load: what was acknowledged is there', async () => {
+test('lin-kv keeps acknowledged writes when it is killed at random under load', async () => {
   const random = createRandom(Number(process.env['TORTURE_SEED'] ?? 1));
   const client = new KeyValueClient();
   const directory = newDirectory();
   const endMs = performance.now() + 1000 * Math.max(2, tortureSeconds);
   let lives = 0;
-  // On a slow machine it takes longer until there is something to judge.
+  // A slow machine needs longer to acknowledge enough writes to check.
   while (performance.now() < endMs || lives < 3 || client.acknowledgements < 100) {
     const node = await started(directory, client);
     assert.equal(await node.faultOf(keys), null, `after ${lives} lives`);
@@ -93,7 +93,7 @@ for (let number = 2; tortureSeconds > 0 && number < 80; number += 3) {
   faults.push(`any ${number} torn`, `any ${number} after`, `write ${number}+ ENOSPC`);
 }
 
-test('system calls fail: what was acknowledged is there', { skip }, async () => {
+test('lin-kv keeps acknowledged writes when system calls fail', { skip }, async () => {
   for (const fault of faults) {
     const client = new KeyValueClient();
     const directory = newDirectory();
@@ -102,7 +102,7 @@ test('system calls fail: what was acknowledged is there', { skip }, async () => 
     nodes.push(failing);
     const reply = await failing.init();
     const { stop, ended } = load(failing);
-    // Others may befall what can be tried again: the next segment, or a snapshot.
+    // Other faults may hit an operation that can be retried: preparing the next segment, or saving a snapshot.
     const isTheEnd = /^fdatasync|\+/.test(fault);
     await (isTheEnd ? ended : Promise.race([sleep(250), ended]));
     if (isTheEnd && reply?.type === 'init_ok') {
@@ -119,7 +119,7 @@ test('system calls fail: what was acknowledged is there', { skip }, async () => 
   }
 });
 
-test('two processes on one directory: the second is told of the first', async () => {
+test('a second lin-kv process on the same directory fails with an error that names the first', async () => {
   const client = new KeyValueClient();
   const directory = newDirectory();
   const first = await started(directory, client);
@@ -135,7 +135,7 @@ test('two processes on one directory: the second is told of the first', async ()
   assert.equal(await third.faultOf(keys), null);
 });
 
-test('a data directory that is a file is refused in words', async () => {
+test('lin-kv reports a clear error if its data directory is a file', async () => {
   const file = newDirectory();
   writeFileSync(file, 'this is a file');
   const node = new LinKvProcess(file, new KeyValueClient());
@@ -157,7 +157,7 @@ async function mount(options: string): Promise<{ path: string } | { reason: stri
   return { path };
 }
 
-test('a file system that fills up stops the node, and it goes on when there is room', async (t) => {
+test('a full file system stops lin-kv, which recovers once space is freed', async (t) => {
   const small = await mount('size=20m');
   if ('reason' in small) return t.skip(small.reason);
   const client = new KeyValueClient();
@@ -177,7 +177,7 @@ test('a file system that fills up stops the node, and it goes on when there is r
   assert.equal(await next.write(1), true);
 });
 
-test('a directory that cannot be written to is refused in words', async (t) => {
+test('lin-kv reports a clear error if its data directory is not writable', async (t) => {
   const readOnly = await mount('size=1m,ro');
   if ('reason' in readOnly) return t.skip(readOnly.reason);
   const node = new LinKvProcess(readOnly.path, new KeyValueClient());

@@ -9,7 +9,7 @@
  *   FAULT_LOG        a file that gets a line for each call
  *
  * Actions: the name of an error; `short`: half of it is written; `none`: 0 bytes are; `lost`: it is
- * said to be done, and is not; `kill`: the process is killed instead; `torn`: half is written, then
+ * reported as done, but skipped; `kill`: the process is killed instead; `torn`: half is written, then
  * it is killed; `after`: it is killed when it is done.
  */
 
@@ -52,7 +52,7 @@ static int is_inside(const char *path) {
   return path[length] == '/' || path[length] == 0;
 }
 
-/* The action for this call, or NULL when it is to be done as always. */
+/* The action for this call, or NULL to run it normally. */
 static const char *action_for(const char *call, const char *path) {
   if (!is_inside(path)) return NULL;
   pthread_mutex_lock(&mutex);
@@ -104,7 +104,7 @@ static void die(void) {
   static __typeof__(name) *real; \
   if (real == NULL) real = dlsym(RTLD_NEXT, #name)
 
-/* Around a call that is done or not: what it is to return, once decided. */
+/* Wraps an all-or-nothing call, and decides its return value. */
 #define SIMPLE(due, call) \
   do { \
     if (is(due, "kill") || is(due, "torn")) die(); \

@@ -1,6 +1,6 @@
 /**
- * A process that writes to a store in a directory, and says on stdout what it hands in and what was
- * reported, a line of JSON each. What it writes is drawn from a seed.
+ * A process that writes seeded random data to a store. It prints each submitted and each acknowledged write to stdout,
+ * as one line of JSON.
  *
  *     node writing-node.js <directory> <seed> <rounds>
  *
@@ -108,10 +108,10 @@ for (let round = 0; round < Number(rounds) && !hasFailed; round++) {
     });
   }
 }
-// If the store has failed while it was saving a snapshot, the next write is told.
+// If the store failed while it was saving a snapshot, the next write reports the failure.
 if (!hasFailed) await write({});
 if (hasFailed) {
-  // What has failed has failed: nothing of this may be reported as durable.
+  // After a failure, none of these writes may be acknowledged.
   await Promise.all([write({}), write({ hardState: hardState(term + 1) })]);
   await write({ entries: [command(last + 1, term)] });
 }

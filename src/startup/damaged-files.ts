@@ -1,7 +1,7 @@
 /**
- * The files that a node has set aside in order to heal. Each healing has a folder, such as
- * `damaged/2-2026-03-01T120000Z`, with the layout of the original directory. The names of these folders also tell how
- * often the node has healed.
+ * The corrupt files that a node has quarantined for self-healing. Each healing gets a folder, such as
+ * `damaged/2-2026-03-01T120000Z`, with the layout of the original directory. The folder names also record how often the
+ * node has healed.
  */
 
 import { basename, dirname, join } from 'node:path';
@@ -12,12 +12,12 @@ import { type Folders, realFolders } from './folders.ts';
 /** The folder for damaged files, in each directory of a node. */
 export const damagedFolder = 'damaged';
 
-/** A disk that damages more copies than this in one day must be replaced. */
+/** The limit on self-healing per day. A disk that corrupts data more often must be replaced. */
 export const healingsPerDay = 3;
 
 const dayMs = 24 * 3600_000;
 
-/** The file that describes the damage. It is written last, so a folder without it is unfinished. */
+/** The file that describes the corruption. It is written last, so a folder without it is unfinished. */
 const noteFile = 'damage.txt';
 
 interface Healing {
@@ -42,7 +42,7 @@ export class DamagedFiles {
     this.#directories = [home, ...others];
   }
 
-  /** Oldest first. */
+  /** Lists past healings, oldest first. */
   async #healings(): Promise<Healing[]> {
     const healings: Healing[] = [];
     for (const name of await this.#folders.namesIn(join(this.#home, damagedFolder))) {
@@ -66,13 +66,13 @@ export class DamagedFiles {
   }
 
   /**
-   * Moves files out of the way, and leaves a cluster.json with which the node rejoins. Returns the new folder of the
+   * Quarantines files, and leaves a cluster.json with which the node rejoins. Returns the new folder of the
    * home directory. The caller must hold the lock of that directory.
    *
-   * After a crash, the next start finds that files are missing, and the next healing completes the same folder.
+   * After a crash, the next startup finds that files are missing, and the next healing completes the same folder.
    *
-   * @param paths of files or folders in the node's directories. store.json must be the first, because the rest of a
-   * log must never pass for a whole one
+   * @param paths files or folders in the node's directories. store.json must be the first, because the rest of a
+   * log must never be mistaken for a complete one
    */
   async setAside(paths: readonly string[], { damage, cluster }: Consent): Promise<string> {
     const last = (await this.#healings()).at(-1);
@@ -110,7 +110,7 @@ export class DamagedFiles {
     return hasDeleted;
   }
 
-  /** Does nothing if there is no such file. */
+  /** Moves a file into the quarantine folder, if the file exists. */
   async #moveAside(path: string, healing: string): Promise<void> {
     const [directory, file] = [dirname(path), basename(path)];
     if (!(await this.#folders.namesIn(directory)).includes(file)) return;

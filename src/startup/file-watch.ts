@@ -1,11 +1,12 @@
 /**
- * Looks after the files of a running node, for the library and the store. It knows two conditions:
+ * Monitors the files of a running node, for the library and the store. It tracks two conditions:
  *
- * - *Unreadable*: a read has failed. That ends when the file can be read again.
- * - *Damaged*: bytes were read, and are wrong. That ends when a later scrub finds all files intact. Until then, the
- *   node hands over leadership, and petitions if it can heal.
+ * - *Unreadable*: a read has failed. This clears when the file can be read again.
+ * - *Damaged*: a read has returned corrupt data. This clears when a later scrub finds all files intact. Until then, the
+ *   node transfers leadership away and, if it can heal itself, sends its peers a repair request.
  *
- * In both, the node votes and serves as far as it can, because checksums keep wrong data out.
+ * In both conditions, the node keeps voting and serving as far as it can, because checksums prevent the use of corrupt
+ * data.
  */
 
 import type { Consent, Guard } from '../identity/index.ts';
@@ -24,7 +25,7 @@ export interface FileWatchOptions
     Pick<Circumstances, 'isSupported' | 'mayRejoin'> {
   readonly diskOf: (folder: string) => Disk;
   readonly files: Pick<DamagedFiles, 'mayHeal' | 'deleteBut'>;
-  /** Called when the others consent. The callee must end the incarnation, so that its files can be set aside. */
+  /** Called when the peers approve the repair. It must stop the incarnation, so that its files can be quarantined. */
   readonly onConsent: (consent: Consent) => void;
   /** Called when the files of earlier healings have been deleted. */
   readonly onTidied?: () => void;
@@ -36,7 +37,7 @@ export interface Watched {
   readonly checks: readonly FileCheck[];
   /** Called after each check of the conditions, before the node reacts to them. */
   readonly onLook: () => void;
-  /** Damage that no checksum shows. */
+  /** Returns corruption that checksums cannot detect. */
   readonly otherDamage?: () => FileDamage | null;
 }
 
@@ -47,9 +48,9 @@ export class FileWatch {
   unreadable: ReadFailure | null = null;
   readonly #options: FileWatchOptions;
   #watched: Watched | null = null;
-  /** The first damage since the files were last intact. */
+  /** The first corruption since the files were last intact. */
   #found: FileDamage | null = null;
-  /** When damage was last seen; null if it never was. */
+  /** When corruption was last seen; null if it never was. */
   #foundMs: number | null = null;
   #mayHeal: boolean | null = null;
   #petitionedMs: number | null = null;
@@ -72,7 +73,7 @@ export class FileWatch {
     });
   }
 
-  /** Call it when all files are open. */
+  /** Starts monitoring. Call it once all files are open. */
   begin(watched: Watched): void {
     if (this.#isStopped) return;
     this.#watched = watched;
@@ -140,7 +141,10 @@ export class FileWatch {
     return { kind: this.#foundMs !== null && damageOf(cause) !== null ? 'start' : 'stop' };
   }
 
-  /** Tells the peers at once, because a check for their petition may end now. The node's own reactions can wait. */
+  /**
+   * Notifies the peers immediately, because a check for a peer's repair request may be about to complete. The node's
+   * own reaction is deferred.
+   */
   #tell(): void {
     const watched = this.#watched;
     if (watched === null) return;
@@ -163,7 +167,7 @@ export class FileWatch {
     const { damaged } = this;
     if (damaged === null) {
       if (guard.standing.kind !== 'admitted') return;
-      // After a failure, the next start tries again.
+      // After a failure, the next startup tries again.
       this.#tidying ??= files.deleteBut(1).then(
         (wereAny) => wereAny && onTidied?.(),
         () => {},

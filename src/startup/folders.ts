@@ -1,4 +1,4 @@
-/** The file system and the time of day that a healing uses. The simulator replaces them. */
+/** The file system and the time of day that self-healing uses. The simulator replaces them. */
 
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { timeOfDayMs } from '../common/time-of-day.ts';

@@ -1,16 +1,16 @@
 /**
- * The life cycle of a node, for the library and the store. An *incarnation* is a replica with all that it has opened.
+ * The life cycle of a node, for the library and the store. An *incarnation* is one run of a replica and its resources.
  *
  *     ┌─▶ start ─▶ run ─▶ stop
  *     │     └───────┤
  *     │             ├─ a read fails ─────────▶ wait until the file can be read ─┐
  *     │             ├─ the disk is full ─────▶ wait, with backoff ──────────────┤
- *     │             ├─ too damaged to run ───▶ petition ─ no consent ───────────┤
+ *     │             ├─ too damaged to run ───▶ request repair ─ not approved ───┤
  *     │             │                             ▼                             │
- *     │             └─ damaged, with consent ▶ set the files aside ─────────────┤
+ *     │             └─ repair is approved ───▶ quarantine the files ────────────┤
  *     └─────────────────────────────────────────────────────────────────────────┘
  *
- * A start without files rejoins: see identity/admission.ts. file-watch.ts looks after a node while it runs.
+ * A node that starts without files rejoins: see identity/admission.ts. file-monitor.ts monitors a running node.
  */
 
 import { systemCodeOf } from '../common/system-remedy.ts';
@@ -32,7 +32,7 @@ export type Step =
   | { readonly kind: 'setAside'; readonly consent: Consent }
   | { readonly kind: 'stop' };
 
-/** What is known of a node whose log cannot be loaded. The membership is in the log, so `voters` is a guess. */
+/** Describes a node whose log cannot be loaded. The membership is in the log, so `voters` is a guess. */
 export interface Petitioner extends Circumstances {
   /** The cluster's name on the network. */
   readonly name: string;
@@ -51,12 +51,12 @@ export interface LifeCycleOptions {
   /** Null for a node that cannot heal, because it has no directory. */
   readonly petitioner: () => Promise<Petitioner | null>;
   readonly setAside: (consent: Consent) => Promise<void>;
-  /** Called before a petition, and regularly during it. */
+  /** Called before a repair request, and periodically while it is pending. */
   readonly onDamaged: (damaged: Damaged) => void;
-  /** Awaited before each petition that may get a consent. */
+  /** Awaited before each repair request that could be approved. */
   readonly onPetition?: (() => Promise<void>) | undefined;
   readonly onUnreadable: (failure: ReadFailure) => void;
-  /** Decides what follows when a step has found no space. Default: `run` rejects. */
+  /** Decides what happens when a step fails because the disk is full. Default: `run` rejects. */
   readonly onNoSpace?: (error: unknown) => 'wait' | 'fail';
   /** The error of a node that cannot heal, with the remedy. */
   readonly refusal: (damage: FileDamage, prospect: Prospect, error: unknown) => Error;
@@ -64,14 +64,14 @@ export interface LifeCycleOptions {
 
 const start = { kind: 'start' } as const;
 
-/** The backoff between starts on a full disk. It doubles, and resets if the last pause began over `forgotten` ago. */
-const backoffMs = { least: 250, most: 8000, forgotten: 60_000 };
+/** The backoff between starts on a full disk. It doubles, and resets if the last pause began over `resetAfter` ago. */
+const backoffMs = { min: 250, max: 8000, resetAfter: 60_000 };
 
 export class LifeCycle {
   readonly #options: LifeCycleOptions;
   #hasRun = false;
   isStopped = false;
-  /** Ends the present wait. */
+  /** Interrupts the current wait. */
   #interrupt = (): void => {};
   /** The file that could not be read, until a start has succeeded. */
   #unreadable: string | null = null;
@@ -131,8 +131,8 @@ export class LifeCycle {
 
   #nextPauseMs(): number {
     const atMs = this.#options.clock.now();
-    const isRecent = atMs - this.#lastPause.atMs <= backoffMs.forgotten;
-    const ms = isRecent ? Math.min(2 * this.#lastPause.ms, backoffMs.most) : backoffMs.least;
+    const isRecent = atMs - this.#lastPause.atMs <= backoffMs.resetAfter;
+    const ms = isRecent ? Math.min(2 * this.#lastPause.ms, backoffMs.max) : backoffMs.min;
     this.#lastPause = { atMs, ms };
     return ms;
   }
@@ -154,7 +154,7 @@ export class LifeCycle {
     let self = await petitioner();
     if (self === null) throw error;
     if (prospectOf(damage, self) !== 'heals') {
-      // Tell the peers, so that they can report the damage. Their list of voters is also more reliable.
+      // Notify the peers, so that they can report the corruption. Their list of voters is also more reliable.
       const told = await this.#ask(self, damage, false).catch(() => null);
       self = { ...self, voters: told?.voters ?? self.voters };
     }
@@ -166,7 +166,7 @@ export class LifeCycle {
     return consent ? { kind: 'setAside', consent } : start;
   }
 
-  /** Null if nobody can be asked. */
+  /** Reports the corruption to the peers, and optionally requests a repair. Null if no peer can be contacted. */
   async #ask(self: Petitioner, damage: FileDamage, isPetitioning: boolean) {
     const { clock, onDamaged } = this.#options;
     const hasOthers = self.voters.some((voter) => voter !== self.node);

@@ -1,4 +1,4 @@
-/** Whether a damaged node heals itself, or why not. */
+/** Determines whether a node with corrupt files can heal itself, and if not, why. */
 
 import { basename } from 'node:path';
 import { stateFile } from '../identity/index.ts';
@@ -11,11 +11,11 @@ export type Prospect =
   | 'tooOften'
   /** There is no other voter. */
   | 'alone'
-  /** The other voters are no majority. */
+  /** The other voters do not form a quorum. */
   | 'noMajority'
   /** Like `alone` or `noMajority`, but the node can start without the damaged file. */
   | 'dispensable'
-  /** The network, or the files of the machine, do not support a healing. */
+  /** The transport or the state machine's files do not support self-healing. */
   | 'unsupported'
   /** The files no longer identify their node. */
   | 'unknown';
@@ -33,7 +33,7 @@ export interface Circumstances {
 export interface Damaged {
   readonly damage: FileDamage;
   readonly prospect: Prospect;
-  /** Null unless the node petitions. `obstacle` gives the state of each other node. */
+  /** The pending repair request, or null. `obstacle` describes the state of each peer. */
   readonly petition: { readonly obstacle: string; readonly waitedMs: number } | null;
 }
 

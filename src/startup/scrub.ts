@@ -1,5 +1,5 @@
 /**
- * Reads all files of a running node periodically, so that damage is found before the data is needed, and while the
+ * Reads all files of a running node periodically, so that corruption is found before the data is needed, and while the
  * other nodes still have it. (ZFS calls this a scrub.)
  */
 
@@ -10,9 +10,9 @@ import type { Clock } from '../replica/index.ts';
 export interface ScrubPace {
   /** About how many bytes one step reads. */
   readonly scrubStepBytes: number;
-  /** The highest rate of a slow pass. */
+  /** The rate limit of a background pass. */
   readonly scrubBytesPerSecond: number;
-  /** The shortest pause between two slow passes. The first one begins after a tenth of it. */
+  /** The minimum pause between two background passes. The first pass begins after a tenth of it. */
   readonly scrubPauseMs: number;
 }
 
@@ -22,31 +22,33 @@ const defaultScrubPace: ScrubPace = {
   scrubPauseMs: 10_000,
 };
 
-/** Reads some files, and throws at the first damage. */
+/** Reads some files, and throws at the first corruption. */
 export type FileCheck = (stepBytes: number) => AsyncIterable<ScrubStep>;
 
 export interface ScrubOptions {
   readonly clock: Clock;
-  /** Default: the budget of this process. */
+  /** Default: the process-wide background I/O budget. */
   readonly budget?: SideWork;
   readonly pace?: ScrubPace;
-  /** Called in each pass that finds damage. */
+  /** Called in each pass that finds corruption. */
   readonly onDamage: (damage: FileDamage) => void;
   /** A damaged file was written again from memory. */
   readonly onRepaired: (damage: FileDamage) => void;
   /** A pass has found all files intact. */
   readonly onIntact?: (beganMs: number) => void;
-  /** A pass has failed for a reason that says nothing about the files, such as an error of the disk. */
+  /** A pass has failed for a reason other than corruption, such as an I/O error. */
   readonly onFailure: (error: unknown) => void;
 }
 
-/** In a slow pass, the pause after a step is this many times its duration. So a busy or slow machine scrubs less. */
+/**
+ * In a background pass, the pause after a step is this multiple of its duration, so a busy or slow machine scrubs less.
+ */
 const stepRests = 9;
 
 /** The cap on a step's measured duration. A longer step has mostly waited for other work. */
 const longestStepMs = 20;
 
-/** The pause after a pass is this many times as long as its bytes take at the highest rate, but at most an hour. */
+/** The pause after a pass is this multiple of the pass's duration at the rate limit, but at most an hour. */
 const passRests = 3;
 const longestPauseMs = 3600_000;
 
@@ -77,13 +79,13 @@ export class Scrub {
     return this.#passes;
   }
 
-  /** When the last pass ended that found all files intact. Null before the first. */
+  /** The end time of the last pass that found all files intact. Null before the first. */
   get lastPassMs(): number | null {
     return this.#lastPassMs;
   }
 
   /**
-   * Call it when all files are open.
+   * Starts scrubbing. Call it once all files are open.
    *
    * @param checks a pass runs them in this order, and ends at the first error
    */
@@ -92,7 +94,7 @@ export class Scrub {
   }
 
   /**
-   * Starts a new pass at full speed, and resolves when it has ended and reported any damage. A failed pass is repeated,
+   * Starts a new pass at full speed, and resolves once it has ended and reported its result. A failed pass is repeated,
    * so this never resolves with unread files. After `stop`, it does not resolve at all.
    */
   checkNow(): Promise<void> {
@@ -130,7 +132,7 @@ export class Scrub {
     }
   }
 
-  /** @returns whether the pass has read all files, or found damage */
+  /** @returns whether the pass has read all files, or found corruption */
   async #pass(checks: readonly FileCheck[], isQuick: boolean): Promise<boolean> {
     const { clock, budget = sideWork, onDamage, onRepaired, onFailure } = this.#options;
     const { scrubStepBytes } = this.#pace;

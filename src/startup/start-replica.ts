@@ -3,9 +3,9 @@
  * here, so a simulation tests the order of these steps:
  *
  * 1. The log store loads. It refuses a directory that belongs to another node.
- * 2. The guard reads what the directory knows of its cluster.
+ * 2. The identity guard reads the cluster identity from the directory.
  * 3. Only then does the network open. Before that, the others could mistake a wrongly started process for the node.
- * 4. The replica begins, and the guard gets the means to replace members.
+ * 4. The replica starts, and is attached to the guard, which uses it to replace members.
  */
 
 import type { Guard } from '../identity/index.ts';
@@ -21,7 +21,7 @@ import {
 } from '../replica/index.ts';
 import { type Connection, type ConnectOptions, connect } from '../transport/connect.ts';
 
-/** The connection of a replica with the others. */
+/** A replica's connection to its peers. */
 export type ReplicaConnection<Command, Result> = Connection<
   SessionCommand<Command>,
   SessionResult<Result>
@@ -33,7 +33,7 @@ export interface StartOptions<Command, Query, Result>
     'id' | 'membership' | 'transport' | 'isHeld'
   > {
   readonly node: string;
-  /** The first members of the cluster. */
+  /** The initial members of the cluster. */
   readonly first: readonly string[];
   /** Null for a node without a directory. */
   readonly guard: Guard | null;
@@ -41,7 +41,7 @@ export interface StartOptions<Command, Query, Result>
     ConnectOptions<SessionCommand<Command>, SessionResult<Result>>,
     'id' | 'guard' | 'clock' | 'seed' | 'receive' | 'lost' | 'alive' | 'measured'
   >;
-  /** False while the node should not get leadership for its priority. Default: true. */
+  /** False while the node should not receive priority-based leadership transfers. Default: true. */
   readonly mayLead?: () => boolean;
   /** The network is open. The caller closes it, also if the start fails afterwards. */
   readonly onConnected?: (connection: ReplicaConnection<Command, Result>) => void;
@@ -104,7 +104,7 @@ export async function startReplica<Command, Query, Result>(
     }),
     transport: {
       send(message) {
-        // Otherwise the leader would hand leadership back to a damaged node that is preferred.
+        // Otherwise the leader would transfer leadership back to a damaged node that is preferred.
         const isUnfit =
           message.kind === 'heartbeatResponse' && (guard?.damageOf(node) || !mayLead());
         connection?.transport.send(isUnfit ? { ...message, priority: 0 } : message);

@@ -1,4 +1,4 @@
-/** Examines a file again after a read of it has failed. */
+/** Polls a file after a failed read, until it is readable again. */
 
 import { basename, dirname } from 'node:path';
 import { systemCodeOf } from '../common/system-remedy.ts';
@@ -7,10 +7,10 @@ import type { Cancel, Clock } from '../replica/index.ts';
 
 const stepBytes = 512 * 1024;
 
-/** The pause before an attempt. It is longer by `perStep` for each step that the last one has read. */
-const pauseMs = { least: 1000, perStep: 30 };
+/** The delay before an attempt. It grows by `perStep` for each step that the previous attempt read. */
+const pauseMs = { min: 1000, perStep: 30 };
 
-/** Calls `done` as soon as the whole file can be read, or is gone. A directory only gets the first pause. */
+/** Calls `done` once the whole file can be read, or no longer exists. For a directory, waits only the first delay. */
 export function whenReadable(
   path: string,
   { clock, diskOf }: { readonly clock: Clock; readonly diskOf: (folder: string) => Disk },
@@ -24,13 +24,13 @@ export function whenReadable(
       while ((await disk.read(basename(path), steps * stepBytes, stepBytes)).length > 0) steps++;
     } catch (error) {
       if (!['ENOENT', 'EISDIR'].includes(systemCodeOf(error) ?? '') && !isCancelled) {
-        cancel = clock.after(pauseMs.least + steps * pauseMs.perStep, attempt);
+        cancel = clock.after(pauseMs.min + steps * pauseMs.perStep, attempt);
         return;
       }
     }
     if (!isCancelled) done();
   };
-  let cancel = clock.after(pauseMs.least, attempt);
+  let cancel = clock.after(pauseMs.min, attempt);
   return () => {
     isCancelled = true;
     cancel();

@@ -35,7 +35,7 @@ function directoryFor(t: TestContext) {
   return { home, time, files, paths, fill, heal, counts };
 }
 
-test('the files move to a folder with a note, and the record of the cluster stays', async (t) => {
+test('quarantine moves the files to a folder with a note, and keeps the cluster identity', async (t) => {
   const { home, heal } = directoryFor(t);
   const folder = await heal();
   assert.equal(folder, join(home, 'damaged/1-2026-03-01T120000Z'));
@@ -48,7 +48,7 @@ test('the files move to a folder with a note, and the record of the cluster stay
   assert.deepEqual(await examineState(nodeDisk(home)), state);
 });
 
-test('an interrupted healing is completed in the same folder, and overwrites nothing', async (t) => {
+test('an interrupted quarantine resumes in the same folder and overwrites nothing', async (t) => {
   const { home, files, paths, fill, counts } = directoryFor(t);
   fill();
   const unreachable = join(home, '0000000001.wal', 'below-a-file');
@@ -61,7 +61,7 @@ test('an interrupted healing is completed in the same folder, and overwrites not
   }
 });
 
-test('three healings count for a day, also when their files are deleted', async (t) => {
+test('self-healing is limited to three times a day, even if the quarantined files are deleted', async (t) => {
   const { files, time, heal, counts } = directoryFor(t);
   for (const _ of [1, 2, 3]) {
     assert.ok(await files.mayHeal());
@@ -77,7 +77,7 @@ test('three healings count for a day, also when their files are deleted', async 
   assert.deepEqual(counts(), [1, 1]);
 });
 
-test('the last healing stays the last one when the clock is set back', async (t) => {
+test('the latest quarantine folder still counts as the latest after the clock is set back', async (t) => {
   const { files, time, heal } = directoryFor(t);
   const first = await heal();
   time.ms = 0;

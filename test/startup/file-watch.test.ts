@@ -31,13 +31,13 @@ async function watching() {
   return { clock, watch };
 }
 
-test('a node that has healed too often never announces another healing', async () => {
+test('a node at its self-healing limit never announces that it will heal again', async () => {
   const { watch } = await watching();
   watch.noteDamage(fault);
   assert.equal(watch.damaged?.prospect, 'tooOften');
 });
 
-test('a replica that halts for damage that is already gone restarts on its files', async () => {
+test('a replica that halts on corruption which has since cleared restarts from its files', async () => {
   const { clock, watch } = await watching();
   assert.equal(watch.stepAfter(fault).kind, 'stop');
   watch.noteDamage(fault);

@@ -39,8 +39,8 @@ function start(options: Partial<LifeCycleOptions> = {}) {
 }
 
 const failures: Record<string, LifeCycleOptions['incarnate']> = {
-  'a start': () => Promise.reject(error),
-  'a healing': async () => ({ kind: 'setAside', consent: null as never }),
+  startup: () => Promise.reject(error),
+  'self-healing': async () => ({ kind: 'setAside', consent: null as never }),
   'a running node': async (onStarted) => {
     onStarted();
     return { kind: 'awaitSpace', error };
@@ -48,7 +48,7 @@ const failures: Record<string, LifeCycleOptions['incarnate']> = {
 };
 
 for (const [name, incarnate] of Object.entries(failures)) {
-  test(`when ${name} finds no space, starts follow with backoff until a stop`, async () => {
+  test(`when ${name} hits a full disk, the node restarts with backoff until it is stopped`, async () => {
     const { cycle, startsMs, pass, ended } = start({ incarnate });
     await pass(24_000);
     cycle.stop();
@@ -57,7 +57,7 @@ for (const [name, incarnate] of Object.entries(failures)) {
   });
 }
 
-test('after a long run, the backoff is reset', async () => {
+test('the full-disk restart backoff resets after a long run', async () => {
   const node = start({
     async incarnate() {
       await null;
@@ -69,6 +69,6 @@ test('after a long run, the backoff is reset', async () => {
   assert.deepEqual(node.startsMs, [0, 100_250, 200_500]);
 });
 
-test('a node that must not wait for space fails with the error', async () => {
+test('a node that is not allowed to wait for disk space fails with the original error', async () => {
   await assert.rejects(start({ onNoSpace: () => 'fail' }).ended, error);
 });

@@ -36,7 +36,7 @@ function scrubOf(bytes: number, stepMs = 0) {
   return { clock, scrub, events, starts, files, checkNow, begin: () => scrub.begin([check]) };
 }
 
-test('a small directory is read soon after the start, and then every 10 to 15 seconds', async () => {
+test('a small directory is scrubbed soon after startup, and then every 10 to 15 seconds', async () => {
   const { clock, scrub, starts, begin } = scrubOf(32 * mebibyte);
   begin();
   await clock.advance(30_000);
@@ -45,21 +45,21 @@ test('a small directory is read soon after the start, and then every 10 to 15 se
   assert.equal(scrub.lastPassMs, 27_000);
 });
 
-test('a large directory is read at 4 MiB a second on average', async () => {
+test('a large directory is scrubbed at an average of 4 MiB per second', async () => {
   const { clock, starts, begin } = scrubOf(400 * mebibyte);
   begin();
   await clock.advance(102_000);
   assert.deepEqual(starts, [1000, 101_000]);
 });
 
-test('slow steps take a tenth of the time of a pass', async () => {
+test('a scrub with slow steps spends a tenth of its time reading', async () => {
   const { clock, scrub, begin } = scrubOf(5 * mebibyte, 20);
   begin();
   await clock.advance(5000);
   assert.equal(scrub.lastPassMs, 1000 + 10 * 10 * 20);
 });
 
-test('checkNow waits for a quick pass that begins after the call, and callers share it', async () => {
+test('concurrent checkNow calls share one full-speed scrub that starts after the call', async () => {
   const { clock, events, starts, checkNow, begin } = scrubOf(50 * mebibyte, 1);
   begin();
   await clock.advance(1050);
@@ -74,7 +74,7 @@ test('checkNow waits for a quick pass that begins after the call, and callers sh
   assert.deepEqual(starts, [1000, 1050, 1150]);
 });
 
-test('checkNow waits until the files are open, and resolves after their damage is reported', async () => {
+test('checkNow waits until the files are open, and resolves after corruption is reported', async () => {
   const { clock, scrub, events, files, checkNow, begin } = scrubOf(mebibyte);
   files.error = new StoreRefusal('damaged', 'a.wal', 'it has changed', '.');
   checkNow('checked');
@@ -85,7 +85,7 @@ test('checkNow waits until the files are open, and resolves after their damage i
   assert.equal(scrub.lastPassMs, null);
 });
 
-test('files that cannot be opened are neither damaged nor checked', async () => {
+test('the scrub counts files that cannot be opened as neither corrupt nor verified', async () => {
   const { clock, events, files, checkNow, begin } = scrubOf(mebibyte);
   files.error = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
   checkNow('checked');
@@ -96,7 +96,7 @@ test('files that cannot be opened are neither damaged nor checked', async () => 
   assert.deepEqual(events, ['failure', 'failure', 'checked']);
 });
 
-test('files are not checked if a stop cuts the pass short', async () => {
+test('a scrub pass that is stopped early does not count as complete', async () => {
   const { clock, scrub, events, checkNow, begin } = scrubOf(50 * mebibyte, 1);
   checkNow('checked');
   begin();
@@ -105,7 +105,7 @@ test('files are not checked if a stop cuts the pass short', async () => {
   assert.deepEqual(events, []);
 });
 
-test('stop ends a pass, and closes its files', async () => {
+test('stopping the scrub ends its pass and closes its files', async () => {
   const { clock, scrub, starts, files, begin } = scrubOf(50 * mebibyte);
   begin();
   await clock.advance(1100);

@@ -4,7 +4,7 @@ const units = [
   ['minute', 60_000],
 ] as const;
 
-/** A time in milliseconds for people, such as `90 seconds` or `3 days`. It is rounded down. */
+/** Formats milliseconds as a human-readable duration, rounded down, such as `90 seconds` or `3 days`. */
 export function durationText(ms: number): string {
   if (ms < 1000) return `${Math.floor(ms)} ms`;
   const [unit, unitMs] = units.find(([, length]) => ms >= 2 * length) ?? ['second', 1000];

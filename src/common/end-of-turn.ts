@@ -4,7 +4,7 @@
  * one.
  */
 
-// Not the global one, because the fake timers of a program's test would hold all data back.
+// Avoid the global `setImmediate`, because fake timers in a user's tests would block all writes.
 import { setImmediate } from 'node:timers';
 
 type Action = () => void;
@@ -31,13 +31,13 @@ class Phase {
   }
 }
 
-/** First, requests that have arrived together become one operation. */
+/** Phase 1: requests that arrived together are grouped into one operation. */
 export const grouping: Phase = new Phase();
 
-/** Then the replica carries out its effects. */
+/** Phase 2: the replica carries out its effects. */
 export const working: Phase = new Phase();
 
-/** Writes to sockets and files. They begin before the work, which may take long, and again after it. */
+/** Writes to sockets and files. This phase runs before `working`, which may take long, and again after it. */
 export const writing: Phase = new Phase();
 
 let isDue = false;
@@ -63,7 +63,7 @@ function begin(): void {
     writing.run();
     working.run();
   } finally {
-    // Promises that the work has settled come first, because they send answers.
+    // Let the promises settled by these phases run first, because they send responses.
     void resolved.then(end);
   }
 }

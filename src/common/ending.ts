@@ -1,6 +1,6 @@
 import { messageOf } from './message-of.ts';
 
-/** How a node has ended, and when everything is closed. */
+/** Tracks a node's shutdown: why it stopped, and when all its resources are closed. */
 export class Ending {
   reason: string | null = null;
   hasBegun = false;
@@ -18,7 +18,7 @@ export class Ending {
     this.reason ??= reason;
   }
 
-  /** Closes everything, one after the other. A failure is recorded and stops nothing. */
+  /** Closes the resources in order. A failure is recorded, and the remaining ones are still closed. */
   async end(closings: readonly (() => Promise<void> | undefined)[]): Promise<string | null> {
     this.hasBegun = true;
     for (const close of closings) {

@@ -1,6 +1,6 @@
-/** Keeps text from outside from controlling a terminal, or from forging lines of a log. */
+/** Escapes untrusted text, so that it cannot control a terminal or forge log lines. */
 
-/** C0, DEL and C1; the separators of lines and paragraphs; marks that change the direction. */
+/** C0, DEL and C1 controls, line and paragraph separators, and bidirectional controls. */
 const controls = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 
 /**

@@ -1,4 +1,4 @@
-/** Encodes a name as a file name, different for each name, that never leaves its directory. */
+/** Encodes a string as a unique file name that cannot escape its directory. */
 export function fileName(name: string): string {
   return encodeURIComponent(name).replace(/^\.+$/, (dots) => '%2E'.repeat(dots.length));
 }

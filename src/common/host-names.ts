@@ -1,8 +1,8 @@
 /**
- * Resolves host names, so that a name that gets no answer delays no other.
+ * Resolves host names so that one unanswered lookup does not delay the others.
  *
- * The system's resolver is asked first, because it knows all sources of names. But it needs a thread, so its lookups
- * wait for each other. When one is late, /etc/hosts and DNS are also asked directly, which needs no thread.
+ * The system resolver is tried first, because it knows all name sources. But it needs a thread, so its lookups queue
+ * behind each other. When one is slow, /etc/hosts and DNS are also queried directly, which needs no thread.
  */
 
 import dns, { type LookupAddress } from 'node:dns';
@@ -14,7 +14,7 @@ import { systemTimers, type Timers } from './system-timers.ts';
 
 type Ask = () => Promise<readonly string[]>;
 
-/** The system's resolver is late after this time, in milliseconds. */
+/** How long to wait for the system resolver before also querying directly, in milliseconds. */
 const lateMs = 100;
 
 export class Lookups {
@@ -22,7 +22,7 @@ export class Lookups {
   readonly #clock: Timers;
   /** Attempts share the lookup that is under way. Otherwise a slow name server would get an ever longer queue. */
   readonly #running = new Map<string, ReturnType<Ask>>();
-  /** An answer may come too late for its attempt, so it is cached for as long as its lookup took. */
+  /** A result may arrive after its connection attempt has given up, so it is cached for as long as the lookup took. */
   readonly #found = new Map<string, { untilMs: number; answer: readonly string[] }>();
 
   constructor(budget: SideWork, clock: Timers) {

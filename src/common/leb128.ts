@@ -3,13 +3,13 @@
  * is set in all bytes but the last.
  */
 
-/** A position in some bytes. Reading moves it. */
+/** A read position in a byte array. Reading advances it. */
 export interface Cursor {
   readonly bytes: Uint8Array;
   at: number;
 }
 
-/** The most bytes that a number of 64 bits takes. */
+/** The maximum encoded length of a 64-bit number. */
 export const maxLeb128Bytes = 10;
 
 /** How many bytes `writeLeb128` writes. */
@@ -19,7 +19,7 @@ export function leb128Bytes(value: number): number {
   return bytes;
 }
 
-/** Writes a safe integer, and returns the position behind it. */
+/** Writes a safe integer, and returns the position after it. */
 export function writeLeb128(bytes: Uint8Array, start: number, value: number): number {
   let at = start;
   let rest = value;
@@ -28,7 +28,7 @@ export function writeLeb128(bytes: Uint8Array, start: number, value: number): nu
   return at;
 }
 
-/** The same for a number of any size. */
+/** Like `writeLeb128`, for a bigint. */
 export function writeBigLeb128(bytes: Uint8Array, start: number, value: bigint): number {
   let at = start;
   let rest = value;

@@ -4,14 +4,14 @@ import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { posix } from 'node:path';
 
-/** The machine's memory, or the limit of the process's own control group. V8 sizes its heap by it. In bytes. */
+/** The machine's memory or the limit of the process's own cgroup, in bytes. V8 sizes its heap from it. */
 export const ownMemoryLimit = (): number =>
   Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 
-/** Like `ownMemoryLimit`, but the groups above the process count too, such as a slice of systemd. */
+/** Like `ownMemoryLimit`, but also considers ancestor cgroups, such as a systemd slice. */
 export const memoryLimit = (): number => Math.min(ownMemoryLimit(), limitOfGroups(textOf));
 
-/** Both versions of control groups, by their lines in /proc/self/cgroup. (cgroups(7)) */
+/** cgroup v2 and v1, identified by their lines in /proc/self/cgroup. (cgroups(7)) */
 const hierarchies = [
   { line: /^0::(.*)$/m, root: '/sys/fs/cgroup', files: ['memory.max', 'memory.high'] },
   {
@@ -23,7 +23,7 @@ const hierarchies = [
 ];
 
 /**
- * The lowest limit of the process's control group and of those above it, in bytes. Infinite if there is none.
+ * The lowest memory limit of the process's cgroup and its ancestors, in bytes. Infinite if there is none.
  *
  * @param read returns a file's text, which is empty if the file cannot be read
  */
@@ -31,7 +31,7 @@ export function limitOfGroups(read: (path: string) => string): number {
   const membership = read('/proc/self/cgroup');
   const paths = hierarchies.flatMap(({ line, root, files }) => {
     const [, group] = line.exec(membership) ?? [];
-    // A group under /.. is outside the process's namespace, so the visible groups are not above it.
+    // A cgroup under /.. is outside the process's namespace, so the visible cgroups are not its ancestors.
     if (group === undefined || group.startsWith('/..')) return [];
     return withAncestors(group).flatMap((it) => files.map((file) => posix.join(root, it, file)));
   });

@@ -9,7 +9,7 @@
 import { isObjectPrototype } from './realm.ts';
 
 const kinds = {
-  text: 'a text',
+  text: 'a string',
   number: 'a number',
   boolean: 'true or false',
   function: 'a function',
@@ -40,7 +40,7 @@ export function checkOptionsOf<Options extends object>(
 ): void {
   if (kindOf(given) !== 'object' || isPromise(given)) {
     const names = Object.keys(known).slice(0, 5).join(', ');
-    throw new TypeError(`${of} needs options: { ${names} }, and not ${shown(given)}`);
+    throw new TypeError(`${of} needs options: { ${names} }, not ${shown(given)}`);
   }
   const values = given as { readonly [name: string]: unknown };
   const kindsOf = known as { readonly [name: string]: Kind };
@@ -54,16 +54,16 @@ export function checkOptionsOf<Options extends object>(
         values[option] === undefined && isOfKind(value, kindsOf[option] ?? 'any');
       const meant = nearest(name, Object.keys(kindsOf).filter(isOpen));
       if (meant === null) continue;
-      throw new TypeError(`${of} knows no ${name}: did you mean ${meant}?`);
+      throw new TypeError(`${of}: unknown option ${name}: did you mean ${meant}?`);
     }
     if (kind === 'any' || isOfKind(value, kind)) continue;
-    throw new TypeError(`${of}: ${name} must be ${kinds[kind]}, and not ${shown(value)}`);
+    throw new TypeError(`${of}: ${name} must be ${kinds[kind]}, not ${shown(value)}`);
   }
 }
 
 /**
- * The same for options that may all be missing. An object with none of them, but with other names, was meant to have
- * an effect, so it is refused.
+ * Like `checkOptionsOf`, for options that are all optional. It also rejects an object that has only unknown properties,
+ * because the caller evidently expected them to have an effect.
  */
 export function checkOptionalsOf<Options extends object>(
   of: string,
@@ -74,7 +74,7 @@ export function checkOptionalsOf<Options extends object>(
   const [first] = Object.entries(given).find(([, value]) => (value ?? null) !== null) ?? [];
   const names = Object.keys(known);
   if (first === undefined || names.some((name) => name in given)) return;
-  throw new TypeError(`${of} knows no ${first}: its options are { ${names.join(', ')} }`);
+  throw new TypeError(`${of}: unknown option ${first}: its options are { ${names.join(', ')} }`);
 }
 
 export const isPromise = (value: unknown): boolean =>
@@ -114,7 +114,7 @@ export function shown(value: unknown): string {
   if (isPromise(value)) return 'a promise: is an await missing?';
   return Array.isArray(value)
     ? 'an array'
-    : `an object with ${Object.keys(value).slice(0, 5).join(', ') || 'nothing in it'}`;
+    : `an object with ${Object.keys(value).slice(0, 5).join(', ') || 'no properties'}`;
 }
 
 /** The known name that was probably meant, or null when none is similar. */

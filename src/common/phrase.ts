@@ -1,7 +1,8 @@
 /**
- * Sentences that name settings and commands. An operator knows those as flags and etcdctl, and the programmer of an
- * embedded store as options and `npx raftwright ctl`. So a phrase keeps them apart from its other words, which may be
- * a user's, until its reader is known. As a string, it has the operator's words.
+ * Message templates that mention settings and commands. An operator knows these as flags and etcdctl, whereas a
+ * programmer who embeds the store knows them as options and `npx raftwright ctl`. A phrase keeps such mentions separate
+ * from its literal text, which may contain user input, until the audience is known. `toString` renders it for
+ * operators.
  *
  * ```ts
  * phrase`correct ${setting('initial-cluster')}, or run "${etcdctl} member remove ${id}"`
@@ -12,7 +13,7 @@ export interface SettingMention {
   readonly kind: 'setting';
   /** The name of the flag, without dashes. */
   readonly name: string;
-  /** The flag's value. True turns a switch on, and null leaves the value to the reader. */
+  /** The flag's value. True enables a boolean flag, and null mentions the flag without a value. */
   readonly value: string | true | null;
   /** Whether a word such as "its" or "the same" comes before the name. */
   readonly hasDeterminer: boolean;
@@ -35,7 +36,7 @@ export class Phrase {
     this.parts = parts;
   }
 
-  /** @param word gives the words for a setting or a command */
+  /** @param word renders a mention of a setting or a command */
   worded(word: (mention: Mention) => string): string {
     return this.parts.map((part) => (typeof part === 'string' ? part : word(part))).join('');
   }
@@ -89,7 +90,7 @@ export const raftwright: Phrase = new Phrase([{ kind: 'program', name: 'raftwrig
 export const either = (choice: { readonly operator: Text; readonly programmer: Text }): Phrase =>
   new Phrase([{ kind: 'choice', ...choice }]);
 
-/** The flags that a text names to an operator. */
+/** The flags that a message mentions when it is rendered for operators. */
 export const settingsIn = (text: Text): string[] =>
   partsOf(text).flatMap((part) => {
     if (typeof part === 'string' || part.kind === 'program') return [];

@@ -1,9 +1,9 @@
-/** Errors that keep their code and the parts of their message. */
+/** Errors with a failure code, and a message that can be rendered for operators or programmers. */
 
 import { messageOf } from './message-of.ts';
 import type { Text } from './phrase.ts';
 
-/** Why a member does not start, for programs. docs/store/in-your-program.md explains each. */
+/** Machine-readable reasons why a member fails to start. docs/store/in-your-program.md explains each. */
 export type FailureCode =
   | 'DIRECTORY_IN_USE'
   | 'DIRECTORY_DAMAGED'
@@ -25,6 +25,6 @@ export class PhrasedError extends Error {
   }
 }
 
-/** Like `messageOf`, but it keeps a phrase. */
+/** Like `messageOf`, but returns the unrendered phrase if the error has one. */
 export const textOf = (error: unknown): Text =>
   error instanceof PhrasedError ? error.text : messageOf(error);

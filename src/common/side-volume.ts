@@ -1,4 +1,4 @@
-/** The volume of backups, a log file or a certificate. It may be on a network, and hang for ever. */
+/** A volume that holds backups, a log file or a certificate. It may be a network mount that hangs indefinitely. */
 
 import { createHash } from 'node:crypto';
 import { stat } from 'node:fs/promises';
@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 import { type Lane, type SideWork, sideWork, volumeLane } from './side-work.ts';
 import { systemTimers, type Timers } from './system-timers.ts';
 
-/** A call of the file system has not returned in time. */
+/** A file system call has timed out. */
 export class Hanging extends Error {
   override readonly name: string = 'Hanging';
 }
@@ -46,7 +46,7 @@ export class SideVolume {
     this.#lane = laneOf(path);
   }
 
-  /** Queues work, without a deadline: see `SideWork.run`. */
+  /** Queues work, without a deadline: see `BackgroundIo.run`. */
   async run<Result>(work: () => Promise<Result>): Promise<Result> {
     const { budget, clock, deviceOf } = this.#options;
     if (clock.now() - this.#locatedMs >= deviceMs) {
@@ -60,14 +60,18 @@ export class SideVolume {
     return budget.run(this.#lane, work);
   }
 
-  /** Like `run`, with a deadline, after which the work does not begin. @throws Hanging */
+  /** Like `run`, with a deadline, after which queued work is not started. @throws Hanging */
   call<Result>(work: () => Promise<Result>): Promise<Result> {
     return this.inTime(() =>
       this.run(() => (this.#lateCalls > 0 ? Promise.reject(this.hanging()) : work())),
     );
   }
 
-  /** Waits for work of `run`. @throws Hanging after the deadline, and at once while earlier work is late */
+  /**
+   * Applies the deadline to work queued with `run`.
+   *
+   * @throws Hanging after the deadline, or immediately while earlier work is overdue
+   */
   async inTime<Result>(begin: () => Promise<Result>): Promise<Result> {
     if (this.#lateCalls > 0) throw this.hanging();
     const running = begin();
@@ -81,7 +85,7 @@ export class SideVolume {
     });
   }
 
-  /** Builds the error that explains why work is late. */
+  /** Builds the timeout error, which says whether this volume or another one is hanging. */
   hanging(): Hanging {
     const { budget, limitMs } = this.#options;
     const what =

@@ -1,17 +1,18 @@
 /**
- * The budget of side work: backups, log files, certificates, name lookups, passwords and the scrub.
+ * Limits the thread pool usage of background I/O: backups, log files, certificates, DNS lookups, password hashing and
+ * the scrub.
  *
- * Node.js has one pool of four threads for a process and all its workers, and Raft's log writes through it. A call that
- * hangs keeps its thread, and cannot be cancelled. The pool gets its size at its first use, before this code is loaded.
- * So each call of side work needs one of three slots, and the fourth thread stays free:
+ * Node.js has one pool of four threads for a process and all its workers, and the Raft log writes through it. A call
+ * that hangs keeps its thread, and cannot be cancelled. The pool size is fixed at first use, before this code is
+ * loaded. So each background call needs one of three slots, and the fourth thread stays free:
  *
- * | work                 | slots   | at a time         | may take                   |
- * |----------------------|---------|-------------------|----------------------------|
- * | a side volume        | 0, 1    | one call a volume | for ever                   |
- * | name lookups         | 2       | one               | the timeout of resolv.conf |
- * | passwords, the scrub | 0, 1, 2 | any               | a moment                   |
+ * | work                 | slots   | concurrency         | maximum duration           |
+ * |----------------------|---------|---------------------|----------------------------|
+ * | an auxiliary volume  | 0, 1    | one call per volume | unbounded                  |
+ * | DNS lookups          | 2       | one                 | the timeout in resolv.conf |
+ * | passwords, the scrub | 0, 1, 2 | any                 | short                      |
  *
- * So one volume that hangs delays no other work, and any number of them delay only other side volumes.
+ * So one hanging volume delays no other work, and any number of them delay only other auxiliary volumes.
  */
 
 import { threadId, workerData } from 'node:worker_threads';
@@ -27,7 +28,10 @@ export const namesLane: Lane = { slots: [2], id: 0 };
 export const briefLane: Lane = { slots: [2, 1, 0], id: 0 };
 export const volumeLane = (id: number): Lane => ({ slots: [0, 1], id });
 
-/** A slot's cell is 0, or has its thread in the upper half and the id of its lane in the lower. Two more cells follow. */
+/**
+ * Allocates the shared state. Each slot has a cell, which is 0 if the slot is free, and otherwise holds the thread in
+ * the upper 32 bits and the lane ID in the lower. Two more cells follow: see `cell`.
+ */
 export const newCells = (): BigUint64Array => new BigUint64Array(new SharedArrayBuffer(5 * 8));
 const cell = { hasWorkers: 3, lastWaiter: 4 } as const;
 const markOf = (thread: number): bigint => BigInt(thread + 1) << 32n;
@@ -35,7 +39,7 @@ const markOf = (thread: number): bigint => BigInt(thread + 1) << 32n;
 /** How often a thread checks whether another one has freed a slot, in milliseconds. */
 const pollMs = 2;
 
-/** The budget, as one JavaScript thread sees it. */
+/** One JavaScript thread's view of the shared slots. */
 export class SideWork {
   readonly #timers: Timers;
   readonly #cells: BigUint64Array;
@@ -53,7 +57,7 @@ export class SideWork {
     if (thread !== 0) Atomics.store(cells, cell.hasWorkers, 1n);
   }
 
-  /** @param work must use one thread of the pool at a time, and must not wait for other side work */
+  /** @param work must use one thread of the pool at a time, and must not wait for other background I/O */
   async run<Result>(lane: Lane, work: () => Promise<Result>): Promise<Result> {
     const slot = await new Promise<number>((begin) => {
       this.#waiting.add({ lane, begin });
@@ -71,7 +75,7 @@ export class SideWork {
     }
   }
 
-  /** Runs each step of a scrub as brief side work. */
+  /** Runs each step of a scrub as a short background task. */
   async *steps<Step>(source: AsyncIterable<Step>): AsyncIterable<Step> {
     const steps = source[Symbol.asyncIterator]();
     const next = () => this.run(briefLane, () => steps.next());

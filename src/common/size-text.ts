@@ -1,4 +1,4 @@
-/** A number of bytes for people, such as `2.1 GB`. */
+/** Formats a byte count in human-readable form, such as `2.1 GB`. */
 export function sizeText(bytes: number): string {
   const units = ['B', 'kB', 'MB', 'GB', 'TB'];
   let size = bytes;

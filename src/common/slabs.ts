@@ -1,14 +1,14 @@
 const slabBytes = 64 * 1024;
 
 /**
- * Memory for buffers that live about equally long. One buffer from Node.js's own pool keeps a whole
+ * A slab allocator for buffers with similar lifetimes. One buffer from Node.js's own pool keeps a whole
  * slab alive, even if the rest of it was only needed for a moment.
  */
 export class Slabs {
   #slab = Buffer.alloc(0);
   #used = 0;
 
-  /** The bytes are not cleared. */
+  /** Allocates an uninitialized buffer. */
   take(bytes: number): Buffer {
     if (bytes > slabBytes / 4) return Buffer.allocUnsafeSlow(bytes);
     if (this.#used + bytes > this.#slab.length) {

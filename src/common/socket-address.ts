@@ -1,4 +1,4 @@
-/** Reads, prints and listens at the address of a server: a port, or a Unix socket. */
+/** Parses, formats and listens on server addresses: TCP ports and Unix sockets. */
 
 import { once } from 'node:events';
 import { lstatSync, rmSync } from 'node:fs';
@@ -13,14 +13,14 @@ export interface SocketAddress {
    */
   readonly host: string;
   readonly port: number;
-  /** The file of a Unix socket. With it, the port means nothing. */
+  /** The path of a Unix socket. If it is set, the port is ignored. */
   readonly path?: string;
 }
 
-/** All addresses of this machine: those of IPv4, and those of IPv6 if it has any. */
+/** The wildcard host: all IPv4 addresses of this machine, and all IPv6 addresses if it has any. */
 export const everyHost = '*';
 
-/** The longest path of a socket, in bytes (unix(7)). Node.js would silently cut a longer one. */
+/** The longest path of a socket, in bytes (unix(7)). Node.js would silently truncate a longer one. */
 const maxPathBytes = process.platform === 'linux' ? 107 : 103;
 
 /**
@@ -32,15 +32,16 @@ const maxPathBytes = process.platform === 'linux' ? 107 : 103;
 export function unixAddress(url: string): (SocketAddress & { readonly path: string }) | null {
   const [, escaped] = /^unixs?:(?:\/\/)?(.*)$/is.exec(url) ?? [];
   if (escaped === undefined) return null;
-  if (isWindows()) throw new TypeError(`${url} is a Unix socket, which Node.js lacks on Windows`);
+  if (isWindows())
+    throw new TypeError(`${url} is a Unix socket, which Node.js does not support on Windows`);
   const path = escaped.replace(/(?:%[\da-f]{2})+/gi, (bytes) =>
     Buffer.from(bytes.replaceAll('%', ''), 'hex').toString(),
   );
   if (/^$|\/$|\p{Cc}/u.test(path)) throw new TypeError(`${url} does not name a file`);
   if (Buffer.byteLength(path) > maxPathBytes) {
-    throw new TypeError(`${url} is too long: the path of a socket has up to ${maxPathBytes} bytes`);
+    throw new TypeError(`${url} is too long: a socket path is limited to ${maxPathBytes} bytes`);
   }
-  // Node.js takes a path that looks like a number for a port.
+  // Node.js would interpret a numeric path as a port.
   const file = Number.isNaN(Number(path)) ? path : `./${path}`;
   return { host: path.replace(/^.*\/|:\d*$/g, ''), port: 0, path: file };
 }
@@ -123,7 +124,7 @@ async function removeStale(path: string): Promise<void> {
   const file = lstatSync(path, { throwIfNoEntry: false });
   if (file === undefined) return;
   if (!file.isSocket())
-    throw new Error(`${path} exists, and is no socket: delete it, or choose another path`);
+    throw new Error(`${path} exists and is not a socket: delete it, or choose another path`);
   const probe = connect({ path });
   await once(probe, 'connect').catch(({ code }: NodeJS.ErrnoException) => {
     if (code === 'ECONNREFUSED') rmSync(path, { force: true });

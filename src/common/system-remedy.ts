@@ -1,4 +1,4 @@
-/** What a person can do about an error of the operating system. */
+/** Suggested remedies for operating system errors. */
 
 import { os } from './node-os.ts';
 import { phrase, type Text } from './phrase.ts';
@@ -21,7 +21,7 @@ const remedies: { readonly [code: string]: string } = {
   ENOSPC:
     'enlarge the file system, or move files of other programs away ("df -h" and "df -i" show what is full). Keep all files of the data directory',
   EDQUOT: 'raise the disk quota of the user of this process',
-  EFBIG: 'raise the limit of the size of files: "ulimit -f", or LimitFSIZE in systemd',
+  EFBIG: 'raise the file size limit: "ulimit -f", or LimitFSIZE in systemd',
   EACCES: ofAccess,
   EPERM: ofAccess,
   EROFS:
@@ -71,7 +71,7 @@ function missingCodeOf(error: unknown): string | null {
   return errnos.find(([, number]) => -number === errno)?.[0] ?? null;
 }
 
-/** The code of a failed system call, such as `EMFILE`, also if that has caused the error; otherwise null. */
+/** The code of a failed system call, such as `EMFILE`, from `error` or its causes; otherwise null. */
 export function systemCodeOf(error: unknown): string | null {
   return missingCodeOf(error) ?? systemErrorOf(error)?.code ?? null;
 }
@@ -87,7 +87,7 @@ export function withErrnoName(text: string, error: unknown): string {
 export function systemRemedy(error: unknown): string | null {
   const code = systemCodeOf(error) ?? '';
   if (code === 'EACCES' && systemErrorOf(error)?.syscall === 'listen') {
-    return 'use a port from 1024 on, or give the process CAP_NET_BIND_SERVICE';
+    return 'use a port of 1024 or above, or give the process CAP_NET_BIND_SERVICE';
   }
   return remedies[code] ?? null;
 }
@@ -95,5 +95,5 @@ export function systemRemedy(error: unknown): string | null {
 /** The text of an error, followed by its remedy if one is known. */
 export function withRemedy(text: Text, error: unknown): Text {
   const remedy = systemRemedy(error);
-  return remedy === null ? text : phrase`${text}. To go on, ${remedy}`;
+  return remedy === null ? text : phrase`${text}. To recover, ${remedy}`;
 }

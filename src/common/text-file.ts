@@ -14,7 +14,7 @@ export class TextFileFault extends Error {
   override readonly name: string = 'TextFileFault';
 }
 
-/** The longest text that fits into a string of Node.js, in bytes. */
+/** The maximum file size, in bytes, so that the contents fit in a Node.js string. */
 const maxBytes = 500 * 1024 * 1024;
 const pieceBytes = 256 * 1024;
 
@@ -85,10 +85,10 @@ function orSayWhy<T>(path: string, act: () => T): T {
 const binaries: readonly (readonly [beginning: string, what: string])[] = [
   ['PK\x03\x04', 'is a zip archive: unpack it first'],
   ['7z\xbc\xaf\x27\x1c', 'is a 7-Zip archive: unpack it first'],
-  ['BZh', 'is packed with bzip2: unpack it first'],
-  ['\xfd7zXZ\0', 'is packed with xz: unpack it first'],
-  ['\x28\xb5\x2f\xfd', 'is packed with zstd: unpack it first'],
-  ['JEPSEN', "is in Jepsen's binary format: take the history.edn beside it"],
+  ['BZh', 'is compressed with bzip2: unpack it first'],
+  ['\xfd7zXZ\0', 'is compressed with xz: unpack it first'],
+  ['\x28\xb5\x2f\xfd', 'is compressed with zstd: unpack it first'],
+  ['JEPSEN', "is in Jepsen's binary format: use the history.edn beside it"],
 ];
 
 const gzip = Buffer.of(0x1f, 0x8b);
@@ -113,7 +113,7 @@ function unpack(bytes: Buffer, path: string): Buffer {
     throw new TextFileFault(
       code === 'ERR_BUFFER_TOO_LARGE'
         ? `${path} has more than ${maxBytes} bytes when it is unpacked`
-        : `${path} is packed with gzip and damaged: ${message}`,
+        : `${path} is a corrupt gzip file: ${message}`,
     );
   }
 }
@@ -124,7 +124,9 @@ function decode(bytes: Buffer, path: string): string {
     try {
       return new TextDecoder(encoding, { fatal: true }).decode(bytes);
     } catch {
-      throw new TextFileFault(`${path} begins in ${encoding.toUpperCase()}, and does not go on so`);
+      throw new TextFileFault(
+        `${path} starts as ${encoding.toUpperCase()}, but is not valid in that encoding`,
+      );
     }
   }
   if (bytes.includes(0)) throw new TextFileFault(`${path} is not a text file`);

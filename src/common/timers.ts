@@ -2,14 +2,13 @@
 
 import { fakeTimers, scheduleOnce } from './fake-timers.ts';
 
-/** The longest time of a timer: some 25 days. Node.js ends longer ones at once. */
+/** The maximum timer delay, about 25 days. Node.js fires longer timers immediately. */
 export const longestMs: number = 2 ** 31 - 1;
 
 export const delayOf = (ms: number): number => Math.min(Math.max(0, ms), longestMs);
 
 /**
- * Calls `action` once, after `ms` milliseconds or the longest time of a timer. Returns a function that
- * cancels it.
+ * Calls `action` once after `ms` milliseconds, capped at `maxTimerMs`. Returns a function that cancels it.
  */
 export function after(ms: number, action: () => void): () => void {
   const fake = fakeTimers();
@@ -20,7 +19,7 @@ export function after(ms: number, action: () => void): () => void {
   return () => clear(timer);
 }
 
-/** Calls `action` after `ms` milliseconds, if the process still runs then. It does not wait for that. */
+/** Calls `action` after `ms` milliseconds, without keeping the process alive. */
 export function ifStillRunning(ms: number, action: () => void): void {
   setTimeout(action, ms).unref();
 }

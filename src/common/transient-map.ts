@@ -1,15 +1,14 @@
 /**
- * A Map for entries that soon go again, such as open requests.
+ * A Map for short-lived entries, such as pending requests.
  *
- * V8's own Map moves to a new table again and again while entries come and go, and each table keeps a
- * link to the next. When the garbage collector has once taken such a table for long-lived, it keeps
- * all later ones and whatever was in them, until the next full collection. A busy node then spends up
- * to half of its time on requests that ended long ago. So this map begins a new Map now and then,
- * which no earlier table links to.
+ * V8's Map repeatedly rehashes into a new table as entries are added and deleted, and each old table links to the next.
+ * Once one such table is promoted to the old generation, it retains all later tables and their contents until the next
+ * full collection. A busy node then spends up to half of its time on requests that completed long ago. So this class
+ * periodically switches to a new Map, which no earlier table links to.
  */
 export class TransientMap<Key, Value> {
   #map: Map<Key, Value>;
-  /** The first new Map comes early, so that V8 has seen that branch before it compiles the callers. */
+  /** Starts high to trigger the first switch early, so that V8 has seen that branch before it optimizes the callers. */
   #deletions = minDeletions;
 
   constructor(entries: Iterable<readonly [Key, Value]> = []) {
@@ -46,7 +45,7 @@ export class TransientMap<Key, Value> {
     this.#map = new Map();
   }
 
-  /** In the order in which they were added, like those of a Map. */
+  /** The keys in insertion order, as with a Map. */
   keys(): IterableIterator<Key> {
     return this.#map.keys();
   }
@@ -60,5 +59,5 @@ export class TransientMap<Key, Value> {
   }
 }
 
-/** After this many deletions, and as many as there are entries, a new Map is worth its cost. */
+/** The Map is replaced after this many deletions plus its size, which amortizes the cost of copying. */
 const minDeletions = 1000;

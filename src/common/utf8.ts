@@ -1,7 +1,7 @@
 /** V8 keeps arrays of up to this many bytes in its heap, where they cost little. */
 const shortBytes = 64;
 
-/** The same as `TextEncoder`, which allocates memory outside the heap even for a short text. */
+/** The same as `TextEncoder`, which allocates memory outside the heap even for a short string. */
 export function encodeUtf8(text: string): Uint8Array {
   if (text.length > shortBytes) return new TextEncoder().encode(text);
   const bytes = new Uint8Array(text.length);

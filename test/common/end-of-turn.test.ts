@@ -15,7 +15,7 @@ function setUp() {
   return { done, note, turn };
 }
 
-test('work that a phase adds to later phases runs in the same turn', async () => {
+test('end of turn: work added to a later phase runs in the same event loop turn', async () => {
   const { done, note, turn } = setUp();
   writing.add(note('ready answer'));
   grouping.add(() => {
@@ -30,7 +30,7 @@ test('work that a phase adds to later phases runs in the same turn', async () =>
   assert.deepEqual(await turn(), ['group', 'ready answer', 'work', 'message', 'answer']);
 });
 
-test('work that a phase adds to itself waits for the next turn', async () => {
+test('end of turn: work added to the running phase waits for the next event loop turn', async () => {
   for (const phase of [grouping, working, writing]) {
     const { done, turn } = setUp();
     let left = 5;
@@ -46,7 +46,7 @@ test('work that a phase adds to itself waits for the next turn', async () => {
   }
 });
 
-test('a write waits for the end of the turn only if other work does', async () => {
+test('withOtherWrites defers a write to the end of the turn only if other work is scheduled', async () => {
   const { done, note, turn } = setUp();
   const atOnce = (write: () => void): void => write();
   withOtherWrites(note('alone'), atOnce);

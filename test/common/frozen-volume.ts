@@ -1,4 +1,4 @@
-/** Runs with a volume of its own, which it freezes under members in this process and in another one. */
+/** A test program that freezes a private volume while members in this process and in a child process use it. */
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';

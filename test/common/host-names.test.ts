@@ -1,4 +1,4 @@
-/** Attempts to connect while a name server is slow or silent. */
+/** Host name lookups while a name server is slow or unresponsive. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -29,7 +29,7 @@ function slowServer() {
   return { clock, asked, answers, attempt };
 }
 
-test('attempts share the lookup of their name, and a failure is not remembered', async () => {
+test('concurrent lookups of a name share one query, and failures are not cached', async () => {
   const { clock, asked, answers, attempt } = slowServer();
   for (const host of ['a', 'a', 'b']) attempt(host);
   await clock.advance(5000);
@@ -39,7 +39,7 @@ test('attempts share the lookup of their name, and a failure is not remembered',
   assert.deepEqual(asked, ['a', 'b', 'a']);
 });
 
-test('an address that came too late serves the next attempt, but a name can still move', async () => {
+test('a slow lookup is cached for the next attempt, but expires so that the address can change', async () => {
   const { clock, asked, answers, attempt } = slowServer();
   attempt('slow');
   await clock.advance(9999);
@@ -51,7 +51,7 @@ test('an address that came too late serves the next attempt, but a name can stil
   assert.equal(asked.length, 2);
 });
 
-test('hanging lookups take one thread, and a later name resolves without one', async () => {
+test('hanging lookups occupy only one thread, and other names resolve through direct DNS', async () => {
   const { clock, asked, answers, attempt } = slowServer();
   for (const host of ['a', 'b', 'c', 'near']) attempt(host);
   await clock.advance(100);

@@ -11,7 +11,7 @@ import {
 const read = (hex: string, end?: number): number =>
   readLeb128({ bytes: Buffer.from(hex, 'hex'), at: 0 }, end);
 
-test('numbers have seven bits in a byte, the lowest first', () => {
+test('LEB128 encodes seven bits per byte, least significant first', () => {
   const forms = { '00': 0, '7f': 127, '8001': 128, e58e26: 624_485, '8080808010': 2 ** 32 };
   for (const [hex, value] of Object.entries({ ...forms, ffffffffffffff0f: 2 ** 53 - 1 })) {
     const bytes = Buffer.alloc(10);
@@ -21,14 +21,14 @@ test('numbers have seven bits in a byte, the lowest first', () => {
   }
 });
 
-test('a number of 64 bits is exact as a bigint', () => {
+test('LEB128 decodes a 64-bit number exactly as a bigint', () => {
   const bytes = Buffer.alloc(11);
   assert.equal(writeBigLeb128(bytes, 1, 2n ** 64n - 2n), 11);
   assert.equal(bytes.toString('hex', 1), 'feffffffffffffffff01');
   assert.equal(bigLeb128At(bytes, 1, 11), 2n ** 64n - 2n);
 });
 
-test('a number that is cut off or too long is no safe integer', () => {
+test('a truncated or overlong LEB128 number does not decode to a safe integer', () => {
   assert.deepEqual([read(''), read('80'), read('8001', 1)], Array(3).fill(Number.NaN));
   assert.equal(read(`${'80'.repeat(10)}00`), Number.POSITIVE_INFINITY);
 });

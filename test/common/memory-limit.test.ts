@@ -1,4 +1,4 @@
-/** The limits of control groups, from files as Linux writes them. */
+/** Reads cgroup memory limits from files in the format of Linux. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -12,7 +12,7 @@ function limitOf(membership: string, files: { readonly [path: string]: string })
   });
 }
 
-test('cgroup v2: the lowest limit on the way to the root applies', () => {
+test('cgroup v2: the lowest memory limit of a cgroup and its ancestors applies', () => {
   const service = '0::/a.slice/b.slice/store.service';
   const files = {
     'a.slice/b.slice/store.service/memory.max': 'max',
@@ -26,7 +26,7 @@ test('cgroup v2: the lowest limit on the way to the root applies', () => {
   assert.equal(limitOf('0::/', { 'memory.max': '700' }), 700);
 });
 
-test('cgroup v1: the lowest limit applies, also if a container sees only its own group', () => {
+test('cgroup v1: the lowest memory limit applies, even if a container sees only its own cgroup', () => {
   const membership = '5:cpu,cpuacct:/c\n4:memory:/a/b:c\n0::/';
   const unlimited = '9223372036854771712';
   const parent = { 'memory/a/memory.limit_in_bytes': '500' };
@@ -37,7 +37,7 @@ test('cgroup v1: the lowest limit applies, also if a container sees only its own
   assert.equal(limitOf('3:cpu,memory:/a', parent), 500);
 });
 
-test('without a group or a readable limit, memory is unlimited', () => {
+test('without a cgroup or a readable limit, memory is unlimited', () => {
   for (const membership of ['', 'nonsense', '0::/../other', '1:name=memory:/']) {
     const files = { 'memory.max': '700', 'memory/memory.limit_in_bytes': '700' };
     assert.equal(limitOf(membership, files), Number.POSITIVE_INFINITY, membership);

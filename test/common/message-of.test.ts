@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { messageOf } from '../../src/common/message-of.ts';
 
-test('the causes of an AggregateError are its message', () => {
+test("messageOf joins the messages of an AggregateError's causes", () => {
   const errors = ['connect ECONNREFUSED ::1:7', 'connect ECONNREFUSED 127.0.0.1:7'].map(
     (message) => new Error(message),
   );
@@ -13,7 +13,7 @@ test('the causes of an AggregateError are its message', () => {
   assert.equal(messageOf(outer), 'no way: connect ECONNREFUSED ::1:7');
 });
 
-test('other errors say what they say, and what is none is shown', () => {
+test("messageOf returns an error's message and converts other values to strings", () => {
   assert.equal(messageOf(new RangeError('too far')), 'too far');
   assert.equal(messageOf(new RangeError()), 'RangeError');
   assert.equal(messageOf(new AggregateError([])), 'AggregateError');

@@ -33,23 +33,23 @@ const misspelt: readonly [given: object, meant: string][] = [
   [{ onHalt: () => {} }, 'onHalted'],
 ];
 
-test('a name close to an option that was left out is refused, with the right one', () => {
+test('a misspelt option is rejected with a suggestion', () => {
   for (const [given, meant] of misspelt) {
     assert.throws(() => check(given), {
       name: 'TypeError',
-      message: `start knows no ${Object.keys(given)[0]}: did you mean ${meant}?`,
+      message: `start: unknown option ${Object.keys(given)[0]}: did you mean ${meant}?`,
     });
   }
 });
 
-test('a method of a class is a member, too', () => {
+test('the option check also covers class methods', () => {
   class Hooks {
     onHalt(): void {}
   }
-  assert.throws(() => check(new Hooks()), /knows no onHalt: did you mean onHalted/);
+  assert.throws(() => check(new Hooks()), /unknown option onHalt: did you mean onHalted/);
 });
 
-test('members that have nothing to do with the options are let pass', () => {
+test('the option check ignores unrelated properties', () => {
   const harmless: readonly object[] = [
     { host: 'localhost', port: 7000, name: 'x', log: () => {} },
     { timeout: 1, timeoutMs: 2 }, // both: the one that counts is there
@@ -61,7 +61,7 @@ test('members that have nothing to do with the options are let pass', () => {
   for (const given of harmless) assert.doesNotThrow(() => check(given), JSON.stringify(given));
 });
 
-test('a value of another kind is refused, and shown', () => {
+test('an option of the wrong type is rejected, and the error shows its value', () => {
   const message = (given: object): string => {
     try {
       check(given);
@@ -70,17 +70,17 @@ test('a value of another kind is refused, and shown', () => {
     }
     return '';
   };
-  assert.equal(message({ timeoutMs: '5' }), 'start: timeoutMs must be a number, and not "5"');
-  assert.equal(message({ observer: [] }), 'start: observer must be an object, and not an array');
-  assert.equal(message({ onHalted: true }), 'start: onHalted must be a function, and not true');
+  assert.equal(message({ timeoutMs: '5' }), 'start: timeoutMs must be a number, not "5"');
+  assert.equal(message({ observer: [] }), 'start: observer must be an object, not an array');
+  assert.equal(message({ onHalted: true }), 'start: onHalted must be a function, not true');
   assert.match(
     message(undefined as never),
-    /^start needs options: \{ timeoutMs, .* \}, and not undefined$/,
+    /^start needs options: \{ timeoutMs, .* \}, not undefined$/,
   );
-  assert.match(message('x' as never), /and not "x"$/);
+  assert.match(message('x' as never), /, not "x"$/);
 });
 
-test('the closest name is the one that is meant', () => {
+test('the suggestion for a misspelt option is the closest known name', () => {
   assert.equal(nearest('comand', ['command', 'commend']), 'command');
   assert.equal(nearest('qeury', ['command', 'query']), 'query');
   assert.equal(nearest('delete', ['command', 'query']), null);

@@ -1,4 +1,4 @@
-/** Side work with the real pool of threads, a real resolver, and a volume that really hangs. */
+/** Background I/O with the real thread pool, a real resolver, and a volume that really hangs. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -32,7 +32,7 @@ const names = `
   for file in resolv.conf hosts; do mount --bind ../$file /etc/$file; done`;
 
 test(
-  'silent names hold up neither DNS, search domains, /etc/hosts nor the client',
+  'hanging lookups do not block DNS, search domains, /etc/hosts or the store client',
   needing(names),
   () => {
     const { stdout, stderr } = isolated(`${names}; "$@" || true`, 'silent-names');
@@ -43,7 +43,7 @@ test(
 const volume = 'mkdir side; truncate -s 200M image; mkfs.ext4 -q image; mount -o loop image side';
 
 test(
-  'members start, serve and stop while their side volume is frozen, and then catch up',
+  'members start, serve and stop while their auxiliary volume is frozen, and then catch up',
   needing(volume),
   () => {
     // A process that waits for a frozen volume cannot be killed, so the shell must thaw it.

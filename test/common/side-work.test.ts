@@ -1,4 +1,4 @@
-/** The budget of side work, with two threads on virtual time. */
+/** The background I/O limits, with two threads on virtual time. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -22,7 +22,7 @@ function twoThreads() {
   return { clock, one, other, begun, work, volume };
 }
 
-test('a volume that hangs takes one thread of the process, and delays nothing else', async () => {
+test('a hanging volume occupies one pool thread and delays no other background I/O', async () => {
   const { clock, one, other, begun, work, volume } = twoThreads();
   for (const budget of [one, other]) {
     for (const path of ['1/backups', '1/log']) void volume(budget, path).run(work('hung'));
@@ -35,7 +35,7 @@ test('a volume that hangs takes one thread of the process, and delays nothing el
   assert.deepEqual(begun.sort(), ['hung', 'log', 'password', 'silent']);
 });
 
-test('volumes never take the last slot, and only those that hang are blamed', async () => {
+test('volumes never take the last background I/O slot, and errors blame only those that hang', async () => {
   const { clock, one, begun, work, volume } = twoThreads();
   const volumes = ['1', '2', '3'].map((path) => volume(one, path));
   const faults = volumes.map((it) => it.call(work(it.path, 4000)).catch(String));
@@ -55,7 +55,7 @@ test('volumes never take the last slot, and only those that hang are blamed', as
   assert.equal(begun.length, 7);
 });
 
-test('a busy thread lets another one have a turn', async () => {
+test('a busy thread yields a background I/O slot to a waiting thread', async () => {
   const { clock, one, other, begun, work } = twoThreads();
   for (let at = 0; at < 100; at++) void one.run(namesLane, work('busy', 5));
   void other.run(namesLane, work('other', 5));
@@ -63,7 +63,7 @@ test('a busy thread lets another one have a turn', async () => {
   assert.ok(begun.includes('other'));
 });
 
-test('the slots of a thread that was killed are free again', async () => {
+test('the background I/O slots of a terminated thread are released', async () => {
   const { clock, one, other, begun, work } = twoThreads();
   for (const budget of [one, one, one, other]) void budget.run(briefLane, work('any'));
   await clock.advance(20);

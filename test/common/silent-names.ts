@@ -1,4 +1,4 @@
-/** Runs in a network of its own, with a name server that answers only about near.test. Prints what it finds. */
+/** A test program for a private network whose name server answers only for near.test. Prints the lookup results. */
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -33,5 +33,5 @@ const store = await startStore({
 await store.client.put('k', 'v');
 found.push(await connect({ endpoints: ['a:2379', 'near:2379'], timeoutMs: hangMs }).get('k'));
 writeSync(1, found.join());
-// An exit would wait for the silent lookup.
+// A normal exit would wait for the unanswered lookup.
 process.kill(process.pid, 'SIGKILL');

@@ -16,7 +16,7 @@ test('an exceeded quota is recognized by its errno, also as the cause of an erro
   }
 });
 
-test('other unnamed errors do not count as a full disk', () => {
+test('an unnamed errno other than EDQUOT does not count as a full disk', () => {
   const stale = Object.assign(new Error(), { errno: -116, code: 'UNKNOWN', syscall: 'write' });
   for (const error of [stale, new Error('ENOSPC'), null]) assert.ok(!isDiskFull(error));
 });
@@ -38,7 +38,7 @@ test('messages name an errno that libuv does not know', () => {
   assert.match(systemRemedy(stale) ?? '', /file server/);
 });
 
-test('an error that is its own cause has a message', () => {
+test('an error with a cyclic cause can be formatted', () => {
   const error = new Error('failed');
   error.cause = error;
   assert.equal(messageOf(error), 'failed');

@@ -33,12 +33,12 @@ const forms: readonly (readonly [how: string, bytes: Buffer])[] = [
   ['in UTF-16, packed', gzipSync(Buffer.from(`\uFEFF${text}`, 'utf16le'))],
 ];
 
-test('one text comes out of every way to save it', () => {
+test('readTextFile returns the same text for every encoding, line ending and compression', () => {
   for (const [how, bytes] of forms) assert.equal(readTextFile(fileOf(bytes)), text, how);
   assert.equal(readTextFile(fileOf('')), '');
 });
 
-test('a text that is read piece by piece is the same, but for its line ends', () => {
+test('readTextPieces returns the same text as readTextFile, except for line endings', () => {
   const long = 'é\n'.repeat(300_000);
   assert.equal([...readTextPieces(fileOf(`\uFEFF${long}`))].join(''), long);
   for (const [how, bytes] of forms) {
@@ -47,15 +47,15 @@ test('a text that is read piece by piece is the same, but for its line ends', ()
   }
 });
 
-test('what is no text is named, with the way out', () => {
+test('readTextFile rejects binary files and suggests a remedy', () => {
   const latin1 = Buffer.from('{:value 1}\n{:value "é"}\n', 'latin1');
   const cases: readonly (readonly [bytes: Buffer | string, message: RegExp])[] = [
     [latin1, /file:2: not in UTF-8; save the file as UTF-8/],
     ['PK\x03\x04 and so on', /file is a zip archive: unpack it first/],
-    ['BZh91AY', /file is packed with bzip2/],
-    ['JEPSEN\0\0\0\x01', /file is in Jepsen's binary format: take the history\.edn beside it/],
+    ['BZh91AY', /file is compressed with bzip2/],
+    ['JEPSEN\0\0\0\x01', /file is in Jepsen's binary format: use the history\.edn beside it/],
     [Buffer.concat([Buffer.alloc(257, 'a'), Buffer.from('ustar\0')]), /is a tar archive/],
-    [gzipSync('half').subarray(0, 12), /is packed with gzip and damaged/],
+    [gzipSync('half').subarray(0, 12), /is a corrupt gzip file/],
     [deflateRawSync(Buffer.alloc(500)), /is not/],
     ['text, and then \0', /is not a text file/],
   ];

@@ -1,4 +1,4 @@
-/** The map for entries that soon go again. */
+/** The map for short-lived entries. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -28,7 +28,7 @@ test('a TransientMap has the same entries as a Map, in the same order', () => {
   assert.equal(map.size, 0);
 });
 
-test('what was deleted needs no full collection to be freed', () => {
+test('deleted TransientMap entries are freed without a full garbage collection', () => {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as (options?: { type: 'minor' }) => void;
   const map = new TransientMap<number, number[]>();

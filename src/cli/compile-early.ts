@@ -1,14 +1,14 @@
 /**
- * Lets a busy member reach its full speed sooner. Node.js 20 has only one optimizing compiler. It is slow,
- * and comes late to code that runs once for a batch of requests. Later versions have a quick compiler, too,
- * and other flags.
+ * Shortens the JIT warm-up of a busy member. Node.js 20 has only one optimizing compiler, which is slow, and is
+ * triggered late for code that runs once per batch of requests. Later versions also have a fast mid-tier compiler, and
+ * different flags.
  */
 
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * V8 begins earlier, and saves time by inlining less. It also records types from a function's first call on,
- * so that a later heartbeat or connection does not make it compile again.
+ * Makes V8 optimize earlier and inline less. V8 also collects type feedback from a function's first call, so that a
+ * later heartbeat or connection does not trigger a recompilation.
  */
 export function compileEarly(): void {
   if (!process.versions.node.startsWith('20.')) return;

@@ -1,6 +1,6 @@
 /**
  * Runs a CommonJS bundle from the bytecode that the build has saved beside it. Parsing and compiling
- * would take a fifth of a node's start.
+ * would take a fifth of a node's startup time.
  */
 
 import type { Script } from 'node:vm';

@@ -32,7 +32,7 @@ export function numberFlag(name: string, text: string, atLeast: number, atMost: 
 
 export function integerFlag(name: string, text: string, atLeast: number, atMost: number): number {
   const value = numberFlag(name, text, atLeast, atMost);
-  if (!Number.isInteger(value)) throw new UsageError(`--${name} must be a whole number: ${text}`);
+  if (!Number.isInteger(value)) throw new UsageError(`--${name} must be an integer: ${text}`);
   return value;
 }
 

@@ -3,14 +3,13 @@ import { runInNewContext } from 'node:vm';
 import { ifStillRunning } from '../common/timers.ts';
 
 /**
- * Sets V8's garbage collector up for a busy member of the store.
+ * Tunes V8's garbage collector for a busy store member.
  *
- * - V8 puts new objects among the long-lived ones if earlier objects from the same line of code have
- *   lived long. A node keeps most commands, but no reads. So ended requests would stay until the
- *   next full collection, with all that they refer to. Without this guess, a read takes a third less
- *   processor time.
- * - V8 collects new objects with several threads. On busy processors, the node then waits for the
- *   slowest of them. With one thread, its pauses are less than half as long.
+ * - V8 allocates objects directly in the old generation if earlier objects from the same allocation site were
+ *   long-lived (pretenuring). A node retains most commands, but no reads. So completed requests, and everything they
+ *   reference, would stay until the next full collection. Without pretenuring, a read takes a third less CPU time.
+ * - V8 scavenges the young generation with several threads. On busy CPUs, the node then waits for the slowest thread.
+ *   With one thread, its pauses are less than half as long.
  */
 export function tuneGarbageCollector(): void {
   setFlagsFromString('--no-allocation-site-pretenuring');
@@ -34,18 +33,18 @@ export function fitGarbageCollector(budgetBytes: number): void {
  */
 function letHeapGrowBy(bytes: number): void {
   const percent = Math.round((100 * bytes) / getHeapStatistics().used_heap_size);
-  // With 0, V8 decides. It allows a large heap at least this much.
+  // 0 selects V8's default, which lets a large heap grow by at least this much.
   setFlagsFromString(`--heap-growing-percent=${percent < 50 ? 0 : Math.min(percent, 400)}`);
   ifStillRunning(1000, () => letHeapGrowBy(bytes));
 }
 
-/** How often to look at the memory, in milliseconds. */
+/** How often to poll the memory usage, in milliseconds. */
 const lookMs = 20;
 
 /**
  * Bounds two kinds of garbage, for which Node.js has no setting once it runs:
  *
- * - The young generation grows to 32 MiB or more, unless V8 sees a limit on the process's own control group. It does
+ * - The young generation grows to 32 MiB or more, unless V8 sees a limit on the process's own cgroup. It does
  *   not see `--memory-bytes` or a parent group. In a container of up to 512 MiB, it stays at 2 to 7 MiB by itself,
  *   and more garbage reaches the old generation instead.
  * - Whatever the limit, 64 MiB of dead buffers pile up.
@@ -69,7 +68,7 @@ function keepGarbageSmall(budgetBytes: number): void {
     }
     const bytes = usedBytes();
     leastBytes = Math.min(leastBytes, bytes);
-    // A collection stops everything, so it is forced only if it may free much, and memory is getting short.
+    // A collection blocks the process, so force one only under memory pressure, and only if it may free a lot.
     if (bytes - leastBytes < budgetBytes / 10 || bytes < shortBytes) return;
     collect();
     leastBytes = usedBytes();

@@ -16,7 +16,7 @@ const names = workloads.map(({ name }) => name).sort();
 const raftNodeHelp = `Usage: raft-node --machine NAME [flags]
 
 A node for one of Maelstrom's workloads: reads requests from stdin, writes replies to stdout, and
-replicates a state machine with Raft. Maelstrom or \`raftwright test\` starts it, not a person.
+replicates a state machine with Raft. It is normally started by Maelstrom or \`raftwright test\`.
 
       --machine NAME        the workload to serve; the same on all nodes. One of
                             ${names.slice(0, 5).join(', ')},
@@ -26,16 +26,16 @@ replicates a state machine with Raft. Maelstrom or \`raftwright test\` starts it
 const linKvHelp = `Usage: lin-kv [flags]
 
 A node for Maelstrom's lin-kv workload: reads requests from stdin, writes replies to stdout, and
-replicates with Raft. Maelstrom or \`raftwright test\` starts it, not a person. It is short for
+replicates with Raft. It is normally started by Maelstrom or \`raftwright test\`. It is short for
 \`raft-node --machine lin-kv\`; raft-node also serves other workloads.
 
 `;
 
-const flagsHelp = `In a test, a node keeps term, vote, log and snapshots in the temporary directory, without syncs. It
-finds them when it is killed and restarted within a run. A later run removes them. A node that you
+const flagsHelp = `In a test, a node keeps term, vote, log and snapshots in the temporary directory, without fsync. It
+recovers them when it is killed and restarted within a run. A later run removes them. A node that you
 start by hand keeps them in memory.
 
-      --data-dir DIR        keep them in DIR/NODE instead, sync every write, and remove nothing.
+      --data-dir DIR        keep them in DIR/NODE instead, fsync every write, and remove nothing.
                             Under \`raftwright test\` and Maelstrom, it is DIR/RUN/NODE,
                             so that runs do not mix.
                             Also: the environment variable RAFTWRIGHT_DATA_DIR
@@ -86,10 +86,10 @@ export interface NodeFlags {
   readonly metricsSamples: string | null;
   /** The directory for the file_sd target of Prometheus; null: none is written. */
   readonly metricsTargets: string | null;
-  /** Null: the default. */
+  /** The request timeout, or null for the default. */
   readonly requestTimeoutMs: number | null;
   readonly seed: number;
-  /** Null: the default. */
+  /** The number of entries between snapshots, or null for the default. */
   readonly snapshotEntries: number | null;
   readonly trace: TraceWish | null;
 }
@@ -160,7 +160,7 @@ export function parseNodeFlags(
   if (values['data-dir'] === '') throw new UsageError('--data-dir must name a directory');
   const isInMemory = values['in-memory'];
   if (isInMemory && values['data-dir'] !== undefined) {
-    throw new UsageError('--in-memory and --data-dir exclude each other');
+    throw new UsageError('--in-memory and --data-dir are mutually exclusive');
   }
   return {
     workload,
@@ -181,7 +181,7 @@ export function parseNodeFlags(
 
 function workloadOf(program: NodeProgram, wish: string | undefined): AnyWorkload {
   if (program === 'lin-kv' && wish !== undefined) {
-    throw new UsageError('--machine is a flag of raft-node: lin-kv serves lin-kv');
+    throw new UsageError('--machine is only supported by raft-node, not by lin-kv');
   }
   const name = program === 'lin-kv' ? program : wish;
   if (name === undefined) throw new UsageError(`--machine is missing: one of ${names.join(', ')}`);

@@ -19,6 +19,7 @@ export function withLogging(
       const known = leader === null ? 'no leader' : `leader ${leader}`;
       node.log(`${role} in term ${term}, ${known} (${reason})`);
     },
+    // lab/run/recorded/maelstrom-roles.ts parses this line and the role changes.
     onHalted: (reason) => node.log(`stopped for good: ${reason}`),
     onMalformedPeerMessage: (from, fault) =>
       node.log(`a message from ${from} was dropped: ${fault}`),

@@ -1,5 +1,5 @@
 /**
- * Tells systemd that a member is ready, for units with `Type=notify`. (sd_notify(3))
+ * Notifies systemd that a member is ready, for units with `Type=notify`. (sd_notify(3))
  *
  * The message is a datagram to a unix socket, and Node.js cannot create such a socket. Nor can a child send it: by
  * default systemd only accepts the main process, and the kernel reports the process that writes. So a child connects a
@@ -45,7 +45,7 @@ const sendmsg = sendmsgNumbers[process.arch];
 
 type Command = readonly [program: string, ...args: string[]];
 
-/** Debian and Ubuntu always have Perl. Red Hat's systems have Python, but version 8 not in the path. */
+/** Debian and Ubuntu always have Perl. Red Hat systems have Python, though on version 8 it is not in PATH. */
 const lenders: readonly Command[] = [
   ['python3', '-IS', '-c', python],
   ['/usr/libexec/platform-python', '-IS', '-c', python],
@@ -55,7 +55,7 @@ const lenders: readonly Command[] = [
 /** How long a child may run, in milliseconds. */
 const timeout = 60_000;
 
-/** Sends `READY=1` if `NOTIFY_SOCKET` is set. A failure becomes a problem. */
+/** Sends `READY=1` if `NOTIFY_SOCKET` is set. A failure is reported to `problems`. */
 export async function notifySystemd(problems: Pick<Problems, 'note'>, log: Log): Promise<void> {
   if (!process.env['NOTIFY_SOCKET']) return;
   const faults: string[] = [];
@@ -72,9 +72,10 @@ export async function notifySystemd(problems: Pick<Problems, 'note'>, log: Log):
   for (const lender of lenders) if (await works(lender[0], sendWith(lender))) return notified();
   const tool = 'systemd-notify';
   const isSent = await works(tool, promisify(execFile)(tool, ['--ready'], { timeout }));
-  // Only root may send in the name of another process.
+  // Only root may send on behalf of another process.
   if (isSent && process.getuid?.() === 0) return notified();
-  if (isSent) faults.push(`${tool}: has sent the message, which counts only with NotifyAccess=all`);
+  if (isSent)
+    faults.push(`${tool}: sent the message, but systemd accepts it only with NotifyAccess=all`);
   problems.note('notify', {
     what: 'systemd may not know that this member is ready',
     cause: faults.join('; '),
@@ -97,7 +98,7 @@ async function sendWith([program, ...args]: Command): Promise<void> {
     const inode = await new Promise((resolve, reject) => {
       child.on('message', resolve).on('error', reject);
       child.on('close', (status, killedBy) =>
-        reject(new Error(stderr || `has ended with ${killedBy ?? status}`)),
+        reject(new Error(stderr || `exited with ${killedBy ?? status}`)),
       );
     });
     await writeTo(`socket:[${inode}]`, 'READY=1');
@@ -114,5 +115,5 @@ async function writeTo(file: string, text: string): Promise<void> {
     // Check and write in one turn: when the child ends, another file may get the descriptor.
     if (readlinkSync(path) === file) return void writeSync(Number(name), text);
   }
-  throw new Error('its socket has not arrived');
+  throw new Error('no socket was received from the helper process');
 }

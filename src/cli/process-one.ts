@@ -1,11 +1,11 @@
 /**
- * Signals in the first process of a container. Linux drops a signal to process 1 unless it has a handler, so there the
- * default action must be done by hand. (pid_namespaces(7))
+ * Signal handling for PID 1 in a container. Linux ignores signals to PID 1 unless it has a handler, so the default
+ * action must be emulated. (pid_namespaces(7))
  */
 
 import { constants } from 'node:os';
 
-/** Lets SIGINT and SIGTERM end process 1 while no command handles them, with the status that a shell would report. */
+/** Makes PID 1 exit on SIGINT and SIGTERM if no command handles them, with the status that a shell would report. */
 export function endOnUnhandledSignals(): void {
   if (process.pid !== 1) return;
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
@@ -15,7 +15,7 @@ export function endOnUnhandledSignals(): void {
   }
 }
 
-/** Ends a process that has shut down after a signal. Its parent sees the signal, or, as with etcd, 0 from process 1. */
+/** Exits after a graceful shutdown by re-raising the signal. PID 1 exits with status 0 instead, as etcd does. */
 export function endAfter(signal: NodeJS.Signals): void {
   if (process.pid === 1) process.exit(0);
   process.kill(process.pid, signal);

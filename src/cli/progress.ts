@@ -1,4 +1,4 @@
-/** Long work of a command: it shows its progress on a terminal, and cleans up after a signal. */
+/** Progress display and signal cleanup for long-running commands. */
 
 import type { OnProgress } from '../store/server/backup/restoring.ts';
 
@@ -45,8 +45,8 @@ export class ProgressLine {
 }
 
 /**
- * Runs work that tells its progress. After a signal, `onProgress` throws and `signal` aborts, so that the work can
- * remove what it has written. Then the process ends by that signal. A second one ends it at once.
+ * Runs a task that reports its progress. After a signal, `onProgress` throws and `signal` aborts, so that the task can
+ * remove its partial output. The signal is then re-raised. A second signal terminates the process immediately.
  */
 export async function withProgress<Result>(
   work: (onProgress: OnProgress, signal: AbortSignal) => Promise<Result>,

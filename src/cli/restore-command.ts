@@ -23,32 +23,32 @@ import { withProgress } from './progress.ts';
 
 const help = `Usage: raftwright restore FILE [flags]
 
-Makes a data directory for raftwright serve from FILE: a backup that \`etcdctl snapshot save\` has
+Creates a data directory for raftwright serve from FILE: a backup that \`etcdctl snapshot save\` has
 taken of this store or of etcd, or the data directory of a stopped member of either. A
-backup may be packed with gzip or zip, and - reads it from the standard input. On a cluster of
+backup may be compressed with gzip or zip, and - reads it from standard input. On a cluster of
 several members, run it on each, with the same file and the same flags as for serve.
 
-FILE may also be a directory of backups, such as --backup-dir. Then the newest good one is used.
+FILE may also be a directory of backups, such as --backup-dir. Then the newest valid one is used.
 
-To take over from etcd, stop all its members. On each machine, give etcd's data directory as FILE,
+To migrate from etcd, stop all its members. On each machine, give etcd's data directory as FILE,
 with etcd's flags. Members, revisions and history stay as they are, and so do the files of etcd.
 
   --dry-run                           write nothing, and check the data, members, quota, users,
-                                      certificates and flags. etcd may still run
+                                      certificates and flags. etcd may still be running
   --data-dir DIR                      the new directory (raftwright.data): empty, or that of etcd
-  --wal-dir DIR                       where etcd has its log, if not in its directory
-  --force-new-cluster                 this member is the only one
+  --wal-dir DIR                       etcd's WAL directory, if outside its data directory
+  --force-new-cluster                 create a single-member cluster
   --name NAME                         this member's name (default)
   --initial-cluster LIST              all members: n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,…
-  --initial-advertise-peer-urls URLS  where other members reach this one, if it is the only one
+  --initial-advertise-peer-urls URLS  this member's peer URLs, for a single-member cluster
   --initial-cluster-token TEXT        a name for the cluster, if several run on one network
   --skip-hash-check                   read a copy of etcd's database, which has no SHA-256
-  --bump-revision N                   begin N revisions above the backup, not at the time of day
+  --bump-revision N                   start N revisions above the backup instead of using the clock
   --mark-compacted=false              keep revisions and history as they are
 
-By default, the new cluster takes its first revision from the time of day, and all earlier ones
+By default, the new cluster derives its first revision from the wall clock, and all earlier ones
 count as compacted. So clients with a cache, such as Kubernetes' controllers, notice the restore and
-read everything again. A takeover of etcd's whole cluster does this only with --mark-compacted. With
+read everything again. Migrating a whole etcd cluster does this only with --mark-compacted. With
 the last two flags, revisions can repeat, and such clients can stay out of date.
 See docs/store/backup.md.
 `;
@@ -93,7 +93,7 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
       (kind) => error instanceof kind,
     );
     if (!isOfFileSystem && !isKnown) throw error;
-    // The advice in a failure of the disk is for a running member.
+    // Unwrap disk failures, because their advice is meant for a running member.
     const isOfDisk = error instanceof EngineFault && error.problem === 'failed';
     const cause = isOfDisk ? (error.cause ?? error) : error;
     const text =
@@ -116,7 +116,7 @@ const mayRepeat =
   'If the old cluster has reached a higher revision, revisions move back: restart its clients.';
 
 const sameFile =
-  'Every member must print this name, or it is refused. If one does not, copy this file to it, and restore that.';
+  'Every member must print this cluster name, or it will be rejected. If one prints another, copy this backup to it and restore again.';
 
 function summary({ dataDir }: MemberFlags, report: RestoreReport): string {
   const { keys, from, bumpRevision, cluster, findings, choice, members } = report;
@@ -130,7 +130,7 @@ function summary({ dataDir }: MemberFlags, report: RestoreReport): string {
     ...takeoverLines(report),
     `The new cluster is called "${cluster}".`,
     ...(choice && members.length > 1 ? [sameFile] : []),
-    'Start it by raftwright serve with the same flags.',
+    'Start it by running raftwright serve with the same flags.',
   ];
   return `${lines.join('\n')}\n`;
 }
@@ -146,7 +146,7 @@ function takeoverLines(report: RestoreReport): string[] {
       : `Entries that were not yet in its database: ${lateEntries}.`,
     refusalLine(refused),
   ];
-  if (isTorn) lines.push('The log ends with an incomplete write, as a crash leaves it.');
+  if (isTorn) lines.push('The log ends with an incomplete write, which is typical after a crash.');
   if (voters.length === 1) return lines;
   return [
     ...lines,
@@ -161,7 +161,7 @@ function refusalLine(refused: ReadonlyMap<string, number>): string {
   const counts = [...refused].sort(([, a], [, b]) => b - a);
   const total = counts.reduce((sum, [, count]) => sum + count, 0);
   const reasons = counts.map(([reason, count]) => `\n  ${count}: ${reason}`);
-  return `Logged writes that were refused, as etcd refuses them: ${total}.${reasons.join('')}`;
+  return `Logged writes that were rejected, as etcd would reject them: ${total}.${reasons.join('')}`;
 }
 
 function nextRevision(from: number, bump: number | null): string {
@@ -205,7 +205,7 @@ function separated(args: readonly string[]): Separated {
   const isFirst = args[0] !== undefined && !isFlag(args[0]);
   const source = args.at(isFirst ? 0 : -1) ?? '';
   if (source === '' || isFlag(source)) {
-    throw new UsageError('name a backup: raftwright restore FILE --data-dir DIR');
+    throw new UsageError('missing backup file: raftwright restore FILE --data-dir DIR');
   }
   const own = new Map<string, string>();
   const others: string[] = [];
@@ -220,13 +220,13 @@ function separated(args: readonly string[]): Separated {
   for (const name of ownSwitches) {
     const value = own.get(name) ?? 'true';
     if (!['true', 'false'].includes(value)) {
-      throw new UsageError(`--${name} is true or false, and not ${value}`);
+      throw new UsageError(`--${name} must be true or false, not ${value}`);
     }
   }
   return { source, own, others };
 }
 
-/** Raised revisions are only safe together with the mark. */
+/** Parses the revision bump, which is only safe together with --mark-compacted. */
 function bumpOf(own: ReadonlyMap<string, string>): RestoreOptions['bumpRevision'] {
   const [bump, mark] = [own.get('bump-revision'), own.get('mark-compacted')];
   if (bump === undefined && mark === undefined) return undefined;
@@ -234,7 +234,7 @@ function bumpOf(own: ReadonlyMap<string, string>): RestoreOptions['bumpRevision'
   const revisions = integerFlag('bump-revision', bump, 0, 1e12);
   if (mark !== undefined && (mark === 'true') !== revisions > 0) {
     throw new UsageError(
-      '--bump-revision and --mark-compacted belong together: use both, or --mark-compacted=false alone',
+      '--bump-revision and --mark-compacted must be used together: pass both, or --mark-compacted=false alone',
     );
   }
   return revisions;

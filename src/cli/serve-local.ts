@@ -14,14 +14,14 @@ import { lineOf } from '../store/server/log/logger.ts';
 const notPassedOn =
   /^(?:name|local|log-outputs?|enable-log-rotation|log-rotation-.*|initial-(?:cluster|adv.*)|discovery.*|(?:data|wal)-dir|.*-urls)$/;
 
-/** @param output takes the log lines of all members */
+/** @param output receives the log lines of all members */
 export async function runLocal(
   { local, dataDir, walDir, logFormat, listenClientUrls: [url = ''] }: MemberFlags,
   given: Given,
   output: LogOutput,
 ): Promise<number> {
   const first = socketAddressOf(url).port || 2379;
-  // From etcd's port on, those of etcd's own example of a local cluster: 2379, 22379, 32379.
+  // With etcd's default port, use the ports of etcd's local cluster example: 2379, 22379, 32379.
   const step = first === 2379 ? 10_000 : 2;
   const members = localMembers({
     size: Math.min(local, 5),
@@ -54,10 +54,10 @@ export async function runLocal(
     return thread;
   });
   const endpoints = members.map(({ endpoint }) => new URL(endpoint).host).join();
-  // The members run already, and must not end because of a full disk.
+  // The members are already running, and must not exit because stdout is on a full disk.
   process.stdout.removeAllListeners('error').on('error', () => {});
   process.stdout.write(
-    `${members.length} members, until you press Ctrl-C. Their data is in ${dataDir}. Try:\n\n` +
+    `${members.length} members are running until you press Ctrl-C. Their data is in ${dataDir}. Try:\n\n` +
       `  etcdctl --endpoints ${endpoints} put greeting hello\n` +
       `  curl ${members[0]?.endpoint}/health\n\n`,
   );

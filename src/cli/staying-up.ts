@@ -20,15 +20,15 @@ export function surviveHangUp(log: Log): void {
   });
 }
 
-/** Makes a failing log a problem, so that the doctor and the page show it. */
+/** Reports a failing log output as a problem, so that `ctl doctor` and the web page show it. */
 export function watchLogOutput(member: { readonly problems: Problems }, output: LogOutput): void {
   let hasFailed = false;
   const look = (): void => {
     const cause = output.fault;
     const what = 'log lines cannot be written';
     const remedy =
-      'make room for the file of the log, check its permissions and its volume, or restart its reader';
-    // A reader may be behind for a moment.
+      'free disk space for the log file, check its permissions and its volume, or restart the log reader';
+    // Report only after two failed polls in a row, because a reader may lag briefly.
     member.problems.set('log', cause !== null && hasFailed ? { what, cause, remedy } : null);
     hasFailed = cause !== null;
     ifStillRunning(lookMs, look);

@@ -1,6 +1,6 @@
 /** Tables as text. */
 
-/** Lines with columns as wide as they need to be. */
+/** Formats rows as lines with aligned columns. */
 export function table(rows: readonly (readonly string[])[]): string[] {
   const widths = (rows[0] ?? []).map((_, column) =>
     Math.max(...rows.map((row) => row[column]?.length ?? 0)),

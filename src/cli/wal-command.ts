@@ -44,8 +44,8 @@ docs/library/troubleshooting.md#when-a-node-refuses-to-start.
       --from INDEX    print only entries from this index on
       --to INDEX      print only entries up to this index
       --json          print one JSON object per line, for programs
-  verify      read every file, and print each damage and what to do. Changes nothing
-      --json          print one JSON object, the first of inspect
+  verify      read every file, and report any corruption and how to recover. Changes nothing
+      --json          print only the summary object of inspect --json
   repair      print how a damaged store can be repaired, and what the repair loses. Changes nothing
       --yes           repair it; the old files are kept in DIR, with names that end in .damaged
 
@@ -69,7 +69,9 @@ export async function walCommand(args: readonly string[]): Promise<number> {
       case 'repair':
         return await repair(rest);
       default:
-        throw new UsageError(`wal needs inspect, verify or repair, and not ${action}; see --help`);
+        throw new UsageError(
+          `unknown wal command "${action}": use inspect, verify or repair; see --help`,
+        );
     }
   } catch (error) {
     const damage = damageOf(error);
@@ -80,7 +82,7 @@ export async function walCommand(args: readonly string[]): Promise<number> {
   }
 }
 
-/** Reports damage that ends the examination, such as an unreadable file. */
+/** Reports corruption that ends the examination, such as an unreadable file. */
 function sayUnreadable(damage: FileDamage, args: readonly string[]): number {
   const finding = {
     problem: 'damaged',
@@ -162,7 +164,10 @@ async function repair(args: readonly string[]): Promise<number> {
     const plan = await planRepair(disk);
     sayPlan(plan, examination, disk);
     if (plan.kind === 'possible') {
-      say(['', `Nothing was changed. To do it: raftwright wal repair ${disk.path} --yes`]);
+      say([
+        '',
+        `Nothing was changed. To apply the repair: raftwright wal repair ${disk.path} --yes`,
+      ]);
     }
     return statusOf(examination);
   }
@@ -191,7 +196,7 @@ async function repairNow(disk: Disk): Promise<number> {
   else
     say([
       '',
-      'The log is repaired, but this is left:',
+      'The log is repaired, but this problem remains:',
       ...findingLines(left, { point: null, later: null }),
     ]);
   say([...keptLines(kept), '', ...summaryLines(await examineStore(disk))]);
@@ -211,7 +216,7 @@ function sayPlan(plan: RepairPlan, examination: DirectoryExamination, disk: Disk
       return say(['', ...adviceLines(plan, examination, disk.path)]);
     case 'possible':
       say(['', 'The repair:', ...plan.repairSteps.flatMap(repairStepLines)]);
-      say(['  The old files are kept first, under names that end in .damaged.']);
+      say(['  The old files are first backed up under names that end in .damaged.']);
       return say(['', ...lossLines(plan.repairSteps)]);
   }
 }
@@ -232,10 +237,12 @@ async function storeIn(
   }
   const stat = statSync(directory, { throwIfNoEntry: false });
   if (stat === undefined) throw new UsageError(`${directory} does not exist`);
-  if (!stat.isDirectory()) throw new UsageError(`${directory} is no directory`);
+  if (!stat.isDirectory()) throw new UsageError(`${directory} is not a directory`);
   const owner = dataDirectoryOf(directory);
   if (owner !== null)
-    throw new UsageError(`${directory} has only the log: name its data directory, ${owner}`);
+    throw new UsageError(
+      `${directory} contains only the log: specify its data directory, ${owner}`,
+    );
   let disk: Disk;
   try {
     disk = logStoreDisk(directory);
@@ -254,14 +261,14 @@ function noStore(directory: string): string {
     .filter((entry) => entry.isDirectory() && isStore(entry.name))
     .map(({ name }) => join(directory, name))
     .sort();
-  if (stores.length === 0) return `${directory} is no data directory: it has no ${identityFile}`;
-  return `${directory} has the data directories of several nodes; name one: ${stores.join(', ')}`;
+  if (stores.length === 0) return `${directory} is not a data directory: it has no ${identityFile}`;
+  return `${directory} contains the data directories of several nodes; specify one: ${stores.join(', ')}`;
 }
 
 const attemptsInUse = 3;
 const retry = 'try again, or stop the process that uses it';
 
-/** Examines a store, again if that fails, because a running node may be writing to it. */
+/** Examines a store, and retries on failure if a running node may be writing to it. */
 async function examine(disk: Disk, user: number | null): Promise<DirectoryExamination> {
   if (user !== null) {
     const { path } = disk;
@@ -293,7 +300,7 @@ function headLines(
     return [`${path}: REFUSED, a newer version of this program has written it`];
   }
   if (findings.length > 0) {
-    return [`${path}: DAMAGED, a node cannot use it. What can be read up to the damage:`];
+    return [`${path}: DAMAGED, a node cannot use it. Readable contents up to the damage:`];
   }
   if (harmless.length > 0)
     return [`${path}: DAMAGED, but nothing is lost, and a node can start on it`];

@@ -1,4 +1,4 @@
-/** Examines all files of a data directory: the log store, the tables, and the small files beside them. */
+/** Examines all files of a data directory: the log store, the SSTables, and the small files beside them. */
 
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -19,7 +19,7 @@ import { realFiles } from '../store/server/directory/text-files.ts';
 import { type WithTables, withTables } from './wal-tables.ts';
 
 export interface DirectoryExamination extends WithTables {
-  /** Damage to files that the next start rewrites. */
+  /** Damage to files that the next startup rewrites. */
   readonly harmless: readonly Damage[];
   /** Whether the directory belongs to a member of the store. */
   readonly isOfStore: boolean;
@@ -34,7 +34,7 @@ export async function examineDirectory(disk: Disk): Promise<DirectoryExamination
   const { identity } = examination;
   const isOfStore = existsSync(join(path, membersFile)) || (hasState && !isOfLibrary(identity));
   const [findings, harmless]: [Damage[], Damage[]] = [[...examination.findings], []];
-  /** Runs `read`. If it finds damage, adds the damage to `list` and returns undefined. */
+  /** Runs `read`. If it finds corruption, adds the corruption to `list` and returns undefined. */
   const reading = async <Read>(
     list: Damage[],
     read: () => Read | Promise<Read>,
@@ -83,6 +83,6 @@ function findingOf({ where, what }: FileDamage, directory: string): Damage {
   return { problem: 'damaged', file: relative(directory, file), offset, what };
 }
 
-/** `startNode` names a cluster by its first nodes. Its machine may keep files in a folder `state`, too. */
+/** `startNode` names a cluster after its initial members. Its state machine may also keep files in a `state` folder. */
 const isOfLibrary = (identity: Identity | null): boolean =>
   identity === null || identity.cluster.includes(' ') || identity.cluster === identity.node;

@@ -1,4 +1,4 @@
-/** The text of `raftwright wal` about damages, their repair, and the loss. */
+/** The messages of `raftwright wal` about corruption, repairs and data loss. */
 
 import { stateFile } from '../identity/index.ts';
 import type { Examination } from '../persistence/examine.ts';
@@ -16,9 +16,9 @@ import { count, hardStateText, placeText, range } from './wal-text.ts';
 
 export function tornTailLines({ file, offset, bytes }: StoreRepair): string[] {
   return [
-    `torn      ${file}, byte ${offset}: ${count(bytes, 'byte')} of a write that a crash has cut short.`,
-    '          The next start cuts them off. The write was never acknowledged: nothing is lost.',
-    '          (Damaged bytes in the unused rest of a segment look the same, and are as harmless.)',
+    `torn      ${file}, byte ${offset}: ${count(bytes, 'byte')} of a write interrupted by a crash.`,
+    '          The next start discards them. The write was never acknowledged: nothing is lost.',
+    '          (Damaged bytes in the unused part of a segment look the same, and are equally harmless.)',
   ];
 }
 
@@ -26,11 +26,12 @@ const findingLine = (finding: Damage): string =>
   `${finding.problem === 'newerFormat' ? 'refused' : 'damaged'}   ${placeText(finding)}: ${finding.what}`;
 
 export function harmlessLines(finding: Damage): string[] {
-  const cost = finding.file === stateFile ? 'An only member gets new IDs' : 'Nothing is lost';
+  const cost =
+    finding.file === stateFile ? 'A single-member cluster gets new IDs' : 'Nothing is lost';
   return [findingLine(finding), `          The node writes it again. ${cost}.`];
 }
 
-/** Describes a damage, and the log before and after it. */
+/** Describes a corruption, and the readable log before and after it. */
 export function findingLines(
   finding: Damage,
   { point, later }: Pick<Examination, 'point' | 'later'>,
@@ -47,12 +48,12 @@ export function findingLines(
   return [
     ...lines,
     `          readable before it: ${before}`,
-    `          readable behind it: ${behind}` +
+    `          readable after it: ${behind}` +
       (lost === 0 ? '' : `; ${count(lost, 'record')} in between cannot be read`),
   ];
 }
 
-/** Tells the operator what to do about a store that a start refuses. */
+/** Advice for the operator on a store that fails to open. */
 export function adviceLines(
   plan: RepairPlan,
   examination: DirectoryExamination,
@@ -74,7 +75,7 @@ export function adviceLines(
   const isTable = ({ file }: Damage): boolean => file?.endsWith('.table') === true;
   if (findings.some(isTable)) {
     return [
-      'This cannot be repaired: what a table has lost is not in the log. Nothing was changed.',
+      'This cannot be repaired: the log does not contain the data lost from an SSTable. Nothing was changed.',
       ...safe,
     ];
   }
@@ -84,8 +85,8 @@ export function adviceLines(
   if (plan.kind === 'possible' && !isLossless) {
     return [
       ...safe,
-      `Where that is not possible: raftwright wal repair ${directory} says what it can do, and at`,
-      'what cost. It makes the node forget what it has promised to the others.',
+      `If that is not possible, raftwright wal repair ${directory} shows a lossy repair and its`,
+      'cost. The node would forget acknowledged entries, and possibly its vote.',
     ];
   }
   return [
@@ -94,7 +95,7 @@ export function adviceLines(
       ? [`This can be repaired without any loss: raftwright wal repair ${directory}`]
       : []),
     ...local.flatMap((lines) => lines ?? []),
-    'Ask why the disk has lost it: it will do so again.',
+    'Find out why the disk lost data, because it is likely to happen again.',
   ];
 }
 
@@ -102,13 +103,15 @@ export function adviceLines(
 const localRemedies = new Map([
   [
     stateFile,
-    [`Delete ${stateFile}: the other members have its contents. An only member gets new IDs.`],
+    [
+      `Delete ${stateFile}: the other members have its contents. A single-member cluster gets new IDs.`,
+    ],
   ],
   [
     membersFile,
     [
       `Delete ${membersFile} if it is there, and start the member with the --name and --initial-cluster`,
-      'of its first start. If its cluster has changed since, the start refuses, and says what to do.',
+      'of its first start. If its cluster has changed since, startup fails with further instructions.',
     ],
   ],
 ]);
@@ -125,7 +128,7 @@ function safeLines({ memberCount, isOfStore }: DirectoryExamination): string[] {
       ? 'start that one with --force-new-cluster'
       : 'start a new cluster from its backup';
     return [
-      `The other member is no majority, so this one cannot be replaced. The safe way: ${how}.`,
+      `The other member alone is not a quorum, so this one cannot be replaced. The safe way: ${how}.`,
     ];
   }
   const replace = 'remove this node from the membership, and add it again with an empty directory.';
@@ -136,14 +139,14 @@ function safeLines({ memberCount, isOfStore }: DirectoryExamination): string[] {
     ];
   }
   return [
-    `The safe way: start it with ${isOfStore ? '--rejoin' : 'the option rejoinAs'}. When an intact majority consents, it sets`,
-    'its files aside, and gets a new copy from the others.',
+    `The safe way: start it with ${isOfStore ? '--rejoin' : 'the option rejoinAs'}. Once an intact majority approves, it quarantines`,
+    'its files and gets a new copy from the others.',
   ];
 }
 
 export const unreadableLines: readonly string[] = [
   'The rest was not examined. If other members have the data, start this one with --rejoin (the',
-  'library: rejoinAs). An only member needs a backup.',
+  'library: rejoinAs). A single-member cluster needs a backup.',
 ];
 
 /** Describes one step of a repair, and the files that it changes. */
@@ -155,14 +158,14 @@ export function repairStepLines({ kind, changes, loss }: RepairStep): string[] {
   return [
     `  ${purposeOf(kind, loss)}`,
     ...(written.length === 0 ? [] : [`    rewrite: ${listText(written)}`]),
-    ...(aside.length === 0 ? [] : [`    set aside: ${listText(aside)}`]),
+    ...(aside.length === 0 ? [] : [`    quarantine: ${listText(aside)}`]),
   ];
 }
 
 /** Lists the copies of changed files, for analysis or to undo the repair. */
 export function keptLines(kept: readonly KeptAside[]): string[] {
   if (kept.length === 0) return [];
-  return [`What was there before is kept: ${listText(kept.map(({ aside }) => aside))}`];
+  return [`The original files are kept as: ${listText(kept.map(({ aside }) => aside))}`];
 }
 
 function listText(names: readonly string[]): string {
@@ -174,34 +177,34 @@ function listText(names: readonly string[]): string {
 function purposeOf(kind: RepairStep['kind'], loss: Loss | null): string {
   switch (kind) {
     case 'identity':
-      return 'say again whose store this is: the log says it too';
+      return 'rebuild the identity file from the log';
     case 'afterEnd':
-      return 'clear what stands after the end of a segment: no record was ever written there';
+      return 'clear the data after the end of a segment: no record was ever written there';
     case 'oldSegments':
-      return 'do without the oldest segments: the snapshot has all that is in them';
+      return 'drop the oldest segments: the snapshot covers all their entries';
     case 'withoutSnapshot':
-      return 'do without the snapshot: the log has every entry from the first on';
+      return 'drop the snapshot: the log still contains every entry';
     case 'cut':
-      return `cut the log at ${segmentName(loss?.segment ?? 0)}, byte ${loss?.offset}`;
+      return `truncate the log at ${segmentName(loss?.segment ?? 0)}, byte ${loss?.offset}`;
   }
 }
 
 /** Describes what is lost permanently. */
 export function lossLines(repairSteps: readonly RepairStep[]): string[] {
   const losses = repairSteps.flatMap(({ loss }) => loss ?? []);
-  if (losses.length === 0) return ['Nothing is lost by it: no entry, no vote.'];
+  if (losses.length === 0) return ['The repair loses no entries and no vote.'];
   return losses.flatMap(
     ({ lastNumber, lastIndex, entries, hardState, isTermKnown, snapshot }: Loss) => [
       'What is lost:',
       `  every record after number ${lastNumber}`,
       `  every entry after ${lastIndex === 0 ? 'the beginning' : lastIndex}` +
-        (entries === null ? '' : `; ${range(entries)} can be seen, and cannot be kept`),
+        (entries === null ? '' : `; ${range(entries)} are readable, but cannot be kept`),
       ...(snapshot === null
         ? []
         : [`  (${snapshot.file} holds the entries up to ${snapshot.meta.index}, and is used.)`]),
       isTermKnown
-        ? `  no vote: ${hardStateText(hardState)} is the last that was promised, and is kept`
-        : `  perhaps a vote: ${hardStateText(hardState)} is kept, but a newer one may be lost`,
+        ? `  no vote: ${hardStateText(hardState)} is the latest hard state, and is kept`
+        : `  possibly a vote: ${hardStateText(hardState)} is kept, but a newer one may be lost`,
     ],
   );
 }
@@ -214,7 +217,7 @@ export function warning(losses: readonly Loss[], directory: string): string {
   const isVoteKnown = losses.every(({ isTermKnown }) => isTermKnown);
   return [
     isVoteKnown ? entriesOnly : withVote,
-    'If it takes part again as if nothing had happened, entries that were committed can be lost' +
+    'If it returns to the cluster with this data, committed entries can be lost' +
       (isVoteKnown ? '.' : ','),
     ...(isVoteKnown ? [] : ['and one term can have two leaders.']),
     'The safe way is still to remove it from the membership, and to add it again with an empty',

@@ -1,4 +1,4 @@
-/** The tables that belong to the newest snapshot of a member of the store. */
+/** Verifies the SSTables that belong to a store member's newest snapshot. */
 
 import { join } from 'node:path';
 import { type CheckedTable, checkSnapshot, nodeDisk } from '../lsm/index.ts';
@@ -15,7 +15,7 @@ export interface WithTables extends Examination {
   readonly tables: readonly CheckedTable[];
 }
 
-/** Adds the tables, and what is wrong with them, if the rest can be read. */
+/** Adds the SSTables and any corruption in them to the examination, if the log store is readable. */
 export async function withTables(examination: Examination, disk: Disk): Promise<WithTables> {
   const reference = examination.replay?.snapshot ?? null;
   const none = { ...examination, tables: [] };
@@ -26,7 +26,7 @@ export async function withTables(examination: Examination, disk: Disk): Promise<
     bytes: reference.bytes,
     read: (offset, maxBytes) => reader.read(offset, maxBytes),
   });
-  // Machines of other programs have their files elsewhere.
+  // The state machines of other programs keep their files elsewhere.
   const isHere = (await disk.list()).some(
     (name) => name === stateDirectory || name === membersFile,
   );
@@ -47,7 +47,7 @@ function damageOf({ file, fault }: CheckedTable): Damage[] {
   return [{ problem, file: `${stateDirectory}/${file}`, offset, what: fault.what }];
 }
 
-/** One line for all tables. */
+/** A one-line summary of all SSTables. */
 export function tablesLine({ tables }: WithTables): string[] {
   if (tables.length === 0) return [];
   const [entries, bytes] = [sum(tables, 'entries'), sum(tables, 'bytes')];

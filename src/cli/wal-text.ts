@@ -1,4 +1,4 @@
-/** The text of `raftwright wal` about a store. */
+/** Formats the contents of a store for `raftwright wal`. */
 
 import type { Examination } from '../persistence/examine.ts';
 import { ownerOf } from '../persistence/identity.ts';
@@ -92,7 +92,7 @@ export function fileLines({ segments, snapshots, replay }: Examination): string[
     const isUsed = file === replay?.snapshot?.file;
     const what =
       reference === null
-        ? 'not a whole snapshot of this store'
+        ? 'not a complete snapshot of this store'
         : `intact, up to entry ${reference.meta.index} of term ${reference.meta.term}`;
     rows.push([file, `${fileBytes}`, '', '', `${what}${isUsed ? '' : ', not used by the log'}`]);
   }
@@ -138,13 +138,13 @@ function recordText(record: LogRecord<OpaqueCommand>): string {
     case 'entry':
       return `entry ${record.entry.index}, term ${record.entry.term}: ${entryText(record.entry)}`;
     case 'truncate':
-      return `takes back the entries from ${record.from} on`;
+      return `truncates the entries from ${record.from} on`;
     case 'snapshotSaved':
       return `saves a snapshot ${snapshotText(record.snapshot)}`;
     case 'snapshotInstalled':
-      return `in place of all entries, a snapshot ${snapshotText(record.snapshot)}`;
+      return `replaces all entries with a snapshot ${snapshotText(record.snapshot)}`;
     case 'segmentEnd':
-      return 'the log goes on in the next segment';
+      return 'the log continues in the next segment';
   }
 }
 

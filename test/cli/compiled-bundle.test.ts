@@ -39,7 +39,7 @@ async function savedBundle(t: TestContext): Promise<{ bundle: URL; bytecode: str
   return { bundle, bytecode: join(directory, name) };
 }
 
-test('another process accepts saved bytecode, and runs the source under other V8 flags', async (t) => {
+test('saved bytecode is used by another process, and ignored under different V8 flags', async (t) => {
   const { bundle } = await savedBundle(t);
   assert.equal(await printed(bundle, rejectedAndResult), 'false .cjs1');
   assert.equal(await printed(bundle, rejectedAndResult, '--no-opt'), 'true .cjs1');
@@ -64,7 +64,7 @@ for (const [name, inject] of Object.entries(faults)) {
   });
 }
 
-test('an edit of a bundle takes effect even if its length stays the same', async (t) => {
+test('editing a bundle invalidates its bytecode even if the length stays the same', async (t) => {
   const { bundle } = await savedBundle(t);
   writeFileSync(bundle, source.replace('+ 1', '+ 2'));
   assert.equal(await printed(bundle, rejectedAndResult), 'undefined .cjs2');

@@ -12,7 +12,9 @@ import { deepTest } from '../support/tiers.ts';
 const ctl = (endpoints: string, ...args: readonly string[]): ReturnType<typeof run> =>
   run(program, ['ctl', ...args, '--endpoints', endpoints, '--command-timeout', '1000']);
 
-/** Asks until the screen shows something, because a slow machine causes findings of its own. Resolves to the status. */
+/**
+ * Reruns the doctor until its output matches, because a slow machine causes extra findings. Returns the exit status.
+ */
 async function untilShown(
   sign: RegExp,
   endpoints: string,
@@ -25,10 +27,10 @@ async function untilShown(
   }
 }
 
-/** Without syncs, a slow disk cannot keep a cluster from being well. */
+/** Disables fsync, so that a slow disk cannot make the cluster unhealthy. */
 const quickDisk = ['--unsafe-no-fsync'];
 
-test('the verdict and the exit status follow a cluster with users as its members die', async () => {
+test('ctl doctor updates its verdict and exit status as members of a cluster with auth fail', async () => {
   const members = await Members.start(3, quickDisk);
   const { endpoints, ports } = members;
   assert.equal(await untilShown(/^The cluster is healthy\./, `127.0.0.1:${ports[0]}`), 0);
@@ -38,7 +40,7 @@ test('the verdict and the exit status follow a cluster with users as its members
   await post(ports[0], 'auth/role/add', { name: 'root' });
   await post(ports[0], 'auth/user/grant', { user: 'root', role: 'root' });
   await post(ports[0], 'auth/enable', {});
-  assert.equal(await untilShown(/name a user with --user/, endpoints), 3);
+  assert.equal(await untilShown(/specify a user with --user/, endpoints), 3);
 
   const root = ['--user', 'root:pw'];
   await members.kill(0);
@@ -51,13 +53,16 @@ test('the verdict and the exit status follow a cluster with users as its members
   assert.equal(await untilShown(/No member answers/, endpoints, ...root), 2);
 });
 
-deepTest('an endpoint of another cluster is named, and not mixed in', async () => {
-  const [ours, other] = await Promise.all([Members.start(3, quickDisk), Members.start(1)]);
-  const sign = new RegExp(`3 of 3 voters.*${other.endpoints} belongs to another cluster`, 's');
-  assert.equal(await untilShown(sign, `${other.endpoints},${ours.endpoints}`), 1);
-});
+deepTest(
+  'ctl doctor reports an endpoint of another cluster and excludes it from the diagnosis',
+  async () => {
+    const [ours, other] = await Promise.all([Members.start(3, quickDisk), Members.start(1)]);
+    const sign = new RegExp(`3 of 3 voters.*${other.endpoints} belongs to another cluster`, 's');
+    assert.equal(await untilShown(sign, `${other.endpoints},${ours.endpoints}`), 1);
+  },
+);
 
-deepTest('members of 0.2.0 are asked for their status', async () => {
+deepTest('ctl doctor falls back to the Status RPC for 0.2.0 members', async () => {
   const earlier = await earlierVersion();
   const members = await Members.start(3, [], [earlier, earlier, earlier]);
   const first = `127.0.0.1:${members.ports[0]}`;
@@ -71,18 +76,18 @@ deepTest('members of 0.2.0 are asked for their status', async () => {
   );
 });
 
-test('an endpoint that fails is a finding, unless its member has one already', () => {
+test('ctl doctor reports a failing endpoint unless its member already has a finding', () => {
   const failures = ['h3:2379', 'typo:2379'].map(
     (endpoint) => ({ endpoint, kind: 'silent', reason: '' }) as const,
   );
   const reports = three({ sees: { n3: gone } }).slice(0, 2);
   assert.deepEqual(
     resultOf({ reports, failures, strangers: [] }).findings.map(({ what }) => what),
-    ['n3 is unreachable', 'The endpoint typo:2379 gives no answer'],
+    ['n3 is unreachable', 'The endpoint typo:2379 does not respond'],
   );
 });
 
-test('the screen fits the terminal, and names stay text', () => {
+test('ctl doctor wraps its output to the terminal width and escapes control characters', () => {
   const n3 = { ...gone, listed: listing(3, { name: '\x1b[2J\nn3' }) };
   const reports = three({ sees: { n3 } }).slice(0, 2);
   const lines = screenOf(resultOf({ reports, failures: [], strangers: [] }), 80).split('\n');

@@ -35,7 +35,7 @@ test('ctl reads and changes keys, and shows the cluster, as text and as JSON', a
   assert.match(await ctl('member', 'list'), /^ID .*\n[0-9a-f]+ +n0 +voter .*\n$/);
   assert.equal(await ctl('alarm', 'list'), '');
 
-  // As etcdctl's, with the member's name and a flag.
+  // etcdctl's syntax: the member's name, and a flag for its URLs.
   const url = 'http://127.0.0.1:1';
   const added = await ctl('member', 'add', 'n4', '--peer-urls', url, '--learner');
   assert.match(
@@ -67,7 +67,7 @@ test('ctl reads and changes keys, and shows the cluster, as text and as JSON', a
   assert.equal((await watch.ended).status, 0);
 });
 
-test('get reads no more of the store than its reader wants', async () => {
+test('ctl get stops reading from the store when stdout is closed', async () => {
   const { endpoints } = await Members.start(1);
   const store = connect({ endpoints: [endpoints] });
   after(() => store.close());
@@ -83,24 +83,27 @@ test('get reads no more of the store than its reader wants', async () => {
   assert.ok(Number(requests) < 4, `${requests} requests for the first key`);
 });
 
-test('mistakes are named', async () => {
+test('ctl reports invalid commands and arguments with specific errors', async () => {
   const refused = async (args: readonly string[], cause: RegExp, expected = 254): Promise<void> => {
     const { status, stderr } = await run(program, ['ctl', ...args]);
     assert.match(stderr, cause);
     assert.equal(status, expected);
   };
-  await refused(['gett', 'a'], /gett a is no command: use get, put/);
+  await refused(['gett', 'a'], /unknown command "gett a": use get, put/);
   await refused(['member'], /use member list, member add/);
   await refused(['get'], /usage: raftwright ctl get KEY/);
   await refused(['del', 'a', '--rev', '3'], /del has no flag --rev/);
   await refused(['get', 'a', 'b', '--prefix'], /use only one of/);
   await refused(['get', 'a', '--user', 'ann'], /--user needs a password/);
-  await refused(['member', 'remove', 'n1'], /an id is a number such as/);
+  await refused(
+    ['member', 'remove', 'n1'],
+    /invalid member ID "n1": expected a hex number such as/,
+  );
   await refused(['member', 'add', 'n1'], /member add needs --peer-urls/);
   await refused(['user', 'add', 'ann'], /user add needs a password/);
 });
 
-test('texts of the store stay text on a terminal, and keep their bytes in a pipe', async () => {
+test('ctl escapes stored control characters on a terminal, but not in a pipe', async () => {
   const [raw, shown] = ['x\x1b[2J\u009b\u202e\ny', 'x\\u001b[2J\\u009b\\u202e\\ny'];
   const { endpoints, ports } = await Members.start(1);
   const base64 = Buffer.from(raw).toString('base64');
@@ -123,7 +126,7 @@ test('texts of the store stay text on a terminal, and keep their bytes in a pipe
   watch.process.kill();
 });
 
-test('a backup moves to another member if the first fails before it has sent anything', async (t) => {
+test('ctl snapshot save fails over if a member fails before it has sent any data', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-ctl-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const port = await serve(t, {

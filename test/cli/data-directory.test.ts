@@ -19,19 +19,19 @@ function directory(t: TestContext): string {
   return path;
 }
 
-test('a node that is started by hand finds its data again', () => {
+test('a manually started node uses the same data directory at every start', () => {
   const path = dataDirectory('/data', findTestRun(null).id, 'n1');
   assert.equal(path, '/data/n1');
 });
 
-test('a run that names itself keeps its nodes apart from those of other runs', () => {
+test('named test runs get separate data directories', () => {
   const inRun = (run: string): string => dataDirectory('/data', run, 'n1');
   assert.equal(inRun('2026-11-21-17'), '/data/2026-11-21-17/n1');
   assert.notEqual(inRun('a'), inRun('b'));
   assert.equal(inRun(''), '/data/n1');
 });
 
-test('no name leads out of the directory, and different names to different ones', () => {
+test('node IDs map to distinct data directories and cannot escape the base directory', () => {
   const names = ['n1', '.', '..', '...', '../n1', 'a/b', 'a%2Fb', '/etc', '%2E', 'ž', 'N1'];
   const paths = names.map((name) => dataDirectory('/data', '', name));
   assert.equal(new Set(paths).size, names.length);
@@ -39,7 +39,7 @@ test('no name leads out of the directory, and different names to different ones'
   for (const path of paths) assert.doesNotMatch(path, /\/\.+$/);
 });
 
-test('under Maelstrom, a Java virtual machine, each of its processes is a run', async (t) => {
+test('each Maelstrom JVM process gets separate data directories', async (t) => {
   const start = async (): Promise<string> => {
     const maelstrom = spawn(process.execPath, [
       '-e',
@@ -56,9 +56,9 @@ test('under Maelstrom, a Java virtual machine, each of its processes is a run', 
   assert.notEqual(await start(), await start());
 });
 
-test('a Maelstrom that runs several tests keeps their data apart, and a killed node finds its own', async (t) => {
+test('each test of one Maelstrom process has its own data, which a restarted node finds again', async (t) => {
   const base = directory(t);
-  // Opens and closes the logs of nodes as it is told, as Maelstrom does.
+  // Opens and closes node logs on command, to imitate Maelstrom.
   const maelstrom = spawn(process.execPath, [
     '-e',
     `const fs = require('node:fs');
@@ -91,7 +91,7 @@ test('a Maelstrom that runs several tests keeps their data apart, and a killed n
   await toggle(log(one, 'n1')); // and started again
   assert.equal(found('n1'), first);
 
-  // The log of the last test is still open here: it was told to leave its nodes running.
+  // The previous test's log is still open here, as when Maelstrom leaves its nodes running.
   await toggle(log(two, 'n1'));
   const second = found('n1');
   assert.notEqual(second, first);

@@ -32,7 +32,7 @@ async function start(
   return child;
 }
 
-test('the end of stdin ends the process quietly, after what was asked is answered', async () => {
+test('lin-kv answers pending requests and exits cleanly when stdin ends', async () => {
   const child = await start();
   child.write(message({ type: 'write', msg_id: 2, key: 1, value: 2 }));
   child.process.stdin.end();
@@ -56,7 +56,7 @@ test('only a node with --metrics-port loads HTTP', () => {
   }
 });
 
-test('a reader that goes away ends the process quietly', async () => {
+test('lin-kv exits cleanly when its stdout is closed', async () => {
   const child = await start();
   child.process.stdout.destroy();
   child.write(message({ type: 'read', msg_id: 2, key: 1 }));
@@ -65,7 +65,7 @@ test('a reader that goes away ends the process quietly', async () => {
   assert.doesNotMatch(stderr, /EPIPE|Error/);
 });
 
-test('whatever comes in, it neither ends nor prints anything but messages', async () => {
+test('lin-kv survives malformed input and writes only protocol messages to stdout', async () => {
   const child = await start();
   child.write(`${'x'.repeat(100)}\n\n[1\n{}\nnull\n{"src":"c1"}\n`);
   child.write(Buffer.from([0xff, 0xfe, 0x00, 0x0a]));
@@ -93,7 +93,7 @@ test('whatever comes in, it neither ends nor prints anything but messages', asyn
   for (const line of logged) assert.ok(line.length < 400, 'only the beginning is logged');
 });
 
-test('text from outside cannot control the terminal, or begin a line of the log', async () => {
+test('untrusted input cannot inject terminal escapes or forge log lines', async () => {
   const child = new Child(bin, patience, {});
   children.push(child);
   const name = 'n\x1b[2J\x9b\u202e\nforged';
@@ -107,7 +107,7 @@ test('text from outside cannot control the terminal, or begin a line of the log'
   assert.match(stderr, /^(?:\d{4}-[ -~]+\n)+$/);
 });
 
-test('metrics and health are served at the base port plus the position', async () => {
+test("metrics and health are served on the base port plus the node's position", async () => {
   const child = await start(['--metrics-port', '0']);
   await child.until(({ stderr }) => stderr.includes('/metrics'));
   const url = /http:\S+/.exec(child.stderr)?.[0] ?? '';
@@ -136,7 +136,7 @@ test('metrics and health are served at the base port plus the position', async (
   assert.equal((await fetch(new URL('/livez', url))).status, 200);
 });
 
-test('/status tells what the live page shows, and the page is at /', async () => {
+test('lin-kv serves its state at /status and the live page at /', async () => {
   const child = await start(['--metrics-port', '0']);
   await child.until(
     ({ stderr }) => stderr.includes('live page') && stderr.includes('leader in term'),
@@ -173,7 +173,7 @@ test('/status tells what the live page shows, and the page is at /', async () =>
   assert.match(html, /^<!doctype html>/);
 });
 
-test('a node writes where Prometheus finds it, and takes that back when it ends', async () => {
+test('a node writes a Prometheus target file and removes it on exit', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-targets-'));
   const file = join(directory, 'raftwright-n0.json');
   const child = await start(['--metrics-port', '0'], { RAFTWRIGHT_METRICS_TARGETS: directory });
@@ -187,15 +187,15 @@ test('a node writes where Prometheus finds it, and takes that back when it ends'
   rmSync(directory, { recursive: true });
 });
 
-test('targets that cannot be written are no reason to fail', async () => {
+test('a node keeps running if its Prometheus target file cannot be written', async () => {
   const child = await start(['--metrics-port', '0', '--metrics-targets', '/dev/null/targets']);
-  await child.until(({ stderr }) => stderr.includes('no target for Prometheus'));
+  await child.until(({ stderr }) => stderr.includes('cannot write the Prometheus target file'));
   child.write(message({ type: 'write', msg_id: 2, key: 1, value: 2 }));
   await child.until(({ lines }) => lines.length > 1);
   assert.match(child.lines[1] ?? '', /"write_ok"/);
 });
 
-test('a metrics port that is taken is no reason to fail', async () => {
+test('a node keeps running if its metrics port is in use', async () => {
   const squatter = createServer().listen(0, '127.0.0.1');
   await new Promise((resolve) => squatter.once('listening', resolve));
   const address = squatter.address();
@@ -208,7 +208,7 @@ test('a metrics port that is taken is no reason to fail', async () => {
   assert.equal((await fetch(url)).status, 200);
 });
 
-test('a cluster without a quorum answers within the deadline, and says that it is not ready', async () => {
+test('a node without a quorum replies before the deadline and reports that it is not ready', async () => {
   const child = new Child(bin, ['--metrics-port', '0', '--request-timeout', '150']);
   children.push(child);
   child.write(message({ type: 'init', msg_id: 1, node_id: 'n0', node_ids: ['n0', 'n1', 'n2'] }));
@@ -222,12 +222,12 @@ test('a cluster without a quorum answers within the deadline, and says that it i
   assert.equal((await fetch(new URL('/readyz', url))).status, 503);
 });
 
-test('flags: help, version, and clear errors', async () => {
+test('lin-kv supports --help and --version, and rejects invalid flags', async () => {
   assert.match((await run(bin, ['--help'])).stdout, /--metrics-port/);
   assert.match((await run(bin, ['--version'])).stdout, /^lin-kv of raftwright \d/);
   for (const [args, error] of [
     [['--nonsense'], /Unknown option '--nonsense'/],
-    [['--in-memory', '--data-dir', 'data'], /--in-memory and --data-dir exclude each other/],
+    [['--in-memory', '--data-dir', 'data'], /--in-memory and --data-dir are mutually exclusive/],
     [['--request-timeout', 'soon'], /--request-timeout must be a number/],
     [['--metrics-targets', 'targets'], /--metrics-targets needs --metrics-port/],
     [['--metrics-port', '1', '--metrics-targets', ''], /--metrics-targets must name a directory/],

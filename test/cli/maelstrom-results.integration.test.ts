@@ -7,7 +7,7 @@ import { readSamples } from '../../src/lab/show/runs/read-samples.ts';
 import { resultsByLsof, resultsByProc } from '../../src/maelstrom/quirks/results-directory.ts';
 import { Child, repositoryFile } from '../support/process.ts';
 
-test('lsof and /proc both find the newest test that has an open log', (t) => {
+test('both lsof and /proc find the newest Maelstrom test with an open node log', (t) => {
   const store = realpathSync(mkdtempSync(join(tmpdir(), 'raftwright störe-')));
   t.after(() => rmSync(store, { recursive: true }));
   assert.equal(resultsByLsof(process.pid), null);
@@ -21,7 +21,7 @@ test('lsof and /proc both find the newest test that has an open log', (t) => {
   if (process.platform === 'linux') assert.equal(resultsByProc(process.pid), newest);
 });
 
-test('under Maelstrom, a node without flags leaves samples beside the logs, also if it is killed', async (t) => {
+test('under Maelstrom, a node writes metric samples beside the logs by default, even if killed', async (t) => {
   const results = mkdtempSync(join(tmpdir(), 'raftwright-results-'));
   t.after(() => rmSync(results, { recursive: true }));
   mkdirSync(join(results, 'node-logs'));

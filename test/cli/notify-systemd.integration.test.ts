@@ -1,4 +1,4 @@
-/** A member under a unit with `Type=notify`, which starts it by the name of etcd. */
+/** Tests a member under a systemd unit with `Type=notify` that starts it under the name `etcd`. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -54,34 +54,46 @@ async function notifyWith(program: keyof typeof programs, address: string): Prom
 }
 
 for (const program of ['python3', 'perl'] as const) {
-  test(`with ${program}, this process itself is the sender`, needs, async (t) => {
-    for (const address of [`${directory}/${program}@ü`, `@${basename(directory)}/${program}`]) {
-      const received = await receiveAt(t, address);
-      assert.deepEqual(await notifyWith(program, address), []);
-      assert.deepEqual(await received(), [`READY=1 ${process.pid}`]);
-    }
-  });
+  test(
+    `with ${program} as the helper, the systemd notification comes from the main process`,
+    needs,
+    async (t) => {
+      for (const address of [`${directory}/${program}@ü`, `@${basename(directory)}/${program}`]) {
+        const received = await receiveAt(t, address);
+        assert.deepEqual(await notifyWith(program, address), []);
+        assert.deepEqual(await received(), [`READY=1 ${process.pid}`]);
+      }
+    },
+  );
 }
 
-test('a failure names what was tried', needs, async () => {
+test('a failed systemd notification lists the helpers that were tried', needs, async () => {
   const [problem] = await notifyWith('perl', join(directory, 'missing'));
   assert.match(`${problem?.cause}`, /python3: not found.*perl: No such file.*notify: not found/);
 });
 
-test('a link named etcd runs a member, which notifies when it is ready', needs, async (t) => {
-  const [etcd, address] = [join(directory, 'etcd'), join(directory, 'member')];
-  symlinkSync(repositoryFile('bin/raftwright'), etcd);
-  const received = await receiveAt(t, address);
-  const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
-  const member = new Child(etcd, [`--listen-client-urls=${client}`, `--listen-peer-urls=${peer}`], {
-    NOTIFY_SOCKET: address,
-    ETCD_DATA_DIR: join(directory, 'data'),
-  });
-  try {
-    await member.until(({ stderr }) => /ready to serve.*notified init daemon/s.test(stderr));
-    assert.deepEqual(await received(), [`READY=1 ${member.process.pid}`]);
-  } finally {
-    member.process.kill('SIGKILL');
-    await member.ended;
-  }
-});
+test(
+  'a member started through a symlink named etcd notifies systemd when it is ready',
+  needs,
+  async (t) => {
+    const [etcd, address] = [join(directory, 'etcd'), join(directory, 'member')];
+    symlinkSync(repositoryFile('bin/raftwright'), etcd);
+    const received = await receiveAt(t, address);
+    const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+    const member = new Child(
+      etcd,
+      [`--listen-client-urls=${client}`, `--listen-peer-urls=${peer}`],
+      {
+        NOTIFY_SOCKET: address,
+        ETCD_DATA_DIR: join(directory, 'data'),
+      },
+    );
+    try {
+      await member.until(({ stderr }) => /ready to serve.*notified init daemon/s.test(stderr));
+      assert.deepEqual(await received(), [`READY=1 ${member.process.pid}`]);
+    } finally {
+      member.process.kill('SIGKILL');
+      await member.ended;
+    }
+  },
+);

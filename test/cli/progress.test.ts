@@ -13,7 +13,7 @@ function writtenTo(output: { readonly isTTY?: boolean; readonly columns?: number
   return written;
 }
 
-test('a terminal gets each change over the last one, and an empty line at the end', () => {
+test('the progress line is overwritten on each change and cleared at the end', () => {
   assert.deepEqual(writtenTo({ isTTY: true }), [
     'waiting a while\r',
     'saving: 50%    \r',
@@ -22,7 +22,7 @@ test('a terminal gets each change over the last one, and an empty line at the en
   ]);
 });
 
-test('the line never wraps', () => {
+test('the progress line is truncated to the terminal width', () => {
   assert.deepEqual(writtenTo({ isTTY: true, columns: 5 }), [
     'wait\r',
     'savi\r',
@@ -31,6 +31,6 @@ test('the line never wraps', () => {
   ]);
 });
 
-test('a file or a pipe gets nothing', () => {
+test('progress is not written to a file or a pipe', () => {
   assert.deepEqual(writtenTo({}), []);
 });

@@ -28,7 +28,7 @@ function send(child: Child, body: Body, src = 'c1'): void {
   child.write(`${JSON.stringify({ src, dest: 'n0', body })}\n`);
 }
 
-/** Starts a node, and gives what it answers to `init`. */
+/** Starts a node, and returns its reply to `init`. */
 async function start(
   args: readonly string[],
   nodeIds: readonly string[] = ['n0'],
@@ -45,7 +45,7 @@ function bodyOf(line: string | undefined): Body {
   return JSON.parse(line ?? '').body;
 }
 
-/** What a node alone answers to one question after the other. */
+/** Sends requests to a single-node cluster one at a time, and returns the replies. */
 async function ask(child: Child, ...bodies: readonly Body[]): Promise<Body[]> {
   const answers: Body[] = [];
   for (const body of bodies) {
@@ -69,7 +69,7 @@ function directory(t: TestContext): string {
   return path;
 }
 
-test('the machine is named on the command line; a wrong or missing name is told the right ones', async () => {
+test('raft-node lists the valid machines if --machine is wrong or missing', async () => {
   const all = [...names].sort().join(', ');
   for (const [args, error] of [
     [[], `raft-node: --machine is missing: one of ${all}\n`],
@@ -84,7 +84,7 @@ test('the machine is named on the command line; a wrong or missing name is told 
   }
 });
 
-test('help lists the machines and all flags; lin-kv has the same flags, but for the machine', async () => {
+test('raft-node --help lists all machines and flags; lin-kv has the same flags except --machine', async () => {
   const { stdout: help } = await run(bin, ['--help']);
   for (const name of names) assert.match(help, new RegExp(`[ ,]${name}[,\n]`));
   for (const line of help.split('\n')) assert.ok(line.length <= 104, line);
@@ -94,13 +94,13 @@ test('help lists the machines and all flags; lin-kv has the same flags, but for 
   assert.match((await run(bin, ['--version'])).stdout, /^raft-node of raftwright \d/);
   const wrong = await run(repositoryFile('bin/lin-kv'), ['--machine', 'kafka']);
   assert.equal(wrong.status, 254);
-  assert.match(wrong.stderr, /--machine is a flag of raft-node/);
+  assert.match(wrong.stderr, /--machine is only supported by raft-node/);
 });
 
 for (const { name, requests } of workloads) {
   const register = deepUnless(['kafka', 'g-set'].includes(name));
   register(
-    `${name}: a node of it is ready, has a page, and counts requests by its own names`,
+    `raft-node --machine ${name} becomes ready, serves its page and counts requests by type`,
     async () => {
       const { child } = await start(['--machine', name, '--metrics-port', '0']);
       await child.until(
@@ -127,7 +127,7 @@ for (const { name, requests } of workloads) {
   );
 }
 
-test('a node that was killed finds its logs again, and goes on where it was', async (t) => {
+test('a killed raft-node recovers its state after a restart', async (t) => {
   const args = ['--machine', 'kafka', '--data-dir', directory(t)];
   const { child: first } = await start(args);
   const sendOne = { type: 'send', key: 'a', msg: { x: 1 } };
@@ -158,7 +158,7 @@ test('a node that was killed finds its logs again, and goes on where it was', as
   );
 });
 
-test('with --snapshot-entries a node that was killed begins with a snapshot, and lacks nothing', async (t) => {
+test('with --snapshot-entries, a killed node recovers its full state from a snapshot', async (t) => {
   const dataDir = directory(t);
   const args = ['--machine', 'g-set', '--data-dir', dataDir, '--snapshot-entries', '20'];
   const elements = Array.from({ length: 50 }, (_, element) => element);
@@ -176,13 +176,13 @@ test('with --snapshot-entries a node that was killed begins with a snapshot, and
   }
 });
 
-test('a directory of one machine is refused by every other, and is not changed', async (t) => {
+test('raft-node rejects the data directory of another machine and leaves it unchanged', async (t) => {
   const dataDir = directory(t);
   const nodeOf = (machine: string) => start(['--machine', machine, '--data-dir', dataDir]);
   const { child: counter } = await nodeOf('pn-counter');
   await ask(counter, { type: 'add', delta: 7 });
   await kill(counter);
-  // The same machine, but another promise; another machine; and the one that goes without saying.
+  // Another workload with the same state machine, a different machine, and lin-kv, whose name is implicit.
   for (const other of ['g-counter', 'kafka', 'lin-kv']) {
     const { child, answer } = await nodeOf(other);
     assert.deepEqual([answer.type, answer['code']], ['error', 13], other);
@@ -190,8 +190,8 @@ test('a directory of one machine is refused by every other, and is not changed',
     assert.ok(
       String(answer['text']).includes(
         `it is the directory of node n0 of the cluster n0, machine pn-counter, and this is node n0 ` +
-          `of the cluster ${own}. Nothing was changed. Give each node, and each machine, a ` +
-          'directory of its own.',
+          `of the cluster ${own}. Nothing was changed. Use a separate directory for each ` +
+          'node and state machine.',
       ),
       String(answer['text']),
     );
@@ -201,7 +201,7 @@ test('a directory of one machine is refused by every other, and is not changed',
   assert.deepEqual(await ask(again, { type: 'read' }), [{ type: 'read_ok', value: 7 }]);
 });
 
-test('a directory of lin-kv is called as it always was, and refused by others', async (t) => {
+test('a lin-kv data directory omits the machine name, and other machines reject it', async (t) => {
   const dataDir = directory(t);
   const linKv = new Child(repositoryFile('bin/lin-kv'), [...patience, '--data-dir', dataDir], {});
   children.push(linKv);

@@ -2,7 +2,7 @@
 
 import { exitStatus, UsageError } from '../../src/cli/exit-status.ts';
 
-/** The same as `runHere` says, as if it had been a process. */
+/** Like `runHere`, but returns the result in the form of a finished process. */
 export function ranHere(...run: Parameters<typeof runHere>): {
   readonly status: number;
   readonly out: string;
@@ -13,7 +13,7 @@ export function ranHere(...run: Parameters<typeof runHere>): {
   return { status, out: isRefused ? '' : said, err: isRefused ? said : '' };
 }
 
-/** What it prints, or the message of its refusal. */
+/** Returns the command's output, or the message of its error. */
 export function runHere(
   command: (args: readonly string[]) => number,
   ...args: readonly string[]

@@ -36,10 +36,10 @@ async function start(directory: string): Promise<Child> {
 }
 
 for (const [name, signals] of [
-  ['a terminal that is closed', ['SIGHUP']],
+  ['closing the terminal', ['SIGHUP']],
   ['Ctrl-C, pressed twice,', ['SIGINT', 'SIGINT']],
 ] as const) {
-  test(`${name} ends all members`, { timeout: hangMs }, async (t) => {
+  test(`serve --local: ${name} stops all members`, { timeout: hangMs }, async (t) => {
     const directory = mkdtempSync(join(tmpdir(), 'raftwright-local-'));
     t.after(() => rmSync(directory, { recursive: true, force: true }));
     const store = await start(directory);

@@ -67,14 +67,14 @@ function change(file: string, offset: number): void {
   writeFileSync(file, bytes);
 }
 
-/** All files, to be compared. */
+/** The contents of all files, for comparison. */
 function filesIn(path: string): { readonly [name: string]: string } {
   return Object.fromEntries(
     readdirSync(path).map((name) => [name, readFileSync(join(path, name), 'latin1')]),
   );
 }
 
-/** Where the command of an entry stands. */
+/** The file and offset of an entry's command. */
 function placeOf(path: string, index: number): { readonly file: string; readonly offset: number } {
   for (const name of readdirSync(path).filter((name) => name.endsWith('.wal'))) {
     const offset = readFileSync(join(path, name), 'latin1').indexOf(`"k${index}"`);
@@ -83,7 +83,7 @@ function placeOf(path: string, index: number): { readonly file: string; readonly
   throw new Error(`there is no entry ${index}`);
 }
 
-test('inspect says whose store it is, what it promised, and what is in each file', async (t) => {
+test('wal inspect prints the owner, the hard state and a summary of each file', async (t) => {
   const path = join(temporary(t), 'n1');
   await writeStore(path);
   const { status, out, err } = wal('inspect', path);
@@ -93,7 +93,7 @@ test('inspect says whose store it is, what it promised, and what is in each file
   assert.match(out, /^0000000001\.wal +556 +1 to \d+ +1 to \d+ +complete$/m);
 });
 
-test('inspect --records shows each record; nothing that is stored reaches a terminal', async (t) => {
+test('wal inspect --records prints each record with control characters escaped', async (t) => {
   const path = join(temporary(t), 'n1');
   await writeStore(path);
   const { out } = wal('inspect', path, '--records');
@@ -105,7 +105,7 @@ test('inspect --records shows each record; nothing that is stored reaches a term
   assert.deepEqual(some.match(/entry \d+, term/g), ['entry 4, term', 'entry 5, term']);
 });
 
-test('inspect --json is one object a line', async (t) => {
+test('wal inspect --json prints one object per line', async (t) => {
   const path = join(temporary(t), 'n1');
   await writeStore(path);
   const { out } = wal('inspect', path, '--json', '--records');
@@ -125,7 +125,7 @@ test('inspect --json is one object a line', async (t) => {
   );
 });
 
-test('a torn write is no damage: verify says what the next start cuts off, and leaves it', async (t) => {
+test('wal verify reports a torn write as harmless and does not remove it', async (t) => {
   const path = join(temporary(t), 'n1');
   await writeStore(path);
   const { file, offset } = placeOf(path, 12);
@@ -139,7 +139,7 @@ test('a torn write is no damage: verify says what the next start cuts off, and l
   assert.deepEqual(filesIn(path), before);
 });
 
-test('verify says what is damaged, where, what is readable around it, and what to do', async (t) => {
+test('wal verify reports the location of corruption, the readable records and a remedy', async (t) => {
   const path = join(temporary(t), 'n1');
   await writeStore(path);
   const { file, offset } = placeOf(path, 3);
@@ -150,16 +150,13 @@ test('verify says what is damaged, where, what is readable around it, and what t
   assert.match(out, /n1: DAMAGED, a node cannot use it/);
   assert.match(out, /^damaged {3}0000000001\.wal, byte \d+: a record /m);
   assert.match(out, /readable before it: the log up to record 4$/m);
-  assert.match(
-    out,
-    /readable behind it: \d+ records .* with entries 4 to 12; 1 record in between/m,
-  );
+  assert.match(out, /readable after it: \d+ records .* with entries 4 to 12; 1 record in between/m);
   assert.match(out, /The safe way: remove this node from the membership/);
   assert.deepEqual(filesIn(path), before);
   await assert.rejects(storeIn(path).load(), /raftwright wal verify/);
 });
 
-test('repair only says what it would do; with --yes it does it, and keeps what was there', async (t) => {
+test('wal repair is a dry run by default; with --yes it repairs and keeps the original files', async (t) => {
   const path = join(temporary(t), 'n1');
   await writeStore(path);
   const { file, offset } = placeOf(path, 3);
@@ -168,13 +165,13 @@ test('repair only says what it would do; with --yes it does it, and keeps what w
 
   const asked = wal('repair', path);
   assert.equal(asked.status, 1);
-  assert.match(asked.out, /cut the log at 0000000001\.wal, byte \d+$/m);
-  assert.match(asked.out, /^ {2}every entry after 2; 4 to 12 can be seen, and cannot be kept$/m);
+  assert.match(asked.out, /truncate the log at 0000000001\.wal, byte \d+$/m);
+  assert.match(asked.out, /^ {2}every entry after 2; 4 to 12 are readable, but cannot be kept$/m);
+  assert.match(asked.out, /no vote: term 2, vote for n3 is the latest hard state, and is kept/);
   assert.match(
     asked.out,
-    /no vote: term 2, vote for n3 is the last that was promised, and is kept/,
+    /Nothing was changed\. To apply the repair: raftwright wal repair .* --yes/,
   );
-  assert.match(asked.out, /Nothing was changed\. To do it: raftwright wal repair .* --yes/);
   assert.deepEqual(filesIn(path), before);
 
   const done = wal('repair', path, '--yes');
@@ -194,7 +191,7 @@ test('repair only says what it would do; with --yes it does it, and keeps what w
   assert.equal(wal('repair', path, '--yes').out.includes('There is nothing to repair'), true);
 });
 
-test('a store that is in use can be read, and is not repaired', async (t) => {
+test('wal can inspect a store that is in use, but refuses to repair it', async (t) => {
   const path = join(temporary(t), 'n1');
   await writeStore(path);
   const store = storeIn(path);
@@ -213,7 +210,7 @@ test('a store that is in use can be read, and is not repaired', async (t) => {
   await store.close();
 });
 
-test('what is no data directory is named, and the directories that may be meant', async (t) => {
+test('wal rejects a path that is not a data directory and suggests its subdirectories', async (t) => {
   const path = temporary(t);
   writeFileSync(join(path, 'file'), '');
   mkdirSync(join(path, 'empty'));
@@ -221,12 +218,12 @@ test('what is no data directory is named, and the directories that may be meant'
   for (const node of ['n1', 'n2']) await writeStore(join(path, 'cluster', node));
   const cases: [args: string[], message: RegExp][] = [
     [['verify', join(path, 'absent')], /absent does not exist/],
-    [['verify', join(path, 'file')], /file is no directory/],
-    [['verify', join(path, 'empty')], /empty is no data directory: it has no store\.json/],
-    [['verify', join(path, 'cluster')], /several nodes; name one: .*cluster\/n1, .*cluster\/n2/],
+    [['verify', join(path, 'file')], /file is not a directory/],
+    [['verify', join(path, 'empty')], /empty is not a data directory: it has no store\.json/],
+    [['verify', join(path, 'cluster')], /several nodes; specify one: .*cluster\/n1, .*cluster\/n2/],
     [['verify'], /takes one directory/],
     [['verify', 'a', 'b'], /takes one directory/],
-    [['mend', path], /needs inspect, verify or repair, and not mend/],
+    [['mend', path], /unknown wal command "mend": use inspect, verify or repair/],
     [['verify', path, '--yes'], /--yes/],
     [['inspect', path, '--from', 'x'], /--from must be a number/],
   ];

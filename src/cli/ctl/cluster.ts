@@ -1,4 +1,4 @@
-/** The commands of `raftwright ctl` about the members of a store. */
+/** The `raftwright ctl` commands for cluster membership and maintenance. */
 
 import { messageOf } from '../../common/message-of.ts';
 import { sizeText } from '../../common/size-text.ts';
@@ -25,11 +25,11 @@ const hex = (id: bigint): string => id.toString(16);
 
 interface MemberStatus {
   readonly member: Member;
-  /** The member's answer, or the reason why it gave none. */
+  /** The member's status response, or the reason why there is none. */
   readonly status: StatusResponse | string;
 }
 
-/** Asks each member itself. */
+/** Requests the status from each member directly. */
 function statusOfAll(session: Session, members: readonly Member[]): Promise<MemberStatus[]> {
   return Promise.all(
     members.map(async (member) => {
@@ -67,7 +67,7 @@ function jsonStatus({ ID, ...member }: Member, status: StatusResponse | string):
 function idOf(text = ''): bigint {
   if (/^[0-9a-f]{1,16}$/.test(text)) return BigInt(`0x${text}`);
   throw new UsageError(
-    `an id is a number such as 8e9e05c52164694d, from member list, and not ${text}`,
+    `invalid member ID "${text}": expected a hex number such as 8e9e05c52164694d (see member list)`,
   );
 }
 
@@ -160,13 +160,13 @@ export const clusterCommands: readonly CtlCommand[] = [
     name: 'move-leader',
     usage: 'ID',
     flags: [],
-    about: 'hand leadership over to a member',
+    about: 'transfer leadership to a member',
     async run(session, [id], { json }) {
       const all = await statusOfAll(session, await session.members());
       const leader = all.find(
         ({ member, status }) => typeof status !== 'string' && status.leader === member.ID,
       );
-      if (leader === undefined) throw new Error('no member leads');
+      if (leader === undefined) throw new Error('the cluster has no leader');
       const request = moveLeaderRequest.encode({ targetID: idOf(id) });
       const options = { isRepeatable: false, endpoints: leader.member.clientURLs };
       await session.call('Maintenance/MoveLeader', request, options);
@@ -185,7 +185,7 @@ export const clusterCommands: readonly CtlCommand[] = [
       const options = { isRepeatable: false };
       await session.channel(member.clientURLs).call(drainMethod, emptyMessage.encode({}), options);
       if (json) printJson({ drained: id });
-      else print(`${oneLine(member.name)} serves no clients any more, and may be stopped\n`);
+      else print(`${oneLine(member.name)} no longer serves clients, and may be stopped\n`);
     },
   },
   changeOfMember('remove', 'MemberRemove', 'remove a member'),
@@ -216,7 +216,7 @@ export const clusterCommands: readonly CtlCommand[] = [
     async run(session, [text = ''], { json }) {
       const revision = Number(text);
       if (!Number.isSafeInteger(revision) || revision < 1) {
-        throw new UsageError(`a revision is a number from 1 on, and not ${text}`);
+        throw new UsageError(`invalid revision "${text}": must be a positive integer`);
       }
       const request = compactionRequest.encode({ revision });
       await session.call('KV/Compact', request, { isRepeatable: false });

@@ -11,22 +11,22 @@ export interface CtlFlags {
   readonly printValueOnly: boolean;
   readonly learner: boolean;
   readonly peerURLs: readonly string[];
-  /** 0: the newest, or from now on. */
+  /** The revision. 0 means the latest for `get`, and only future changes for `watch`. */
   readonly rev: number;
-  /** 0: all. */
+  /** The maximum number of keys; 0 for no limit. */
   readonly limit: number;
 }
 
 export interface CtlCommand {
-  /** One word or two. */
+  /** The command's name, of one or two words. */
   readonly name: string;
-  /** The names of its arguments. Those in brackets may be missing. */
+  /** The names of its arguments. Those in brackets are optional. */
   readonly usage: string;
   /** The command's own flags, besides the common ones. */
   readonly flags: readonly string[];
   readonly about: string;
   /**
-   * Resolves to the exit status, if that tells more than success.
+   * Runs the command. May resolve to an exit status; the default is success.
    *
    * @throws StoreError, UsageError
    */

@@ -1,4 +1,6 @@
-/** Gets the reports of as many members as possible, quickly: from all endpoints, and then from the missing members. */
+/**
+ * Collects health reports from as many members as possible: first from all endpoints, then from members still missing.
+ */
 
 import { addressText, urlAddress } from '../../common/socket-address.ts';
 import { after } from '../../common/timers.ts';
@@ -26,13 +28,16 @@ import { explanationOf, type Session } from './session.ts';
 /** Why an endpoint has given no report. */
 export interface Failure {
   readonly endpoint: string;
-  /** `silent`: no member answers there. `waiting`: one runs, but has not logged the user in. `refused`: all else. */
+  /**
+   * `silent`: no member responds. `waiting`: a member is running, but has not authenticated the user. `refused`: any
+   * other error.
+   */
   readonly kind: 'silent' | 'waiting' | 'refused';
   readonly reason: string;
 }
 
 export interface Consultation {
-  /** At most one of each member. */
+  /** At most one report per member. */
   readonly reports: readonly Report[];
   /** The failures of the endpoints that the user has named. */
   readonly failures: readonly Failure[];
@@ -40,7 +45,7 @@ export interface Consultation {
   readonly strangers: readonly string[];
 }
 
-/** The answer of a member that does not know the doctor: raftwright 0.2.0, or etcd. */
+/** The response of a member without the doctor RPC: raftwright 0.2.0, or etcd. */
 interface Brief {
   readonly status: StatusResponse;
   readonly members: readonly Member[];
@@ -54,13 +59,13 @@ interface Answer {
 }
 
 /**
- * The share of the command's time that the other members have after the first answer: 2 s by default. A member waits up
- * to a second for its peers, and may have to check a password before.
+ * The grace period for the other members after the first response, as a fraction of the command timeout: 2 s by
+ * default. A member waits up to a second for its peers, and may first have to verify a password.
  */
 const graceShare = 0.4;
 
 /**
- * The grace time also includes this many round trips of the farthest link: for TCP, TLS, a login, the call, and the
+ * The grace time also includes this many round trips of the slowest link: for TCP, TLS, a login, the call, and the
  * member's calls to its peers.
  */
 const graceRoundTrips = 6;
@@ -93,7 +98,7 @@ export async function consult(session: Session): Promise<Consultation> {
       const client = await channel.connected();
       isConnecting = false;
       const answer = await ask(channel, client, () =>
-        expect('waiting', 'the member runs, but has not logged the user in'),
+        expect('waiting', 'the member is running, but has not authenticated the user'),
       );
       if (isOver) return;
       failures.delete(endpoint);
@@ -133,7 +138,7 @@ export async function consult(session: Session): Promise<Consultation> {
 export const farthestMs = ({ reports }: Pick<Answer, 'reports'>): number =>
   Math.max(0, ...reports.flatMap(({ links }) => links.map((link) => link.roundTripMicros / 1000)));
 
-/** An endpoint or a URL as `host:port`, in one spelling. */
+/** Normalizes an endpoint or a URL to `host:port`. */
 export function hostOf(url: string): string {
   const rest = url.replace(/^\w+:\/\/|\/$/g, '');
   const { host, port } = urlAddress(`store://${rest}`) ?? {};
@@ -146,10 +151,10 @@ const isSilence = (error: unknown): boolean =>
   !(error instanceof ClosedByServer);
 
 /**
- * Asks one member, once. It does so without the user, too, because a login needs a majority, and the store may not
- * check users.
+ * Queries one member, without retries. It also tries anonymously, because authentication needs a quorum and may be
+ * disabled.
  *
- * @param onLogin called when the answer depends on the login
+ * @param onLogin called when the anonymous call fails, so that the result depends on authentication
  */
 async function ask(
   channel: Channel,
@@ -187,7 +192,7 @@ function missingIn(answers: readonly Answer[]): (readonly string[])[] {
     .filter((urls) => urls.length > 0);
 }
 
-/** Keeps the reports of the cluster from which most have come. */
+/** Merges the responses, and keeps only the cluster with the most reports. */
 function join(answers: readonly Answer[]): Omit<Consultation, 'failures'> {
   const full = answers.flatMap(({ reports }) => reports);
   const countOf = ({ cluster }: Report): number =>
@@ -196,7 +201,7 @@ function join(answers: readonly Answer[]): Omit<Consultation, 'failures'> {
   const isOurs = ({ cluster }: Report): boolean => cluster === '' || cluster === best?.cluster;
   const ours = full.filter(isOurs);
   const briefs = answers.flatMap(({ brief }) => brief ?? []);
-  // Members tell ids. Only full reports have the names of their nodes.
+  // A basic status only has member IDs. Only full reports map them to node names.
   const known = (best ?? (briefs[0] && reportOf(briefs[0], [])))?.members ?? [];
   const isKnown = ({ status }: Brief): boolean =>
     known.some(({ listed }) => listed?.ID === status.header?.memberId);

@@ -1,4 +1,4 @@
-/** `raftwright ctl`: a store's command line, with the names of `etcdctl`. */
+/** `raftwright ctl`: the store's command-line client, with the command and flag names of `etcdctl`. */
 
 import { escapeControls } from '../../common/escape-controls.ts';
 import { StoreError } from '../../store/client/index.ts';
@@ -26,23 +26,23 @@ const commandLines = commands.map(({ name, usage, about }) => {
 
 const help = `Usage: raftwright ctl COMMAND [arguments] [flags]
 
-Works with raftwright serve and with etcd. Commands and flags have the names of etcdctl:
+Works with raftwright serve and with etcd. Commands and flags are named as in etcdctl:
 
 ${commandLines.join('\n')}
 
   --endpoints LIST            the servers (127.0.0.1:2379)
   --prefix, --from-key        all keys that begin with KEY; all keys from KEY on
-  --rev N                     get: the state at a revision. watch: all changes from there on
+  --rev N                     get: the state at a revision. watch: all changes since that revision
   --limit N, --keys-only, --count-only, --print-value-only   what get prints
-  --peer-urls LIST            member add, member update: where other members reach it
+  --peer-urls LIST            member add, member update: the member's peer URLs
   --learner                   member add: add a learner, which has no vote
-  --json                      print JSON, one value a line
+  --json                      print JSON, one value per line
   --user NAME:PASSWORD        or --user NAME --password PASSWORD
   --cacert FILE, --cert FILE, --key FILE   for https:// endpoints
-  --command-timeout SECONDS   how long to try (5, and longer on a far or thin link)
+  --command-timeout SECONDS   timeout, including retries (5, extended on slow links)
 
-ETCDCTL_ENDPOINTS, ETCDCTL_USER and so on stand for the flags about servers and users.
-doctor exits with 0 (well), 1 (needs attention), 2 (does not work) or 3 (cannot tell).
+The connection and user flags can also be set with ETCDCTL_ENDPOINTS, ETCDCTL_USER and so on.
+doctor exits with 0 (healthy), 1 (needs attention), 2 (broken) or 3 (unknown).
 `;
 
 const texts = [
@@ -140,7 +140,9 @@ function commandOf(positionals: readonly string[]): {
   if (command === undefined) {
     const similar = commands.filter(({ name }) => name.startsWith(`${first} `));
     const known = (similar.length > 0 ? similar : commands).map(({ name }) => name);
-    throw new UsageError(`${`${first} ${second}`.trim()} is no command: use ${known.join(', ')}`);
+    throw new UsageError(
+      `unknown command "${`${first} ${second}`.trim()}": use ${known.join(', ')}`,
+    );
   }
   const rest = positionals.slice(command.name.split(' ').length);
   const names = command.usage.split(' ').filter((name) => name !== '');

@@ -1,4 +1,4 @@
-/** `raftwright ctl doctor`: whether a cluster is well, and if not, what to do. */
+/** `raftwright ctl doctor`: diagnoses the health of a cluster, and suggests remedies. */
 
 import { escapeControls } from '../../common/escape-controls.ts';
 import { sizeText } from '../../common/size-text.ts';
@@ -16,21 +16,21 @@ import { print, printJson } from './output.ts';
 /** A diagnosis, or why there is none. */
 interface Result extends Pick<Diagnosis, 'summary' | 'members' | 'links' | 'findings' | 'facts'> {
   readonly verdict: keyof typeof doctorStatus;
-  /** Null if it is not known. */
+  /** The number of further voter failures that the cluster can tolerate, or null if unknown. */
   readonly spareVoters: number | null;
 }
 
 /** An election should end within this time, in milliseconds. */
 const electionMs = 1000;
 
-/** On far links an election also takes this many round trips: for the timeout, the pre-vote and the vote. */
+/** On high-latency links an election also takes this many round trips: for the timeout, the pre-vote and the vote. */
 const electionRoundTrips = 6;
 
 export const doctorCommand: CtlCommand = {
   name: 'doctor',
   usage: '',
   flags: [],
-  about: 'say whether the cluster is well, and what to do',
+  about: "check the cluster's health and suggest remedies",
   async run(session, _, { json }) {
     let consultation = await consult(session);
     if (mayBeElecting(consultation)) {
@@ -65,16 +65,17 @@ export function resultOf({ reports, failures, strangers }: Consultation): Result
     ...failed.map(
       ({ endpoint, reason }): Finding => ({
         severity: 'attention',
-        what: `The endpoint ${endpoint} gives no answer`,
+        what: `The endpoint ${endpoint} does not respond`,
         cause: reason,
-        remedy: 'check this address in --endpoints, the way to it, and the log of its member',
+        remedy:
+          'check this address in --endpoints, the network path to it, and the log of its member',
       }),
     ),
     ...strangers.map(
       (endpoint): Finding => ({
         severity: 'attention',
         what: `The endpoint ${endpoint} belongs to another cluster`,
-        cause: 'its member has another history than the members above',
+        cause: 'its member has a different history from the members above',
         remedy: 'correct --endpoints, or the --data-dir and --initial-cluster of that member',
       }),
     ),
@@ -83,22 +84,22 @@ export function resultOf({ reports, failures, strangers }: Consultation): Result
   return { verdict, summary, spareVoters, members, links, findings, facts };
 }
 
-/** The meaning of each kind of failure, if no member has reported. The first that occurs decides. */
+/** The diagnosis for each kind of failure when no member has reported. The first match applies. */
 const obstacles = [
   {
     kind: 'refused',
     verdict: 'unknown',
     summary: 'The state of the cluster is not known.',
-    what: 'The doctor is refused',
+    what: 'The diagnostic request was rejected',
     remedy:
-      'name a user with --user if the store has users. For TLS, check https://, --cacert, --cert and --key',
+      'specify --user if authentication is enabled. For TLS, check https://, --cacert, --cert and --key',
   },
   {
     kind: 'waiting',
     verdict: 'broken',
-    summary: 'The cluster does not take writes.',
-    what: 'The members that run cannot log the user in, probably because they have no majority',
-    remedy: 'ask as root, who can log in without a majority, or start the other members',
+    summary: 'The cluster does not accept writes.',
+    what: 'The running members cannot authenticate the user, probably because they lack a quorum',
+    remedy: 'connect as root, which can authenticate without a quorum, or start the other members',
   },
   {
     kind: 'silent',
@@ -106,7 +107,7 @@ const obstacles = [
     summary: 'The cluster does not work, or cannot be reached from here.',
     what: 'No member answers',
     remedy:
-      'start the members, or read in their logs why they have stopped or wait. Name all of them in --endpoints, because others may run',
+      'start the members, or check their logs for why they have stopped or are waiting. List all members in --endpoints, because others may be running',
   },
 ] as const;
 
@@ -123,7 +124,7 @@ const header = ['MEMBER', 'STATE', 'ROLE', 'VERSION', 'LAG', 'SYNC', 'SIZE', 'AD
 
 const labels = { broken: 'BROKEN', attention: 'ATTENTION', note: 'NOTE' } as const;
 
-/** @param width of the lines, in characters. Only the table and long words exceed it */
+/** @param width the width of the lines, in characters. Only the table and long words exceed it */
 export function screenOf(result: Result, width: number): string {
   const { summary, members, links, findings, facts } = result;
   const paragraphs = [
@@ -163,7 +164,7 @@ function roundTripRows({ members, links }: Result): string[][] {
   return [['ROUND TRIP', ...names], ...rows].map((row) => row.map((cell) => escapeControls(cell)));
 }
 
-/** Each text begins a line. The first has the label before it, and all others as many spaces. */
+/** Word-wraps each string, starting on a new line. The first line begins with the label, and the rest are indented. */
 function wrapped(label: string, texts: readonly string[], width: number): string[] {
   const room = Math.max(20, width - label.length);
   const line = new RegExp(`\\S.{0,${room - 1}}(?= |$)|\\S+`, 'g');

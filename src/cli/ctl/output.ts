@@ -1,6 +1,6 @@
 /**
- * What `raftwright ctl` prints: texts, tables and JSON. Anyone who may write to the store chooses some of these texts,
- * so a terminal gets control characters as escapes. A pipe or a file gets the exact bytes.
+ * The output of `raftwright ctl`: text, tables and JSON. Anyone with write access to the store controls some of these
+ * strings, so control characters are escaped on a terminal. A pipe or a file gets the exact bytes.
  */
 
 import { escapeControls, escapeControlsInLines } from '../../common/escape-controls.ts';
@@ -9,17 +9,17 @@ import { table } from '../table.ts';
 
 export const print = (...parts: readonly (string | Uint8Array)[]): void => {
   const { stdout } = process;
-  // Bytes that are no UTF-8 are replaced, because some terminals take them for control characters.
+  // Invalid UTF-8 is replaced, because some terminals interpret such bytes as control characters.
   for (const part of parts) {
     stdout.write(stdout.isTTY ? escapeControlsInLines(Buffer.from(part).toString()) : part);
   }
 };
 
-/** A key or a name for `print`. On a terminal, it cannot look like several lines. */
+/** Escapes a key or a name on a terminal, so that it cannot span several lines. */
 export const oneLine = (text: string): string =>
   process.stdout.isTTY ? escapeControls(text) : text;
 
-/** Ends a loop when the reader of the output has read enough, as in `ctl get … | head`. */
+/** Stops the iterator when stdout is closed, as in `ctl get … | head`. */
 export function whileRead<Source extends { return(value: undefined): unknown }>(
   source: Source,
 ): Source {
@@ -27,7 +27,7 @@ export function whileRead<Source extends { return(value: undefined): unknown }>(
   return source;
 }
 
-/** One value a line. Large numbers are texts. */
+/** Prints a value as one line of JSON. Bigints are printed as strings. */
 export function printJson(value: unknown): void {
   const text = JSON.stringify(value, (_, it: unknown) => (typeof it === 'bigint' ? `${it}` : it));
   print(`${text}\n`);
@@ -37,7 +37,7 @@ export function printTable(header: readonly string[], rows: readonly (readonly s
   for (const line of table([header, ...rows.map((row) => row.map(oneLine))])) print(`${line}\n`);
 }
 
-/** A value as a text, or in base64 if it is none. */
+/** Encodes a value as a string, or as base64 if it is not valid UTF-8. */
 export function jsonValue(value: Uint8Array): { readonly [name: string]: string } {
   const text = Buffer.from(value).toString();
   const isText = Buffer.from(text).equals(value);

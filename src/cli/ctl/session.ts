@@ -19,7 +19,7 @@ export interface SessionFlags {
   readonly cert: string;
   readonly key: string;
   readonly timeoutMs: number;
-  /** Whether the user set the time limit. The default limit grows on a far or thin link. */
+  /** Whether the user set the timeout. The default timeout is extended on high-latency or low-bandwidth links. */
   readonly isStrict: boolean;
 }
 
@@ -83,7 +83,7 @@ export class Session {
     return this.channel(endpoints).call(`/etcdserverpb.${method}`, request, { isRepeatable });
   }
 
-  /** The members, as any server knows them, also without a leader. */
+  /** Lists the members from any server's local view, which works without a leader. */
   async members(): Promise<readonly Member[]> {
     const request = memberListRequest.encode({ linearizable: false });
     const answer = await this.call('Cluster/MemberList', request, { isRepeatable: true });
@@ -96,10 +96,10 @@ export class Session {
   }
 }
 
-/** The text of an error. The client library names its options, which are flags here. */
+/** Formats an error. Where the client library would name one of its options, this names the flag. */
 export const explanationOf = (error: unknown): string =>
   error instanceof UserMissing
-    ? `${apiError('userEmpty').message}: name a user with --user`
+    ? `${apiError('userEmpty').message}: specify a user with --user`
     : messageOf(error);
 
 function tlsOf({ cacert, cert, key }: SessionFlags): ConnectionOptions | undefined {

@@ -64,7 +64,7 @@ async function statusOf(backup: Backup, onProgress: OnProgress) {
   return { revision, versions, leases, users: access.users.length, bytes: file.bytes, sha256 };
 }
 
-/** The file has its name only when it is complete and on disk. Returns its size. */
+/** Downloads a backup, and renames it into place once it is complete and durable. Returns its size. */
 async function save(
   session: Session,
   path: string,
@@ -82,13 +82,13 @@ async function save(
       if (bytes % checkedBytes === 0) checkRoom(dirname(path), blob.length + remainingBytes);
       hash.update(last);
       last = blob;
-      // Nothing is received while this blocks. So a slow disk slows the member down, and no blobs pile up here.
+      // The blocking write provides backpressure: a slow disk slows the member down, and no blobs pile up here.
       writeFileSync(file.fd, blob);
       bytes += blob.length;
       onProgress(`saving ${sizeText(bytes + remainingBytes)}`, bytes, bytes + remainingBytes);
     });
     if (!hash.digest().equals(last))
-      throw new Error('the backup was damaged on its way: try again');
+      throw new Error('the backup was corrupted in transit: try again');
     await file.sync();
     await file.close();
     await rename(draft, path);
@@ -103,7 +103,7 @@ async function save(
 
 type Take = (blob: Buffer, remainingBytes: number) => void;
 
-/** Calls `take` for each blob. An exception in it, or the signal, ends the call. */
+/** Calls `onBlob` for each blob. An exception in it, or the signal, ends the call. */
 async function receive(session: Session, signal: AbortSignal, take: Take): Promise<void> {
   const channel = session.channel();
   let hasBegun = false;

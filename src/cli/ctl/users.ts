@@ -23,7 +23,7 @@ import { oneLine, print, printJson } from './output.ts';
 
 const permissionTypes = ['read', 'write', 'readwrite'] as const;
 
-/** The keys that arguments mean: one key, a range, or with --prefix all that begin with the first. */
+/** The key range for the arguments: a single key, an explicit range, or with --prefix all keys with that prefix. */
 function rangeOf(key: string, end: string, isPrefix: boolean): { key: string; rangeEnd: string } {
   const from = Buffer.from(key).toString('latin1');
   if (!isPrefix) return { key: from, rangeEnd: Buffer.from(end).toString('latin1') };
@@ -73,22 +73,34 @@ const nothing = (): Uint8Array => emptyMessage.encode({});
 
 function permissionOf([type = '', key = '', end = '']: readonly string[], isPrefix: boolean) {
   const permType = (permissionTypes as readonly string[]).indexOf(type);
-  if (permType < 0) throw new UsageError(`a permission is one of ${permissionTypes.join(', ')}`);
+  if (permType < 0)
+    throw new UsageError(`the permission type must be one of ${permissionTypes.join(', ')}`);
   const range = rangeOf(key, end, isPrefix);
   return permissionMessage.create({ permType, key: range.key, range_end: range.rangeEnd });
 }
 
 export const userCommands: readonly CtlCommand[] = [
-  change('auth enable', '', 'start checking users', 'AuthEnable', nothing),
-  change('auth disable', '', 'stop checking users', 'AuthDisable', nothing),
-  listing('auth status', '', 'print whether users are checked', 'AuthStatus', nothing, (answer) => [
-    authStatusResponse.decode(answer).enabled ? 'enabled' : 'disabled',
-  ]),
-  change('user add', 'NAME [PASSWORD]', 'add a user, also NAME:PASSWORD', 'UserAdd', (args) => {
-    const [name = '', ...password] = args.length > 1 ? args : (args[0] ?? '').split(':');
-    if (password.length === 0) throw new UsageError('user add needs a password: NAME:PASSWORD');
-    return userAddRequest.encode({ name, password: password.join(':') });
-  }),
+  change('auth enable', '', 'enable authentication', 'AuthEnable', nothing),
+  change('auth disable', '', 'disable authentication', 'AuthDisable', nothing),
+  listing(
+    'auth status',
+    '',
+    'print whether authentication is enabled',
+    'AuthStatus',
+    nothing,
+    (answer) => [authStatusResponse.decode(answer).enabled ? 'enabled' : 'disabled'],
+  ),
+  change(
+    'user add',
+    'NAME [PASSWORD]',
+    'add a user (also accepts NAME:PASSWORD)',
+    'UserAdd',
+    (args) => {
+      const [name = '', ...password] = args.length > 1 ? args : (args[0] ?? '').split(':');
+      if (password.length === 0) throw new UsageError('user add needs a password: NAME:PASSWORD');
+      return userAddRequest.encode({ name, password: password.join(':') });
+    },
+  ),
   change('user delete', 'NAME', 'delete a user', 'UserDelete', ([name = '']) =>
     nameRequest.encode({ name }),
   ),
@@ -113,14 +125,14 @@ export const userCommands: readonly CtlCommand[] = [
   change(
     'user grant-role',
     'NAME ROLE',
-    'give a user a role',
+    'grant a role to a user',
     'UserGrantRole',
     ([user = '', role = '']) => userGrantRoleRequest.encode({ user, role }),
   ),
   change(
     'user revoke-role',
     'NAME ROLE',
-    'take a role away',
+    'revoke a role from a user',
     'UserRevokeRole',
     ([name = '', role = '']) => userRevokeRoleRequest.encode({ name, role }),
   ),
@@ -136,7 +148,7 @@ export const userCommands: readonly CtlCommand[] = [
   listing(
     'role get',
     'NAME',
-    'print what a role allows',
+    'print the permissions of a role',
     'RoleGet',
     ([role = '']) => roleRequest.encode({ role }),
     (answer) =>
@@ -158,7 +170,7 @@ export const userCommands: readonly CtlCommand[] = [
   change(
     'role revoke-permission',
     'NAME KEY [END]',
-    'take a permission away',
+    'revoke a permission from a role',
     'RoleRevokePermission',
     ([role = '', key = '', end = ''], isPrefix) =>
       revokePermissionRequest.encode({ role, ...rangeOf(key, end, isPrefix) }),

@@ -1,6 +1,6 @@
 /**
- * Collects the samples of all nodes for the cluster's page, over HTTP on the loopback. A node asks
- * the others only when a page asks it, and passes their lines on without parsing them.
+ * Collects the samples of all nodes for the cluster page, over HTTP on the loopback interface. A node queries its peers
+ * only when the page requests data, and forwards their lines without parsing them.
  */
 
 import { open } from 'node:fs/promises';
@@ -18,7 +18,7 @@ const answerBytesMax = 4 * 1024 * 1024;
 /** How long a page waits for one node. */
 const patienceMs = 1000;
 
-/** How long a request to a silent node stays open. Meanwhile, the node gets no other request. */
+/** How long a request to an unresponsive node stays open. Meanwhile, the node gets no other request. */
 const silenceMaxMs = 20_000;
 
 export interface ClusterSamplesOptions {
@@ -41,7 +41,7 @@ const silence: Answer = { reach: 'paused', lines: '' };
 
 export class ClusterSamples {
   readonly #options: ClusterSamplesOptions;
-  /** Each node's share of an answer. */
+  /** The maximum size of one node's samples in a response. */
   readonly #bytesMax: number;
   readonly #agent = new Agent({ keepAlive: true });
   readonly #overdue = new Set<string>();

@@ -14,7 +14,7 @@ import { messageOf } from '../../common/message-of.ts';
 import { makeDirectories } from '../../persistence/make-directories.ts';
 
 export interface Target {
-  /** The node's name, which determines the file's name. Any text. */
+  /** The node's name, which determines the file's name. May be any string. */
   readonly node: string;
   /** The host where the node serves `/metrics`. */
   readonly host: string;
@@ -30,7 +30,7 @@ export interface Target {
  * Writes the node's file in one step, so that Prometheus never reads a part of it. Creates the
  * directory if necessary. Never throws: a failure is logged.
  *
- * @returns removes the file, unless another node has written it since
+ * @returns a function that removes the file, unless another node has written it since
  */
 export function writeTarget(
   directory: string,
@@ -39,14 +39,14 @@ export function writeTarget(
 ): () => void {
   const file = join(directory, `${fileName(node)}.json`);
   const text = `${JSON.stringify([{ targets: [`${host}:${port}`], labels }], null, 2)}\n`;
-  const draft = `${file}.${process.pid}.draft`; // is not *.json, so nobody takes it for a target
+  const draft = `${file}.${process.pid}.draft`; // not *.json, so Prometheus ignores it
   try {
     makeDirectories(directory);
     writeFileSync(draft, text);
     renameSync(draft, file);
   } catch (error) {
     remove(draft);
-    log(`metrics: no target for Prometheus in ${directory}: ${messageOf(error)}`);
+    log(`metrics: cannot write the Prometheus target file in ${directory}: ${messageOf(error)}`);
     return () => {};
   }
   return () => {

@@ -29,7 +29,7 @@ export interface SampledRun extends Run {
   readonly samples: string | null;
 }
 
-/** Each limit holds the five minutes that a page shows, for a small cluster. */
+/** Each limit is enough for the five minutes of history that a page shows, in a small cluster. */
 const keptSamplesLength = 1024 * 1024;
 const keptScrapesLength = 4 * 1024 * 1024;
 
@@ -118,7 +118,7 @@ export class NodeSite {
     };
     const allSamples: Route = async ({ query, origin }) => ({
       ...linesReply(await cluster.ofAllNodes(query, nowMs())),
-      // A page asks another node when its own is down.
+      // Allow cross-origin requests, because the page fails over to another node when its own is down.
       headers: loopbackOrigin.test(origin) ? { 'Access-Control-Allow-Origin': origin } : {},
     });
     return new Map([

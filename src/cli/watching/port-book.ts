@@ -23,7 +23,7 @@ export class PortBook {
     this.#basePort = basePort;
   }
 
-  /** Notes this node's port. A failure is logged. */
+  /** Publishes this node's port. A failure is logged. */
   publish(port: number): void {
     this.#ownPort = port;
     try {

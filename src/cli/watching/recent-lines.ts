@@ -1,4 +1,4 @@
-/** The newest lines of a series over time, up to a total length. */
+/** A buffer of the most recent timestamped lines, bounded by their total length. */
 export class RecentLines {
   readonly #lines: { readonly atMs: number; readonly text: string }[] = [];
   readonly #lengthMax: number;

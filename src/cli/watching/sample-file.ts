@@ -32,7 +32,7 @@ export class SampleFile {
     this.#attempt(state.node, () => appendFileSync(state.descriptor, line));
   }
 
-  /** A restarted node continues its file. */
+  /** Opens the file for appending, so that a restarted node keeps its earlier samples. */
   open(folder: string, node: Writer): void {
     const waiting = this.#state.kind === 'waiting' ? this.#state.lines : [];
     this.#attempt(node, () => {

@@ -41,14 +41,14 @@ async function reachOfPeer(port: number | null): Promise<Reach | undefined> {
   return reach === 'paused' ? reachOfPeer(port) : reach;
 }
 
-test('a node gives no samples to a request for another node or run', () => {
+test('a node rejects a samples request that names another node or run', () => {
   const answers = ['', 'node=n0&run=a', 'node=n1', 'run=b'].map((query) =>
     collector(null).ofThisNode(new URLSearchParams(query)),
   );
   assert.deepEqual(answers, ['own\n', 'own\n', null, null]);
 });
 
-test('a closed port means that the node is down, and another program there that it is unreachable', async (t) => {
+test('a peer counts as down if its port is closed, and as unreachable if another program has it', async (t) => {
   const stranger = await listening(t, (_, response) => response.end('hello'));
   const endless = await listening(t, (_, response) => {
     response.writeHead(200, { 'Content-Type': samplesType }).write('x'.repeat(3e6));
@@ -58,7 +58,7 @@ test('a closed port means that the node is down, and another program there that 
     assert.equal(await reachOfPeer(port), 'unreachable');
 });
 
-test('a node that does not answer is asked only once', async (t) => {
+test('an unresponsive peer gets only one samples request at a time', async (t) => {
   let requests = 0;
   const samples = collector(await listening(t, () => requests++));
   for (let count = 0; count < 3; count++) {
@@ -78,7 +78,7 @@ test("a dead node's missed samples are read from its file", async () => {
   );
 });
 
-test('a file that ends before the page’s newest sample is not sent again', async () => {
+test('a sample file is not sent again if the page already has newer samples', async () => {
   const afterMs = (recordedSamples.get('n1')?.at(-1)?.atMs ?? 0) + 5000;
   const samples = collector(await freePort(), join(recordedDirectory, 'node-metrics'));
   assert.doesNotMatch(

@@ -14,7 +14,7 @@ function temporary(t: TestContext): string {
 const n0: Target = { node: 'n0', host: '127.0.0.1', port: 9500, labels: { node: 'n0' } };
 const unlogged = (line: string): void => assert.fail(line);
 
-test('a node has a file of its own, which is all there at once and replaced by the next life', (t) => {
+test('a Prometheus target file is written atomically and replaced after a restart', (t) => {
   const directory = join(temporary(t), 'not', 'there', 'yet');
   writeTarget(directory, n0, unlogged);
   writeTarget(directory, { ...n0, node: 'n1', port: 9501 }, unlogged);
@@ -24,7 +24,7 @@ test('a node has a file of its own, which is all there at once and replaced by t
   assert.deepEqual(JSON.parse(text), [{ targets: ['127.0.0.1:40000'], labels: { node: 'n0' } }]);
 });
 
-test('a node that exits removes its own file, and no other', (t) => {
+test('an exiting node removes only its own Prometheus target file', (t) => {
   const directory = temporary(t);
   const remove = writeTarget(directory, n0, unlogged);
   remove();
@@ -34,17 +34,17 @@ test('a node that exits removes its own file, and no other', (t) => {
   removeOld();
   assert.deepEqual(readdirSync(directory), ['raftwright-n0.json']);
   rmSync(join(directory, 'raftwright-n0.json'));
-  removeOld(); // nothing there: no harm
+  removeOld(); // the file is already gone
 });
 
-test('no name of a node leads out of the directory, and no two share a file', (t) => {
+test('node IDs map to distinct target files and cannot escape the directory', (t) => {
   const directory = temporary(t);
   const names = ['.', '..', '../x', '/etc/x', 'a b', 'a%20b', 'a/b', 'a%2Fb', 'ä\u0000'];
   for (const node of names) writeTarget(directory, { ...n0, node }, unlogged);
   assert.equal(readdirSync(directory).length, names.length);
 });
 
-test('a directory that cannot be written is a line in the log', (t) => {
+test('an unwritable targets directory is logged instead of throwing', (t) => {
   const directory = temporary(t);
   const file = join(directory, 'file');
   writeFileSync(file, '');
@@ -55,7 +55,7 @@ test('a directory that cannot be written is a line in the log', (t) => {
     remove();
     assert.match(
       logged.pop() ?? '',
-      /^metrics: no target for Prometheus in .*(EEXIST|ENOTDIR|ENOENT|EACCES)/,
+      /^metrics: cannot write the Prometheus target file in .*(EEXIST|ENOTDIR|ENOENT|EACCES)/,
     );
   }
   assert.deepEqual(logged, []);

@@ -29,7 +29,7 @@ const follower = {
   haltReason: null,
 } as unknown as RaftStatus;
 
-/** A watch on a node that is in this state, and what tells it of more. */
+/** Creates a tracker for a node in this state, and the observer that feeds it. */
 function watching(state: Partial<{ [K in keyof RaftStatus]: unknown }> = {}): {
   readonly watch: NodeWatch;
   readonly observer: WorkloadObserver;
@@ -45,16 +45,16 @@ function watching(state: Partial<{ [K in keyof RaftStatus]: unknown }> = {}): {
   return { watch, observer };
 }
 
-test('a node that has stopped says why', () => {
+test('the status of a halted node includes the reason', () => {
   const { watch } = watching({ haltReason: 'EIO: i/o error, fsync' });
   assert.equal(watch.status(['n0', 'n1'], () => null).haltReason, 'EIO: i/o error, fsync');
 });
 
-test('before the replica has started there is no status', () => {
+test('reading the status fails before the replica has started', () => {
   assert.throws(() => new NodeWatch().status(['n1'], () => null), /has not started yet/);
 });
 
-test('members are those of the membership and those that were started, with their ports', () => {
+test('the status lists current and initial members with their ports', () => {
   const { watch } = watching();
   const ports = new Map(Object.entries({ n0: 65_533, n1: 12_345, n2: 65_535 }));
   const { members } = watch.status(['n0', 'n1', 'n2', 'n3'], (node) => ports.get(node) ?? null);
@@ -67,7 +67,7 @@ test('members are those of the membership and those that were started, with thei
   ]);
 });
 
-test('changes of role are remembered from the start, and the oldest are forgotten', () => {
+test('the status keeps a bounded history of role changes since startup', () => {
   const { watch, observer } = watching();
   const change = (term: number) =>
     ({ role: 'candidate', term, leader: null, reason: 'preVoteWon' }) as unknown as RoleChange;

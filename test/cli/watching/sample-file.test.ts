@@ -20,25 +20,25 @@ function write(id: string, into = folder): string[] {
   return log.filter((line) => line.includes('cannot'));
 }
 
-test('a restarted node continues its file on a new line', () => {
+test('a restarted node appends to its sample file on a new line', () => {
   writeFileSync(join(folder, 'n0.jsonl'), 'torn');
   assert.deepEqual(write('n0'), []);
   assert.equal(readFileSync(join(folder, 'n0.jsonl'), 'utf8'), 'torn\nearly\nlate\n');
 });
 
-test('a folder that cannot be created is logged once', () => {
+test('a failure to create the samples folder is logged once', () => {
   writeFileSync(join(folder, 'file'), '');
   assert.equal(write('n1', join(folder, 'file', 'below')).length, 1);
 });
 
-test('a full disk is logged once', {
+test('a full disk is logged once when samples are written', {
   skip: process.platform !== 'linux' && 'needs Linux',
 }, () => {
   symlinkSync('/dev/full', join(folder, 'n2.jsonl'));
   assert.match(write('n2').join('\n'), /^samples cannot be written: ENOSPC.*$/);
 });
 
-test('only the newest lines stay in memory', () => {
+test('RecentLines keeps only the newest lines', () => {
   const lines = new RecentLines(6);
   for (const ms of [1, 2, 3, 4]) lines.add(ms, `${ms}\n`);
   assert.deepEqual(

@@ -1,4 +1,4 @@
-/** Metrics of this node's campaigns, and of its answers to other nodes' campaigns. */
+/** Metrics of this node's campaigns, and of its responses to vote requests. */
 
 import type { NodeId } from '../../raft/index.ts';
 import { exponentialBuckets } from '../metrics/histogram.ts';
@@ -19,7 +19,7 @@ export function registerElections(registry: Registry, source: RaftSource): Instr
     registry,
     {
       name: 'raft_elections_started_total',
-      help: 'Campaigns that this node has started: "pre_vote" only asks who would vote, "vote" is the election that follows when a majority would, "transfer" is one that the leader has asked for. Pre-votes alone mean that this node cannot reach a majority, or hears the leader too rarely.',
+      help: 'Campaigns started by this node: "pre_vote" is a pre-vote round, "vote" is the election that follows a successful pre-vote, and "transfer" is an election for a leadership transfer. If only pre-votes increase, this node cannot reach a quorum, or misses the leader\'s heartbeats.',
       labels: ['kind'],
     },
     kinds,
@@ -30,7 +30,7 @@ export function registerElections(registry: Registry, source: RaftSource): Instr
   });
   const durations = registry.histogram({
     name: 'raft_election_duration_seconds',
-    help: 'Time from the start of a campaign of this node until it knew a leader, itself or another, in seconds. Several attempts in a row count as one. Normally a few round trips.',
+    help: "Time from the start of this node's campaign until it knew a leader (itself or another node), in seconds. Consecutive attempts count as one. Normally a few round trips.",
     unit: 'seconds',
     upperBounds: exponentialBuckets(0.005, 2, 13),
     exemplarLabel: 'term',
@@ -55,7 +55,7 @@ export function registerElections(registry: Registry, source: RaftSource): Instr
 function registerVoteRequests(registry: Registry): Instrument {
   const requests = registry.counter({
     name: 'raft_vote_requests_total',
-    help: "Requests of other nodes for this node's vote, by answer. They are ignored while this node has contact with a leader, or if their term is older.",
+    help: 'Vote requests received, by kind and result. A request is ignored while this node has contact with a leader, or if its term is stale.',
     labels: ['kind', 'result'],
   });
   for (const kind of kinds) {

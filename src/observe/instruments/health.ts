@@ -3,7 +3,7 @@
 import type { RaftStatus } from '../../raft/index.ts';
 import type { HealthCheck, HealthChecks, HealthResult } from '../metrics/health.ts';
 
-/** A node that is further behind, in entries, is not ready. */
+/** A node that lags by more than this many entries is not ready. */
 const behindMax = 1_000;
 
 const replaying = 'the node has not yet applied all entries that were committed before it started';
@@ -56,14 +56,14 @@ function whyStopped({ haltReason }: RaftStatus): string | null {
 function whyNoMember({ id, membership }: RaftStatus): string | null {
   const { voters, outgoing, learners } = membership;
   if ([...voters, ...outgoing, ...learners].includes(id)) return null;
-  return `${id} is no member of the cluster of ${voters.join(', ')}`;
+  return `${id} is not a member of the cluster of ${voters.join(', ')}`;
 }
 
 /** Compares the node with the highest known commit index, its own or the leader's. */
 function whyBehind(status: RaftStatus): string | null {
   const { role, leader, appliedIndex, commitIndex, leaderCommit } = status;
   if (role === 'follower' && leader !== null && leaderCommit === 0) {
-    return `${leader} has not said yet what is committed`;
+    return `the commit index has not been received from ${leader} yet`;
   }
   const behind = Math.max(commitIndex, leaderCommit) - appliedIndex;
   return behind <= behindMax ? null : `${behind} committed entries are not applied yet`;

@@ -1,6 +1,6 @@
 /**
- * Passes each event to the instruments for its kind. Most instruments count rare events, and to ask them all
- * about each message would slow a busy node.
+ * Dispatches each event only to the instruments that handle its kind. Most instruments count rare events, and calling
+ * all of them for every message would slow a busy node.
  */
 
 import type { Effect, Input, RaftView } from '../../raft/index.ts';
@@ -17,7 +17,7 @@ type ByKind<Of extends Event, Core> = {
   readonly [Kind in Of['kind']]?: (event: Extract<Of, { kind: Kind }>, core: Core) => void;
 };
 
-/** An observer that may take messages, inputs and effects by their kind. */
+/** An observer that can subscribe to messages, inputs and effects by kind. */
 export interface Instrument extends Omit<Observer, 'onSent' | 'onReceived' | 'onDrain'> {
   readonly sent?: ByKind<Message, null>;
   readonly received?: ByKind<Message, null>;

@@ -7,12 +7,12 @@ import type { Counter } from '../metrics/counter.ts';
 import type { Definition, LabelledDefinition } from '../metrics/definition.ts';
 import type { Registry } from '../metrics/registry.ts';
 
-/** Names of the code as label values: appendRequest is append_request. */
+/** Converts an identifier to a label value: appendRequest becomes append_request. */
 export function snakeCase(name: string): string {
   return name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }
 
-/** A counter for each of some names in the code; the label has them in snake_case. */
+/** One counter per identifier. The label values are the identifiers in snake_case. */
 export type CounterOf<Value extends string> = { readonly [V in Value]: Counter };
 
 /** Registers a counter with one label whose values are all known. */

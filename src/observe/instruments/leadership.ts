@@ -22,7 +22,7 @@ export function registerLeadership(registry: Registry, source: RaftSource): Inst
     registry,
     {
       name: 'raft_step_downs_total',
-      help: 'How often this node has stopped being leader: because it met a higher term, lost touch with a majority, was removed from the cluster, handed over, or because its store or its state machine failed ("storage", "internal_error"), after which it has stopped for good. Normally only transfers.',
+      help: 'Times that this node stepped down as leader, by reason: it saw a higher term, lost its quorum, was removed from the cluster or transferred leadership; or its log store ("storage") or state machine ("internal_error") failed, which stops the node permanently. Normally only transfers.',
       labels: ['reason'],
     },
     reasons,
@@ -31,14 +31,14 @@ export function registerLeadership(registry: Registry, source: RaftSource): Inst
     registry,
     {
       name: 'raft_leadership_transfers_total',
-      help: 'Attempts of this node to hand over its leadership, by result. They are refused if this node is not the leader, or the target cannot lead.',
+      help: 'Leadership transfers attempted by this node, by result. A transfer is refused if this node is not the leader, or the target cannot become leader.',
       labels: ['result'],
     },
     results,
   );
   /** The core's object for the current transfer, which stays the same until the transfer ends. */
   let underWay: object | null = null;
-  /** Requests for a transfer that the core has not answered; an operator makes few. */
+  /** Transfer requests that the core has not answered yet. They come from operators, so the set stays small. */
   const asked = new Set<RequestId>();
   return {
     inputs: { transferLeadership: ({ requestId }) => void asked.add(requestId) },

@@ -12,25 +12,25 @@ const figures: readonly {
 }[] = [
   {
     name: 'raft_link_round_trip_seconds',
-    help: 'The usual round trip to another node, without its disk, in seconds. Only over TCP.',
+    help: 'Typical network round-trip time to a peer, excluding disk latency, in seconds. TCP transport only.',
     unit: 'seconds',
     read: ({ roundTripMs }) => roundTripMs / 1000,
   },
   {
     name: 'raft_link_waiting_bytes',
-    help: 'Entries, snapshots and commands that were sent to another node and are not known to have arrived, in bytes. Only over TCP.',
+    help: 'Bytes of entries, snapshots and commands that were sent to a peer and are not yet acknowledged. TCP transport only.',
     unit: 'bytes',
     read: ({ waitingBytes }) => waitingBytes,
   },
   {
     name: 'raft_link_backlog_seconds',
-    help: 'How long the oldest of the waiting bytes have waited beyond a round trip, in seconds. If it stays high, the link is too slow for the load. Only over TCP.',
+    help: 'Queueing delay on the link to a peer, in seconds: how long the oldest unacknowledged bytes have waited beyond one round trip. If it stays high, the link is too slow for the load. TCP transport only.',
     unit: 'seconds',
     read: ({ backlogMs }) => backlogMs / 1000,
   },
   {
     name: 'raft_link_bandwidth_bytes_per_second',
-    help: 'What the link to another node has carried when it was last full. Only over TCP, and only if it has been full.',
+    help: 'Throughput of the link to a peer when it was last saturated. TCP transport only, and absent until the link has been saturated.',
     read: ({ bytesPerSecond }) => bytesPerSecond,
   },
 ];

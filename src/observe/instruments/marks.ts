@@ -23,7 +23,7 @@ const marks: [name: string, help: string, read: (status: RaftStatus) => number][
   ],
   [
     'raft_first_log_index',
-    'The first index that the log retains; what is before it is in a snapshot.',
+    'The first index that the log retains; earlier entries are covered by a snapshot.',
     (now) => now.firstIndex,
   ],
   ['raft_last_log_index', 'The last index of the log, committed or not.', (now) => now.lastIndex],

@@ -21,7 +21,7 @@ export function registerMessages(registry: Registry, source: RaftSource): Messag
     registry,
     {
       name: 'raft_messages_sent_total',
-      help: 'Messages of this node to others, by type. Several may travel as one line.',
+      help: 'Messages sent to other nodes, by type. Several may be bundled into one line.',
       labels: ['type'],
     },
     peerMessageKinds,
@@ -39,19 +39,19 @@ export function registerMessages(registry: Registry, source: RaftSource): Messag
     registry,
     {
       name: 'raft_messages_dropped_total',
-      help: 'Messages from other nodes that were not acted on. A few that are "stale" are normal, those of "leader_is_alive" come from nodes that were cut off; "impossible" and "malformed" should never occur: a node or the network is broken.',
+      help: 'Messages from other nodes that were dropped, by reason. A few "stale" ones are normal, and "leader_is_alive" comes from nodes that were partitioned. "impossible" and "malformed" should never occur, and indicate a faulty node or network.',
       labels: ['reason'],
     },
     dropReasons,
   );
   const rejections = registry.counter({
     name: 'raft_append_rejections_total',
-    help: 'Appends of this leader that a follower could not accept, because it lacked what came before. Normally only after elections and lost messages.',
+    help: 'Append requests of this leader that a follower rejected because it lacked the preceding entry. Normally occurs only after elections and message loss.',
     labels: ['peer'],
   });
   const batches = registry.histogram({
     name: 'raft_append_batch_entries',
-    help: 'Entries in an append of this leader, without empty appends. It grows with the load.',
+    help: 'Entries per non-empty append request sent by this leader. Grows with the load.',
     upperBounds: exponentialBuckets(1, 2, 11),
   });
   return {

@@ -48,7 +48,7 @@ export function registerPeers(registry: Registry, source: RaftSource): Instrumen
   registry.collectGauge(
     {
       name: 'raft_leader_last_contact_timestamp_seconds',
-      help: 'When this node last received a message from its leader, in seconds since the Unix epoch. Normally a fraction of a second ago. Not on the leader.',
+      help: 'When this node last received a message from its leader, in seconds since the Unix epoch. Normally a fraction of a second ago. Absent on the leader.',
       unit: 'seconds',
     },
     () => (isLeading(source) ? undefined : toSeconds(source, leaderHeardMs ?? undefined)),
@@ -56,7 +56,7 @@ export function registerPeers(registry: Registry, source: RaftSource): Instrumen
   registry.collectGauge(
     {
       name: 'raft_quorum_last_ack_timestamp_seconds',
-      help: 'When this leader last had answers from a majority, in seconds since the Unix epoch. If it is long ago, the leader is about to step down. Only on the leader.',
+      help: 'When this leader last heard from a quorum, in seconds since the Unix epoch. If it is long ago, the leader is about to step down. Only on the leader.',
       unit: 'seconds',
     },
     () => {
@@ -112,7 +112,7 @@ const figures: [name: string, help: string, read: (peer: PeerStatus) => number][
   ],
   [
     'raft_peer_inflight_messages',
-    'Appends to a follower that it has not answered yet; by default at most 64. Only on the leader.',
+    'Unacknowledged append requests to a follower; by default at most 64. Only on the leader.',
     ({ inflightAppends }) => inflightAppends,
   ],
 ];

@@ -34,11 +34,11 @@ const forwardResults = [
 export function registerProposals(registry: Registry, source: RaftSource): Instrument {
   const proposed = registry.counter({
     name: 'raft_proposals_total',
-    help: 'Commands that the core of this node was asked to replicate, its own and those that other nodes forwarded.',
+    help: 'Commands proposed on this node, including those forwarded by other nodes.',
   });
   const failed = registry.counter({
     name: 'raft_proposals_failed_total',
-    help: 'Proposals that did not take effect, or of which this node cannot tell ("outcome_unknown"). They are tried again where that is safe. Normally some around a change of leader; "overloaded" at other times means that more is asked than can be committed.',
+    help: 'Proposals that did not take effect, or whose outcome is unknown ("outcome_unknown"). They are retried where that is safe. A few are normal during a leader change; "overloaded" at other times means that the load exceeds the commit throughput.',
     labels: ['reason'],
   });
   for (const reason of failures) failed.labels(snakeCase(reason));
@@ -108,7 +108,7 @@ export function registerForwarding(registry: Registry): Pick<Observer, 'onForwar
     registry,
     {
       name: 'raft_forwarded_requests_total',
-      help: "Commands that this node has forwarded to the leader, by the leader's answer. Each attempt counts; refused ones are retried.",
+      help: "Commands that this node has forwarded to the leader, by the leader's response. Each attempt counts; refused ones are retried.",
       labels: ['result'],
     },
     forwardResults,

@@ -16,22 +16,22 @@ export class RaftSource {
   #core: RaftView | null = null;
   #replica: Scraped | null = null;
 
-  /** @param clock the replica's own */
+  /** @param clock the replica's clock */
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** By the replica's clock, in milliseconds. */
+  /** The current time on the replica's clock, in milliseconds. */
   now(): number {
     return this.#clock.now();
   }
 
-  /** A moment of the replica's clock, in seconds since the Unix epoch. */
+  /** Converts a time on the replica's clock to seconds since the Unix epoch. */
   toUnixSeconds(ms: number): number {
     return wallSeconds() - (this.now() - ms) / 1000;
   }
 
-  /** The replica has started. */
+  /** Called once the replica has started. */
   attach(replica: Scraped): void {
     this.#replica = replica;
   }
@@ -51,12 +51,12 @@ export class RaftSource {
     return this.#replica?.measures?.(node) ?? null;
   }
 
-  /** The core's memory; null before it was loaded. */
+  /** A view of the core's state; null until it is loaded. */
   get core(): RaftView | null {
     return this.#core;
   }
 
-  /** The other members of the cluster, as the membership in effect has them. */
+  /** The other members of the cluster, according to the current configuration. */
   get peers(): readonly NodeId[] {
     const core = this.#core;
     const membership = core?.memberships.at(-1)?.membership;

@@ -22,13 +22,13 @@ import { registerSnapshots } from './snapshots.ts';
 export interface RaftMetricsOptions {
   /** The software's version, for display. */
   readonly version: string;
-  /** The replica's own; default: the real one. */
+  /** The replica's clock. Default: the real clock. */
   readonly clock?: Clock;
 }
 
 /** The instruments of one replica, as the observer that feeds them. */
 export interface RaftMetrics {
-  /** For the replica. */
+  /** The observer to pass to the replica. */
   readonly observer: Observer;
   /** A malformed message from a peer was dropped before it reached the replica. */
   readonly onMalformedPeerMessage: () => void;
@@ -53,7 +53,7 @@ export function registerRaftMetrics(
       () => source.hasCaughtUp,
     ),
   );
-  // In the order in which families are shown.
+  // The order of registration is the order of the families in a scrape.
   const instruments: Instrument[] = [
     source.observer,
     registerRole(registry, source, version),
@@ -82,7 +82,7 @@ export function registerRaftMetrics(
 function registerTiming(registry: Registry): Pick<Observer, 'onTimer'> {
   const delays = registry.histogram({
     name: 'raft_tick_delay_seconds',
-    help: 'Delay of the ticks that drive elections and heartbeats, in seconds: the process was busy, or did not get a processor. Normally a few milliseconds at most; above a tenth of a second, followers may start an election.',
+    help: 'Delay of the ticks that drive elections and heartbeats, in seconds: the process was busy, or was starved of CPU. Normally a few milliseconds at most; above a tenth of a second, followers may start an election.',
     unit: 'seconds',
     upperBounds: exponentialBuckets(0.001, 2, 12),
   });

@@ -19,7 +19,7 @@ interface OpenRead {
 export function registerReads(registry: Registry, source: RaftSource): Instrument {
   const reads = registry.counter({
     name: 'raft_reads_total',
-    help: 'Reads that the core of this node was asked for, by mode (an index that a majority has confirmed, or the lease of the leader) and result. Refused reads are retried, normally around a change of leader.',
+    help: 'Linearizable reads requested on this node, by mode (ReadIndex or leader lease) and result. Rejected reads, which are normal during a leader change, are retried.',
     labels: ['mode', 'result'],
   });
   const served = {
@@ -29,7 +29,7 @@ export function registerReads(registry: Registry, source: RaftSource): Instrumen
   for (const refusal of refusals) reads.labels('read_index', snakeCase(refusal));
   const durations = registry.histogram({
     name: 'raft_read_index_duration_seconds',
-    help: 'Time to find an index at which a read is linearizable, in seconds: at the leader a round trip to the faster half of the followers, at a follower also one to the leader. Lease reads are not counted.',
+    help: 'Time to obtain a read index, in seconds: at the leader a round trip to the faster half of the followers, at a follower also one to the leader. Lease reads are not counted.',
     unit: 'seconds',
     upperBounds: exponentialBuckets(0.0005, 2, 15),
   });

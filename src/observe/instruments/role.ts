@@ -13,7 +13,7 @@ export function registerRole(registry: Registry, source: RaftSource, version: st
   registry.collectGauge(
     {
       name: 'raft_state',
-      help: 'The role of this node, of follower, pre_candidate, candidate and leader: 1 for the active one. All are 0 when the node has stopped.',
+      help: 'The role of this node (follower, pre_candidate, candidate or leader): 1 for the active one. All are 0 when the node has stopped.',
       labels: ['state'],
     },
     () => {
@@ -37,7 +37,7 @@ export function registerRole(registry: Registry, source: RaftSource, version: st
   registry.collectGauge(
     {
       name: 'raft_members',
-      help: 'Members of the cluster by role, voter or learner, as this node knows the membership.',
+      help: 'Members of the cluster by role, voter or learner, according to this node.',
       labels: ['role'],
     },
     () => {
@@ -55,7 +55,7 @@ function registerFacts(registry: Registry, source: RaftSource): void {
   registry.collectGauge(
     {
       name: 'raft_term',
-      help: 'Current term. It grows by one with each election; a term that grows steadily means that no leader lasts.',
+      help: 'Current term. It grows by one with each election; a term that grows steadily means that leadership is unstable.',
     },
     () => source.status()?.currentTerm,
   );
@@ -72,7 +72,7 @@ function registerFacts(registry: Registry, source: RaftSource): void {
     ],
     [
       'raft_is_learner',
-      'Whether this node receives the log without a vote, 0 or 1.',
+      'Whether this node is a learner (a non-voting member), 0 or 1.',
       ({ id, membership }) => membership.learners.includes(id),
     ],
   ];

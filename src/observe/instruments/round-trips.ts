@@ -12,7 +12,7 @@ import type { Registry } from '../metrics/registry.ts';
 import type { Instrument } from './instrument.ts';
 import type { RaftSource } from './raft-source.ts';
 
-/** A request that waits for its answer. */
+/** The request whose round trip is being measured. */
 interface Question {
   readonly round: number;
   readonly sentMs: number;
@@ -64,7 +64,7 @@ function isSentAgain(question: Question, lastIndex: number | null): boolean {
   return lastIndex !== null && question.lastIndex !== null && lastIndex <= question.lastIndex;
 }
 
-/** Whether this answers the question, or something before it, or something after it. */
+/** Whether the response belongs to the timed request, to an earlier one, or to a later one. */
 function matchOf(
   message: HeartbeatResponse | AppendResponse,
   { round, lastIndex }: Question,

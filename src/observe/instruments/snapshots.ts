@@ -82,7 +82,7 @@ interface Incoming {
 function registerInstalling(registry: Registry, source: RaftSource): Instrument {
   const durations = registry.histogram({
     name: 'raft_snapshot_install_duration_seconds',
-    help: 'Time from the arrival of the first part of a snapshot until the state machine was restored from it, in seconds. Until then, the node serves no clients.',
+    help: 'Time from the arrival of the first chunk of a snapshot until the state machine was restored from it, in seconds. Until then, the node serves no clients.',
     unit: 'seconds',
     upperBounds,
   });
@@ -90,7 +90,7 @@ function registerInstalling(registry: Registry, source: RaftSource): Instrument 
     registry,
     {
       name: 'raft_snapshots_installed_total',
-      help: 'Snapshots that the leader began to send to this node, and what became of them: "abandoned" means that the leader, or its snapshot, was replaced by another before the last part. Normally only nodes that were away for long need one.',
+      help: 'Snapshots that this node began to receive from the leader, by result. "abandoned" means that the leader or its snapshot changed before the last chunk. Normally only nodes that were down for a long time need a snapshot.',
       labels: ['result'],
     },
     ['installed', 'abandoned', 'failed'],
@@ -128,7 +128,7 @@ function incomingOf({ snapshots }: RaftView): Omit<Incoming, 'sinceMs'> | null {
 function registerSending(registry: Registry, source: RaftSource): Instrument {
   const sent = registry.counter({
     name: 'raft_snapshots_sent_total',
-    help: 'Snapshots that this leader began to send to a follower, and what became of them, "installed" or "abandoned": it was replaced by a newer one, or this node lost the leadership.',
+    help: 'Snapshots that this leader began to send to a follower, by result: "installed", or "abandoned" if a newer snapshot replaced it or this node lost leadership.',
     labels: ['peer', 'result'],
   });
   /** For each follower, the last index of the snapshot that is being sent to it. */

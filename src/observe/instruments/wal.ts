@@ -9,7 +9,7 @@ export interface WalObserver {
   onOpen?(usage: () => WalUsage | null): void;
   /** A write of this size is durable. The times are those of the write and of its sync. */
   onPersisted?(bytes: number, writeMs: number, syncMs: number): void;
-  /** At the start, the rest of a torn write was cut off. */
+  /** Crash recovery has discarded a torn write. */
   onRepair?(repair: { readonly kind: 'tornTail' }): void;
 }
 
@@ -19,19 +19,19 @@ export interface WalUsage {
   readonly bytes: number;
 }
 
-/** A disk's times, in seconds: from one millisecond to eight seconds. */
+/** Buckets for disk latency, in seconds: from one millisecond to eight seconds. */
 const bounds = exponentialBuckets(0.001, 2, 14);
 
 export function registerWalMetrics(registry: Registry): WalObserver {
   const syncs = registry.histogram({
     name: 'raft_wal_fsync_duration_seconds',
-    help: 'Time until the disk has made a write to the log durable, in seconds. Nothing is acknowledged before, so a slow disk makes a slow cluster. On an SSD normally below 10 ms.',
+    help: 'Latency of WAL fsyncs, in seconds. Writes are acknowledged only after the fsync, so a slow disk slows the cluster. Normally below 10 ms on an SSD.',
     unit: 'seconds',
     upperBounds: bounds,
   });
   const writes = registry.histogram({
     name: 'raft_wal_write_duration_seconds',
-    help: 'Time for a write to the log, without its sync, in seconds.',
+    help: 'Latency of WAL writes, excluding the fsync, in seconds.',
     unit: 'seconds',
     upperBounds: bounds,
   });
@@ -52,7 +52,7 @@ export function registerWalMetrics(registry: Registry): WalObserver {
   registry.collectGauge(
     {
       name: 'raft_wal_segments',
-      help: 'Files of the log, including one that is reserved for later writes. Normally a few, because snapshots make room.',
+      help: 'Number of WAL segment files, including a preallocated one. Normally a few, because old segments are deleted after snapshots.',
     },
     () => usage()?.segments,
   );

@@ -3,7 +3,7 @@
 import { shown } from '../../common/options.ts';
 
 /**
- * Also converts what plainly stands for a number. Otherwise, adding a string would append it.
+ * Returns the value as a number. Converts bigints, booleans and numeric strings, which `+` would otherwise mishandle.
  *
  * @throws TypeError for anything else, such as the labels that npm's prom-client takes first
  */
@@ -12,6 +12,6 @@ export function amountOf(family: string, value: unknown): number {
   const isPlain = ['bigint', 'boolean', 'string'].includes(typeof value) && value !== '';
   if (isPlain && !Number.isNaN(Number(value))) return Number(value);
   throw new TypeError(
-    `${family} takes a number, after labels(…) if it has labels, and not ${shown(value)}`,
+    `${family} takes a number, not ${shown(value)}. If it has labels, call labels(…) first`,
   );
 }

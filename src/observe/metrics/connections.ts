@@ -9,9 +9,9 @@ export interface ConnectionLimits {
 }
 
 interface Client {
-  /** Bytes of responses that are not out of this process yet. */
+  /** The response bytes that are still buffered in this process. */
   heldBytes: number;
-  /** The beginning of the second in which it has asked last, and how often in that. */
+  /** The start of the one-second window of the client's last request, and its request count in that window. */
   askedSecondMs: number;
   asked: number;
 }
@@ -22,17 +22,16 @@ const askedAlwaysMax = 5;
 /**
  * Tracks the clients' connections, the rate of all their requests, and their unread responses.
  *
- * If there are too many connections, one is closed: the one that has been idle longest, among those
- * without a request if they have a quarter of the places, otherwise among the others. So a probe has
- * time to send its request. If too many clients connect or send requests within a second, they are
- * refused until it is over, except those with very few requests.
- * So clients that hold connections or flood the server cost little, and a scraper that keeps its
- * connection is still served.
+ * When there are too many connections, the longest idle one is closed. It is chosen among those that have not sent a
+ * request if they fill a quarter of the limit, and otherwise among the rest. This gives a health probe time to send its
+ * request. If too many clients connect or send requests within a second, they are rejected for the rest of that second,
+ * except those with very few requests. So clients that hold connections or flood the server cost little, and a scraper
+ * that keeps its connection is still served.
  */
 export class Connections {
   readonly #server: Server;
   readonly #limits: ConnectionLimits;
-  /** The connections without and with a request. The most recently used one is last. */
+  /** The connections that have not sent a request, and those that have. Both are in LRU order. */
   readonly #strangers = new Map<Socket, Client>();
   readonly #guests = new Map<Socket, Client>();
   #secondBeganMs = performance.now();
@@ -62,7 +61,7 @@ export class Connections {
     return client.heldBytes < heldBytesMax && isInTime;
   }
 
-  /** A response of this size is being sent. */
+  /** Counts a response against the client's buffer limit until it has been sent. */
   hold(socket: Socket, response: ServerResponse, bytes: number): void {
     const client = this.#guests.get(socket);
     if (client === undefined) return;

@@ -5,7 +5,7 @@ export class Counter {
   readonly #family: string;
   #value = 0;
 
-  /** @internal A registry makes it. */
+  /** @internal Created by a `Registry`. */
   constructor(family: string) {
     this.#family = family;
   }
@@ -14,7 +14,7 @@ export class Counter {
   inc(amount = 1): void {
     if (!(amount >= 0 && amount < Infinity)) {
       throw new RangeError(
-        `${this.#family}: a counter grows by a finite number >= 0, not ${amount}`,
+        `${this.#family}: a counter increment must be a finite number >= 0, not ${amount}`,
       );
     }
     this.#value += amountOf(this.#family, amount);

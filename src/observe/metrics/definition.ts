@@ -31,9 +31,8 @@ export interface Buckets {
   /** Inclusive upper bounds, finite and ascending; the bucket `+Inf` is implied. */
   readonly upperBounds: readonly number[];
   /**
-   * The label for the reference of an observation, such as `log_index`. OpenMetrics shows one such
-   * reference for each bucket. It is left out if name and value have more than 128 characters in
-   * total.
+   * The label name for exemplars, such as `log_index`. OpenMetrics shows one exemplar per bucket. An exemplar is
+   * omitted if its label name and value exceed 128 characters in total.
    */
   readonly exemplarLabel?: string;
 }
@@ -87,7 +86,7 @@ const kinds = {
   exemplarLabel: 'text',
 } as const;
 
-/** The names of npm's prom-client, and what stands for them here. */
+/** Option names of npm's prom-client, and their equivalents here. */
 const habits = {
   labelNames: 'labels',
   buckets: 'upperBounds',
@@ -99,7 +98,7 @@ function checkNames(type: FamilyType, definition: object): void {
   checkOptionsOf(`a ${type}`, definition, kinds);
   for (const [habit, own] of Object.entries(habits)) {
     if (habit in definition && !(own in definition))
-      throw new TypeError(`a ${type} knows no ${habit}: use ${own}`);
+      throw new TypeError(`a ${type}: unknown option ${habit}: use ${own}`);
   }
   const needed = ['name', 'help', ...(type === 'histogram' ? ['upperBounds'] : [])];
   if (needed.every((name) => name in definition)) return;
@@ -150,7 +149,7 @@ export function defineBuckets(name: string, upperBounds: readonly number[]): rea
 }
 
 function problemOfBounds(upperBounds: readonly number[]): string | undefined {
-  if (upperBounds.length === 0) return 'there are none; give at least one';
+  if (upperBounds.length === 0) return 'at least one is required';
   if (!upperBounds.every(Number.isFinite)) return 'each must be finite (+Inf is implied)';
   let previous = -Infinity;
   for (const bound of upperBounds) {

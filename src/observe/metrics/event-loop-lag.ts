@@ -11,8 +11,8 @@ const lag = (intervalNs: number): number => Math.max(0, intervalNs / 1e9 - resol
 
 /** Statistics of the lag since the previous scrape, in seconds. */
 const statistics: readonly (readonly [name: string, words: string, read: Read])[] = [
-  ['min', 'Least', ({ min }) => lag(min)],
-  ['max', 'Greatest', ({ max }) => lag(max)],
+  ['min', 'Minimum', ({ min }) => lag(min)],
+  ['max', 'Maximum', ({ max }) => lag(max)],
   ['mean', 'Mean', ({ mean }) => lag(mean)],
   ['stddev', 'Standard deviation of the', ({ stddev }) => stddev / 1e9],
   ['p50', 'Median', (intervals) => lag(intervals.percentile(50))],
@@ -33,14 +33,14 @@ export function registerEventLoopLag(registry: Registry): () => void {
   registry.collectGauge(
     {
       name: 'nodejs_eventloop_lag_seconds',
-      help: 'How long the event loop took to come round after the previous scrape, in seconds.',
+      help: 'Time until the next event loop iteration after the previous scrape, in seconds.',
       unit: 'seconds',
     },
     () => {
       intervals.enable();
-      // For the families below, which are collected after this one. Nothing may have been measured.
+      // Compute the statistics for the gauges below, which are collected after this one. There may be no samples yet.
       values = intervals.count === 0 ? [] : statistics.map(([, , read]) => read(intervals));
-      // The interval in which this happens is lost: the monitor forgets when it began.
+      // The reset loses the current interval, because the monitor discards its start time.
       if (intervals.count > 0) intervals.reset();
       const lastTurnSeconds = turnSeconds;
       const startMs = performance.now();

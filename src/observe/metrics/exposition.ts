@@ -6,22 +6,22 @@ export function sampleLine(name: string, pairs: readonly string[], value: number
   return `${name}${braces} ${formatNumber(value)}`;
 }
 
-/** `label="value"`, for each. */
+/** Formats each label as `label="value"`. */
 export function labelPairs(names: readonly string[], values: readonly string[]): string[] {
   return names.map((name, i) => `${name}="${escapeQuoted(values[i] ?? '')}"`);
 }
 
-/** Text to the end of a line. */
+/** Escapes text that runs to the end of a line. */
 export function escapeLine(text: string): string {
   return text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
 }
 
-/** Text between double quotes. */
+/** Escapes text for use between double quotes. */
 export function escapeQuoted(text: string): string {
   return escapeLine(text).replaceAll('"', '\\"');
 }
 
-/** Numbers as Go reads them: JavaScript's own spelling, except for infinity. */
+/** Formats a number so that Go can parse it. Only infinity differs from JavaScript's format. */
 export function formatNumber(value: number): string {
   if (value === Infinity) return '+Inf';
   if (value === -Infinity) return '-Inf';

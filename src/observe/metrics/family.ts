@@ -12,7 +12,7 @@ export type FamilyType = 'counter' | 'gauge' | 'histogram';
 
 /** The fixed properties of a registered family. Documentation is generated from them. */
 export interface Family {
-  /** As it was registered. */
+  /** The name under which the family was registered. */
   readonly name: string;
   readonly type: FamilyType;
   /** The family's meaning, in one sentence. */
@@ -43,19 +43,19 @@ export interface HistogramSample {
   readonly labels: readonly string[];
   /** Observations at or below each of the family's upper bounds, in their order. */
   readonly cumulativeCounts: readonly number[];
-  /** All observations: what lies below `+Inf`. */
+  /** The total number of observations, which equals the `+Inf` bucket. */
   readonly count: number;
   /** The sum of all observations. */
   readonly sum: number;
-  /** By bucket, the last one is `+Inf`; those that have none are undefined or missing. */
+  /** The exemplar of each bucket, with `+Inf` last. Undefined or missing for a bucket without one. */
   readonly exemplars: readonly (Exemplar | undefined)[];
 }
 
 /** One observation, with a reference to the observed event. */
 export interface Exemplar {
-  /** The name of the reference. */
+  /** The exemplar's label name. */
   readonly label: string;
-  /** Where to look, such as an index in the log. */
+  /** The exemplar's label value, which identifies the event, such as a log index. */
   readonly reference: string;
   /** The observed value. */
   readonly value: number;
@@ -80,13 +80,13 @@ export interface HistogramFamily extends Family {
 /** A family with its samples; samples are sorted by label values. */
 export type CollectedFamily = ScalarFamily | HistogramFamily;
 
-/** A way to write families down. */
+/** An exposition format for metric families. */
 export interface Encoding {
   /** The media type in the `Accept` and `Content-Type` headers. */
   readonly mediaType: string;
   /** The format's version, a part of `Content-Type`. */
   readonly version: string;
-  /** The text for families as `Registry.collect` gives them. */
+  /** Encodes the families that `Registry.collect` returns. */
   readonly encode: (families: readonly CollectedFamily[]) => string;
 }
 

@@ -1,21 +1,19 @@
 import { amountOf } from './amount.ts';
 
 /**
- * A value that goes up and down, 0 at first: a queue's length, a term, a fact that holds (1) or not
- * (0).
+ * A value that can go up and down, such as a queue length, a term, or a boolean as 1 or 0. It starts at 0.
  */
 export class Gauge {
   readonly #family: string;
   #value = 0;
 
-  /** @internal A registry makes it. */
+  /** @internal Created by a `Registry`. */
   constructor(family: string) {
     this.#family = family;
   }
 
   /**
-   * @throws RangeError when the value is NaN: collect a gauge whose value may be unknown, and leave
-   *   it out then.
+   * @throws RangeError when the value is NaN. For a value that may be unknown, use `collectGauge` and return undefined.
    */
   set(value: number): void {
     if (Number.isNaN(value)) throw new RangeError(`${this.#family}: a gauge cannot be NaN`);

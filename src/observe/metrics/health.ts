@@ -20,7 +20,7 @@ export type ProbeName = 'livez' | 'readyz';
 /** Health checks, by the probe that they belong to: see `ServeOptions`. */
 export type HealthChecks = { readonly [name in ProbeName]: readonly HealthCheck[] };
 
-/** The checks that answer one question about the process: does it live, is it ready. */
+/** The checks that make up a liveness or readiness probe. */
 export interface Probe {
   readonly name: ProbeName;
   readonly checks: readonly HealthCheck[];
@@ -36,7 +36,7 @@ export interface Outcome {
 }
 
 /**
- * A probe whose checks can be told apart and named in a URL.
+ * Creates a probe, and validates that its checks have unique, URL-safe names.
  *
  * @throws Error when the name of a check is malformed or occurs twice.
  */
@@ -54,7 +54,7 @@ export function defineProbe(name: ProbeName, checks: readonly HealthCheck[]): Pr
   return { name, checks: [...checks] };
 }
 
-/** Asks the checks in their order, except the excluded ones. Never throws. */
+/** Runs the checks in order, except the excluded ones. Never throws. */
 export function runChecks(
   checks: readonly HealthCheck[],
   excluded: readonly string[],

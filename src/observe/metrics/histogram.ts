@@ -1,6 +1,6 @@
 import type { Exemplar, HistogramSample } from './family.ts';
 
-/** One observation that a bucket remembers. */
+/** The observation that a bucket keeps as its exemplar. */
 interface Noted {
   readonly reference: string | number;
   readonly value: number;
@@ -28,22 +28,20 @@ export class Histogram {
   readonly #noted: (Noted | undefined)[] = [];
   #sum = 0;
 
-  /** @internal A registry makes it. */
+  /** @internal Created by a `Registry`. */
   constructor(options: HistogramOptions) {
     this.#options = options;
     this.#counts = new Array<number>(options.upperBounds.length + 1).fill(0);
   }
 
   /**
-   * @param reference where to look for what was observed, such as an index in the log; for families
-   *   that are registered with an `exemplarLabel`
-   * @throws RangeError when the value is NaN or infinite: one such value would spoil the sum for
-   *   good.
+   * @param reference identifies the observed event, such as a log index; for families with an `exemplarLabel`
+   * @throws RangeError when the value is NaN or infinite, because it would corrupt the sum permanently.
    */
   observe(value: number, reference?: string | number): void {
     if (!Number.isFinite(value)) {
       throw new RangeError(
-        `${this.#options.family}: an observation is a finite number, not ${value}`,
+        `${this.#options.family}: an observation must be a finite number, not ${value}`,
       );
     }
     const bucket = this.#bucketOf(value);

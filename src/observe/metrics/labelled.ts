@@ -1,12 +1,12 @@
 import type { LabelValues } from './definition.ts';
 
 /**
- * Label values are cut to this many UTF-16 units, because they may come from outside and are kept
+ * Label values are truncated to this many UTF-16 units, because they may come from outside and are kept
  * in memory.
  */
 const labelValueLengthMax = 200;
 
-/** One label value deep in the tree of combinations; the instrument hangs at the last label. */
+/** A node in the trie of label values. The instrument is stored at the last label. */
 interface Branch<Instrument> {
   readonly next: Map<string, Branch<Instrument>>;
   instrument: Instrument | undefined;
@@ -17,7 +17,7 @@ export interface LabelledOptions<Instrument, Names extends readonly string[]> {
   readonly family: string;
   readonly names: Names;
   readonly create: () => Instrument;
-  /** Most combinations of label values that the family will hold. */
+  /** The maximum number of label value combinations in the family. */
   readonly combinationsMax: number;
   /** Called for each combination that is refused because the family is full. */
   readonly onRefused: () => void;
@@ -39,7 +39,7 @@ export class Labelled<Instrument, Names extends readonly string[]> {
   }[] = [];
   readonly #unexported: Instrument;
 
-  /** @internal A registry makes it. */
+  /** @internal Created by a `Registry`. */
   constructor(options: LabelledOptions<Instrument, Names>) {
     this.#options = options;
     this.#unexported = options.create();
@@ -47,7 +47,7 @@ export class Labelled<Instrument, Names extends readonly string[]> {
 
   /**
    * The instrument for these label values, given in the order of the label names. Cheap (one map
-   * lookup a label, no string is built), and the result may be kept: the same values always give
+   * lookup per label, no string is built), and the result may be kept: the same values always give
    * the same instrument.
    *
    * @throws TypeError when the number of values is wrong or one is not a string.
@@ -105,9 +105,8 @@ export class Labelled<Instrument, Names extends readonly string[]> {
 }
 
 /**
- * The stored form of a label value. It is cut. It is well-formed, because values that differ only
- * in lone surrogates would be the same in UTF-8. And it is a copy, because a slice could keep a
- * whole message in memory.
+ * Normalizes a label value for storage. The value is truncated. It is made well-formed, because values that differ only
+ * in lone surrogates are equal in UTF-8. And it is copied, because a slice could keep a whole message in memory.
  */
 function keptLabelValue(value: string): string {
   return Buffer.from(value.slice(0, labelValueLengthMax)).toString();

@@ -10,16 +10,16 @@
 
 import type { Encoding } from './family.ts';
 
-/** One range of the header. */
+/** One media range of the header. */
 interface Range {
-  /** `text/plain`, `text/*` or anything, in lower case. */
+  /** `text/plain`, `text/*` or the full wildcard, in lower case. */
   readonly type: string;
   readonly parameters: ReadonlyMap<string, string>;
   /** The quality, from 0 (not accepted) to 1. */
   readonly quality: number;
 }
 
-/** How exactly a range names a format: not at all, any type, its family, its type, its version. */
+/** How specifically a range matches a format: no match, full wildcard, subtype wildcard, type, type and version. */
 type Exactness = 0 | 1 | 2 | 3 | 4;
 
 /** The header's preference for one format. */
@@ -106,7 +106,7 @@ function unquote(value: string): string {
   return isQuoted ? value.slice(1, -1).replaceAll(/\\(.)/g, '$1') : value;
 }
 
-/** The parts of a text between separators; one inside double quotes does not separate. */
+/** Splits a string at each separator that is not inside double quotes. */
 function splitOutsideQuotes(text: string, separator: string): string[] {
   const parts: string[] = [];
   let start = 0;

@@ -12,9 +12,8 @@ import type {
  * The text format of OpenMetrics 1.0 ("OpenMetrics, a cloud-native, highly scalable metrics
  * protocol", section "Text format").
  *
- * It differs from the older format in what is seen here: the name of a counter's family lacks
- * `_total`, units have a line of their own, a bucket may point to one observation in it, bounds are
- * spelled as floating-point numbers, and the text says where it ends.
+ * Differences from the Prometheus text format: a counter's family name has no `_total`, units have their own line,
+ * buckets may have exemplars, bounds are written as floating-point numbers, and the output ends with `# EOF`.
  */
 export const openMetricsFormat: Encoding = {
   mediaType: 'application/openmetrics-text',
@@ -64,8 +63,8 @@ function exemplarText({ label, reference, value, timestampSeconds }: Exemplar): 
 }
 
 /**
- * Bounds are label values, and a series is known by them: they are spelled as Go's `%g` spells them,
- * always with a point or an exponent. (OpenMetrics, "Considerations: Canonical Numbers")
+ * Formats a bucket bound like Go's `%g`, always with a decimal point or an exponent. Bounds are label values, so their
+ * spelling identifies a series. (OpenMetrics, "Considerations: Canonical Numbers")
  */
 export function canonicalNumber(value: number): string {
   if (!Number.isFinite(value)) return formatNumber(value);

@@ -18,7 +18,7 @@ export interface Place {
  * effect.
  *
  * @returns the port, or null when no port could be used, which is logged too. Never throws, because
- * a node must not fail for its metrics.
+ * a node must not fail because of its metrics.
  */
 export async function bindNear(
   server: Server,
@@ -29,7 +29,9 @@ export async function bindNear(
   const first = await bind(server, wanted, host);
   const bound = typeof first === 'number' ? first : await bind(server, 0, host);
   if (typeof bound !== 'number') {
-    log(`metrics: cannot listen on ${host} at all (${messageOf(bound)}); going on without`);
+    log(
+      `metrics: cannot listen on ${host} at all (${messageOf(bound)}); continuing without a metrics server`,
+    );
     return null;
   }
   if (typeof first !== 'number') {

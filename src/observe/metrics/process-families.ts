@@ -4,7 +4,7 @@ import type { Registry } from './registry.ts';
 
 /**
  * Registers the standard families of a process, named as all Prometheus clients name them ("Writing
- * client libraries: Process metrics"). What the system does not tell is left out.
+ * client libraries: Process metrics"). Values that the OS does not provide are omitted.
  *
  * @param procPath where Linux describes this process. Without /proc, as on macOS, the default uses /dev/fd and `ulimit`.
  */
@@ -42,7 +42,7 @@ export function registerProcessFamilies(registry: Registry, procPath = '/proc/se
     () => countOpenFiles(lacksProc ? '/dev' : procPath),
   );
   registry.collectGauge(
-    { name: 'process_max_fds', help: 'Most file descriptors that the process may have open.' },
+    { name: 'process_max_fds', help: 'Maximum number of open file descriptors.' },
     () => (lacksProc ? openFilesLimitByShell() : readOpenFilesLimit(procPath)),
   );
 }
@@ -67,7 +67,7 @@ function readOpenFilesLimit(procPath: string): number | undefined {
   }
 }
 
-/** Cached, because it takes a process to read it. */
+/** Cached, because reading the limit spawns a process. */
 let ulimitOutput: string | undefined;
 
 function openFilesLimitByShell(): number | undefined {

@@ -1,6 +1,6 @@
 import { type Route, text } from './routes.ts';
 
-/** The allowance of one route, in characters of its replies. */
+/** The refill rate of a route's token bucket, in response characters. */
 const perSecond = 2 * 1024 * 1024;
 const savedMax = 8 * perSecond;
 

@@ -17,10 +17,10 @@ import { Histogram } from './histogram.ts';
 import { Labelled } from './labelled.ts';
 import { wallSeconds } from './wall-clock.ts';
 
-/** A value read at scrape; undefined (or NaN) when it cannot be known, and then it is left out. */
+/** Returns a value at scrape time. If it is undefined or NaN, the sample is omitted. */
 export type ReadValue = () => number | undefined;
 
-/** Labelled values read at scrape; again, a value that cannot be known is left out. */
+/** Returns labelled values at scrape time. Samples whose value is undefined or NaN are omitted. */
 export type ReadSamples<Names extends LabelNames> = () => Iterable<{
   readonly labels: LabelValues<Names>;
   readonly value: number | undefined;
@@ -31,8 +31,7 @@ export interface RegistryOptions {
   /** The maximum number of label combinations in a family. More are refused, and counted. Default: 1,000. */
   readonly combinationsMax?: number;
   /**
-   * Told what a read callback threw; the family is then without samples in that scrape, and this is
-   * counted.
+   * Called when a read callback throws. The family then has no samples in that scrape, and the error is counted.
    */
   readonly onReadError?: (family: string, error: unknown) => void;
   /** The clock for exemplars, in seconds since the Unix epoch. Default: the time of day. */
@@ -78,7 +77,7 @@ export class Registry {
     this.#nowSeconds = options.nowSeconds ?? wallSeconds;
     this.#refused = this.#ownCounter(
       'metrics_label_combinations_refused_total',
-      'Refused label values, because their family had too many. What was recorded under them is lost.',
+      'Label combinations that were rejected because their family had reached its cardinality limit. Their samples are lost.',
     );
     this.#readErrors = this.#ownCounter(
       'metrics_read_errors_total',
@@ -131,8 +130,7 @@ export class Registry {
   }
 
   /**
-   * Registers a counter whose totals are read at scrape; a negative or infinite one is an error of
-   * the callback.
+   * Registers a counter whose totals are read at scrape time. A negative or infinite total counts as a read error.
    */
   collectCounter(definition: Definition, read: ReadValue): void;
   collectCounter<const Names extends LabelNames>(
@@ -177,19 +175,19 @@ export class Registry {
     this.#register({ ...known.family, ...renamed }, () => ({ ...known.collect(), ...renamed }));
   }
 
-  /** Adds what probes ask of the thing that is measured here. `serveMetrics` asks it, too. */
+  /** Adds liveness and readiness checks, which `serveMetrics` also runs. */
   addHealthChecks(checks: HealthChecks): void {
     this.#healthChecks = [...this.#healthChecks, checks];
   }
 
-  /** All that `addHealthChecks` was given for a probe. */
+  /** All checks that were added for a probe with `addHealthChecks`. */
   healthChecks(probe: ProbeName): readonly HealthCheck[] {
     return this.#healthChecks.flatMap((checks) => checks[probe]);
   }
 
   /**
-   * Calls `register`, and returns what removes again all that it has registered: for a part of a
-   * program that may end and start again. When `register` throws, nothing of it stays.
+   * Calls `register`, and returns a function that unregisters everything it registered. Use it for a component that may
+   * stop and restart. If `register` throws, its registrations are rolled back.
    */
   registerRemovable(register: () => void): () => void {
     const [entries, healthChecks] = [this.#entries, this.#healthChecks];
@@ -213,7 +211,7 @@ export class Registry {
   }
 
   /**
-   * All families with what they hold now, in the order of `families()`. Never throws.
+   * All families with their current samples, in the order of `families()`. Never throws.
    *
    * @param names only these families are read
    */
@@ -244,8 +242,7 @@ export class Registry {
   }
 
   /**
-   * Lets the table do for samples that were read what it does for instruments: check, bound, and
-   * sort them.
+   * Calls a read callback, and passes its samples through the table, which validates, limits and sorts them.
    */
   #read<Instrument extends Counter | Gauge>(
     family: Family,
@@ -290,8 +287,10 @@ function valuesOf(table: Table<Counter | Gauge>): readonly Sample[] {
   return table.sorted().map(({ labels, instrument }) => ({ labels, value: instrument.value }));
 }
 
-/** Otherwise, each scrape would fail to read the family, and by default say nothing. */
+/**
+ * Rejects an invalid callback at registration. Otherwise every scrape of the family would fail, silently by default.
+ */
 function checkRead({ name }: Family, read: unknown): void {
   if (typeof read === 'function' && read.constructor.name !== 'AsyncFunction') return;
-  throw new TypeError(`${name} needs a function that returns its value at once, and is not async`);
+  throw new TypeError(`${name} needs a synchronous function that returns its value`);
 }

@@ -4,21 +4,21 @@ import type { Registry } from './registry.ts';
 /** The number of renderings that may be made in a burst; more than any normal scrapers need. */
 const burst = 5;
 
-/** After a burst, one rendering in this time, which costs a node almost nothing. */
+/** After a burst, one rendering is allowed per interval, which costs a node almost nothing. */
 const everyMs = 200;
 
-/** The greatest age of an answer. */
+/** The maximum age of a cached response. */
 const oldestMs = 1_000;
 
 /**
- * The answers of `/metrics`. Normally they show the current values. In a flood of requests, an
- * answer may be up to a second old. Rendering is the most expensive part of a request: it blocks
- * the node for some milliseconds.
+ * Renders and caches the responses of `/metrics`. Normally they show the current values. Under a flood of requests, a
+ * response may be up to a second old. Rendering is the most expensive part of a request: it blocks the node for a few
+ * milliseconds.
  */
 export class Renderings {
   readonly #registry: Registry;
   readonly #latest = new Map<Encoding, { readonly body: string; readonly atMs: number }>();
-  /** The number of renderings that may be made now, with fractions. */
+  /** The token bucket's level: how many renderings are allowed now. May be fractional. */
   #due = burst;
   #countedMs = performance.now();
 

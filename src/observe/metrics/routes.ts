@@ -53,9 +53,9 @@ interface Target {
  *
  * - `/metrics`: all families, in the format that `accept` wants.
  * - `/livez`, `/readyz` (or `/ready`): 200 or 503; `?verbose` shows each check, `?exclude=<check>`
- *   skips one, `/readyz/<check>` asks one.
+ *   skips one, `/readyz/<check>` runs only one.
  * - `/health`: both as JSON, with the first two fields of etcd's; `?exclude=` as above.
- * - `/status`: what the node says of itself, as JSON, with `checks` as in `/health`; always 200.
+ * - `/status`: the node's own state as JSON, with `checks` as in `/health`; always 200.
  * - `/`: the page that shows all this.
  *
  * @throws what the registry or the encoding throws.
@@ -97,7 +97,7 @@ function resourceAt(
   }
 }
 
-/** Pages without parts that have their own paths. */
+/** Looks up a resource that has no subpaths. */
 function wholeAt(
   site: Site,
   name: string,

@@ -12,26 +12,26 @@ import { textFormat } from './text-format.ts';
 
 /** The limits for clients. A client that exceeds one is disconnected. */
 export interface ServerLimits {
-  /** All clients' connections. For each one above it, another is closed (`connections.ts`). */
+  /** The maximum number of open connections. Each connection beyond it evicts another (`connections.ts`). */
   readonly connectionsMax: number;
-  /** New connections of all clients in a second. Further ones are refused until it is over. */
+  /** The maximum number of new connections per second. Further ones are rejected for the rest of that second. */
   readonly connectionsPerSecondMax: number;
-  /** See `connectionsPerSecondMax`. */
+  /** The maximum number of requests per second, across all clients. See `connectionsPerSecondMax`. */
   readonly requestsPerSecondMax: number;
   /** After this many requests a connection is closed. The client may open another. */
   readonly requestsPerConnectionMax: number;
-  /** The unread responses of a client. Above this limit, its further requests are refused. */
+  /** The maximum size of a client's unread responses, in bytes. Beyond it, further requests are rejected. */
   readonly heldBytesMax: number;
-  /** The size of one request's headers. */
+  /** The maximum size of one request's headers. */
   readonly headerBytesMax: number;
   /**
-   * From a request's first byte, or the connection's beginning, until it has arrived; bodies are
-   * not waited for.
+   * The timeout for receiving a request, from its first byte or from the start of the connection. The server does not
+   * wait for request bodies.
    */
   readonly requestTimeoutMs: number;
-  /** Between a response and the next request. */
+  /** How long a connection may be idle between a response and the next request. */
   readonly keepAliveTimeoutMs: number;
-  /** Without a byte moving either way, as when a client does not read its response. */
+  /** How long a connection may transfer nothing in either direction, as when a client does not read its response. */
   readonly idleTimeoutMs: number;
 }
 
@@ -43,7 +43,7 @@ const defaultLimits: ServerLimits = {
   heldBytesMax: 256 * 1024,
   headerBytesMax: 8_192,
   requestTimeoutMs: 5_000,
-  keepAliveTimeoutMs: 70_000, // longer than scrapers pause
+  keepAliveTimeoutMs: 70_000, // longer than common scrape intervals
   idleTimeoutMs: 10_000,
 };
 
@@ -61,7 +61,7 @@ export interface ServeOptions {
    * way.
    */
   readonly readyz?: readonly HealthCheck[];
-  /** HTML for `/`, asked at each request. */
+  /** Returns the HTML for `/`. Called at each request. */
   readonly page?: () => string;
   /** Returns the data of `/status` at each request. `checks` is added to it. */
   readonly status?: () => object;
@@ -73,7 +73,7 @@ export interface ServeOptions {
   readonly host?: string;
   /** Logs errors, one line at a time. */
   readonly log: (line: string) => void;
-  /** Default for each missing limit: the server's own. */
+  /** Overrides some or all of the default limits. */
   readonly limits?: Partial<ServerLimits>;
 }
 
@@ -81,7 +81,7 @@ export interface ServeOptions {
 export interface RunningServer {
   /** The port that it listens on. */
   readonly port: number;
-  /** Cuts all connections and frees the port. */
+  /** Closes all connections and frees the port. */
   readonly close: () => Promise<void>;
 }
 
@@ -91,7 +91,7 @@ export interface RunningServer {
  *
  * @returns the running server, on `basePort + position` if possible (`port.ts`), or null when it
  *   found no port.
- * @throws Error when a health check is misnamed, and TypeError when an option is, or is missing.
+ * @throws Error when a health check has an invalid name, and TypeError when an option is misspelt or missing.
  */
 export async function serveMetrics(options: ServeOptions): Promise<RunningServer | null> {
   return await serveWithRoutes(new Map(), options);
@@ -132,7 +132,7 @@ export async function serveWithRoutes(
     else send(reply);
   };
   server.on('request', onRequest);
-  server.on('checkContinue', onRequest); // answered like any other, without inviting the body
+  server.on('checkContinue', onRequest); // answered like any other, without sending 100 Continue
   const port = await bindNear(server, { ...options, host }, log);
   return port === null ? null : { port, close: () => close(server) };
 }
@@ -176,7 +176,7 @@ function guardedServer(limits: ServerLimits): Server {
     maxHeaderSize: limits.headerBytesMax,
     headersTimeout: limits.requestTimeoutMs,
     requestTimeout: limits.requestTimeoutMs,
-    connectionsCheckingInterval: Math.ceil(limits.requestTimeoutMs / 5), // how exactly the two are kept
+    connectionsCheckingInterval: Math.ceil(limits.requestTimeoutMs / 5), // precision of both timeouts
     keepAliveTimeout: limits.keepAliveTimeoutMs,
   });
   server.maxRequestsPerSocket = limits.requestsPerConnectionMax;
@@ -193,7 +193,7 @@ function respond(reply: Reply, { headers }: IncomingMessage, response: ServerRes
     'Content-Type': reply.contentType,
     'Content-Length': bytes,
     'X-Content-Type-Options': 'nosniff',
-    'Cross-Origin-Resource-Policy': 'same-origin', // no other site's page may take it in
+    'Cross-Origin-Resource-Policy': 'same-origin', // other origins must not embed the response
     'Cache-Control': 'no-store',
     ...reply.headers,
     ...(hasBody ? { Connection: 'close' } : {}), // rather than read a body to its end

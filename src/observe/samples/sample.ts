@@ -7,7 +7,7 @@
 /** The folder among a run's results that has a file `NODE.jsonl` for each node. */
 export const samplesFolder = 'node-metrics';
 
-/** Regular samples are due when the time of day is a multiple of this, so on all nodes at once. */
+/** Periodic samples are taken when the wall-clock time is a multiple of this, so that all nodes sample together. */
 export const sampleIntervalMs = 500;
 
 export const sampleRoles = ['follower', 'preCandidate', 'candidate', 'leader', 'stopped'] as const;
@@ -21,7 +21,7 @@ export interface NodeSample extends NodeState {
   readonly sequence: number;
   /** Why role, term or leader has just changed: `started`, `halted`, or a `RoleChangeReason`. */
   readonly reason?: string;
-  /** The node has just given up its leader, which it had not heard for this long. */
+  /** Set when the node has just lost its leader: the time since it last heard from that leader. */
   readonly silentMs?: number;
   /** The log was just replaced by the leader's snapshot, which ends at this index. */
   readonly restoredIndex?: number;
@@ -61,7 +61,7 @@ export interface NodeState {
   readonly commitIndex: number;
   /** The entries of the log's newest terms, in order. */
   readonly log: readonly TermRun[];
-  /** Entries that were just deleted because the leader has others. The term is that of the last. */
+  /** Conflicting entries that were just truncated. The term is that of the last of them. */
   readonly replaced?: TermRun;
 }
 

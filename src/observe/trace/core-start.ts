@@ -9,7 +9,7 @@ import {
 } from '../../raft/index.ts';
 import type { CoreStart } from './format.ts';
 
-/** @param headStartTicks the ticks that the core gets first */
+/** @param headStartTicks the number of ticks applied to the core right after its creation */
 export function coreStartOf(options: RaftOptions<unknown>, headStartTicks: number): CoreStart {
   const { membership, seed, settings = defaultSettings, snapshot = null, entries = [] } = options;
   const { currentTerm = 0, votedFor = null } = options.hardState ?? {};

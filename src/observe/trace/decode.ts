@@ -14,14 +14,14 @@ type Fields = { [name: string]: unknown };
 export function decodeHeader(line: string): TraceHeader {
   const header = parse(line);
   if (header === null || header['format'] !== traceFormat) {
-    throw new TraceFault(`no trace: it does not begin with {"format":"${traceFormat}",…}`);
+    throw new TraceFault(`not a trace: it does not begin with {"format":"${traceFormat}",…}`);
   }
   const { version } = header;
   if (version !== traceVersion) {
     const isNewer = typeof version === 'number' && version > traceVersion;
-    const remedy = isNewer ? '; a newer raftwright can' : '';
+    const remedy = isNewer ? '; use a newer raftwright' : '';
     throw new TraceFault(
-      `version ${JSON.stringify(version)} of the format, this reads ${traceVersion}${remedy}`,
+      `unsupported trace version ${JSON.stringify(version)}, expected ${traceVersion}${remedy}`,
     );
   }
   const fault = headerFault(header);

@@ -6,22 +6,22 @@
 import { isMap, isSet, isUint8Array } from '../../common/realm.ts';
 import type { TraceEvent, TraceHeader } from './format.ts';
 
-/** A microsecond is precise enough, and short. */
+/** Rounds to microseconds, which is precise enough and keeps lines short. */
 export function roundMs(timeMs: number): number {
   return Math.round(timeMs * 1000) / 1000;
 }
 
-/** Without a line break. */
+/** Encodes a header as JSON, without a trailing newline. */
 export function encodeHeader(header: TraceHeader): string {
   return JSON.stringify(header);
 }
 
-/** Without a line break. */
+/** Encodes an event as JSON, without a trailing newline. */
 export function encodeEvent({ timeMs, ...event }: TraceEvent): string {
   return jsonOf({ timeMs: roundMs(timeMs), ...event });
 }
 
-/** Any value of an event. */
+/** Encodes any value that may occur in an event as JSON. */
 export function jsonOf(value: unknown): string {
   try {
     return JSON.stringify(value, bytesAsBase64);

@@ -20,7 +20,7 @@ export interface TraceHeader {
   readonly source: 'node' | 'bench' | 'simulation' | 'scenario';
   /** The detail of the nodes' records: all inputs and effects of their cores, or only role changes. */
   readonly level: TraceLevel;
-  /** In the order in which they are drawn. */
+  /** The node IDs, in display order. */
   readonly nodes: readonly string[];
   /** When `timeMs` was 0, in milliseconds since 1970; null on virtual time. */
   readonly startedAtMs: number | null;
@@ -50,7 +50,7 @@ export interface CoreStart {
   readonly snapshot: SnapshotMeta | null;
   /** The log. If it begins before the snapshot's end, its first entry stands for earlier ones. */
   readonly entries: readonly unknown[];
-  /** The ticks that the core got first, because a new cluster may skip a part of its first wait. */
+  /** The number of ticks applied at startup, because a new cluster may skip part of its first election timeout. */
   readonly headStartTicks: number;
 }
 
@@ -112,7 +112,7 @@ export type NetworkEvent =
       readonly id: number;
       readonly from: string;
       readonly to: string;
-      /** As it travels: its `type`, and the rest; several messages in one are a `bundle`. */
+      /** The message in wire format. Several messages sent together have the type `bundle`. */
       readonly body: { readonly type: string; readonly [field: string]: unknown };
     }
   | { readonly kind: 'receive'; readonly id: number }
@@ -125,12 +125,12 @@ export type ClientEvent =
       /** Names the operation in this trace. */
       readonly operation: number;
       readonly client: string;
-      /** The node that is asked. */
+      /** The node that receives the request. */
       readonly node: string;
       readonly f: string;
       readonly key: unknown;
       readonly value: unknown;
-      /** Asked after the quiet time at the end of a run. */
+      /** Set for a request made after the recovery period at the end of a run. */
       readonly final?: true;
     }
   | {
@@ -146,17 +146,17 @@ export interface FaultTraceEvent {
   readonly kind: 'fault';
   /** The kind: `partition`, `kill`, `pause`, … */
   readonly fault: string;
-  /** Whether it begins, ends, or is over as soon as it has happened. */
+  /** Whether the fault begins, ends, or is instantaneous. */
   readonly phase: 'begin' | 'end' | 'moment';
   /** The affected nodes. For a partition, those that cannot hear some other node. */
   readonly nodes: readonly string[];
   /** For a partition, the nodes without contact to any majority. Older traces lack this. */
   readonly isolated?: readonly string[];
-  /** In a few words for people: `n0 n3 | n1 n2 n4`. */
+  /** A short human-readable description, such as `n0 n3 | n1 n2 n4`. */
   readonly text: string;
 }
 
-/** A checker has found that a rule was broken. A simulation ends with this event. */
+/** A checker has found an invariant violation. A simulation ends with this event. */
 export interface BrokenEvent {
   readonly kind: 'broken';
   readonly rule: string;
@@ -169,7 +169,7 @@ export interface BrokenEvent {
 export type Happening = NodeEvent | NetworkEvent | ClientEvent | FaultTraceEvent | BrokenEvent;
 
 /**
- * An event. `timeMs` counts from the time in the header. In a trace of the bench, that is when
+ * An event. `timeMs` counts from the time in the header. In a trace of the test harness, that is when
  * clients start. The nodes start earlier, at negative times.
  */
 export type TraceEvent = { readonly timeMs: number } & Happening;

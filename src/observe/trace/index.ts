@@ -1,4 +1,4 @@
-/** The interface of this folder for others. */
+/** The exports of the trace module. */
 
 export { coreStartOf, raftOptionsOf } from './core-start.ts';
 export { TraceFault } from './decode.ts';

@@ -1,5 +1,5 @@
 /**
- * Merges several traces of one run by time: that of the bench, and those of the nodes. The clocks
+ * Merges several traces of one run by time: that of the test harness, and those of the nodes. The clocks
  * of processes on one machine differ by some hundredths of a millisecond. If that matters, the
  * receipt of a message is placed after the step that sent it.
  */
@@ -11,8 +11,8 @@ import { likenessOf, messagesSent, messageTakenIn } from './node-messages.ts';
 import type { PlacedEvent, PlacedTrace } from './read-trace.ts';
 
 /**
- * How far the sender's clock must be ahead until a receiver no longer waits, in milliseconds. A
- * message not sent by then is not in the sender's trace.
+ * The maximum clock skew, in milliseconds. A receive event is held back until the sender's trace is this far ahead. A
+ * message that was not sent by then is missing from that trace.
  */
 const maxSkewMs = 1000;
 
@@ -32,15 +32,15 @@ export function mergeTraces(traces: readonly PlacedTrace[]): PlacedTrace {
   };
 }
 
-/** The one whose clock and description the others join. */
+/** Chooses the trace whose clock and description the merged trace uses. */
 function baseOf(headers: readonly TraceHeader[]): TraceHeader {
   const whole = headers.filter(({ source }) => source !== 'node');
   if (whole.length > 1) {
     const names = whole.map(({ source }) => source).join(' and ');
-    throw new TraceFault(`two of the traces are each of a whole run: ${names}`);
+    throw new TraceFault(`cannot merge two traces that each cover a whole run: ${names}`);
   }
   if (headers.some(({ startedAtMs }) => startedAtMs === null)) {
-    throw new TraceFault('a trace on virtual time has no moment in common with another');
+    throw new TraceFault('a trace on virtual time cannot be merged with another');
   }
   return whole[0] ?? headers.reduce((a, b) => (startOf(a) <= startOf(b) ? a : b));
 }

@@ -21,7 +21,7 @@ export function messageTakenIn(event: TraceEvent): Message<unknown> | null {
   return event.input.message;
 }
 
-/** A text that is equal for a sent and the received message. It names entries by indices. */
+/** A string that matches a sent message with its receipt. Entries are identified by index and term. */
 export function likenessOf(message: Message<unknown>): string {
   switch (message.kind) {
     case 'appendRequest': {

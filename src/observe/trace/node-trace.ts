@@ -1,5 +1,5 @@
 /**
- * Writes a node's trace of itself, to its own file.
+ * Writes a node's own trace file.
  *
  * All effects of the core are in the file before any of them is carried out. So if the process is
  * killed, the file contains everything that other nodes can have seen of it. Later inputs are
@@ -48,7 +48,7 @@ export class NodeTrace {
   #isFlushDue = false;
   #isOff = false;
 
-  /** @throws Error when the file cannot be opened, or is there already and no trace */
+  /** @throws Error when the file cannot be opened, or exists and is not a trace */
   constructor(options: NodeTraceOptions) {
     this.#options = options;
     const { path, level, node, nodes, run } = options;
@@ -87,7 +87,7 @@ export class NodeTrace {
     this.flush();
   };
 
-  /** At the full level. */
+  /** Records an input. Used only at the level `full`. */
   readonly onStep = (input: Input<unknown>, view: RaftView): void => {
     const step = { kind: 'step', node: this.#options.node, input, state: summaryOf(view) } as const;
     this.#write(this.#isIdle ? { ...step, afterIdle: true } : step);
@@ -100,13 +100,13 @@ export class NodeTrace {
     });
   };
 
-  /** At the full level. */
+  /** Records the core's effects. Used only at the level `full`. */
   readonly onDrain = (effects: readonly Effect<unknown>[]): void => {
     this.#write({ kind: 'drain', node: this.#options.node, effects });
     this.flush();
   };
 
-  /** At the full level. */
+  /** Records a drain without effects. Used only at the level `full`. */
   readonly onIdle = (): void => {
     this.#isIdle = true;
   };
@@ -164,7 +164,7 @@ interface Opened {
 const maxHeaderBytes = 1024 * 1024;
 
 function openForRun(path: string, isOfRun: (header: TraceHeader) => boolean): Opened {
-  // Reads anywhere, writes at the end only.
+  // This mode reads at any offset, and always appends.
   const file = openSync(path, 'a+');
   try {
     const header = headerOf(path, file);
@@ -188,7 +188,7 @@ function headerOf(path: string, file: number): TraceHeader | null {
     return decodeHeader(start.toString('utf8', 0, end < 0 ? length : end));
   } catch (error) {
     if (!(error instanceof TraceFault)) throw error;
-    throw new Error(`${path} is there already, and is ${error.message}`);
+    throw new Error(`${path} already exists: ${error.message}`);
   }
 }
 

@@ -31,7 +31,7 @@ export function readTrace(path: string): Trace {
   return withoutPlaces(readPlacedTrace(path));
 }
 
-/** Like `readTrace`. */
+/** Like `readTrace`, but each event includes its file and line. */
 export function readPlacedTrace(path: string): PlacedTrace {
   const header = readHeader(path);
   return { header, events: { [Symbol.iterator]: () => readEvents(path) } };
@@ -47,7 +47,7 @@ function* eventsOf(events: Iterable<PlacedEvent>): Generator<TraceEvent, void, u
 
 function readHeader(path: string): TraceHeader {
   for (const line of readLines(path)) return at(path, line, () => decodeHeader(line.text));
-  throw new TraceFault(`${path}: no trace: it is empty`);
+  throw new TraceFault(`${path}: not a trace: it is empty`);
 }
 
 function* readEvents(path: string): Generator<PlacedEvent, void, undefined> {
@@ -82,7 +82,7 @@ const maxLineLength = 256 * 1024 * 1024;
 
 interface FileLine {
   readonly text: string;
-  /** From 1. */
+  /** The line number, starting at 1. */
   readonly number: number;
   /** Whether a line break follows. If not, the end of the line may be missing. */
   readonly isWhole: boolean;

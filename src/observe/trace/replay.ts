@@ -24,7 +24,7 @@ export class CoreReplay {
   #headStartTicks: number;
 
   /**
-   * @param isHeadStartLater whether the caller gives the core its first ticks, to look at it before
+   * @param isHeadStartLater whether the caller will call `giveHeadStart` itself, to inspect the core first
    * @throws ReplayDifference when the core cannot start like this, or starts differently
    */
   constructor(
@@ -32,7 +32,7 @@ export class CoreReplay {
     { isHeadStartLater = false }: { readonly isHeadStartLater?: boolean } = {},
   ) {
     if (core === null) {
-      throw new ReplayDifference(`${node} did not write down what its core began with`);
+      throw new ReplayDifference(`${node} did not record the initial state of its core`);
     }
     this.#node = node;
     this.#core = this.#attempt(() => Raft.create(raftOptionsOf(node, core)));
@@ -75,7 +75,7 @@ export class CoreReplay {
     const [wanted, found] =
       at < 0 ? [undefined, actual[effects.length]] : [effects[at], actual[at]];
     throw new ReplayDifference(
-      `${this.#node} hands over ${shown(found)} where the trace has ${shown(wanted)}`,
+      `${this.#node} emits ${shown(found)} where the trace has ${shown(wanted)}`,
     );
   }
 
@@ -86,7 +86,9 @@ export class CoreReplay {
     } catch {
       return;
     }
-    throw new ReplayDifference(`${this.#node} takes in ${shown(input)}, and does not stop`);
+    throw new ReplayDifference(
+      `${this.#node} accepts ${shown(input)} without halting, unlike in the trace`,
+    );
   }
 
   #attempt<T>(act: () => T): T {

@@ -1,17 +1,17 @@
-/** The traces of a run of the bench. */
+/** The trace files of a test harness run. */
 
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Trace } from './read-trace.ts';
 import { FileSink, TraceWriter } from './writer.ts';
 
-/** The trace of the bench: messages, clients, faults. */
+/** The trace of the test harness: messages, clients, faults. */
 export const benchTraceName = 'trace.jsonl';
 
 /** The directory with the nodes' own traces, one file each. */
 export const nodeTracesName = 'trace';
 
-/** The traces in a directory, of a run or any other. A file is itself the trace. */
+/** Lists the trace files in a run's directory or any other directory. For a file, returns that file. */
 export function tracesAt(path: string): readonly string[] {
   if (!existsSync(path) || !statSync(path).isDirectory()) return [path];
   const ofRun = join(path, benchTraceName);

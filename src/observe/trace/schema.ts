@@ -19,14 +19,20 @@ const shape = (should: string, accepts: (value: unknown) => boolean): Shape => (
 const isObject = (value: unknown): value is { readonly [name: string]: unknown } =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-const text = shape('a text', (value) => typeof value === 'string');
-const textOrNull = shape('a text or null', (value) => value === null || typeof value === 'string');
-const count = shape('a whole number', (value) => Number.isSafeInteger(value) && Number(value) >= 0);
+const text = shape('a string', (value) => typeof value === 'string');
+const textOrNull = shape(
+  'a string or null',
+  (value) => value === null || typeof value === 'string',
+);
+const count = shape(
+  'a non-negative integer',
+  (value) => Number.isSafeInteger(value) && Number(value) >= 0,
+);
 const trueIfThere = shape('true', (value) => value === undefined || value === true);
-const anything = shape('there', (value) => value !== undefined);
+const anything = shape('present', (value) => value !== undefined);
 const object = shape('an object', isObject);
 const texts = shape(
-  'a list of texts',
+  'a list of strings',
   (value) => Array.isArray(value) && value.every((item) => typeof item === 'string'),
 );
 
@@ -92,7 +98,7 @@ const coreFields: Fields = {
   snapshot: shape('an object or null', (value) => value === null || isObject(value)),
   entries: shape('a list of entries', isListOf(withKind)),
   headStartTicks: shape(
-    'a whole number below a million',
+    'a non-negative integer below a million',
     (value) => Number.isSafeInteger(value) && Number(value) >= 0 && Number(value) < 1_000_000,
   ),
 };
@@ -102,7 +108,7 @@ const holds = (fields: Fields) => (value: unknown) =>
 
 const state = shape('the summary of a state', holds(summaryFields));
 const core = shape(
-  'what a core begins with, or null',
+  'the initial state of a core, or null',
   (value) => value === null || holds(coreFields)(value),
 );
 
@@ -178,7 +184,7 @@ const headerFields: Fields = {
     (value) => value === null || (typeof value === 'number' && Number.isFinite(value)),
   ),
   about: shape(
-    'an object of texts',
+    'an object of strings',
     (value) => isObject(value) && Object.values(value).every((item) => typeof item === 'string'),
   ),
 };

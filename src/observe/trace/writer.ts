@@ -1,6 +1,6 @@
 /**
  * Writes a trace to a file during the run. Lines are collected and written in large pieces, or at
- * once on request. Written data is with the operating system, so it survives the process.
+ * once on request. Written data is in the page cache, so it survives a process kill.
  */
 
 import { closeSync, openSync, writeSync } from 'node:fs';
@@ -30,7 +30,7 @@ export class FileSink implements LineSink {
   }
 }
 
-/** Returns when the operating system has everything. */
+/** Writes the whole string synchronously, continuing after short writes. */
 export function writeAll(file: number, text: string): void {
   const bytes = Buffer.from(text);
   for (let at = 0; at < bytes.length; ) at += writeSync(file, bytes, at);

@@ -19,7 +19,7 @@ const follower = {
 
 type State = { readonly [K in keyof RaftStatus]?: unknown };
 
-/** The checks that fail in this state, with their reasons; of a follower that is well otherwise. */
+/** The failing checks and their reasons, for an otherwise healthy follower in this state. */
 function failures(
   probe: 'livez' | 'readyz',
   state: State | null,
@@ -38,41 +38,41 @@ function failures(
   );
 }
 
-test('a node with a leader that has applied what is committed is ready', () => {
+test('a node is ready if it knows a leader and has applied all committed entries', () => {
   assert.deepEqual(failures('readyz', {}), {});
   assert.deepEqual(failures('livez', {}), {});
 });
 
-test('a node without a leader is alive and not ready', () => {
+test('a node without a leader is alive but not ready', () => {
   const state = { leader: null, role: 'preCandidate' };
   assert.deepEqual(failures('readyz', state), { leader: 'no leader is known' });
   assert.deepEqual(failures('livez', state), {});
 });
 
-test('a node has caught up with what its leader has announced, but for a little', () => {
+test("a node counts as caught up if it lags only slightly behind the leader's commit index", () => {
   const lag = (state: State): string | undefined => failures('readyz', state)['caught-up'];
   assert.equal(lag({ leaderCommit: 1010 }), undefined);
   assert.equal(lag({ leaderCommit: 1011 }), '1001 committed entries are not applied yet');
   assert.equal(lag({ commitIndex: 5000 }), '4990 committed entries are not applied yet');
-  assert.equal(lag({ leaderCommit: 0 }), 'n0 has not said yet what is committed');
+  assert.equal(lag({ leaderCommit: 0 }), 'the commit index has not been received from n0 yet');
   assert.equal(lag({ leaderCommit: 0, role: 'leader', leader: 'n1' }), undefined);
 });
 
-test('a node that has stopped is neither ready nor alive, and says why, in one line', () => {
+test('a halted node fails liveness and readiness checks with a one-line reason', () => {
   const running = 'the node has stopped: Error: fsync';
   const state = { haltReason: 'Error: fsync\n    at FileStore' };
   assert.deepEqual(failures('livez', state), { running });
   assert.equal(failures('readyz', state)['running'], running);
 });
 
-test('a node that no membership names is not ready', () => {
+test('a node outside the membership is not ready', () => {
   const membership = { voters: ['n0', 'n2'], outgoing: [], learners: [] };
-  const member = 'n1 is no member of the cluster of n0, n2';
+  const member = 'n1 is not a member of the cluster of n0, n2';
   assert.deepEqual(failures('readyz', { membership }), { member });
   assert.deepEqual(failures('readyz', { id: 'n2' }), {}, 'until the change is over it is one');
 });
 
-test('a node that loads its store is alive, and not ready', () => {
+test('a node that is loading its store is alive but not ready', () => {
   assert.deepEqual(failures('livez', null), {});
   assert.equal(failures('readyz', null)['leader'], 'the node has not started yet');
 });

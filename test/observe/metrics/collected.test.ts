@@ -14,7 +14,7 @@ test('a collected gauge is read at each scrape', () => {
   assert.deepEqual(samplesOf(registry, 'raft_term'), [': 5']);
 });
 
-test('a value that cannot be known is left out', () => {
+test('a collected metric with an unknown value is omitted from the scrape', () => {
   const registry = new Registry();
   registry.collectGauge({ name: 'raft_contact', help }, () => undefined);
   registry.collectGauge({ name: 'raft_ratio', help }, () => 0 / 0);
@@ -29,7 +29,7 @@ test('a value that cannot be known is left out', () => {
   assert.deepEqual(samplesOf(registry, 'metrics_read_errors_total'), []);
 });
 
-test('a label that is no longer collected is gone', () => {
+test('a label value that is no longer collected disappears from the scrape', () => {
   const registry = new Registry();
   const peers = new Map([
     ['n2', 7],
@@ -43,7 +43,7 @@ test('a label that is no longer collected is gone', () => {
   assert.deepEqual(samplesOf(registry, 'raft_match'), ['n1: 9']);
 });
 
-test('no combination of labels is exported twice: gauges take the last, counters add up', () => {
+test('duplicate collected labels are merged: gauges keep the last value, counters add up', () => {
   const registry = new Registry();
   const twice = () => [
     { labels: ['a'] as const, value: 1 },
@@ -55,7 +55,7 @@ test('no combination of labels is exported twice: gauges take the last, counters
   assert.deepEqual(samplesOf(registry, 'kv_reads_total'), ['a: 3']);
 });
 
-test('a callback that fails costs its own family, is counted in the same scrape, and is told', () => {
+test('a failing collect callback empties only its own family, and is counted and reported', () => {
   const told: string[] = [];
   const registry = new Registry({
     onReadError: (family, error) => told.push(`${family}: ${String(error)}`),

@@ -23,7 +23,7 @@ const program = `
 
 const timeout = hangMs;
 
-test('a process that serves metrics ends when its own work does, despite open connections', {
+test('a metrics server with open connections does not keep the process alive', {
   timeout,
 }, async (t) => {
   const child = spawn(process.execPath, ['--input-type=module', '--eval', program], {

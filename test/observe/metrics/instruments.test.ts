@@ -6,7 +6,7 @@ import { samplesOf } from './samples.ts';
 
 const help = 'Something worth knowing.';
 
-test('a counter only grows', () => {
+test('a counter can only increase', () => {
   const registry = new Registry();
   const reads = registry.counter({ name: 'kv_reads_total', help });
   reads.inc();
@@ -31,7 +31,7 @@ test('a gauge goes up and down, and is never NaN', () => {
   assert.deepEqual(samplesOf(registry, 'kv_requests_inflight'), [': -7']);
 });
 
-test('the same label values give the same child, which may be kept', () => {
+test('labels() returns the same instrument for the same label values', () => {
   const registry = new Registry();
   const requests = registry.counter({ name: 'kv_requests_total', help, labels: ['op', 'code'] });
   const kept = requests.labels('read', '0');
@@ -42,7 +42,7 @@ test('the same label values give the same child, which may be kept', () => {
   assert.deepEqual(samplesOf(registry, 'kv_requests_total'), ['0,read: 1', 'read,0: 2']);
 });
 
-test('samples come sorted by label values, in whatever order they were made', () => {
+test('samples are sorted by label values, regardless of creation order', () => {
   const registry = new Registry();
   const match = registry.gauge({ name: 'raft_match', help, labels: ['peer', 'kind'] });
   for (const peer of ['n2', 'n10', 'n1']) for (const kind of ['b', 'a']) match.labels(peer, kind);
@@ -56,7 +56,7 @@ test('samples come sorted by label values, in whatever order they were made', ()
   ]);
 });
 
-test('a wrong use of labels does not compile, and does not run either', () => {
+test('invalid label arguments fail both at compile time and at run time', () => {
   const registry = new Registry();
   const requests = registry.counter({ name: 'kv_requests_total', help, labels: ['op', 'code'] });
   // @ts-expect-error one value is missing
@@ -72,7 +72,7 @@ test('a wrong use of labels does not compile, and does not run either', () => {
   assert.deepEqual(samplesOf(registry, 'kv_requests_total'), []);
 });
 
-test('an observation equal to an upper bound lies below it', () => {
+test('histogram bucket bounds are inclusive', () => {
   const registry = new Registry();
   const wait = registry.histogram({ name: 'kv_wait_seconds', help, upperBounds: [-1, 0, 1, 2] });
   for (const value of [-1.5, -1, 0, 0.5, 1, 1.0000000000000002, 2, 2.5, 1e300]) wait.observe(value);
@@ -81,7 +81,7 @@ test('an observation equal to an upper bound lies below it', () => {
   assert.equal(count, 9);
 });
 
-test('a histogram refuses what would spoil its sum', () => {
+test('a histogram rejects NaN and infinite observations', () => {
   const registry = new Registry();
   const wait = registry.histogram({ name: 'kv_wait_seconds', help, upperBounds: [1] });
   wait.observe(0.25);
@@ -90,7 +90,7 @@ test('a histogram refuses what would spoil its sum', () => {
   assert.deepEqual(wait.read(), { cumulativeCounts: [1], count: 1, sum: 0.25, exemplars: [] });
 });
 
-test('exponential buckets are round numbers', () => {
+test('exponentialBuckets rounds away floating-point error', () => {
   assert.deepEqual(exponentialBuckets(0.001, 2, 5), [0.001, 0.002, 0.004, 0.008, 0.016]);
   assert.deepEqual(exponentialBuckets(0.0001, 10, 4), [0.0001, 0.001, 0.01, 0.1]);
   assert.deepEqual(exponentialBuckets(0.001, 3, 3), [0.001, 0.003, 0.009]);

@@ -6,7 +6,7 @@ import { samplesOf } from './samples.ts';
 const help = 'Something worth knowing.';
 const refused = 'metrics_label_combinations_refused_total';
 
-test('a full family refuses new label values, keeps counting old ones, and says how often', () => {
+test('a metric at its cardinality limit rejects and counts new label values, and keeps old ones', () => {
   const registry = new Registry({ combinationsMax: 2 });
   const received = registry.counter({ name: 'received_total', help, labels: ['type'] });
   received.labels('read').inc();
@@ -21,7 +21,7 @@ test('a full family refuses new label values, keeps counting old ones, and says 
   assert.deepEqual(samplesOf(registry, refused), ['received_total: 2']);
 });
 
-test('the limit is a thousand combinations unless told, for each family alone', () => {
+test('the cardinality limit defaults to 1,000 label combinations per metric family', () => {
   const registry = new Registry();
   const first = registry.gauge({ name: 'first', help, labels: ['a', 'b'] });
   const second = registry.gauge({ name: 'second', help, labels: ['a'] });
@@ -32,7 +32,7 @@ test('the limit is a thousand combinations unless told, for each family alone', 
   assert.deepEqual(samplesOf(registry, refused), ['first: 1']);
 });
 
-test('samples that are read at scrape are bounded too', () => {
+test('the cardinality limit also applies to samples collected at scrape time', () => {
   const registry = new Registry({ combinationsMax: 2 });
   registry.collectGauge({ name: 'kv_sizes', help, labels: ['key'] }, () =>
     ['a', 'b', 'c'].map((key) => ({ labels: [key], value: 1 })),
@@ -41,7 +41,7 @@ test('samples that are read at scrape are bounded too', () => {
   assert.deepEqual(samplesOf(registry, refused), ['kv_sizes: 2'], 'one for each of two scrapes');
 });
 
-test('a huge label value is cut, and its cut form is one child', () => {
+test('long label values are truncated, and share a series if their prefixes match', () => {
   const registry = new Registry();
   const received = registry.counter({ name: 'received_total', help, labels: ['type'] });
   received.labels(`${'x'.repeat(200)}${'y'.repeat(1e6)}`).inc();
@@ -49,7 +49,7 @@ test('a huge label value is cut, and its cut form is one child', () => {
   assert.deepEqual(samplesOf(registry, 'received_total'), [`${'x'.repeat(200)}: 2`]);
 });
 
-test('label values that UTF-8 cannot tell apart are one child', () => {
+test('label values with the same UTF-8 encoding share a series', () => {
   const registry = new Registry();
   const received = registry.counter({ name: 'received_total', help, labels: ['type'] });
   received.labels('\ud800').inc();

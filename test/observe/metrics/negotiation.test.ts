@@ -17,18 +17,18 @@ function chosen(accept: string | undefined): string | undefined {
   return name.get(negotiate(accept, [textFormat, openMetricsFormat]));
 }
 
-test('a client without a preference gets the older text format', () => {
+test('Accept: a client without a preference gets the Prometheus text format', () => {
   assert.equal(chosen(undefined), 'text');
   assert.equal(chosen(''), 'text');
   assert.equal(chosen('*/*'), 'text');
   assert.equal(chosen('text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8'), 'text');
 });
 
-test('what Prometheus sends gets OpenMetrics', () => {
+test('Accept: the headers that Prometheus sends select OpenMetrics', () => {
   const headers = [
     // 2.42
     'application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75,text/plain;version=0.0.4;q=0.5,*/*;q=0.1',
-    // 2.42 with native histograms, for which it would rather have what is not offered here
+    // 2.42 with native histograms, for which it prefers a format that is not offered here
     'application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited,application/openmetrics-text;version=1.0.0;q=0.8,application/openmetrics-text;version=0.0.1;q=0.75,text/plain;version=0.0.4;q=0.5,*/*;q=0.1',
     // 3
     'application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.6,application/openmetrics-text;version=0.0.1;q=0.5,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.4,text/plain;version=0.0.4;q=0.3,*/*;q=0.2',
@@ -36,35 +36,35 @@ test('what Prometheus sends gets OpenMetrics', () => {
   for (const header of headers) assert.equal(chosen(header), 'openmetrics', header);
 });
 
-test('the greater q-value wins', () => {
+test('Accept: the format with the highest q-value wins', () => {
   assert.equal(chosen('text/plain;q=0.3,application/openmetrics-text;q=0.4'), 'openmetrics');
   assert.equal(chosen('application/openmetrics-text;q=0.4,text/plain;q=0.5'), 'text');
   assert.equal(chosen('text/plain;q=0.001,application/openmetrics-text;q=0'), 'text');
 });
 
-test('of equals the one named more exactly wins, then the first of the header', () => {
+test('Accept: ties are broken by specificity, then by order in the header', () => {
   assert.equal(chosen('*/*,application/openmetrics-text'), 'openmetrics');
   assert.equal(chosen('text/*,application/openmetrics-text'), 'openmetrics');
   assert.equal(chosen('application/openmetrics-text,text/plain'), 'openmetrics');
   assert.equal(chosen('text/plain,application/openmetrics-text'), 'text');
 });
 
-test('the most specific range decides about a format, wherever it stands', () => {
+test('Accept: the most specific range determines the q-value, regardless of its position', () => {
   assert.equal(chosen('*/*;q=1,text/plain;q=0.1'), 'openmetrics');
   assert.equal(chosen('text/plain;q=0.1,*/*;q=1'), 'openmetrics');
   assert.equal(chosen('text/*;q=0.9,text/plain;version=0.0.4;q=0.1,*/*;q=0.5'), 'openmetrics');
   assert.equal(chosen('application/*;q=0.4,text/*;q=0.5'), 'text');
 });
 
-test('q=0 is a refusal', () => {
+test('Accept: q=0 excludes a format', () => {
   assert.equal(chosen('text/plain;q=0,*/*;q=0.1'), 'openmetrics');
   assert.equal(chosen('application/openmetrics-text;q=0.000,text/plain;q=0.1'), 'text');
-  // Nothing is left: some text is better than an error.
+  // If all formats are excluded, the default is better than an error.
   assert.equal(chosen('*/*;q=0'), 'text');
   assert.equal(chosen('text/plain;q=0'), 'text');
 });
 
-test('a version that is not offered is not matched', () => {
+test('Accept: a range with an unsupported version does not match', () => {
   assert.equal(chosen('application/openmetrics-text;version=0.0.1,text/plain;q=0.1'), 'text');
   assert.equal(chosen('application/openmetrics-text;version=2.0.0'), 'text');
   assert.equal(
@@ -79,7 +79,7 @@ test('a version that is not offered is not matched', () => {
   );
 });
 
-test('charsets other than UTF-8 cannot be had', () => {
+test('Accept: a range with a charset other than UTF-8 does not match', () => {
   assert.equal(chosen('application/openmetrics-text;charset=latin1,text/plain;q=0.1'), 'text');
   assert.equal(
     chosen('application/openmetrics-text;charset="UTF-8",text/plain;q=0.1'),
@@ -87,14 +87,14 @@ test('charsets other than UTF-8 cannot be had', () => {
   );
 });
 
-test('case and spaces do not matter', () => {
+test('Accept: case and whitespace are ignored', () => {
   assert.equal(
     chosen(' Application/OpenMetrics-Text ; VERSION=1.0.0 ; Q=1 , TEXT/PLAIN ; q=0.5 ,'),
     'openmetrics',
   );
 });
 
-test('what makes no sense is as if it were not there', () => {
+test('Accept: malformed ranges are ignored', () => {
   const broken = [
     'application/openmetrics-text;q=2',
     'application/openmetrics-text;q=-1',
@@ -118,7 +118,7 @@ test('what makes no sense is as if it were not there', () => {
   }
 });
 
-test('a comma or a semicolon inside quotes separates nothing', () => {
+test('Accept: commas and semicolons inside quotes are not separators', () => {
   assert.equal(
     chosen('text/html;title="a,b;\\",text/plain",application/openmetrics-text;q=0.1'),
     'openmetrics',
@@ -126,7 +126,7 @@ test('a comma or a semicolon inside quotes separates nothing', () => {
   assert.equal(chosen('text/html;title="never closed, application/openmetrics-text'), 'text');
 });
 
-test('whatever a header is, one of the formats is chosen', () => {
+test('Accept: an arbitrary header always selects one of the offered formats', () => {
   const random = createRandom(7);
   const parts = [
     'text/plain',
@@ -145,7 +145,7 @@ test('whatever a header is, one of the formats is chosen', () => {
   }
 });
 
-test('a huge header is read in one go', () => {
+test('Accept: a huge header is parsed in a single pass', () => {
   const padding = 'text/html;level=1;q=0.1,'.repeat(50_000);
   assert.equal(chosen(`${padding}application/openmetrics-text;q=0.1`), 'openmetrics');
   assert.equal(chosen(';'.repeat(1_000_000)), 'text');

@@ -8,10 +8,10 @@ import {
 import { Registry } from '../../../src/observe/metrics/registry.ts';
 import { textFormat } from '../../../src/observe/metrics/text-format.ts';
 
-/** A registry in which it is always the same time. */
+/** A registry with a fixed clock. */
 const atNoon = (): Registry => new Registry({ nowSeconds: () => 1_700_000_000.5 });
 
-test('families print as OpenMetrics 1.0 has it', () => {
+test('metric families are encoded according to OpenMetrics 1.0', () => {
   const registry = atNoon();
   registry
     .counter({ name: 'kv_requests_total', help: 'Requests.', labels: ['op', 'code'] })
@@ -58,7 +58,7 @@ kv_wait_seconds_sum 7.751
   );
 });
 
-test('an exemplar is of the older text no part, and without a reference there is none', () => {
+test('exemplars appear only in OpenMetrics, and only for observations with a reference', () => {
   const registry = atNoon();
   const wait = registry.histogram({
     name: 'kv_wait_seconds',
@@ -95,7 +95,7 @@ test('an exemplar of more than 128 characters is left out', () => {
   assert.equal(shown('"\n\\'), true);
 });
 
-test('an exemplar label is a label like any other', () => {
+test('an exemplar label is validated like any other label', () => {
   const registry = new Registry();
   const register = (exemplarLabel: string) => () =>
     registry.histogram({ name: 'kv_wait', help: 'W.', upperBounds: [1], exemplarLabel });
@@ -106,7 +106,7 @@ test('an exemplar label is a label like any other', () => {
   assert.throws(register('le'), /reserved/);
 });
 
-test('bounds are spelled as Go spells floating-point numbers', () => {
+test("OpenMetrics bucket bounds use Go's floating-point format", () => {
   const spelled: readonly (readonly [number, string])[] = [
     [0, '0.0'],
     [1, '1.0'],
@@ -127,6 +127,6 @@ test('bounds are spelled as Go spells floating-point numbers', () => {
   for (const [value, text] of spelled) assert.equal(canonicalNumber(value), text);
 });
 
-test('nothing at all is an exposition, too', () => {
+test('an empty list of families encodes to valid OpenMetrics', () => {
   assert.equal(openMetricsFormat.encode([]), '# EOF\n');
 });

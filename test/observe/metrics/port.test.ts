@@ -9,7 +9,7 @@ import { hangMs } from '../../support/process.ts';
 import { connectTo, readToEnd, request } from './raw-http.ts';
 import { serve } from './serving.ts';
 
-/** A port that somebody else listens on. */
+/** A port that another server listens on. */
 async function takenPort(t: TestContext): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -24,7 +24,7 @@ async function freePort(t: TestContext): Promise<number> {
   return server.port;
 }
 
-test('a node listens on the base port plus its position', async (t) => {
+test("the metrics server listens on the base port plus the node's position", async (t) => {
   const wanted = await freePort(t);
   const { port, logged } = await serve(t, { basePort: wanted - 3, position: 3 });
   assert.equal(port, wanted);
@@ -32,7 +32,7 @@ test('a node listens on the base port plus its position', async (t) => {
   assert.equal((await request(port, 'GET', '/livez')).status, 200);
 });
 
-test('a port that is taken gives way to a free one, and the log says so', async (t) => {
+test('the metrics server falls back to a free port if its port is in use, and logs it', async (t) => {
   const taken = await takenPort(t);
   const { port, logged } = await serve(t, { basePort: taken - 1, position: 1 });
   assert.notEqual(port, taken);
@@ -41,7 +41,7 @@ test('a port that is taken gives way to a free one, and the log says so', async 
   assert.match(logged[0] ?? '', new RegExp(`127.0.0.1:${taken} .*EADDRINUSE.* port ${port}$`));
 });
 
-test('a port that does not exist gives way to a free one', async (t) => {
+test('the metrics server falls back to a free port if its port is out of range', async (t) => {
   for (const [basePort, position] of [
     [65_535, 1],
     [-5, 1],
@@ -54,7 +54,7 @@ test('a port that does not exist gives way to a free one', async (t) => {
   }
 });
 
-test('a host that cannot be bound costs the metrics, not the node', async () => {
+test('a host that cannot be bound disables the metrics server without throwing', async () => {
   const logged: string[] = [];
   const server = await serveMetrics({
     registry: new Registry(),
@@ -68,13 +68,13 @@ test('a host that cannot be bound costs the metrics, not the node', async () => 
   assert.match(logged[0] ?? '', /cannot listen on 203\.0\.113\.1 at all .*EADDRNOTAVAIL/);
 });
 
-test('base port 0 is any free port, whatever the position', async (t) => {
+test("metrics base port 0 selects any free port, regardless of the node's position", async (t) => {
   const { port, logged } = await serve(t, { basePort: 0, position: 7 });
   assert.ok(port > 7);
   assert.deepEqual(logged, []);
 });
 
-test('a connection that cannot be accepted is a line in the log', async (t) => {
+test('the metrics server logs a failure to accept a connection', async (t) => {
   const server = createServer();
   t.after(() => server.close());
   const logged: string[] = [];
@@ -86,7 +86,7 @@ test('a connection that cannot be accepted is a line in the log', async (t) => {
 
 const timeout = hangMs;
 
-test('a server that is closed cuts its clients, frees its port, and may be closed again', {
+test('closing the metrics server disconnects clients, frees the port and is idempotent', {
   timeout,
 }, async (t) => {
   const first = await serve(t);

@@ -5,7 +5,7 @@ import { text } from '../../../src/observe/metrics/routes.ts';
 
 const request = { query: new URLSearchParams(), origin: '' };
 
-test('a flood of large replies is refused, until some time has passed', async () => {
+test('a rate-limited route rejects a flood of requests for large replies until its budget refills', async () => {
   let nowMs = 0;
   const route = rationed(
     () => text(200, 'x'.repeat(4 * 1024 * 1024)),
@@ -18,7 +18,7 @@ test('a flood of large replies is refused, until some time has passed', async ()
   assert.equal((await route(request)).status, 200);
 });
 
-test('the number of waiting requests is limited', async () => {
+test('a rate-limited route limits the number of concurrent requests', async () => {
   const route = rationed(() => new Promise(() => {}));
   for (let count = 0; count < 8; count++) void route(request);
   assert.equal((await route(request)).status, 429);

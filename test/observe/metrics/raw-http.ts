@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net';
 
-/** A response taken apart; header names are in lower case. */
+/** A parsed response; header names are in lower case. */
 export interface RawResponse {
   readonly status: number;
   readonly headers: ReadonlyMap<string, string>;
@@ -8,8 +8,8 @@ export interface RawResponse {
 }
 
 /**
- * A connection, perhaps cut off already. Its errors are of no interest: being cut off is often what
- * is wanted.
+ * Opens a connection, which the server may already have closed. Errors are ignored, because many tests expect a
+ * disconnect.
  */
 export function connectTo(port: number): Promise<Socket> {
   const socket = connect(port, '127.0.0.1').on('error', () => {});
@@ -42,7 +42,7 @@ export async function request(port: number, method: string, target: string): Pro
   return parse(await exchange(port, head));
 }
 
-/** Takes apart the text of one response. */
+/** Parses one HTTP response. */
 export function parse(response: string): RawResponse {
   const [head = '', ...rest] = response.split('\r\n\r\n');
   const [statusLine = '', ...headerLines] = head.split('\r\n');

@@ -5,7 +5,7 @@ import { Registry } from '../../../src/observe/metrics/registry.ts';
 
 const help = 'Something worth knowing.';
 
-test('a definition that breaks a rule is refused, and the message names the rule', () => {
+test('an invalid metric definition is rejected with a message that names the rule', () => {
   const refused: readonly (readonly [() => unknown, RegExp])[] = [
     [() => new Registry().gauge({ name: '', help }), /snake_case/],
     [() => new Registry().gauge({ name: '9lives', help }), /snake_case/],
@@ -31,15 +31,15 @@ test('a definition that breaks a rule is refused, and the message names the rule
   for (const [register, message] of refused) assert.throws(register, message);
 });
 
-test('an empty list of labels is refused: it would be a table without names', () => {
+test('a metric with an empty list of labels is rejected', () => {
   const definition = { name: 'kv_keys', help, labels: [] } as unknown as Definition;
   assert.throws(() => new Registry().gauge(definition), /leave it out/);
 });
 
-test('upper bounds of a histogram are finite and ascend', () => {
+test('histogram bounds must be finite and ascending', () => {
   const bounded = (upperBounds: number[]) => () =>
     new Registry().histogram({ name: 'kv_wait_seconds', help, upperBounds });
-  assert.throws(bounded([]), /there are none/);
+  assert.throws(bounded([]), /at least one is required/);
   assert.throws(bounded([1, 1]), /must ascend/);
   assert.throws(bounded([2, 1]), /must ascend/);
   assert.throws(bounded([1, Number.POSITIVE_INFINITY]), /finite/);
@@ -47,7 +47,7 @@ test('upper bounds of a histogram are finite and ascend', () => {
   assert.doesNotThrow(bounded([-1, 0, 0.5]));
 });
 
-test('a name can be taken once, whatever the type, and with or without _total', () => {
+test('a metric name can be registered only once, regardless of type and _total suffix', () => {
   const registry = new Registry();
   registry.counter({ name: 'kv_reads_total', help });
   assert.throws(
@@ -61,7 +61,7 @@ test('a name can be taken once, whatever the type, and with or without _total', 
   );
 });
 
-test('families are listed in the order of registration, and the registry’s own come last', () => {
+test('metric families are listed in registration order, followed by the built-in ones', () => {
   const registry = new Registry();
   registry.gauge({ name: 'zoo_keepers', help });
   registry.counter({ name: 'kv_read_bytes_total', help, unit: 'bytes', labels: ['op'] });
@@ -100,7 +100,7 @@ test('families are listed in the order of registration, and the registry’s own
   );
 });
 
-test('a family can have a second name, with other names for its labels', () => {
+test('a metric family can have an alias with different label names', () => {
   const registry = new Registry();
   registry
     .counter({ name: 'kv_reads_total', help, labels: ['peer'] })

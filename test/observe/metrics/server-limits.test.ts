@@ -12,12 +12,12 @@ const getLivez = 'GET /livez HTTP/1.1\r\nHost: x\r\n\r\n';
 
 const lastLivez = getLivez.replace('Host', 'Connection: close\r\nHost');
 
-/** Asks until somebody is served. */
+/** Retries until a request is served. */
 async function untilServed(port: number): Promise<void> {
   while (!(await exchange(port, lastLivez)).includes('200 OK')) await wait(20);
 }
 
-/** The seconds in which a server counts pass only when the test lets them. */
+/** Freezes the clock of the server's rate limits, so that only the test advances it. */
 function stopTime(t: TestContext): { pass(ms: number): void } {
   let nowMs = Math.round(performance.now());
   t.mock.method(performance, 'now', () => nowMs);
@@ -28,12 +28,12 @@ function stopTime(t: TestContext): { pass(ms: number): void } {
   };
 }
 
-/** Only the named time-out is short, so that nothing else can be what cuts a client off. */
+/** Shortens only the named timeout, so that no other can cause the disconnect. */
 function hasty(timeout: 'requestTimeoutMs' | 'keepAliveTimeoutMs' | 'idleTimeoutMs') {
   return { [timeout]: 100 };
 }
 
-test('a client that sends its headers a line at a time is told so and cut off', async (t) => {
+test('the metrics server times out a client that sends its headers too slowly', async (t) => {
   const { port } = await serve(t, { limits: hasty('requestTimeoutMs') });
   const socket = await connectTo(port);
   socket.write('GET /metrics HTTP/1.1\r\nHost: x\r\n');
@@ -43,19 +43,19 @@ test('a client that sends its headers a line at a time is told so and cut off', 
   assert.equal(parse(answer).status, 408);
 });
 
-test('a client that says nothing at all is cut off, by either time-out', async (t) => {
+test('the metrics server disconnects a silent client by the request or the idle timeout', async (t) => {
   for (const timeout of ['requestTimeoutMs', 'idleTimeoutMs'] as const) {
     const { port } = await serve(t, { limits: hasty(timeout) });
     await readToEnd(await connectTo(port));
   }
 });
 
-test('a client that keeps its connection is served again, until it pauses too long', {
+test('the metrics server reuses a connection until the keep-alive timeout', {
   timeout: hangMs,
 }, async (t) => {
   const { port } = await serve(t, { limits: hasty('keepAliveTimeoutMs') });
   let served = 0;
-  // Once only: then the machine stood still between the two, and that was too long.
+  // Retry if only one request was served, because the machine stalled past the timeout between the two.
   while (served < 2) {
     const socket = await connectTo(port);
     socket.write(getLivez);
@@ -66,7 +66,7 @@ test('a client that keeps its connection is served again, until it pauses too lo
   assert.equal(served, 2);
 });
 
-test('a client is told for how long its connection is kept', async (t) => {
+test('the metrics server advertises its keep-alive timeout', async (t) => {
   const { port } = await serve(t, { limits: { keepAliveTimeoutMs: 42_000 } });
   const socket = await connectTo(port);
   socket.write(getLivez);
@@ -74,14 +74,16 @@ test('a client is told for how long its connection is kept', async (t) => {
   assert.match(parse(String(response)).headers.get('keep-alive') ?? '', /^timeout=42\b/);
 });
 
-/** A scrape of more than a socket buffers. */
+/** A registry whose scrape is larger than the socket buffers. */
 function largeRegistry(): Registry {
   const registry = new Registry();
   registry.gauge({ name: 'kv_keys', help: 'more than a socket buffers '.repeat(1e6) });
   return registry;
 }
 
-test('a client that does not read its response is cut off', { timeout: hangMs }, async (t) => {
+test('the metrics server disconnects a client that does not read its response', {
+  timeout: hangMs,
+}, async (t) => {
   const { port } = await serve(t, { registry: largeRegistry(), limits: hasty('idleTimeoutMs') });
   const socket = await connectTo(port);
   socket.write('GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n');
@@ -92,7 +94,7 @@ test('a client that does not read its response is cut off', { timeout: hangMs },
   clearInterval(knock);
 });
 
-test('a client that asks for more than it reads is cut off, and costs one response', async (t) => {
+test('the metrics server buffers one response and disconnects a client that pipelines without reading', async (t) => {
   const { port } = await serve(t, { registry: largeRegistry() });
   const socket = await connectTo(port);
   const before = process.memoryUsage().rss;
@@ -103,13 +105,13 @@ test('a client that asks for more than it reads is cut off, and costs one respon
   assert.ok(grownMb < 600, `${grownMb} MB, where 200 responses are 5,400`);
 });
 
-test('requests that come at once are answered in turn, as long as they are read', async (t) => {
+test('the metrics server answers pipelined requests in order while the client reads them', async (t) => {
   const { port } = await serve(t);
   const answers = await exchange(port, getLivez.repeat(60) + lastLivez);
   assert.equal(answers.match(/200 OK/g)?.length, 61);
 });
 
-test('a flood of requests is cut off, and who asks beside it is answered', async (t) => {
+test('the metrics server disconnects a flooding client and still serves others', async (t) => {
   const time = stopTime(t);
   const { port } = await serve(t, { limits: { requestsPerSecondMax: 50 } });
   const scraper = await connectTo(port);
@@ -127,7 +129,7 @@ test('a flood of requests is cut off, and who asks beside it is answered', async
   );
 });
 
-test('a flood of connections is turned away, and who comes when it is over is served', async (t) => {
+test('the metrics server rejects a flood of connections and recovers afterwards', async (t) => {
   const time = stopTime(t);
   const { port } = await serve(t, { limits: { connectionsPerSecondMax: 10 } });
   const held = await connectTo(port);
@@ -140,7 +142,7 @@ test('a flood of connections is turned away, and who comes when it is over is se
   held.destroy();
 });
 
-test('a flood of scrapes costs the collecting of a few', async (t) => {
+test('a flood of scrapes collects the metrics only a few times', async (t) => {
   const time = stopTime(t);
   const registry = new Registry();
   let collected = 0;
@@ -155,7 +157,7 @@ test('a flood of scrapes costs the collecting of a few', async (t) => {
   assert.match(await exchange(port, last), /\nkv_keys 6\n/, 'none is older than a second');
 });
 
-test('with a connection too many, the one that was silent for longest makes way', async (t) => {
+test('at its connection limit, the metrics server evicts the longest idle connection', async (t) => {
   const { port } = await serve(t, { limits: { connectionsMax: 3 } });
   const [first, second, third] = [
     await connectTo(port),
@@ -176,7 +178,7 @@ test('with a connection too many, the one that was silent for longest makes way'
   assert.equal(first.closed, false, 'it has asked since');
 });
 
-test('a connection without a request is closed before one that has sent a request', async (t) => {
+test('the metrics server evicts a connection without a request before one that has sent a request', async (t) => {
   const { port } = await serve(t, { limits: { connectionsMax: 3 } });
   const scraper = await connectTo(port);
   scraper.write(getLivez);
@@ -187,7 +189,7 @@ test('a connection without a request is closed before one that has sent a reques
   assert.equal(scraper.closed, false);
 });
 
-test('probes that connect together do not close each other, though others hold all connections', async (t) => {
+test('concurrent health probes do not evict each other at the connection limit', async (t) => {
   const { port } = await serve(t, { limits: { connectionsMax: 8 } });
   for (let count = 0; count < 8; count++) {
     const holder = await connectTo(port);
@@ -199,7 +201,7 @@ test('probes that connect together do not close each other, though others hold a
   for (const answer of await Promise.all(answers)) assert.match(answer, /^HTTP\/1.1 200/);
 });
 
-test('clients that hold all connections keep nobody out', async (t) => {
+test('clients that hold all connections of the metrics server cannot lock out new ones', async (t) => {
   const { port } = await serve(t, { limits: { connectionsMax: 8 } });
   const held = await Promise.all(Array.from({ length: 50 }, () => connectTo(port)));
   for (const socket of held) socket.write('GET /livez HTTP/1.1\r\nHost: ');
@@ -208,7 +210,7 @@ test('clients that hold all connections keep nobody out', async (t) => {
 });
 
 deepTest(
-  'thousands of connections one after the other leave nothing behind',
+  'the metrics server leaks nothing over thousands of consecutive connections',
   {
     timeout: hangMs,
   },
@@ -225,17 +227,17 @@ deepTest(
   },
 );
 
-test('a client that says it is done, and waits, is answered and let go', async (t) => {
+test('the metrics server answers a half-closed connection and then closes it', async (t) => {
   const { port } = await serve(t);
   const socket = await connectTo(port);
-  socket.end(getLivez); // half closed: it reads on
+  socket.end(getLivez); // half-closed: the client keeps reading
   assert.equal(parse(await readToEnd(socket)).body, 'ok\n');
   const halfway = await connectTo(port);
   halfway.end('GET /livez HTTP/1.1\r\nHost:');
   assert.match(await readToEnd(halfway), /^(HTTP\/1\.1 400 |$)/);
 });
 
-test('a connection is cut off when it exceeds its limit of requests', async (t) => {
+test('the metrics server closes a connection that exceeds its request limit', async (t) => {
   const { port } = await serve(t, { limits: { requestsPerConnectionMax: 2 } });
   const socket = await connectTo(port);
   socket.write(getLivez);
@@ -249,7 +251,7 @@ test('a connection is cut off when it exceeds its limit of requests', async (t) 
   assert.equal((await exchange(port, getLivez.repeat(50))).match(/503/g), null, 'all at once');
 });
 
-test('headers beyond the limit are refused', async (t) => {
+test('the metrics server rejects oversized headers', async (t) => {
   const { port } = await serve(t, { limits: { headerBytesMax: 2_000 } });
   const padded = (length: number) =>
     exchange(
@@ -261,7 +263,7 @@ test('headers beyond the limit are refused', async (t) => {
   assert.equal((await request(port, 'GET', `/livez?${'x'.repeat(2_500)}`)).status, 431);
 });
 
-test('garbage is refused, or answered with nothing, and the next client is served', async (t) => {
+test('the metrics server rejects malformed HTTP and serves the next client', async (t) => {
   const { port, logged } = await serve(t, { limits: hasty('requestTimeoutMs') });
   const garbage: readonly (string | Buffer)[] = [
     'hello\r\n\r\n',
@@ -287,7 +289,7 @@ test('garbage is refused, or answered with nothing, and the next client is serve
   assert.deepEqual(logged, [], 'outsiders cannot fill the log');
 });
 
-test('clients that hang up at any moment do no harm', async (t) => {
+test('the metrics server survives clients that disconnect at any point', async (t) => {
   const { port, logged } = await serve(t);
   for (let sent = 0; sent <= getLivez.length; sent++) {
     const socket = await connectTo(port);

@@ -12,7 +12,7 @@ const bad = (name: string, reason: string): HealthCheck => ({
   check: () => ({ ok: false, reason }),
 });
 
-test('/metrics shows what the registry holds now', async (t) => {
+test('/metrics returns the current values of the registry', async (t) => {
   const registry = new Registry();
   const reads = registry.counter({ name: 'kv_reads_total', help: 'Reads, é.' });
   const { port } = await serve(t, { registry });
@@ -25,7 +25,7 @@ test('/metrics shows what the registry holds now', async (t) => {
   assert.equal(headers.get('content-length'), String(Buffer.byteLength(body)));
 });
 
-test('/metrics is sent in the format that the client wants', async (t) => {
+test('/metrics uses the format that the Accept header selects', async (t) => {
   const registry = new Registry();
   registry.counter({ name: 'kv_reads_total', help: 'Reads.' });
   const { port } = await serve(t, { registry });
@@ -46,14 +46,14 @@ test('/metrics is sent in the format that the client wants', async (t) => {
   const older = 'text/plain; version=0.0.4; charset=utf-8';
   assert.equal(await typeFor('Accept: text/plain\r\n'), older);
   assert.equal(await typeFor(''), older);
-  // Several headers of the name are one list.
+  // Multiple Accept headers form one list.
   assert.equal(
     await typeFor('Accept: text/plain;q=0.5\r\nAccept: application/openmetrics-text\r\n'),
     openMetrics,
   );
 });
 
-test('HEAD answers as GET does, without the body', async (t) => {
+test('the metrics server answers HEAD like GET, without the body', async (t) => {
   const { port } = await serve(t, { readyz: [bad('leader', 'no leader')] });
   for (const target of ['/metrics', '/livez', '/readyz', '/readyz/leader', '/health', '/nowhere']) {
     const get = await request(port, 'GET', target);
@@ -67,7 +67,7 @@ test('HEAD answers as GET does, without the body', async (t) => {
   }
 });
 
-test('a probe without failures is ok, in two letters', async (t) => {
+test('a passing health probe responds with just "ok"', async (t) => {
   const { port } = await serve(t, { readyz: [good('leader'), good('caught-up')] });
   for (const target of ['/livez', '/readyz', '/ready', '/readyz/leader', '/ready/caught-up']) {
     const { status, headers, body } = await request(port, 'GET', target);
@@ -78,7 +78,7 @@ test('a probe without failures is ok, in two letters', async (t) => {
   }
 });
 
-test('a probe that fails lists its checks, with reasons on one line each', async (t) => {
+test('a failing health probe lists its checks and reasons, one per line', async (t) => {
   const { port } = await serve(t, {
     livez: [good('loop')],
     readyz: [
@@ -105,7 +105,7 @@ readyz check failed
   assert.equal((await request(port, 'GET', '/livez')).status, 200, 'livez has its own list');
 });
 
-test('?verbose lists checks that are ok, ?exclude skips some, a path asks one', async (t) => {
+test('health probes support ?verbose, ?exclude and a path for a single check', async (t) => {
   let asked = 0;
   const { port } = await serve(t, {
     readyz: [
@@ -134,7 +134,7 @@ test('?verbose lists checks that are ok, ?exclude skips some, a path asks one', 
   assert.equal(asked, 1);
 });
 
-test('/health tells both probes as JSON', async (t) => {
+test('/health reports liveness and readiness as JSON', async (t) => {
   const { port } = await serve(t, {
     livez: [good('loop')],
     readyz: [bad('leader', 'no "leader"')],
@@ -155,7 +155,7 @@ test('/health tells both probes as JSON', async (t) => {
   assert.equal(JSON.parse(excluded.body).health, 'true');
 });
 
-test('the page and what it shows are there when the server has them', async (t) => {
+test('the metrics server serves / and /status only if they are configured', async (t) => {
   const { port } = await serve(t, {
     page: () => '<!doctype html><p>é',
     status: () => ({ node: 'n1', text: '</script>' }),
@@ -180,7 +180,7 @@ test('the page and what it shows are there when the server has them', async (t) 
   }
 });
 
-test('no other site may read anything, whatever it says of itself', async (t) => {
+test('the metrics server allows no cross-origin reads, whatever the Origin header', async (t) => {
   const { port } = await serve(t, { page: () => 'page', status: () => ({}) });
   for (const target of ['/', '/status', '/metrics', '/health', '/nowhere']) {
     const said = 'Host: evil.example\r\nOrigin: http://evil.example\r\nConnection: close\r\n\r\n';
@@ -192,7 +192,7 @@ test('no other site may read anything, whatever it says of itself', async (t) =>
   }
 });
 
-test('other methods are refused, where there is something to get', async (t) => {
+test('the metrics server rejects methods other than GET and HEAD on existing paths', async (t) => {
   const { port } = await serve(t, { page: () => 'page', status: () => ({}) });
   for (const target of ['/', '/status', '/metrics', '/livez', '/readyz', '/ready', '/health']) {
     for (const method of ['POST', 'PUT', 'DELETE', 'OPTIONS', 'PATCH', 'TRACE']) {
@@ -203,7 +203,7 @@ test('other methods are refused, where there is something to get', async (t) => 
   assert.equal((await request(port, 'POST', '/nowhere')).status, 404);
 });
 
-test('a path that nothing answers to is not found', async (t) => {
+test('the metrics server returns 404 for an unknown path', async (t) => {
   const { port } = await serve(t, { readyz: [good('leader')] });
   const nowhere = ['/', '/metricsx', '/metrics/', '/metrics/x', '/readyz/', '/readyz/nobody'];
   const odd = ['//metrics', '/readyz/leader/x', '/health/x', '/__proto__', '/livez/leader', '/%00'];
@@ -214,7 +214,7 @@ test('a path that nothing answers to is not found', async (t) => {
   }
 });
 
-test('a target is a path or an absolute URL, and anything else is malformed', async (t) => {
+test('the metrics server accepts only a path or an absolute URL as the request target', async (t) => {
   const { port } = await serve(t, { readyz: [good('leader')] });
   for (const target of ['/livez?', '/livez?a=%', 'http://elsewhere:1/livez?verbose', '/%6civez']) {
     assert.equal((await request(port, 'GET', target)).status, 200, target);
@@ -224,7 +224,7 @@ test('a target is a path or an absolute URL, and anything else is malformed', as
   }
 });
 
-test('a body is not waited for, nor read to its end', async (t) => {
+test('the metrics server responds without reading the request body', async (t) => {
   const { port } = await serve(t);
   const endless = 'Host: x\r\nContent-Length: 1000000000\r\n\r\nabc';
   assert.equal(parse(await exchange(port, `POST /metrics HTTP/1.1\r\n${endless}`)).status, 405);
@@ -235,14 +235,14 @@ test('a body is not waited for, nor read to its end', async (t) => {
   assert.equal(parse(await exchange(port, `GET /livez HTTP/1.1\r\n${chunked}`)).body, 'ok\n');
 });
 
-test('an upgrade is declined by answering without it', async (t) => {
+test('the metrics server ignores an Upgrade header', async (t) => {
   const { port } = await serve(t);
   const upgrade = 'Host: x\r\nConnection: Upgrade, close\r\nUpgrade: websocket\r\n\r\n';
   const { status, body } = parse(await exchange(port, `GET /livez HTTP/1.1\r\n${upgrade}`));
   assert.deepEqual([status, body], [200, 'ok\n']);
 });
 
-test('a request that cannot be answered costs a 500 and a line in the log', async (t) => {
+test('the metrics server logs an internal error and returns 500', async (t) => {
   const registry = new Registry({
     onReadError: () => {
       throw new Error('the log is gone, too');
@@ -260,7 +260,7 @@ test('a request that cannot be answered costs a 500 and a line in the log', asyn
   assert.equal((await request(port, 'GET', '/livez')).status, 200);
 });
 
-test('a check whose name cannot be told apart in a URL is refused', async () => {
+test('a health check whose name is not unique and URL-safe is rejected', async () => {
   const start = (...readyz: readonly HealthCheck[]) =>
     serveMetrics({ registry: new Registry(), basePort: 0, position: 0, readyz, log: () => {} });
   await assert.rejects(start(good('leader'), good('leader')), /readyz: there are two .*"leader"/);

@@ -8,7 +8,7 @@ import {
 } from '../../../src/observe/metrics/server.ts';
 import { hangMs } from '../../support/process.ts';
 
-/** So nobody is cut off because the machine is slow. */
+/** Long timeouts, so that a slow machine causes no disconnects. */
 const patient = { requestTimeoutMs: hangMs, keepAliveTimeoutMs: hangMs, idleTimeoutMs: hangMs };
 
 /** A server on a free port, closed when the test ends, and what it logs. */

@@ -27,13 +27,13 @@ function soleValue(registry: Registry, name: string): number {
   return Number.parseFloat(sample.replace(/^: /, ''));
 }
 
-/** Keeps the event loop from turning. */
+/** Blocks the event loop. */
 function block(durationMs: number): void {
   const startMs = performance.now();
   while (performance.now() - startMs < durationMs);
 }
 
-test('what the process says about itself has the right units', () => {
+test('process metrics use the correct units', () => {
   const registry = new Registry();
   registerProcessFamilies(registry);
   const before = soleValue(registry, 'process_cpu_seconds_total');
@@ -43,7 +43,7 @@ test('what the process says about itself has the right units', () => {
   assert.ok(soleValue(registry, 'process_resident_memory_bytes') > 1e7);
 });
 
-test('the start of the process is a time of day, as the file system tells it', (t) => {
+test('process_start_time_seconds agrees with the wall clock of the file system', (t) => {
   const leastSeconds = process.uptime();
   const directory = mkdtempSync(join(tmpdir(), 'metrics-start-'));
   t.after(() => rmSync(directory, { recursive: true }));
@@ -54,7 +54,7 @@ test('the start of the process is a time of day, as the file system tells it', (
   assert.ok(ageSeconds > leastSeconds - 5 && ageSeconds < process.uptime() + 5, `${ageSeconds}`);
 });
 
-test('file descriptors are counted where the system lists them, limits read where it has them', (t) => {
+test('file descriptor counts and limits are read from /proc where available', (t) => {
   const proc = mkdtempSync(join(tmpdir(), 'metrics-proc-'));
   t.after(() => rmSync(proc, { recursive: true }));
   const registry = new Registry();
@@ -88,7 +88,7 @@ test('process_open_fds counts a newly opened file', {
   assert.equal(during, before + 1);
 });
 
-test('the version of Node.js is a fact with labels', () => {
+test('nodejs_version_info has the Node.js version in its labels', () => {
   const registry = new Registry();
   registerNodejsFamilies(registry);
   const [major, minor, patch] = process.versions.node.split('.');
@@ -116,19 +116,18 @@ function lagOf(registry: Registry): Map<string, number> {
 }
 
 /**
- * Lets the event loop turn for a while: the monitor looks every 10 ms, and needs two looks for one
- * measurement.
+ * Lets the event loop run for a while. The monitor samples every 10 ms, and needs two samples for one measurement.
  */
 async function idle(durationMs: number): Promise<void> {
   const startMs = performance.now();
   while (performance.now() - startMs < durationMs) await setImmediate();
 }
 
-test('a blocked event loop shows in the statistics of one scrape', async () => {
+test('a blocked event loop appears in the lag statistics of one scrape', async () => {
   const registry = new Registry();
   registerNodejsFamilies(registry);
   assert.deepEqual([...lagOf(registry)], [], 'nothing is known yet');
-  // More than once: on a busy machine the monitor may have had no turn before the first.
+  // Retry, because on a busy machine the monitor may not have run before the first attempt.
   for (let round = 0; round < 4; round++) {
     await idle(40);
     block(100);
@@ -152,7 +151,7 @@ test('a blocked event loop shows in the statistics of one scrape', async () => {
   assert.deepEqual([...lagOf(registry).keys()], ['turn'], 'the statistics start afresh');
 });
 
-test('a turn of the event loop that comes late shows in the scrape after it', async () => {
+test('a delayed event loop iteration appears in the next scrape', async () => {
   const registry = new Registry();
   registerNodejsFamilies(registry);
   lagOf(registry);

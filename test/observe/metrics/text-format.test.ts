@@ -4,7 +4,7 @@ import { contentTypeOf } from '../../../src/observe/metrics/family.ts';
 import { Registry } from '../../../src/observe/metrics/registry.ts';
 import { textFormat } from '../../../src/observe/metrics/text-format.ts';
 
-test('families print as the text format 0.0.4 has it', () => {
+test('metric families are encoded according to the Prometheus text format 0.0.4', () => {
   const registry = new Registry();
   registry
     .counter({ name: 'kv_requests_total', help: 'Requests.', labels: ['op', 'code'] })
@@ -48,7 +48,7 @@ kv_batch_entries_bucket{le="1"} 0
 kv_batch_entries_bucket{le="+Inf"} 1
 kv_batch_entries_sum 2
 kv_batch_entries_count 1
-# HELP metrics_label_combinations_refused_total Refused label values, because their family had too many. What was recorded under them is lost.
+# HELP metrics_label_combinations_refused_total Label combinations that were rejected because their family had reached its cardinality limit. Their samples are lost.
 # TYPE metrics_label_combinations_refused_total counter
 # HELP metrics_read_errors_total Scrapes in which a family had no samples, because its values could not be read.
 # TYPE metrics_read_errors_total counter
@@ -56,7 +56,7 @@ kv_batch_entries_count 1
   );
 });
 
-test('a help text and a label value can hold anything', () => {
+test('the text format escapes special characters in help texts and label values', () => {
   const registry = new Registry();
   registry
     .gauge({ name: 'kv_keys', help: 'C:\\ "quoted"\nsecond line', labels: ['path'] })
@@ -67,7 +67,7 @@ test('a help text and a label value can hold anything', () => {
   assert.equal(sample, String.raw`kv_keys{path="C:\\n \"quoted\"\nsecond line é {}"} 1`);
 });
 
-test('numbers are spelled as Go reads them', () => {
+test('the text format writes numbers that Go can parse', () => {
   const registry = new Registry();
   const gauge = registry.gauge({ name: 'kv_keys', help: 'Keys.' });
   const spelled = (value: number): string | undefined => {
@@ -83,6 +83,6 @@ test('numbers are spelled as Go reads them', () => {
   assert.equal(spelled(1e21), 'kv_keys 1e+21');
 });
 
-test('the content type names the version of the format', () => {
+test('the content type includes the version of the exposition format', () => {
   assert.equal(contentTypeOf(textFormat), 'text/plain; version=0.0.4; charset=utf-8');
 });

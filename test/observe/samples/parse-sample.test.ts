@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { parseSample } from '../../../src/observe/samples/parse-sample.ts';
 import { someSample } from './recorded.ts';
 
-test('a line is refused if it is cut short, or a field is missing or of another type', () => {
+test('parseSample rejects a truncated line, and missing or mistyped fields', () => {
   for (const line of ['', 'null', '[]', JSON.stringify(someSample).slice(0, -1)]) {
     assert.equal(parseSample(line), null, line);
   }
@@ -14,6 +14,6 @@ test('a line is refused if it is cut short, or a field is missing or of another 
   }
 });
 
-test('a later version may add fields', () => {
+test('parseSample accepts unknown fields from later versions', () => {
   assert.equal(parseSample(JSON.stringify({ ...someSample, more: 1 }))?.node, 'n0');
 });

@@ -41,12 +41,12 @@ function fieldsOf(event: object): string {
   return names.filter((name) => name !== 'afterIdle').join(' ');
 }
 
-test('the examples are a trace', () => {
+test('the examples in reports.md form a valid trace', () => {
   assert.equal(exampleTrace.header.version, traceVersion);
   assert.equal(exampleEvents.length, examples.length - 1);
 });
 
-test('each kind has an example and is named, with all its fields', () => {
+test('reports.md documents every kind of trace event, with an example and all its fields', () => {
   assert.deepEqual(
     [...new Set(exampleEvents.map(({ kind }) => kind))].sort(),
     [...eventKinds].sort(),
@@ -104,7 +104,7 @@ async function benchEvents(): Promise<readonly TraceEvent[]> {
 }
 
 deepTest(
-  'what is really written has the members of the examples, and no kind of fault is left out',
+  'real trace events have the documented fields, and every kind of fault is documented',
   async () => {
     const often = { crashEveryMs: 200, downMs: 50, partitionEveryMs: 200, pauseEveryMs: 200 };
     const faults = { ...often, membershipEveryMs: 200, transferEveryMs: 200, rot: 1, loss: 0.1 };
@@ -122,7 +122,7 @@ deepTest(
   },
 );
 
-test('a pause ends in the trace even when all who were paused have been killed', async () => {
+test('a trace records the end of a pause even if all paused nodes were killed', async () => {
   const last = (await benchEvents()).at(-1);
   assert.ok(last?.kind === 'fault');
   assert.deepEqual([last.fault, last.phase, last.nodes], ['pause', 'end', []]);

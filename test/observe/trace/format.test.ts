@@ -1,5 +1,5 @@
 /**
- * Traces are read as they were written, and invalid ones are refused with the place of the error.
+ * Traces round-trip through files, and invalid ones are rejected with the location of the error.
  */
 
 import assert from 'node:assert/strict';
@@ -51,7 +51,7 @@ const chunk = { snapshot, offset: 0, data: bytes, isLast: true };
 const part = { from: asNodeId('n2'), to: asNodeId('n1'), term: asTerm(2), round: 1 };
 const message = { kind: 'snapshotRequest', ...part, ...chunk } as const;
 
-/** One of each kind, in each of its shapes; bytes wherever bytes may be. */
+/** One event of each kind and shape, with binary data wherever it is allowed. */
 const events: readonly TraceEvent[] = [
   { timeMs: -3.5, kind: 'start', node: 'n1', state, core: null },
   {
@@ -146,7 +146,7 @@ function faultOf(...wrong: readonly string[]): string {
   assert.fail('nothing was wrong');
 }
 
-test('every kind of event is read as it was written', () => {
+test('every kind of trace event round-trips through a file', () => {
   const trace = readTrace(fileOf(lines));
   assert.deepEqual(trace.header, header);
   assert.deepEqual([...trace.events], events);
@@ -154,7 +154,7 @@ test('every kind of event is read as it was written', () => {
   assert.deepEqual([...new Set(events.map(({ kind }) => kind))].sort(), [...eventKinds].sort());
 });
 
-test('commands that JSON has no words for do not stop a trace', () => {
+test('a trace can encode commands that JSON cannot represent', () => {
   const odd = { big: 12n, map: new Map([[1, bytes]]), set: new Set(['a']) };
   const input = { kind: 'propose', requestId: 1 as never, command: odd, bytes: 1 } as const;
   const event: TraceEvent = { timeMs: 0, kind: 'step', node: 'n1', input, state };
@@ -162,11 +162,11 @@ test('commands that JSON has no words for do not stop a trace', () => {
   assert.deepEqual(told, { big: '12', map: [[1, 'AH+A/w==']], set: ['a'] });
 });
 
-test('times have three decimals', () => {
+test('trace timestamps are rounded to three decimals', () => {
   assert.match(encodeEvent({ timeMs: 1 / 3, kind: 'receive', id: 0 }), /^\{"timeMs":0\.333,/);
 });
 
-test('an event says in which line of which file it stands', () => {
+test('each trace event is read with its file and line number', () => {
   const path = fileOf(lines);
   const places = Array.from(readPlacedTrace(path).events, ({ place }) => place);
   assert.deepEqual(
@@ -175,7 +175,7 @@ test('an event says in which line of which file it stands', () => {
   );
 });
 
-test('a trace that was packed with gzip, or saved in UTF-16, is read like any other', () => {
+test('a trace can be read from a gzip or UTF-16 file', () => {
   const path = fileOf(lines);
   const expected = [...readTrace(path).events];
   const text = readFileSync(path, 'utf8');
@@ -185,16 +185,16 @@ test('a trace that was packed with gzip, or saved in UTF-16, is read like any ot
   }
 });
 
-test('a last line that a kill has cut short is left out, and one in the middle is not', () => {
+test('a truncated trace line is ignored at the end of the file, but not in the middle', () => {
   const cut = (lines.at(-1) ?? '').slice(0, 30);
   const path = fileOf([...lines.slice(0, -1), cut], '');
   assert.deepEqual([...readTrace(path).events], events.slice(0, -1));
   assert.match(faultOf(head, cut, lines[1] ?? ''), /^FILE:2: not a JSON object: \{"timeMs":11/);
-  // Whole, but for its line break.
+  // The line is complete except for its newline.
   assert.deepEqual([...readTrace(fileOf(lines, '')).events], events);
 });
 
-test('a line may be as long as a log, and longer than what is read at a time', () => {
+test('a trace line may be longer than the read buffer', () => {
   const long = [1, 2, 3].map((timeMs): TraceEvent => {
     const value = 'ü€'.repeat(timeMs * 150_000);
     return { timeMs, kind: 'complete', operation: 0, type: 'ok', value, error: null };
@@ -202,7 +202,7 @@ test('a line may be as long as a log, and longer than what is read at a time', (
   assert.deepEqual([...readTrace(fileOf([head, ...long.map(encodeEvent)])).events], long);
 });
 
-test('kinds and fields that later writers of the version add do no harm', () => {
+test('the trace reader tolerates unknown event kinds and fields', () => {
   const path = fileOf([
     head.replace('{', '{"added":1,'),
     '{"timeMs":1,"kind":"later","what":"ever"}',
@@ -214,29 +214,35 @@ test('kinds and fields that later writers of the version add do no harm', () => 
   );
 });
 
-test('what is no trace is refused, with file and line', () => {
-  assert.match(faultOf(''), /^FILE:1: no trace: it does not begin with \{"format"/);
-  assert.match(faultOf('{"time":1,"event":"send"}'), /^FILE:1: no trace/);
-  assert.match(faultOf('[]'), /^FILE:1: no trace/);
-  assert.throws(() => readTrace(fileOf([], '')), /: no trace: it is empty/);
+test('a file that is not a trace is rejected with its name and line', () => {
+  assert.match(faultOf(''), /^FILE:1: not a trace: it does not begin with \{"format"/);
+  assert.match(faultOf('{"time":1,"event":"send"}'), /^FILE:1: not a trace/);
+  assert.match(faultOf('[]'), /^FILE:1: not a trace/);
+  assert.throws(() => readTrace(fileOf([], '')), /: not a trace: it is empty/);
   assert.throws(() => readTrace(directory), /cannot be read/);
   assert.throws(() => readTrace(`${directory}/none`), /none cannot be read: ENOENT/);
 });
 
-test('a newer version is refused, and says so', () => {
+test('a trace of a newer version is rejected with a clear error', () => {
   assert.equal(
     faultOf(head.replace('"version":1', '"version":2')),
-    'FILE:1: version 2 of the format, this reads 1; a newer raftwright can',
+    'FILE:1: unsupported trace version 2, expected 1; use a newer raftwright',
   );
-  assert.match(faultOf(head.replace('"version":1', '"version":"x"')), /^FILE:1: version "x"/);
+  assert.match(
+    faultOf(head.replace('"version":1', '"version":"x"')),
+    /^FILE:1: unsupported trace version "x"/,
+  );
 });
 
 const wrongLines: readonly (readonly [line: string, fault: RegExp])[] = [
   ['7', /^FILE:2: not a JSON object: 7$/],
   ['{"timeMs":1}', /^FILE:2: an event without a kind/],
   ['{"kind":"crash","node":"n1"}', /^FILE:2: timeMs is not a number$/],
-  ['{"timeMs":1,"kind":"crash"}', /^FILE:2: node of a crash is not a text$/],
-  ['{"timeMs":1,"kind":"receive","id":-1}', /^FILE:2: id of a receive is not a whole number$/],
+  ['{"timeMs":1,"kind":"crash"}', /^FILE:2: node of a crash is not a string$/],
+  [
+    '{"timeMs":1,"kind":"receive","id":-1}',
+    /^FILE:2: id of a receive is not a non-negative integer$/,
+  ],
   [
     '{"timeMs":1,"kind":"drain","node":"n1","effects":[{"kind":"send"}]}',
     /^FILE:2: effects of a drain is not a list of effects of a core$/,
@@ -249,12 +255,12 @@ const wrongLines: readonly (readonly [line: string, fault: RegExp])[] = [
 ];
 
 for (const [line, fault] of wrongLines) {
-  test(`a line that makes no sense is refused: ${line}`, () => {
+  test(`a malformed trace line is rejected: ${line}`, () => {
     assert.match(faultOf(head, line), fault);
   });
 }
 
-test('a header that lacks something is refused', () => {
+test('a trace header with a missing field is rejected', () => {
   for (const name of ['source', 'level', 'nodes', 'startedAtMs', 'about']) {
     const { [name as 'about']: _left, ...rest } = header;
     assert.match(faultOf(JSON.stringify(rest)), new RegExp(`^FILE:1: ${name} of the header`));

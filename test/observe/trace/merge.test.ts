@@ -72,7 +72,7 @@ const told = ({ events }: PlacedTrace): string[] =>
     `${event.timeMs} ${event.kind} ${'node' in event ? event.node : ''}`.trimEnd(),
   );
 
-test('each trace counts from its own moment; the bench, or else the first, gives the common one', () => {
+test('merged traces use the time base of the harness trace, or else of the earliest one', () => {
   const one = traceOf({ about: { node: 'n1' } }, [crash(0, 'n1'), crash(40, 'n1')]);
   const two = traceOf({ startedAtMs: 1020, about: { node: 'n2' } }, [crash(5, 'n2')]);
   assert.deepEqual(told(mergeTraces([two, one])), ['0 crash n1', '25 crash n2', '40 crash n1']);
@@ -94,13 +94,13 @@ test('each trace counts from its own moment; the bench, or else the first, gives
   });
 });
 
-test('a trace of role changes alone makes no whole of the others', () => {
+test('merging a full trace with a roles trace yields the level "roles"', () => {
   const full = traceOf({ about: { node: 'n1' } }, []);
   const roles = traceOf({ level: 'roles', about: { node: 'n2' } }, []);
   assert.equal(mergeTraces([full, roles]).header.level, 'roles');
 });
 
-test('a clock that is behind puts no message before it was sent, and time never goes back', () => {
+test('merging traces with clock skew keeps receives after sends, and time monotonic', () => {
   // The clock of n2 is 30 ms behind that of n1.
   const sender = traceOf({ about: { node: 'n1' } }, [
     sends(100, 1),
@@ -126,7 +126,7 @@ test('a clock that is behind puts no message before it was sent, and time never 
   ]);
 });
 
-test('nobody waits for what is not in the sender’s trace', () => {
+test("merging does not wait for a message that is missing from the sender's trace", () => {
   const sender = traceOf({ about: { node: 'n1' } }, [crash(50, 'n1'), crash(5000, 'n1')]);
   const receiver = traceOf({ about: { node: 'n2' } }, [takesIn(71, 1), crash(80, 'n2')]);
   assert.deepEqual(told(mergeTraces([receiver, sender])), [
@@ -137,15 +137,15 @@ test('nobody waits for what is not in the sender’s trace', () => {
   ]);
 });
 
-test('what cannot be of one run is not merged', () => {
+test('traces that cannot belong to the same run are not merged', () => {
   const bench = traceOf({ source: 'bench' }, []);
   const simulation = traceOf({ source: 'simulation', startedAtMs: null }, []);
-  assert.throws(() => mergeTraces([bench, bench]), /each of a whole run: bench and bench/);
+  assert.throws(() => mergeTraces([bench, bench]), /each cover a whole run: bench and bench/);
   assert.throws(() => mergeTraces([simulation, traceOf({}, [])]), /virtual time/);
   assert.throws(() => mergeTraces([]), /no trace to merge/);
 });
 
-test('a line that makes no sense is named in the file in which it stands', () => {
+test('merging reports a malformed line with the name of its trace file', () => {
   const good = traceOf({ about: { node: 'n1' } }, [crash(1, 'n1')]);
   const { header } = good;
   const path = fileOf([encodeHeader(header), encodeEvent(crash(1, 'n2')), 'nonsense', '']);

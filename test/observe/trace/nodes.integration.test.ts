@@ -1,4 +1,4 @@
-/** Nodes that write traces, as processes: in the bench, killed, and alone. */
+/** Nodes that write traces, as processes: under the test harness, killed, and alone. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
@@ -39,7 +39,7 @@ const nodes = ['n0', 'n1', 'n2'];
 const restarts = sound(/nodes started again: [1-9]/);
 
 deepTest(
-  'nodes that are killed and cut off leave traces that merge, and that keep every rule',
+  'the traces of killed and partitioned nodes merge and satisfy all invariants',
   async () => {
     const data = mkdtempSync(join(store, 'data-'));
     const whole = join(data, 'whole.jsonl');
@@ -70,7 +70,7 @@ deepTest(
     assert.deepEqual(
       checkTrace(readPlacedTrace(whole)),
       judgement,
-      'the bench merges in the same way',
+      'the test harness merges in the same way',
     );
     const checked = await run(raftwright, ['trace', 'check', directory]);
     assert.equal(checked.status, 0, checked.stdout + checked.stderr);
@@ -95,7 +95,7 @@ deepTest(
 );
 
 deepTest(
-  'without --trace a run has the roles of its nodes, and which they had when they were killed',
+  'without --trace, a run still records role changes and the role of each killed node',
   async () => {
     const data = mkdtempSync(join(store, 'data-'));
     const flags = ['--node-count', '3', '--time-limit', '3', '--rate', '100', '--seed', '4'];
@@ -112,7 +112,7 @@ deepTest(
         assert.ok(event.kind === 'start' || event.kind === 'role', event.kind);
         if (event.kind === 'role') told.push(`${event.role} ${event.term} ${event.reason}`);
       }
-      // Each change was said on stderr when it was in the trace, or right before.
+      // Each change was logged to stderr at the time of its trace event, or just before.
       const log = readFileSync(join(directory, 'node-logs', `${node}.log`), 'utf8');
       const said = log.split('\n').flatMap((line) => {
         const [, role, term, reason] = logged.exec(line) ?? [];
@@ -124,24 +124,21 @@ deepTest(
   },
 );
 
-deepTest(
-  'nodes that forget what they have promised are caught by what they wrote down',
-  async () => {
-    const flags = ['--node-count', '3', '--time-limit', '4', '--rate', '100', '--seed', '4'];
-    const kills = ['--nemesis', 'kill', '--nemesis-interval', '0.5'];
-    const whole = join(store, 'forgetful.jsonl');
-    const breachIn = () => checkTrace(readPlacedTrace(whole)).breach;
-    const all = [...flags, ...kills, '--trace', whole];
-    const ended = await bench(linKv, all, ['--in-memory'], () => breachIn() !== null);
-    const breach = breachIn();
-    assert.match(breach?.rule ?? '', /^a node remembers its/, ended.stdout);
-    const checked = await run(raftwright, ['trace', 'check', whole]);
-    assert.equal(checked.status, 1);
-    assert.match(checked.stdout, /forgetful\.jsonl:\d+: at .*: a node remembers its .*\(n\d\)/);
-  },
-);
+deepTest('trace checking detects nodes that lose their persistent state', async () => {
+  const flags = ['--node-count', '3', '--time-limit', '4', '--rate', '100', '--seed', '4'];
+  const kills = ['--nemesis', 'kill', '--nemesis-interval', '0.5'];
+  const whole = join(store, 'forgetful.jsonl');
+  const breachIn = () => checkTrace(readPlacedTrace(whole)).breach;
+  const all = [...flags, ...kills, '--trace', whole];
+  const ended = await bench(linKv, all, ['--in-memory'], () => breachIn() !== null);
+  const breach = breachIn();
+  assert.match(breach?.rule ?? '', /^a node remembers its/, ended.stdout);
+  const checked = await run(raftwright, ['trace', 'check', whole]);
+  assert.equal(checked.status, 1);
+  assert.match(checked.stdout, /forgetful\.jsonl:\d+: at .*: a node remembers its .*\(n\d\)/);
+});
 
-test('a run of nodes that write nothing has the trace of the bench', async () => {
+test('a run has the harness trace even if its nodes write no traces', async () => {
   const flags = ['--node-count', '3', '--time-limit', '1', '--rate', '50', '--seed', '1'];
   const whole = join(store, 'bench-only.jsonl');
   const ended = await bench(nodeProgram('keeper'), [...flags, '--trace', whole], ['own']);
@@ -177,7 +174,7 @@ async function askAndKill(child: Child): Promise<Child> {
 const startsIn = (path: string): number => count(readTrace(path), ({ kind }) => kind === 'start');
 
 deepTest(
-  'a node that starts again in its run goes on in its file; in another run it overwrites the file',
+  'a restarted node appends to its trace in the same run, and overwrites it in a new run',
   async () => {
     const base = mkdtempSync(join(store, 'alone-'));
     const path = join(base, 'trace.jsonl');
@@ -203,16 +200,16 @@ deepTest(
   },
 );
 
-test('a node whose trace cannot be written says so, and serves', async () => {
+test('a node logs an unwritable trace file and keeps serving', async () => {
   const base = mkdtempSync(join(store, 'alone-'));
   const other = join(base, 'notes.n1.txt');
   writeFileSync(other, 'my notes\n');
   const { stderr } = await liveOnce(join(base, 'notes.txt'), {});
-  assert.match(stderr, /notes\.n1\.txt cannot be written, no trace: .*is there already, and is no/);
+  assert.match(stderr, /notes\.n1\.txt cannot be written, no trace: .*already exists: not a trace/);
   assert.equal(
     readFileSync(other, 'utf8'),
     'my notes\n',
-    'nothing is overwritten that is no trace',
+    'a file that is not a trace is not overwritten',
   );
   const missing = await liveOnce(join(other, 'below', 'trace.jsonl'), {});
   assert.match(missing.stderr, /no trace: (ENOTDIR|EEXIST)/);
@@ -221,7 +218,7 @@ test('a node whose trace cannot be written says so, and serves', async () => {
   assert.match(below.stderr, /no trace: (ENOENT|EACCES)/);
 });
 
-test('a node whose disk is full in the middle of its trace says so, and serves', async () => {
+test('a node logs a full disk while tracing and keeps serving', async () => {
   const base = mkdtempSync(join(store, 'alone-'));
   // No file may be longer than a few kilobytes.
   const script = `ulimit -f 2; exec '${linKv}' ${patience.join(' ')} --trace '${join(base, 'trace.jsonl')}'`;
@@ -231,11 +228,11 @@ test('a node whose disk is full in the middle of its trace says so, and serves',
   assert.equal(
     count(trace, ({ kind }) => kind === 'start'),
     1,
-    'what is there can be read',
+    'the partial trace is readable',
   );
 });
 
-test('a directory in place of a file has a file for each node; the level is chosen', async () => {
+test('--trace with a directory writes one file per node, at the selected level', async () => {
   const base = mkdtempSync(join(store, 'alone-'));
   await liveOnce(`${join(base, 'traces')}/`, { RAFTWRIGHT_TRACE_LEVEL: 'roles' });
   const trace = readTrace(join(base, 'traces', 'n1.jsonl'));
@@ -249,12 +246,12 @@ test('a directory in place of a file has a file for each node; the level is chos
   assert.match(wrong.stderr, /--trace-level must be one of full, roles: half/);
 });
 
-test('a node that nobody asks for a trace has none, and none is worked for', () => {
+test('a node without --trace writes no trace and does no tracing work', () => {
   const wishOf = (args: readonly string[], env: Record<string, string>): unknown => {
     const flags = parseNodeFlags('lin-kv', args, env);
     return typeof flags === 'string' ? flags : flags.trace;
   };
-  // Without a wish nobody watches the steps of the core.
+  // Without a trace option, no observer is called for the core's steps.
   assert.equal(wishOf([], {}), null);
   assert.equal(wishOf(['--trace-level', 'roles'], { RAFTWRIGHT_TRACE: '' }), null);
   const env = { RAFTWRIGHT_TRACE: 'there/', RAFTWRIGHT_TRACE_LEVEL: 'roles' };
@@ -263,7 +260,7 @@ test('a node that nobody asks for a trace has none, and none is worked for', () 
   assert.deepEqual(wishOf(flags, env), { path: 'here.jsonl', level: 'full' }, 'flags go first');
 });
 
-test('the name of a node’s file stays in its directory, whatever the node is called', () => {
+test('a node ID cannot make the trace file escape its directory', () => {
   assert.equal(traceFile('a/trace.jsonl', 'n1'), 'a/trace.n1.jsonl');
   assert.equal(traceFile('a.b/trace', 'n1'), 'a.b/trace.n1');
   assert.equal(traceFile('a/', 'n1'), 'a/n1.jsonl');

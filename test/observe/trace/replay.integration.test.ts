@@ -24,41 +24,38 @@ import { fileOf, simulatedTrace } from './simulated.ts';
 const judge = (lines: readonly string[]): TraceJudgement =>
   checkTrace(readPlacedTrace(fileOf(lines)));
 
-deepTest(
-  'the cores of simulated runs do the same again, and keep every rule, crashes and all',
-  async () => {
-    let starts = 0;
-    // With 327 a core is asked for effects, has none, and is another for it.
-    for (const seed of [2, 5, 30, 36, 327]) {
-      const faults = seed === 36 ? { crashEveryMs: 200, downMs: 100 } : {};
-      const changes = { faultyMs: seed === 327 ? 2500 : 1000, faults };
-      const { result, lines } = await simulatedTrace(seed, changes);
-      assert.equal(result.verdict, 'valid');
-      const judgement = judge(lines);
-      assert.equal(judgement.breach, null, `seed ${seed}`);
-      assert.equal(judgement.steps, result.counts.steps);
-      assert.equal(judgement.leaders, result.counts.elections);
-      assert.equal(judgement.committed, result.counts.committed);
-      assert.ok(judgement.hasInvariants);
-      starts += judgement.starts;
-    }
-    assert.ok(starts > 25, `nodes have started again: ${starts}`);
-  },
-);
+deepTest('simulated runs with crashes replay identically and satisfy all invariants', async () => {
+  let starts = 0;
+  // With seed 327, a drain returns no effects but changes the state of the core.
+  for (const seed of [2, 5, 30, 36, 327]) {
+    const faults = seed === 36 ? { crashEveryMs: 200, downMs: 100 } : {};
+    const changes = { faultyMs: seed === 327 ? 2500 : 1000, faults };
+    const { result, lines } = await simulatedTrace(seed, changes);
+    assert.equal(result.verdict, 'valid');
+    const judgement = judge(lines);
+    assert.equal(judgement.breach, null, `seed ${seed}`);
+    assert.equal(judgement.steps, result.counts.steps);
+    assert.equal(judgement.leaders, result.counts.elections);
+    assert.equal(judgement.committed, result.counts.committed);
+    assert.ok(judgement.hasInvariants);
+    starts += judgement.starts;
+  }
+  assert.ok(starts > 25, `nodes have started again: ${starts}`);
+});
 
-test('a trace does not change its run', async () => {
+test('tracing does not change a simulated run', async () => {
   const plan = drawPlan(11, { faultyMs: 1000 });
   const { traceHash } = await runPlan(plan);
   assert.equal((await simulatedTrace(11)).result.traceHash, traceHash);
 });
 
-test('a simulation that breaks a rule says so in its trace, and its cores are innocent here', async () => {
+test('a state machine violation is recorded in the trace, and the replayed cores still pass', async () => {
   const lines: string[] = [];
   let calls = 0;
   const { violation, plan } = await simulate({
     seed: 3,
     plan: { faultyMs: 1000 },
-    // Each machine is another: what is applied is not what counts.
+    // The machines are nondeterministic: their results do not depend on the applied commands.
     machine: () => ({
       apply: () => calls++,
       query: () => 0,
@@ -78,7 +75,7 @@ test('a simulation that breaks a rule says so in its trace, and its cores are in
   assert.equal(judge(trace).breach, null, 'the cores have kept their rules');
 });
 
-test('a core can be asked at any moment, and stands where the trace says', async () => {
+test('a replayed core can be inspected at any event, and matches the traced state', async () => {
   const { lines } = await simulatedTrace(3);
   const { events } = readTrace(fileOf(lines));
   let core: CoreReplay | null = null;
@@ -99,7 +96,7 @@ test('a core can be asked at any moment, and stands where the trace says', async
   assert.ok(asked > 100);
 });
 
-/** The lines with one event changed: the `skip`-th of those that `change` does not leave alone. */
+/** Returns the lines with one event modified: the `skip`-th of those to which `change` applies. */
 function tampered(
   lines: readonly string[],
   change: (event: TraceEvent & NodeEvent) => unknown,
@@ -121,7 +118,7 @@ const tamperings: readonly {
   readonly change: (event: TraceEvent & NodeEvent) => unknown;
   readonly skip?: number;
   readonly rule: RegExp;
-  /** Whether it shows in the very line. */
+  /** Whether the violation is reported at the modified line itself. */
   readonly isAtOnce?: boolean;
 }[] = [
   {
@@ -134,7 +131,7 @@ const tamperings: readonly {
     isAtOnce: true,
   },
   {
-    what: 'an acknowledgement of more than there is',
+    what: 'an acknowledgement beyond the end of the log',
     change: (event) =>
       event.kind === 'step' &&
       event.input.kind === 'receive' &&
@@ -154,14 +151,14 @@ const tamperings: readonly {
     rule: /a core does the same again|the network delivers only what was sent/,
   },
   {
-    what: 'a report of the disk that is left out',
+    what: 'a missing disk completion',
     change: (event) =>
       event.kind === 'step' && event.input.kind === 'persisted' ? null : undefined,
     skip: 3,
     rule: /a core does the same again/,
   },
   {
-    what: 'a message that nobody has sent',
+    what: 'a message that was never sent',
     change: (event) =>
       event.kind === 'step' &&
       event.input.kind === 'receive' &&
@@ -175,7 +172,7 @@ const tamperings: readonly {
     isAtOnce: true,
   },
   {
-    what: 'an effect that was not handed over',
+    what: 'an effect that the core did not emit',
     change: (event) =>
       event.kind === 'drain' && event.effects.some(({ kind }) => kind === 'apply')
         ? { ...event, effects: event.effects.filter(({ kind }) => kind !== 'apply') }
@@ -184,7 +181,7 @@ const tamperings: readonly {
     isAtOnce: true,
   },
   {
-    what: 'a write that never came to the disk',
+    what: 'a write that never reached the disk',
     change: (event) =>
       event.kind === 'durable' &&
       (event.write as { readonly entries: readonly unknown[] }).entries.length > 0
@@ -194,7 +191,7 @@ const tamperings: readonly {
     rule: /durable/,
   },
   {
-    what: 'a node that begins with less than it had on its disk',
+    what: 'a node that restarts without all of its durable data',
     change: (event) =>
       event.kind === 'start' && event.core !== null && event.state.votedFor !== null
         ? {
@@ -208,13 +205,13 @@ const tamperings: readonly {
   },
 ];
 
-test('what somebody has changed in a trace is noticed', async (t) => {
+test('trace checking detects a tampered trace', async (t) => {
   const { lines } = await simulatedTrace(36, {
     faultyMs: 1500,
     faults: { crashEveryMs: 200, downMs: 100 },
   });
   for (const { what, change, skip = 0, rule, isAtOnce = false } of tamperings) {
-    await t.test(what, () => {
+    await t.test(`trace checking detects ${what}`, () => {
       const changed = tampered(lines, change, skip);
       const { breach } = judge(changed.lines);
       assert.ok(breach !== null, 'nothing was noticed');
@@ -226,7 +223,7 @@ test('what somebody has changed in a trace is noticed', async (t) => {
   }
 });
 
-test('a core says what it does instead', async () => {
+test('a replay mismatch reports both the actual and the traced effect', async () => {
   const { lines } = await simulatedTrace(3);
   const events = [...readTrace(fileOf(lines)).events];
   const start = events.find((event) => event.kind === 'start' && event.node === 'n1');
@@ -234,9 +231,7 @@ test('a core says what it does instead', async () => {
   const replay = new CoreReplay(start);
   assert.throws(
     () => replay.drain({ effects: [{ kind: 'halt', reason: 'none' }] }),
-    new ReplayDifference(
-      'n1 hands over nothing where the trace has {"kind":"halt","reason":"none"}',
-    ),
+    new ReplayDifference('n1 emits nothing where the trace has {"kind":"halt","reason":"none"}'),
   );
   const state = { ...start.state, term: 9 };
   assert.throws(

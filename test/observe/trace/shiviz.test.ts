@@ -16,7 +16,7 @@ interface Logged {
   readonly clock: { readonly [host: string]: number };
 }
 
-/** As ShiViz reads a log: the first line is the expression, the second is for several runs. */
+/** Parses a log as ShiViz does: the first line is the pattern, and the second the separator between runs. */
 function parse(lines: readonly string[]): Logged[] {
   const [pattern = '', delimiter, ...log] = lines;
   assert.equal(delimiter, '');
@@ -28,7 +28,7 @@ function parse(lines: readonly string[]): Logged[] {
   }));
 }
 
-/** Its rules: a host's own count goes up by one with each of its events, and no other is unknown. */
+/** Checks ShiViz's rules: a host's own counter grows by one per event, and no clock refers to an unknown event. */
 function demandConsistent(log: readonly Logged[]): void {
   const own = new Map<string, number>();
   for (const { host, clock } of log) {
@@ -43,7 +43,7 @@ function demandConsistent(log: readonly Logged[]): void {
 
 const describe = (event: TraceEvent): string => JSON.stringify(event);
 
-test('the log of a network: who takes in a message knows what its sender knew', async () => {
+test("ShiViz export: a receiver's vector clock includes the sender's", async () => {
   const { lines } = await simulatedTrace(5);
   const { events } = readTrace(fileOf(lines));
   const log = parse([...shivizLines(events, { hasNetwork: true, describe })]);
@@ -66,7 +66,7 @@ test('the log of a network: who takes in a message knows what its sender knew', 
   assert.equal(log.length > received + sent.size, true);
 });
 
-test('the log of cores alone: messages are found by what they say', async () => {
+test('ShiViz export: without network events, messages are matched by their content', async () => {
   const { lines } = await simulatedTrace(5);
   const { events } = readTrace(fileOf(lines));
   const log = parse([...shivizLines(events, { hasNetwork: false, describe })]);
@@ -81,7 +81,7 @@ test('the log of cores alone: messages are found by what they say', async () => 
   assert.equal(informed.length, receipts.length, 'each comes after something of its sender');
 });
 
-test('the expression is the one that ShiViz uses when it is given none', () => {
+test('ShiViz export: the log pattern is the default of ShiViz', () => {
   const log = parse([shivizPattern, '', 'something happens', 'n1 {"n1":1}', 'else', 'n2 {"n2":1}']);
   assert.deepEqual(log, [
     { event: 'something happens', host: 'n1', clock: { n1: 1 } },

@@ -1,9 +1,10 @@
 /**
- * How a directory gets a name after the founding, and how it loses it.
+ * Binds member names to data directories after bootstrap, and releases the names of removed members.
  *
- * An empty directory may be a member's first one, or may replace one that has voted. A single member cannot
- * tell which, because it may have been away. So a directory counts only when a majority of the voters,
- * without itself, has saved its claim. Every later majority then has a member that refuses another claim.
+ * An empty directory may belong to a new member, or may replace a directory that has already voted. A single member
+ * cannot distinguish the two cases, because it may have been offline. A directory is therefore admitted only after a
+ * majority of the voters, excluding itself, has persisted its claim to the name. Every later majority then includes a
+ * member that rejects a competing claim.
  */
 
 import {
@@ -26,7 +27,7 @@ const silenceMs = 5000;
 /** The silence must also last this many election timeouts, because the leader seldom contacts an idle member. */
 const silentTimeouts = 3;
 
-/** The claims of connected members whose names are vacant. Any admitted node may add them. */
+/** Returns a claim for each connected member whose name is vacant. Any admitted node may record these claims. */
 export function claims(record: ClusterRecord, core: RaftView, heard: Heard): Binding[] {
   return [...heard].flatMap(([node, greeting]) => {
     const binding = bindingOf(record, node) ?? unbound(node);
@@ -41,7 +42,7 @@ export function claims(record: ClusterRecord, core: RaftView, heard: Heard): Bin
 }
 
 /**
- * The claims that a leader admits.
+ * Returns the claims that the leader can admit, because a quorum has persisted them.
  *
  * @param saved the record on the leader's disk
  */
@@ -60,7 +61,7 @@ export function admissions(saved: ClusterRecord, core: RaftView, heard: Heard): 
     .map((claim) => ({ ...claim, isAdmitted: true }));
 }
 
-/** The names whose removal a leader has committed. No decision rests on their promises any more. */
+/** Releases the names whose removal is committed. Safety no longer depends on those members' persistent state. */
 export function vacancies(record: ClusterRecord, core: RaftView): Binding[] {
   const memberships = [committedMembership(core), membershipOf(core)];
   return (
@@ -85,8 +86,8 @@ export interface Change {
 }
 
 /**
- * The next change of members for a node that asks to replace its previous incarnation, or null. The leader first
- * removes the name, which a majority must commit. When the name is vacant, it adds it again.
+ * Returns the next membership change for a node that asks to replace its previous incarnation, or null. The leader
+ * first removes the member. Once the removal is committed and the name is vacant, it adds the member again.
  */
 export function rejoiningStep(
   record: ClusterRecord,

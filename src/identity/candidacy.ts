@@ -1,8 +1,9 @@
 /**
- * A node that belongs to no cluster with an identity yet: it founds one, or waits to be admitted.
+ * The logic of a node that has no cluster ID yet: it either bootstraps a cluster or waits to be admitted to one.
  *
- * It cannot tell its own cluster from another one, and may have got an address that the other still calls.
- * So it only joins nodes that answer at the addresses of its peers. Callers can only hold it back.
+ * Such a node cannot distinguish its own cluster from another, and may have been given an address that another cluster
+ * still dials. It therefore joins only nodes that it has dialed at its configured peer addresses. Inbound connections
+ * can delay joining, but never cause it.
  */
 
 import { membersOf, type RaftView } from '../raft/index.ts';
@@ -17,23 +18,23 @@ export interface CandidacyOptions {
   readonly node: string;
   readonly directory: string;
   readonly contents: Contents;
-  /** The first members of the cluster. */
+  /** The initial members of the cluster. */
   readonly first: readonly string[];
   readonly createId: () => string;
 }
 
 export interface Situation {
   readonly heard: Heard;
-  /** The peers in `heard` that have answered at their own addresses. */
+  /** The subset of `handshakes` that was received on outbound connections. */
   readonly called: Heard;
   readonly core: RaftView | null;
   /** Whether each peer has answered, or could not be reached. */
   readonly hasTriedAll: boolean;
-  /** Whether to found a cluster without the founders that have not pledged yet. */
+  /** Whether to bootstrap without waiting longer for the initial members that have not pledged. */
   readonly hasWaited: boolean;
 }
 
-/** Anyone who reaches the port can use another name. */
+/** Bounds memory use, because anyone who can reach the port can connect under arbitrary names. */
 const maxRemembered = 64;
 
 const clustersIn = (heard: Heard): ClusterRecord[] =>
@@ -41,11 +42,11 @@ const clustersIn = (heard: Heard): ClusterRecord[] =>
 
 export class Candidacy {
   readonly #options: CandidacyOptions;
-  /** The last record of each peer, also after it has refused this node. */
+  /** The latest cluster record of each peer. It is kept even after the peer has rejected this node. */
   readonly #clusters = new Map<string, ClusterRecord>();
   contents: Contents;
   proposal: string | null = null;
-  /** Whether its peers' addresses lead to a cluster, and it hears no other one. */
+  /** Whether the dialed peers belong to a cluster, and no connected peer belongs to a different one. */
   isSure = false;
 
   constructor(options: CandidacyOptions) {
@@ -63,7 +64,7 @@ export class Candidacy {
     return this.contents === 'empty' ? lossOfEmpty(self, [...this.#clusters.values()]) : null;
   }
 
-  /** Records the greeting of a peer that is not from another cluster. */
+  /** Records the handshake of a peer that is not from another cluster. */
   hear(peer: string, greeting: Greeting | null): void {
     if (!greeting?.cluster) this.#clusters.delete(peer);
     else if (this.#clusters.has(peer) || this.#clusters.size < maxRemembered) {
@@ -71,7 +72,7 @@ export class Candidacy {
     }
   }
 
-  /** The next state: with a pledge, or with a cluster that has admitted this node. */
+  /** Returns the next state, which may add a pledge or the record of a cluster that has admitted this node. */
   next(state: GuardState, situation: Situation): GuardState {
     const { node, directory, createId } = this.#options;
     if (!this.hasFoundCluster && [...situation.called.values()].some(runsWithoutIdentity)) {

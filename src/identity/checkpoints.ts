@@ -1,9 +1,9 @@
-/** The connections of a node, each with the peer's greeting. */
+/** Tracks the identity check (`Checkpoint`) of each peer connection, including the peer's latest handshake. */
 
 import type { Checkpoint, GatedConnection } from '../transport/gate.ts';
 import { type Greeting, type Heard, parseGreeting } from './greeting.ts';
 
-/** This node's greeting. */
+/** A serialized handshake of this node. */
 export interface Told {
   readonly version: number;
   readonly text: string;
@@ -12,18 +12,18 @@ export interface Told {
 interface Watched {
   readonly peer: string;
   readonly connection: GatedConnection;
-  /** Undefined until the peer has answered; null if it has no greeting. */
+  /** Undefined until the peer has replied; null if the peer sends no identity handshake. */
   peerGreeting: Greeting | null | undefined;
-  /** Since when messages pass, in milliseconds; null if they do not. */
+  /** When the connection was opened for Raft messages, in milliseconds; null while they are blocked. */
   openSinceMs: number | null;
-  /** What the peer was told last. */
+  /** The handshake that was last sent to the peer. */
   told: Told | null;
 }
 
-/** How a guard sees a checkpoint. */
+/** The guard's mutable view of a checkpoint. */
 export type OwnCheckpoint = Watched & { -readonly [K in keyof Checkpoint]: Checkpoint[K] };
 
-/** What a gate does at a checkpoint. */
+/** The callbacks through which a gate produces and validates handshakes. */
 interface Handlers {
   greeting(checkpoint: OwnCheckpoint): string;
   /** @throws Error saying why the peer is refused */
@@ -32,20 +32,20 @@ interface Handlers {
   onClosed?(): void;
 }
 
-/** Ranks two processes with one name: first one that has its data, then the one at the node's address. */
+/** Ranks processes with the same name. Having lost no data matters most, then being at the configured address. */
 const rankOf = ({ connection, peerGreeting }: Watched): number =>
   (peerGreeting?.loss ? 0 : 2) + (connection.isOutgoing ? 1 : 0);
 
 export class Checkpoints implements Iterable<OwnCheckpoint> {
   readonly #all = new Set<OwnCheckpoint>();
-  /** The peers that this node has called, and whether one such attempt has ended. */
+  /** For each peer that this node has dialed, whether at least one connection attempt has ended. */
   readonly #hasEnded = new Map<string, boolean>();
 
   [Symbol.iterator](): Iterator<OwnCheckpoint> {
     return this.#all.values();
   }
 
-  /** Makes the checkpoint of a new connection. No messages pass yet. */
+  /** Creates the checkpoint of a new connection. Raft messages are initially blocked. */
   add(peer: string, connection: GatedConnection, handlers: Handlers): OwnCheckpoint {
     const checkpoint: OwnCheckpoint = {
       peer,
@@ -76,7 +76,11 @@ export class Checkpoints implements Iterable<OwnCheckpoint> {
     return this.#all.has(checkpoint);
   }
 
-  /** @param isCalledOnly leave out peers that have not answered at their addresses */
+  /**
+   * Returns the latest handshake of each peer.
+   *
+   * @param isDialedOnly whether to ignore inbound connections
+   */
   heard(isCalledOnly = false): Heard {
     const heard = new Map<string, Greeting | null>();
     for (const { peer, peerGreeting, connection } of this.#all) {
@@ -94,8 +98,8 @@ export class Checkpoints implements Iterable<OwnCheckpoint> {
   }
 
   /**
-   * Keeps one process for each name: the one that came first, unless the new one has a better right.
-   * Returns why this checkpoint is refused, or null.
+   * Keeps the connections of only one process per name: the earlier process, unless the new one ranks higher. Returns
+   * the reason for rejecting this checkpoint, or null.
    */
   settleRivals(checkpoint: OwnCheckpoint): string | null {
     const { peer, peerGreeting } = checkpoint;
@@ -108,8 +112,9 @@ export class Checkpoints implements Iterable<OwnCheckpoint> {
     );
     const remedy =
       clusters.size > 1
-        ? `correct the address that joins the clusters ${[...clusters].sort().join(' and ')}`
-        : 'stop the one that runs on a copy';
+        ? `correct the address that connects the clusters ${[...clusters].sort().join(' and ')}`
+        : 'stop the one that runs on a copy of the data directory';
+    // Released versions match the start of this message, so it must not change.
     const reason = `another process goes by the name ${peer}: ${remedy}`;
     if (rivals.some((rival) => rankOf(rival) >= rankOf(checkpoint))) return reason;
     for (const rival of rivals) {
@@ -119,7 +124,7 @@ export class Checkpoints implements Iterable<OwnCheckpoint> {
     return null;
   }
 
-  /** Since when messages to a peer pass, in milliseconds; null if they do not. */
+  /** When the outbound connection to a peer was opened for Raft messages, in milliseconds; null if it is not open. */
   openSinceMs(peer: string): number | null {
     const outgoing = [...this.#all].find((it) => it.peer === peer && it.connection.isOutgoing);
     return outgoing?.openSinceMs ?? null;

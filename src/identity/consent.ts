@@ -1,23 +1,23 @@
 /**
- * How a damaged node gets the consent to give up its files.
+ * The protocol by which a corrupt node gets approval to quarantine its files and fetch a new copy.
  *
- * Its files may be the last copy of a write, and the others may be damaged too without knowing it. So:
+ * Its files may hold the last copy of a write, and the other members may have undetected corruption. Therefore:
  *
- * 1. The damaged node *petitions*: its greeting says so. The id of its run makes the petition unique.
- * 2. Each intact member then reads all its files. If they are sound, its greeting names that run.
- * 3. The leader consents when it and a majority of the voters have done so. The petitioner never counts.
+ * 1. The corrupt node sends a repair request in its handshake. Its run ID makes the request unique.
+ * 2. Each intact member verifies all its files. If they pass, it lists that run ID in its own handshake.
+ * 3. The leader approves when it and a majority of the voters have done so. The requester is never counted.
  *
- * Such a majority shares a member with the majority that has committed any entry, so it has every entry.
+ * Such a majority overlaps every majority that has committed an entry, so it has all committed entries.
  */
 
 import type { Greeting, Heard } from './greeting.ts';
 import type { ClusterRecord } from './record.ts';
 
-/** What a damaged node needs in order to set its files aside. */
+/** The cluster's permission for a corrupt node to quarantine its files. */
 export interface Consent {
-  /** A description of the damage. */
+  /** A description of the corruption. */
   readonly damage: string;
-  /** The node's next directory starts with this record, so it can neither found a cluster nor join another one. */
+  /** The node's new directory starts with this record, so it can neither bootstrap a cluster nor join another. */
   readonly cluster: ClusterRecord;
 }
 
@@ -29,12 +29,12 @@ const hasData = ({ loss, cluster }: Greeting): boolean => loss === null && clust
 export const isIntact = (greeting: Greeting): boolean =>
   greeting.damage === null && !greeting.isUnreadable && greeting.loss === null;
 
-/** Whether a member is still reading its files for this petition. */
+/** Whether a member is still verifying its files for the repair request with this run ID. */
 export const isChecking = (greeting: Greeting | null, run: string): boolean =>
   greeting?.checked?.includes(run) === false && isIntact(greeting) && hasData(greeting);
 
 /**
- * Why a petition has no consent yet.
+ * Describes the state of each peer, to explain why a repair request has not been approved yet.
  *
  * @param peers the other members, as far as they are known
  */
@@ -47,7 +47,7 @@ export function obstacleOf(peers: readonly string[], heard: Heard, run: string):
     if (greeting.damage !== null) return `${peer} is damaged too`;
     if (greeting.isUnreadable) return `${peer} cannot read its files`;
     if (!hasData(greeting)) return `${peer} has no data`;
-    return isChecking(greeting, run) ? `${peer} checks its files` : `${peer} is intact`;
+    return isChecking(greeting, run) ? `${peer} is checking its files` : `${peer} is intact`;
   });
   return states.join(', ');
 }

@@ -1,10 +1,10 @@
 /**
- * How nodes agree on the identity of a new cluster.
+ * Cluster bootstrap: how the initial members agree on the ID of a new cluster.
  *
- * Each node proposes a random id, until it hears a proposal of a node with a smaller name. It then pledges
- * itself to that one, durably. A proposer with enough pledges founds the cluster, and binds the names of its
- * supporters to their directories. Only the proposer decides, so a pledge holds until the proposer has
- * withdrawn. A directory has one pledge at a time, so two majorities cannot both succeed.
+ * Each node proposes a random ID until it receives a proposal from a node whose name sorts lower. It then persists a
+ * pledge, which is a vote for that proposal. A proposer with enough pledges creates the cluster, and binds the names of
+ * its supporters to their directories. Only the proposer decides, so a pledge remains binding until the proposal is
+ * withdrawn. A directory has one pledge at a time, so two proposals cannot both reach a majority.
  */
 
 import { majority } from '../raft/index.ts';
@@ -17,16 +17,16 @@ export interface Pledge {
   readonly directory: string;
 }
 
-/** The nodes that may found a cluster. */
+/** The nodes that may bootstrap a cluster. */
 export interface Founders {
   readonly nodes: readonly string[];
-  /** A cluster that already runs needs all its members, because it refuses nodes of 0.2.0 from then on. */
+  /** Whether a running cluster is getting its ID. That needs all members, because 0.2.0 is rejected afterwards. */
   readonly isUpgrade: boolean;
 }
 
 type Others = readonly (readonly [node: string, greeting: Greeting])[];
 
-/** The founders that are heard and belong to no cluster, in the order of their names. */
+/** Returns the connected initial members that belong to no cluster, sorted by name. */
 export function othersAmong({ nodes }: Founders, heard: Heard): Others {
   return nodes.toSorted().flatMap((node) => {
     const greeting = heard.get(node);
@@ -37,7 +37,7 @@ export function othersAmong({ nodes }: Founders, heard: Heard): Others {
 const neededOf = ({ nodes, isUpgrade }: Founders): number =>
   isUpgrade ? nodes.length : majority(nodes.length);
 
-/** The pledge that a node has from now on. Null: it makes its own proposal. */
+/** Returns the node's next pledge, or null if the node should make its own proposal. */
 export function nextPledge(
   node: string,
   pledge: Pledge | null,
@@ -45,7 +45,7 @@ export function nextPledge(
   others: Others,
 ): Pledge | null {
   if (pledge !== null && !isWithdrawn(pledge, founders, others)) return pledge;
-  // A proposer that goes down blocks its supporters, so they wait until it can succeed.
+  // A proposer that crashes blocks its supporters, so pledge only when enough members are connected to succeed.
   if (others.length + 1 < neededOf(founders)) return null;
   for (const [name, { proposal, directory }] of others) {
     if (name < node && proposal !== null) return { proposal, directory };
@@ -53,14 +53,17 @@ export function nextPledge(
   return null;
 }
 
-/** A proposer that was wiped may have founded the cluster before. Then some founder belongs to it. */
+/**
+ * Whether the pledged proposal no longer exists. A wiped proposer may already have created the cluster, so its proposal
+ * counts as withdrawn only if all initial members are connected and none belongs to a cluster.
+ */
 function isWithdrawn(pledge: Pledge, founders: Founders, others: Others): boolean {
   const proposer = others.find(([, { directory }]) => directory === pledge.directory);
   if (proposer !== undefined) return proposer[1].proposal !== pledge.proposal;
   return others.length + 1 === founders.nodes.length;
 }
 
-/** The cluster of a proposer and its supporters; null while they are too few. */
+/** Creates the cluster record for a proposer and its supporters. Returns null if there are too few supporters. */
 export function clusterOf(
   proposer: { readonly node: string; readonly directory: string; readonly proposal: string },
   founders: Founders,

@@ -1,4 +1,4 @@
-/** What a node tells about itself when it connects, and again after each change. */
+/** The identity handshake, which a node sends when it connects and again whenever its contents change. */
 
 import { check, count, type Fields, flag, object } from '../raft/parsing/fields.ts';
 import type { TermRecord } from './history.ts';
@@ -11,69 +11,69 @@ export type RejoinRole = 'voter' | 'learner';
  * What a directory holds before it belongs to a cluster with an identity:
  *
  * - `empty`: nothing, so it may be new or wiped;
- * - `restored`: a backup, with which a new cluster is to begin;
+ * - `restored`: a backup, from which a new cluster will start;
  * - `unidentified`: the log of a cluster that runs without an identity, as under 0.2.0.
  */
 export type Contents = 'empty' | 'restored' | 'unidentified';
 
-/** A node's report about damage: see consent.ts. */
+/** A node's report about file corruption: see repair-approval.ts. */
 export interface Health {
-  /** The damage that the node has found in its files. */
+  /** Describes the corruption that the node has found in its files. */
   readonly damage: string | null;
   /** Whether the node's disk fails to read a file. False before 0.5.0. */
   readonly isUnreadable: boolean;
-  /** The voters, for a damaged node that cannot read them in its log. Empty if none is connected, and before 0.5.0. */
+  /** The voters, for a corrupt peer that cannot read its log. Empty if there is no such peer, and before 0.5.0. */
   readonly voters: readonly string[];
-  /** Whether the node asks for consent to set its files aside. */
+  /** Whether the node is requesting approval to quarantine its files. */
   readonly isPetitioning: boolean;
-  /** The runs of the petitioners for which the node has found all its files sound. Null before 0.4.0. */
+  /** The run IDs of the repair requests for which the node has verified all its files. Null before 0.4.0. */
   readonly checked: readonly string[] | null;
-  /** The runs of the petitioners to which the node consents, as the leader. */
+  /** The run IDs of the repair requests that the node approves as leader. */
   readonly consents: readonly string[];
 }
 
 export interface Greeting extends Health {
-  /** Random for each process. */
+  /** The run ID, which is chosen at random for each process. */
   readonly run: string;
-  /** Increases with each change other than of marks. Greetings use two connections, so they can be reordered. */
+  /** Increases with each change, except of high-water marks. Handshakes use two connections and can be reordered. */
   readonly version: number;
   /** The id of the node's directory. */
   readonly directory: string;
   readonly contents: Contents;
-  /** The cluster's bindings are on the node's disk. */
+  /** The node's cluster record. It contains only bindings that the node has persisted. */
   readonly cluster: ClusterRecord | null;
-  /** The id that this node proposes for a new cluster, and the one that it supports: see founding.ts. */
+  /** The id that this node proposes for a new cluster, and the one that it supports: see bootstrap.ts. */
   readonly proposal: string | null;
   readonly pledge: string | null;
-  /** Why the node must not count, if it has found that out. */
+  /** Describes the data loss that excludes the node from Raft, if it has detected any. */
   readonly loss: string | null;
-  /** A node that may rejoin stays connected after a loss, although no messages pass. */
+  /** A node that may rejoin stays connected after data loss, although its Raft messages are blocked. */
   readonly mayRejoin: boolean;
   /** Not null while the node asks to replace its previous incarnation. */
   readonly rejoinsAs: RejoinRole | null;
 }
 
-/** The newest greeting of each connected peer; null for one that has none, as before 0.3.0. */
+/** The latest handshake of each connected peer; null for a peer that sends none, as before 0.3.0. */
 export type Heard = ReadonlyMap<string, Greeting | null>;
 
 export const runsWithoutIdentity = (greeting: Greeting | null): boolean =>
   greeting === null || (greeting.cluster === null && greeting.contents === 'unidentified');
 
-/** A greeting must fit into a hello, and paths can be long. */
+/** Truncates a description that may contain long paths, so that the handshake fits into a hello frame. */
 export const shortened = (damage: string): string =>
   damage.length > 600 ? `…${damage.slice(-600)}` : damage;
 
-/** @throws Error saying what is wrong */
+/** @throws Error if the handshake is malformed */
 export function parseGreeting(json: string): Greeting {
-  const fields = object(JSON.parse(json), 'greeting');
+  const fields = object(JSON.parse(json), 'handshake');
   const { contents, rejoinsAs } = fields;
   check(
     contents === 'empty' || contents === 'restored' || contents === 'unidentified',
-    'a greeting without the contents of a directory',
+    'handshake has an invalid contents field',
   );
   check(
     rejoinsAs === null || rejoinsAs === 'voter' || rejoinsAs === 'learner',
-    'a greeting with an unknown role',
+    'handshake has an invalid rejoinsAs field',
   );
   return {
     run: text(fields, 'run'),
@@ -149,7 +149,7 @@ function parseTerm(fields: Fields): TermRecord {
 
 function text(fields: Fields, name: string): string {
   const value = fields[name];
-  check(typeof value === 'string', `${name} is no text`);
+  check(typeof value === 'string', `${name} must be a string`);
   return value;
 }
 
@@ -159,12 +159,12 @@ const textOrNull = (fields: Fields, name: string): string | null =>
 function texts(fields: Fields, name: string): readonly string[] {
   const value = fields[name];
   const isText = (item: unknown): boolean => typeof item === 'string';
-  check(Array.isArray(value) && value.every(isText), `${name} is no list of texts`);
+  check(Array.isArray(value) && value.every(isText), `${name} must be an array of strings`);
   return value;
 }
 
 function list(fields: Fields, name: string): readonly Fields[] {
   const value = fields[name];
-  check(Array.isArray(value), `${name} is no list`);
+  check(Array.isArray(value), `${name} must be an array`);
   return value.map((item) => object(item, name));
 }

@@ -1,18 +1,18 @@
 /**
- * Keeps nodes of other clusters, and members that have lost data, out of Raft.
+ * The identity guard excludes nodes of other clusters, and members that have lost data, from Raft.
  *
- * Raft is safe if each node keeps its promises, and a name always means the same node. But people reuse names and
- * addresses, and disks are wiped, rolled back and copied. So a guard stands between a replica and its network, and
- * identifies members by their data:
+ * Raft is safe only if each node keeps its persistent state, and a name always refers to the same node. But operators
+ * reuse names and addresses, and disks get wiped, rolled back and copied. The guard therefore sits between a replica
+ * and its network, and identifies members by their data directories:
  *
- * - A cluster has a random id (founding.ts), and so has each directory.
- * - The members record which directory holds each name, and how far it has come (record.ts).
- * - Nodes exchange their records when they connect (greeting.ts). Messages pass only between directories that the same
- *   cluster has admitted (admission.ts), and that lack nothing (verdicts.ts).
+ * - Each cluster (bootstrap.ts) and each directory has a random ID.
+ * - Members record which directory is bound to each name, and the high-water mark of its log (record.ts).
+ * - Nodes exchange these records when they connect (handshake.ts). Raft messages are delivered only between directories
+ *   that the same cluster has admitted (admission.ts) and that have lost no data (rejections.ts).
  *
- * A node with damaged files asks the others before it gives them up (consent.ts).
+ * A node with corrupt files needs the cluster's approval before it quarantines them (repair-approval.ts).
  *
- * Kafka's KIP-853 also identifies a voter by its directory. docs/internals/identity.md says what stays undetected.
+ * Kafka's KIP-853 also identifies a voter by its directory. docs/internals/identity.md lists the undetectable cases.
  */
 
 import type { Disk } from '../persistence/disk.ts';
@@ -33,7 +33,7 @@ import { type GuardState, readState, StateSaver } from './state-file.ts';
 
 export interface GuardOptions {
   readonly node: string;
-  /** The first members of the cluster. */
+  /** The initial members of the cluster. */
   readonly first: readonly string[];
   /** The node's directory. */
   readonly disk: Disk;
@@ -42,28 +42,28 @@ export interface GuardOptions {
   readonly createId: () => string;
   /** Whether a log that begins with a backup belongs to a new cluster, even if the old one still runs. */
   readonly isRestoreNew: boolean;
-  /** Null: a node that has lost its data waits for a person. */
+  /** The role in which the node rejoins after data loss. If null, it waits for an operator. */
   readonly rejoinsAs: RejoinRole | null;
-  /** Whether the system has chosen this node's port. Then no member that it has forgotten can call it. */
+  /** Whether the OS chose this node's port, in which case members of a previous cluster cannot dial it. */
   readonly hasRandomPort?: boolean;
-  /** The standing has changed, or the names of the members. */
+  /** Called when the admission status or the set of member names changes. */
   readonly onChange: (standing: Standing) => void;
-  /** The file cannot be saved; null when that is over. It is tried again. */
+  /** Called when saving cluster.json starts to fail, and with null when a retry succeeds. */
   readonly onSaveFailed: (error: Error | null) => void;
   /**
-   * Reads all files of the node, because a damaged member asks whether they are sound. On damage, it must call
-   * `noteFiles` before it resolves. Default: the node has no files that could be damaged.
+   * Verifies all files of this node in response to a peer's repair request. If it finds corruption, it must call
+   * `noteFiles` before it resolves. The default verifies nothing.
    */
   readonly checkFiles?: () => Promise<void>;
 }
 
-/** How often marks are told and saved while they change, in milliseconds. */
+/** How often changed high-water marks are sent and persisted, in milliseconds. */
 const tickMs = 250;
 
-/** A single-node cluster first waits this long. It may have lost its record of other members, who would connect. */
+/** The startup delay of a sole voter. If it was wiped, this gives its former peers time to connect. */
 const listeningTicks = 2;
 
-/** How soon a leader looks again while a removed member is being told of its removal, in milliseconds. */
+/** The leader's poll interval while it notifies a member of its removal, in milliseconds. */
 const departureMs = 20;
 
 /** The parts of a loaded guard. */
@@ -83,7 +83,7 @@ export class Guard implements Gate {
   #isChanging = false;
   #hasSaveFailed = false;
   #ticks = 0;
-  /** The newest version of this node's greeting, and its urgent part. */
+  /** The version of this node's latest handshake, and the result of `urgentPart` for it. */
   #newest = { version: 0, urgent: '' };
   #reported = '';
   #stopTicks: Cancel = () => {};
@@ -112,7 +112,7 @@ export class Guard implements Gate {
   /**
    * Reads the directory. Call it when the store is loaded, and before the network is opened.
    *
-   * @throws StoreRefusal when the guard's file is damaged
+   * @throws StoreRefusal when cluster.json is corrupt
    */
   async load(log: StoredLog<unknown>): Promise<void> {
     const { disk, onSaveFailed } = this.#options;
@@ -126,7 +126,7 @@ export class Guard implements Gate {
     this.#loaded = { saver, knowledge: new Knowledge({ ...this.#options, directory, state, log }) };
   }
 
-  /** Gives a leader the means to replace members. */
+  /** Attaches the replica, which the guard uses to change the membership when a peer rejoins. */
   attach(replica: Pick<Replica<never, never, never>, 'changeMembership'>): void {
     this.#replica = replica;
   }
@@ -140,7 +140,7 @@ export class Guard implements Gate {
     this.#lookAfter(0);
   }
 
-  /** Saves what is not saved yet. Call it before the store is closed. */
+  /** Persists any pending state. Call this before the store is closed. */
   async close(): Promise<void> {
     if (!this.#isRunning) return;
     this.#isRunning = false;
@@ -151,7 +151,7 @@ export class Guard implements Gate {
     await saver.saveLast(knowledge.state);
   }
 
-  /** Reads the guard's file, and writes it again if it is damaged. End the loop before `close`. */
+  /** Verifies cluster.json, and rewrites it if it is corrupt. Finish iterating before calling `close`. */
   async *scrub(): AsyncIterable<ScrubStep> {
     yield await this.#parts.saver.scrub();
   }
@@ -166,7 +166,7 @@ export class Guard implements Gate {
     return this.#isRunning;
   }
 
-  /** Whether this node decides without any other. Closed connections do not stop such a node. */
+  /** Whether this node is the leader and a quorum by itself, so that blocking its connections would not stop it. */
   get leadsAlone(): boolean {
     return this.#core?.role.kind === 'leader' && isAlone(this.#core);
   }
@@ -180,12 +180,12 @@ export class Guard implements Gate {
     return this.#loaded?.knowledge.state.cluster ?? null;
   }
 
-  /** Whether this node has a new directory, and is not back in its role yet. */
+  /** Whether this node is rejoining with a new directory, and has not regained its role yet. */
   get isRejoining(): boolean {
     return this.#loaded?.knowledge.state.isRejoining ?? false;
   }
 
-  /** Tells the others the state of this node's files. A petition ends with the damage. */
+  /** Reports the health of this node's files to its peers. Clearing the corruption cancels any repair request. */
   noteFiles(damage: string | null, isUnreadable: boolean): void {
     if (damage === this.#health.damage && isUnreadable === this.#health.isUnreadable) return;
     this.#health.damage = damage;
@@ -194,26 +194,26 @@ export class Guard implements Gate {
     this.#look();
   }
 
-  /** The damage of this node or of another member, or null. */
+  /** Describes the corruption that this node or another member has reported, or returns null. */
   damageOf(node: string): string | null {
     const { damage, damageOfPeers } = this.#health;
     return node === this.#options.node ? damage : (damageOfPeers.get(node) ?? null);
   }
 
-  /** Asks the others whether this damaged node may set its files aside. The node keeps voting meanwhile. */
+  /** Requests approval to quarantine this node's corrupt files. The node keeps voting in the meantime. */
   petition(onConsent: (consent: Consent) => void): void {
     this.#health.onConsent = onConsent;
     this.#lookAfter(0);
   }
 
-  /** Why the petition has no consent yet. */
+  /** Explains why the repair request has not been approved yet. */
   get obstacle(): string {
     const members = this.#core === null ? [] : membersOf(membershipOf(this.#core));
     const peers = members.filter((node) => node !== this.#options.node);
     return obstacleOf(peers, this.#checkpoints.heard(), this.#parts.knowledge.run);
   }
 
-  /** The other voters that take part, and report no trouble with their files. */
+  /** The other voters that are connected and report healthy files. */
   get #intactVoters(): NodeId[] {
     const heard = this.#checkpoints.heard();
     const voters = this.#core === null ? [] : membershipOf(this.#core).voters;
@@ -223,14 +223,14 @@ export class Guard implements Gate {
     });
   }
 
-  /** Whether another member has damaged or unreadable files, and no other voter is intact. */
+  /** Whether another member has corrupt or unreadable files, and no other voter is intact. */
   get isTroubleShared(): boolean {
     const greetings = [...this.#checkpoints.heard().values()];
     const hasOthers = greetings.some((greeting) => greeting?.damage || greeting?.isUnreadable);
     return hasOthers && this.#intactVoters.length === 0;
   }
 
-  /** For a leader: the intact voters that have all committed entries on their disks, the best first. */
+  /** Leadership transfer targets: intact voters that have persisted all committed entries, most up to date first. */
   get successors(): NodeId[] {
     if (this.#core?.role.kind !== 'leader') return [];
     const { role, commitIndex } = this.#core;
@@ -247,18 +247,18 @@ export class Guard implements Gate {
     return Boolean(greeting?.loss) && greeting?.damage === null;
   }
 
-  /** For how long messages to a peer have passed without a break, in milliseconds; null if they do not. */
+  /** How long the connection to a peer has been open for Raft messages, in milliseconds; null if it is not open. */
   connectedMs(peer: string): number | null {
     const sinceMs = this.#checkpoints.openSinceMs(peer);
     return sinceMs === null ? null : this.#options.clock.now() - sinceMs;
   }
 
-  /** For the replica: whether time stands still for a node that does not lead, so that it cannot campaign. */
+  /** Whether the replica must suspend the ticks of this non-leader, so that it cannot campaign. */
   readonly isHeld = (core: RaftView): boolean => {
     if (!this.#isRunning || core.role.kind === 'leader') return false;
     const { knowledge, saver } = this.#parts;
     if (knowledge.isCatchingUp(core)) return true;
-    // Any other node is stopped by its closed connections.
+    // A node that needs other votes cannot be elected anyway while its connections are blocked.
     if (!isAlone(core)) return false;
     return !this.#hasListened(true) || !knowledge.counts(core, saver.saved);
   };
@@ -267,7 +267,7 @@ export class Guard implements Gate {
     return this.#options.hasRandomPort === true || (isTick && this.#ticks >= listeningTicks);
   }
 
-  /** Whether the replica may get a message that has passed a checkpoint. */
+  /** Whether a message from an accepted connection may be delivered to the replica. */
   admits(message: PeerMessage<unknown, unknown>): boolean {
     return this.#core === null || this.#parts.knowledge.admits(message, this.#core);
   }
@@ -298,7 +298,7 @@ export class Guard implements Gate {
       if (!hasOnlyMarks || this.standing.kind === 'lost') this.#look();
       return;
     }
-    // The peer needs them to find out what is wrong with it.
+    // Send this node's handshake first, so that the peer can work out why it is rejected.
     if (greeting !== null) checkpoint.connection.tell(checkpoint.greeting());
     this.#checkpoints.delete(checkpoint);
     this.#look();
@@ -310,7 +310,7 @@ export class Guard implements Gate {
     if (this.#isRunning) this.#cancelLook = this.#options.clock.after(ms, () => this.#look());
   }
 
-  /** Draws all conclusions. Marks are saved and told only at a tick, everything else at once. */
+  /** Updates the state from the latest handshakes. High-water marks are saved and sent only on a tick. */
   #look(isTick = false): void {
     if (!this.#isRunning) return;
     const { knowledge, saver } = this.#parts;
@@ -336,7 +336,7 @@ export class Guard implements Gate {
     for (const checkpoint of this.#checkpoints) {
       const { peer, connection, peerGreeting, told, isOpen: wasOpen } = checkpoint;
       if (peerGreeting === undefined) continue;
-      // One of the two connections with a peer is enough for marks.
+      // High-water marks need to be sent on only one of the two connections to a peer.
       const hasMarks = isTick && connection.isOutgoing && told?.text !== news.text;
       if (peerGreeting !== null && (hasMarks || told?.version !== news.version)) {
         checkpoint.told = news;
@@ -385,7 +385,10 @@ export class Guard implements Gate {
 const isAlone = (core: RaftView): boolean =>
   hasQuorum(membershipOf(core), (voter) => voter === core.id);
 
-/** Everything except marks and commit indices, which change with each write. */
+/**
+ * Serializes the fields whose changes must be saved and sent immediately: all except high-water marks and commit
+ * indices, which change with each write.
+ */
 function urgentPart({ cluster, ...rest }: Pick<GuardState, 'cluster'>): string {
   const bindings = cluster?.bindings.map(({ mark: _, ...binding }) => binding);
   const leaders = cluster?.terms.flatMap(({ leader }) => leader ?? []);

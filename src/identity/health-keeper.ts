@@ -1,4 +1,4 @@
-/** Tracks the damage of a running node and of its peers, and handles petitions: see consent.ts. */
+/** Tracks file corruption on a running node and its peers, and handles repair requests: see repair-approval.ts. */
 
 import { hasQuorum, type RaftView } from '../raft/index.ts';
 import { type Consent, hasConsented } from './consent.ts';
@@ -8,27 +8,27 @@ import { hasMember, membershipOf } from './positions.ts';
 import { bindingOf } from './record.ts';
 
 export interface HealthKeeperOptions {
-  /** Reads all files again, and reports any damage before it resolves. */
+  /** Verifies all files, and reports any corruption before it resolves. */
   readonly checkFiles: () => Promise<void>;
   readonly onChecked: () => void;
 }
 
 export class HealthKeeper {
   readonly #options: HealthKeeperOptions;
-  /** For the run of each petitioner: whether the check for it has ended. */
+  /** The state of the file check for each repair request, by the requester's run ID. */
   readonly #checks = new Map<string, { isOver: boolean }>();
-  /** The damage that each member last reported. The member may have stopped since. */
+  /** The corruption that each member last reported. The member may have stopped since. */
   readonly damageOfPeers: Map<string, string> = new Map();
   damage: string | null = null;
   isUnreadable = false;
-  /** Not null while this node petitions. */
+  /** Set while this node has a repair request pending. */
   onConsent: ((consent: Consent) => void) | null = null;
 
   constructor(options: HealthKeeperOptions) {
     this.#options = options;
   }
 
-  /** Learns from the greetings, and acts on petitions and on a consent. */
+  /** Processes the peers' handshakes: their corruption reports, repair requests and approvals. */
   follow(heard: Heard, knowledge: Knowledge, core: RaftView | null): void {
     const { cluster } = knowledge.state;
     for (const [peer, greeting] of heard) {
@@ -47,7 +47,7 @@ export class HealthKeeper {
     onConsent?.({ damage, cluster });
   }
 
-  /** Begins a check for each new petition, and forgets those that have ended. */
+  /** Starts a file check for each new repair request, and drops the checks of requests that have ended. */
   #checkFor(runs: readonly string[]): void {
     for (const run of this.#checks.keys()) if (!runs.includes(run)) this.#checks.delete(run);
     for (const run of runs) if (!this.#checks.has(run)) this.#beginCheck(run);
@@ -61,15 +61,15 @@ export class HealthKeeper {
         check.isOver = true;
         this.#options.onChecked();
       },
-      // A read failed. The next call of `follow` restarts the check.
+      // A read failed. The next call of `update` restarts the check.
       () => this.#checks.delete(run),
     );
   }
 
-  /** The health report for this node's greeting. */
+  /** The health report for this node's handshake. */
   health(heard: Heard, knowledge: Knowledge, core: RaftView | null): Health {
     const checked = [...this.#checks].flatMap(([run, { isOver }]) => (isOver ? [run] : []));
-    // A petitioner is damaged, so it has checked nothing.
+    // The requester is never counted, because a corrupt node reports no completed checks.
     const hasChecked = (voter: string, run: string): boolean => {
       const greeting = heard.get(voter);
       return greeting?.checked?.includes(run) === true && knowledge.trusts(voter, greeting);
@@ -88,7 +88,7 @@ export class HealthKeeper {
   }
 }
 
-/** The runs of the members that petition. A node that was removed on purpose must not come back in this way. */
+/** The run IDs of members that request repair. Non-members are ignored, so a removed node cannot return this way. */
 const petitionsIn = (heard: Heard, core: RaftView): string[] =>
   [...heard].flatMap(([node, greeting]) =>
     greeting?.isPetitioning && hasMember(node)(membershipOf(core)) ? [greeting.run] : [],

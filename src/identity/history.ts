@@ -1,14 +1,14 @@
 /**
  * A summary of the latest terms, which shows whether two members have the same history.
  *
- * A member that has forgotten can only be refused by members that know what it has promised. If all of
- * these are down, it helps to elect a leader that lacks committed entries. The history has then forked, and
- * Raft itself would not notice: it takes entries of the same index and term for equal. (Paper 5.3)
+ * A member that has lost data can be rejected only by members that know its high-water mark. If all of them are down,
+ * it can help to elect a leader that lacks committed entries. The history has then forked, and Raft itself would not
+ * notice, because it assumes that entries with the same index and term are identical. (Paper 5.3)
  */
 
 export interface TermRecord {
   readonly term: number;
-  /** The run of the process that has led the term, and the index of its first entry; null if unknown. */
+  /** The run ID of the term's leader, and the index of its first entry; null if unknown. */
   readonly leader: { readonly run: string; readonly firstIndex: number } | null;
   /** The log was committed up to here, in this term or earlier. */
   readonly commitIndex: number;
@@ -60,8 +60,8 @@ export function withCommit(terms: Terms, term: number, commitIndex: number): Ter
 }
 
 /**
- * Adds a term that this process leads. Its log is its history, even if that lacks committed entries, as
- * after a repair of the only member's log.
+ * Records a term in which this process is leader. Its log is authoritative even if it lacks committed entries, as after
+ * a repair of a single-member cluster's log, so earlier commit indices are capped.
  */
 export function withLeadership(terms: Terms, term: number, run: string, firstIndex: number): Terms {
   if (terms.some(({ leader }) => leader?.run === run && leader.firstIndex === firstIndex)) {

@@ -1,4 +1,4 @@
-/** What a guard knows and concludes. It has no clock, disk or connections. */
+/** The state and decision logic of the identity guard, without timers or I/O. */
 
 import type { StoredLog } from '../persistence/log-store.ts';
 import type { NodeId, RaftView } from '../raft/index.ts';
@@ -36,15 +36,15 @@ import {
 import type { GuardState } from './state-file.ts';
 import { lossOf, type Self, strangeness } from './verdicts.ts';
 
-/** Whether a node takes part in its cluster. */
+/** A node's admission status: whether it may participate in its cluster. */
 export type Standing =
   /** The node's votes and acknowledgements count. */
   | { readonly kind: 'admitted' }
   /** Nodes take part without identity checks, because some member runs 0.2.0. */
   | { readonly kind: 'unidentified' }
-  /** The node waits for a majority of the first members. */
+  /** The node is waiting for a majority of the initial members, in order to bootstrap the cluster. */
   | { readonly kind: 'founding' }
-  /** The node waits until it is a member, and a majority of the others has saved its claim. */
+  /** The node is waiting to be added as a member, and for a majority of the others to persist its directory ID. */
   | { readonly kind: 'waiting' }
   /** The node has lost its data, or a part of it. */
   | { readonly kind: 'lost'; readonly reason: string };
@@ -54,7 +54,7 @@ export interface KnowledgeOptions {
   readonly first: readonly string[];
   readonly directory: string;
   readonly state: GuardState;
-  /** The log at the start. */
+  /** The log as loaded at startup. */
   readonly log: StoredLog<unknown>;
   readonly createId: () => string;
   readonly isRestoreNew: boolean;
@@ -72,17 +72,17 @@ const ofElections: ReadonlySet<PeerMessageKind> = new Set([
 export class Knowledge {
   readonly #node: string;
   readonly #directory: string;
-  /** Random for each process. */
+  /** The run ID, which is chosen at random for each process. */
   readonly run: string;
   readonly #rejoinsAs: RejoinRole | null;
-  /** What the node has until its core runs. */
+  /** The term and last index on disk, used until the Raft core has started. */
   readonly #stored: Position;
   readonly #candidacy: Candidacy;
-  /** Where the log stood when this directory took over a used name; null if the name was unused. */
+  /** The commit position when this directory took over a previously used name; null if the name was new. */
   #takeover: Position | null = null;
-  /** May be newer than the file. */
+  /** The in-memory state, which may be newer than cluster.json. */
   state: GuardState;
-  /** A name will be released as soon as its node knows that it is removed. */
+  /** Whether the leader is waiting to release a name until its node has been notified of its removal. */
   awaitsDeparture = false;
 
   constructor(options: KnowledgeOptions) {
@@ -128,14 +128,14 @@ export class Knowledge {
     return { kind: hasFoundCluster ? 'waiting' : 'founding' };
   }
 
-  /** Whether this node may take part. An empty directory first saves its cluster. */
+  /** Whether this node may participate in Raft. A node that started empty must first persist its cluster record. */
   counts(core: RaftView | null, saved: GuardState): boolean {
     const { kind } = this.standing(core);
     const hasRun = this.#candidacy.contents === 'unidentified';
     return kind === 'unidentified' || (kind === 'admitted' && (hasRun || saved.cluster !== null));
   }
 
-  /** Whether a peer may take part. */
+  /** Whether a peer may participate in Raft. */
   trusts(peer: string, greeting: Greeting | null): boolean {
     const { cluster } = this.state;
     const binding = bindingOf(cluster, peer);
@@ -150,8 +150,8 @@ export class Knowledge {
   }
 
   /**
-   * Whether this node has a used name, and still lacks the entries that have removed its former holder.
-   * Until then, the memberships in its log are about that one.
+   * Whether this node reuses a name, and still lacks the entries that removed the previous member with that name. Until
+   * it has them, the configurations in its log refer to that previous member.
    */
   isCatchingUp(core: RaftView): boolean {
     return this.#takeover !== null && isBefore(lastPosition(core), this.#takeover);
@@ -168,7 +168,7 @@ export class Knowledge {
     return strangeness(this.#self, peer, greeting);
   }
 
-  /** Learns from a peer that is no stranger. Returns why it is refused, or null. */
+  /** Merges the handshake of a peer that has passed `clusterMismatch`. Returns a reason to reject it, or null. */
   hear(peer: string, greeting: Greeting | null, core: RaftView | null): string | null {
     const { cluster } = this.state;
     if (cluster === null) this.#candidacy.hear(peer, greeting);
@@ -183,14 +183,17 @@ export class Knowledge {
     this.#forgetOwnMark(core);
   }
 
-  /** The own mark is kept only as proof of a loss. So the only member of a cluster can start after a repair. */
+  /**
+   * Clears this node's own high-water mark unless it proves data loss, so that the sole member of a cluster can start
+   * after its log was repaired.
+   */
   #forgetOwnMark(core: RaftView | null): void {
     const { cluster } = this.state;
     if (cluster === null || isBefore(this.#holdings(core), this.#own?.mark ?? origin)) return;
     this.#setCluster(withMark(cluster, this.#node, origin));
   }
 
-  /** Takes the steps that are due: founds, claims, admits, releases, and asks to rejoin. */
+  /** Performs any pending step: bootstrap, claiming, admitting or releasing a name, or requesting to rejoin. */
   advance(situation: Situation, saved: GuardState): void {
     const { heard, core } = situation;
     if (this.state.cluster === null) {
@@ -235,7 +238,10 @@ export class Knowledge {
     return cluster === null ? null : rejoiningStep(cluster, core, peer, greeting);
   }
 
-  /** Others rely on a pledge and on bindings, so only saved ones are told. Marks and terms are the newest. */
+  /**
+   * Builds this node's handshake. Peers rely on the pledge and the bindings, so only persisted ones are included.
+   * High-water marks and terms come from memory.
+   */
   greeting(core: RaftView | null, saved: GuardState): Omit<Greeting, 'version' | keyof Health> {
     const standing = this.standing(core);
     const promise = core !== null && standing.kind === 'admitted' ? promiseOf(core) : origin;
@@ -263,7 +269,7 @@ export class Knowledge {
   }
 }
 
-/** A log that begins with a backup has one entry, and no election has followed it. */
+/** Classifies a stored log. A freshly restored backup has exactly one entry, and no later term or vote. */
 function contentsOf(
   { hardState, snapshot }: StoredLog<unknown>,
   lastIndex: number,

@@ -1,6 +1,6 @@
 /**
- * The petition of a node that is too damaged to run: see consent.ts. It opens only the network, lets no message pass,
- * and writes nothing. A damaged node that still runs petitions through its guard.
+ * The repair request of a node that is too corrupt to start: see repair-approval.ts. It opens only the network, blocks
+ * all Raft messages, and writes nothing. A corrupt node that is still running uses its guard instead.
  */
 
 import type { Disk } from '../persistence/disk.ts';
@@ -18,7 +18,7 @@ import { bindingOf, type ClusterRecord, mergeRecords } from './record.ts';
 import { examineState } from './state-file.ts';
 import { strangeness } from './verdicts.ts';
 
-/** The identity that can still be read from a damaged directory. A lost field is null. */
+/** The identity that can still be read from a corrupt directory. Unrecoverable fields are null. */
 export interface Remains {
   readonly identity: Identity | null;
   readonly cluster: ClusterRecord | null;
@@ -38,28 +38,28 @@ export interface PetitionOptions {
   /** The cluster's name on the network. */
   readonly name: string;
   readonly remains: Remains;
-  /** A description of the damage. */
+  /** A description of the corruption. */
   readonly damage: string;
-  /** False: the node only tells the others of its damage, so that they can report it. */
+  /** If false, the node does not request repair, and only notifies its peers so that they report the corruption. */
   readonly isPetitioning: boolean;
   readonly network: Network;
   readonly clock: Clock;
   /** A random id of this run. */
   readonly run: string;
-  /** Called regularly with the reason why there is no consent yet. */
+  /** Called periodically with the reason why the request has not been approved yet. */
   readonly onWaiting: (obstacle: string) => void;
 }
 
-/** The interval of a petition's timer. */
+/** The poll interval of a repair request. */
 const tickMs = 250;
 
 /**
- * A petition ends after this time in which no member has checked its files, in milliseconds. The node should then try
- * to start again, because a disk may have failed only for a while, and at all members.
+ * A request times out when no member has been verifying its files for this many milliseconds. The node should then try
+ * to start again, because the disk failure may have been transient and may have affected all members.
  */
 const patienceMs = 30_000;
 
-/** A node that only reports its damage waits this long for the others. */
+/** How long a node that only reports its corruption waits for its peers to connect. */
 const tellingMs = 1000;
 
 export class Petition implements Gate {
@@ -85,7 +85,7 @@ export class Petition implements Gate {
       version: 1,
       directory: identity?.store ?? bindingOf(cluster, node)?.directory ?? run,
       contents: 'empty',
-      // The marks in this record let the others detect that they have lost data too.
+      // The high-water marks in this record let the others detect that they have lost data too.
       cluster,
       proposal: null,
       pledge: null,
@@ -102,7 +102,7 @@ export class Petition implements Gate {
   }
 
   /**
-   * Resolves when the network is closed again: to the consent, or to null if none has come.
+   * Runs the request, and closes the network. Resolves to the approval, or to null if none was received.
    *
    * @throws Error when the node's address is in use
    */
@@ -128,7 +128,7 @@ export class Petition implements Gate {
     return consent;
   }
 
-  /** Ends the petition without consent. */
+  /** Cancels the request. */
   stop(): void {
     this.#end(null);
   }
@@ -158,7 +158,7 @@ export class Petition implements Gate {
       this.#end({ damage, cluster });
   }
 
-  /** A peer's record, if the remains prove that it is of this node's cluster. Names and addresses prove nothing. */
+  /** Returns a peer's record if the surviving IDs prove that it describes this node's cluster; otherwise null. */
   #ownCluster(told: ClusterRecord | null): ClusterRecord | null {
     const { cluster, directory } = this.#greeting;
     if (told === null) return null;
@@ -176,11 +176,11 @@ export class Petition implements Gate {
     }
     const strangers = [...heard].filter(([, it]) => it?.cluster && !this.#ownCluster(it.cluster));
     const busy = [...heard.values()].filter((greeting) => isChecking(greeting, run));
-    // A peer checks nothing for a name that is vacant.
+    // Peers do not verify their files for a requester whose name is vacant.
     const isChecked = busy.some((it) => bindingOf(it?.cluster ?? null, node)?.directory !== null);
     if (strangers.length > 0)
-      onWaiting('its files do not show that it belongs to the cluster that answers');
-    else if (busy.length > 0 && !isChecked) onWaiting('the others do not count it as a member');
+      onWaiting('its files do not prove that it belongs to the same cluster as its peers');
+    else if (busy.length > 0 && !isChecked) onWaiting('its peers do not list it as a member');
     else onWaiting(obstacleOf(this.#peers, heard, run));
     if (isChecked) this.#idleMs = 0;
     if (this.#idleMs >= patienceMs) this.stop();

@@ -1,4 +1,4 @@
-/** What a guard reads from the core: its members, and how far the logs have come. */
+/** Reads the membership and the log positions that the identity guard needs from the Raft core. */
 
 import { asNodeId, type Membership, membersOf, type RaftView } from '../raft/index.ts';
 import { type Log, lastIndex, lastTerm, termAt } from '../raft/log.ts';
@@ -31,12 +31,15 @@ export function commitPosition(core: RaftView): Position {
   return { term: termAt(logOf(core), core.commitIndex) ?? 0, index: core.commitIndex };
 }
 
-/** What a node has. If this is before its mark, it has forgotten something. */
+/** The node's current term and last index. If this is before its high-water mark, it has lost data. */
 export function holdings(core: RaftView): Position {
   return { term: core.currentTerm, index: lastIndex(logOf(core)) };
 }
 
-/** The position that a node promises to keep: its durable term, and the entries that stay during that term. */
+/**
+ * The position that a node must never lose: its durable term, and the last durable entry that cannot be truncated in
+ * that term.
+ */
 export function promiseOf({ durability, role, currentTerm, verifiedIndex }: RaftView): Position {
   const { durableHardState, durableIndex } = durability;
   const term = durableHardState.currentTerm;
@@ -47,7 +50,7 @@ export function promiseOf({ durability, role, currentTerm, verifiedIndex }: Raft
   };
 }
 
-/** Adds what is committed, and on a leader its term and what its followers have acknowledged. */
+/** Adds the commit index to the record. A leader also adds its term and its followers' match indices. */
 export function withProgress(record: ClusterRecord, core: RaftView, run: string): ClusterRecord {
   const { role, currentTerm: term, commitIndex } = core;
   if (role.kind !== 'leader')

@@ -1,8 +1,8 @@
 /**
- * What the members of a cluster know about it: its identity, and which directory holds each name.
+ * The cluster record: the cluster's ID, and the data directory that is bound to each member name.
  *
- * Members tell each other their records and merge them. A merge only adds knowledge, so records may
- * arrive in any order. The record is not in the log, because a node needs it to decide whose log to trust.
+ * Members exchange and merge their records. Merging is monotonic, so records may arrive in any order. The record is not
+ * stored in the log, because a node needs it to decide whose log to trust.
  */
 
 import { mergeTerms, type TermRecord } from './history.ts';
@@ -26,7 +26,7 @@ export const latest = (a: Position, b: Position): Position => (isBefore(a, b) ? 
  * ```
  *   vacant  ->  claimed  ->  admitted  ->  vacant, in the next generation
  *               by a directory   a majority has      the member's removal
- *               that has called  saved the claim     is committed
+ *               that connected   saved the claim     is committed
  * ```
  */
 export interface Binding {
@@ -39,21 +39,21 @@ export interface Binding {
   readonly isAdmitted: boolean;
   /** The last committed entry when the name was claimed or released. */
   readonly since: Position;
-  /** The high-water mark: the directory has had this term, and in it a durable log up to this index. */
+  /** The high-water mark: the directory has reached this term, with a durable log up to this index in that term. */
   readonly mark: Position;
 }
 
 export interface ClusterRecord {
-  /** Drawn at random when the cluster was founded. */
+  /** Chosen at random when the cluster is bootstrapped. */
   readonly id: string;
-  /** Whether the cluster has run before it got its id. */
+  /** Whether the cluster was already running before it got its ID, as after an upgrade from 0.2.0. */
   readonly isUpgraded: boolean;
   /** Sorted by name. */
   readonly bindings: readonly Binding[];
   readonly terms: readonly TermRecord[];
 }
 
-/** The most vacant names to remember. */
+/** The maximum number of vacant names to remember. */
 const maxVacancies = 32;
 
 export const bindingOf = (record: ClusterRecord | null, node: string): Binding | undefined =>
@@ -71,7 +71,7 @@ export const isSameClaim = (a: Binding, b: Binding | undefined): b is Binding =>
 const progressOf = ({ generation, directory, isAdmitted }: Binding): number =>
   3 * generation + (isAdmitted ? 2 : directory === null ? 0 : 1);
 
-/** Of two claims, a member keeps the first. So at most one of them gets a majority. */
+/** Merges two bindings of a name. A member keeps the first of two competing claims, so only one gets a majority. */
 export function mergeBinding(own: Binding, other: Binding): Binding {
   const further = progressOf(other) > progressOf(own) ? other : own;
   if (!isSameClaim(own, other)) return further;
@@ -97,7 +97,7 @@ export function mergeRecords(own: ClusterRecord, other: ClusterRecord): ClusterR
   return { ...withBindings(own, other.bindings), terms: mergeTerms(own.terms, other.terms) };
 }
 
-/** Sets a mark, also to an earlier position. */
+/** Overwrites a node's high-water mark, even with an earlier position. */
 export function withMark(record: ClusterRecord, node: string, mark: Position): ClusterRecord {
   const bindings = record.bindings.map((it) => (it.node === node ? { ...it, mark } : it));
   return { ...record, bindings };

@@ -1,4 +1,4 @@
-/** The file in which a node keeps what it knows about its cluster. docs/internals/log-on-disk.md describes it. */
+/** Reads and writes cluster.json, the identity guard's state. docs/internals/log-on-disk.md describes the format. */
 
 import { crc32c } from '../persistence/crc32c.ts';
 import type { Disk } from '../persistence/disk.ts';
@@ -12,7 +12,7 @@ import type { ClusterRecord } from './record.ts';
 export interface GuardState {
   readonly cluster: ClusterRecord | null;
   readonly pledge: Pledge | null;
-  /** The node has asked to replace its previous incarnation, and is not back in its role yet. */
+  /** The node has asked to replace its previous incarnation, and has not regained its role yet. */
   readonly isRejoining: boolean;
 }
 
@@ -25,7 +25,7 @@ const blankState: GuardState = { cluster: null, pledge: null, isRejoining: false
 
 const checksumOf = (state: unknown): number => crc32c(Buffer.from(JSON.stringify([state])));
 
-/** Reads the file, or says what is wrong with it. */
+/** Reads cluster.json. Returns the state, or a description of the problem if the file is invalid. */
 export async function examineState(disk: Disk): Promise<GuardState | Damage> {
   if (!(await disk.list()).includes(stateFile)) return blankState;
   const text = Buffer.from(await readOrRefuse(disk, stateFile)).toString();
@@ -40,13 +40,13 @@ export async function examineState(disk: Disk): Promise<GuardState | Damage> {
   const isWhole = state !== undefined && checksum === checksumOf(state);
   if (isWhole && stated === format) return state;
   // A later format must include its number in the checksum. Otherwise it looks like a corrupted digit.
-  if (isWhole) return { ...damage, what: 'the number of its format has changed' };
+  if (isWhole) return { ...damage, what: 'its format version is corrupt' };
   if (!(stated > format)) return { ...damage, what: 'its checksum is wrong' };
-  const what = `it is of format ${stated}, and this version knows those up to ${format}`;
+  const what = `it has format ${stated}, but this version only supports formats up to ${format}`;
   return { ...damage, problem: 'newerFormat', what };
 }
 
-/** @throws StoreRefusal when the file is damaged, or has a newer format */
+/** @throws StoreRefusal when the file is corrupt, or has a newer format */
 export async function readState(disk: Disk): Promise<GuardState> {
   const found = await examineState(disk);
   if (!('problem' in found)) return found;
@@ -60,7 +60,7 @@ export function writeState(disk: Disk, state: GuardState): Promise<void> {
   return replaceSmallFile(disk, stateFile, written(state), draft);
 }
 
-/** Saves states one after the other. */
+/** Persists the guard's state, with at most one write in flight. */
 export class StateSaver {
   /** The newest state on the disk. */
   saved: GuardState;
@@ -90,7 +90,7 @@ export class StateSaver {
     this.#saving = writeState(this.#disk, state).then(() => done(null), done);
   }
 
-  /** Writes the file again if it is damaged. */
+  /** Verifies the file, and rewrites it if it is corrupt. */
   async scrub(): Promise<ScrubStep> {
     const { saved } = this;
     if (saved === blankState) return { bytes: 0 };

@@ -1,8 +1,11 @@
 /**
- * The reasons for which a node refuses a peer, or itself.
+ * The checks by which a node rejects a peer, or excludes itself from Raft.
  *
  * A node checks itself for lost data, because only it knows its log at that moment. It sends no message on a connection
  * before it has merged the other side's record.
+ *
+ * Rejection messages are sent to peers, and released versions classify them by their wording. Do not change the phrases
+ * that src/store/server/net/fault-codes.ts matches.
  */
 
 import type { Contents, Greeting } from './greeting.ts';
@@ -16,7 +19,7 @@ import {
   type Position,
 } from './record.ts';
 
-/** A node, as far as verdicts need it. */
+/** The properties of a node that these checks use. */
 export interface Self {
   readonly node: string;
   readonly directory: string;
@@ -24,13 +27,13 @@ export interface Self {
   readonly cluster: ClusterRecord | null;
 }
 
-/** Why two nodes do not belong together, or null. Nothing that a stranger says is kept. */
+/** Returns why a peer is not part of this node's cluster, or null. The handshake of such a peer is discarded. */
 export function strangeness(self: Self, peer: string, other: Greeting | null): string | null {
   const { node, cluster } = self;
   if (other === null) {
     if ((bindingOf(cluster, peer)?.directory ?? null) === null) return null;
     return (
-      `${node} knows ${peer} by its directory, and this ${peer} tells of none: it is of an earlier ` +
+      `${node} has a directory ID on record for ${peer}, but this ${peer} tells of none: it is of an earlier ` +
       'version, or of another cluster'
     );
   }
@@ -40,7 +43,7 @@ export function strangeness(self: Self, peer: string, other: Greeting | null): s
   if (cluster.id !== other.cluster.id) {
     return (
       `${peer} belongs to the cluster ${other.cluster.id}, and ${node} to ${cluster.id}: an address ` +
-      'leads to another cluster, or members without their data have founded a new one'
+      'points to another cluster, or members that lost their data have bootstrapped a new one'
     );
   }
   const fork = forkBetween(cluster.terms, other.cluster.terms);
@@ -51,7 +54,7 @@ export function strangeness(self: Self, peer: string, other: Greeting | null): s
   );
 }
 
-/** A directory with data is no wiped member of a cluster that knows another one under its name. */
+/** Rejects a non-empty directory whose name is bound to a different directory: it cannot be a wiped member. */
 function unrelated(
   { node, directory, contents }: Self,
   cluster: ClusterRecord | null,
@@ -63,9 +66,9 @@ function unrelated(
 }
 
 /**
- * Why a node that belongs to a cluster must not count, or null.
+ * Describes the data loss that excludes a cluster member from Raft, or returns null.
  *
- * @param holdings its term and the last index of its log
+ * @param localPosition the node's term and last log index
  */
 export function lossOf(
   { node, directory, contents, cluster }: Self,
@@ -75,7 +78,7 @@ export function lossOf(
   if (binding === undefined || binding.directory === null) return null;
   if (binding.directory !== directory) {
     if (contents === 'empty')
-      return `${node} has been a member with other files, and its log is empty`;
+      return `${node} was previously a member with a different data directory, and its log is empty`;
     return `another directory has taken the place of ${node}`;
   }
   const { mark } = binding;
@@ -87,9 +90,9 @@ export function lossOf(
 }
 
 /**
- * Why an empty directory must not count, or null. Of several clusters, any one that may admit it is enough.
+ * Describes the data loss of a node with an empty directory. Returns null if any known cluster could still admit it.
  *
- * @param clusters the records of the nodes that it has heard
+ * @param clusters the cluster records received from peers
  */
 export function lossOfEmpty(self: Self, clusters: readonly ClusterRecord[]): string | null {
   const isTaken = ({ id }: ClusterRecord): boolean => {

@@ -5,7 +5,7 @@ import type { Greeting } from '../../src/identity/greeting.ts';
 import { bindingOf, type ClusterRecord, unbound } from '../../src/identity/record.ts';
 import { byRole, Story } from './world.ts';
 
-test('a released name is not claimed for a holder that has been silent since', async () => {
+test("a removed member's name is not claimed again based on a handshake from before the removal", async () => {
   const [{ process }, { node }] = byRole(await new Story().cluster());
   const [before, core] = [process?.guard.cluster, process?.core];
   assert.ok(before && core);

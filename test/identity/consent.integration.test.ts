@@ -1,4 +1,4 @@
-/** When a damaged node gets the consent to give up its files, and when it does not. */
+/** The conditions under which a corrupt node's repair request is approved. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -7,7 +7,7 @@ import { mountDisk } from '../../src/lab/ground/disk/mounted-disk.ts';
 import type { Machine } from '../../src/lab/simulate/identity/site.ts';
 import { byRole, identityOf, leaderOf, Story, standingOf, wipe } from './world.ts';
 
-/** Lets a running node petition. The consent is added to the returned array. */
+/** Starts a repair request on a running node. The approval is appended to the returned array. */
 function petitionOf({ process }: Machine): Consent[] {
   const consents: Consent[] = [];
   process?.guard.noteFiles('a table is damaged', false);
@@ -17,7 +17,7 @@ function petitionOf({ process }: Machine): Consent[] {
 
 const remainsOf = ({ disk }: Machine): Promise<Remains> => readRemains(mountDisk(disk));
 
-/** Petitions for a node that does not run. The consent is undefined if the petition is still waiting. */
+/** Starts a repair request for a node that cannot run. The approval is undefined while the request is pending. */
 async function petitionFor(story: Story, machine: Machine, remains: Remains) {
   let obstacle = '';
   const petition = new Petition({
@@ -41,7 +41,7 @@ async function petitionFor(story: Story, machine: Machine, remains: Remains) {
   return { consent: result, obstacle };
 }
 
-test('a damaged follower gets no consent while another member is down, and votes meanwhile', async () => {
+test("a corrupt follower's repair is not approved while another member is down, and it keeps voting", async () => {
   const story = new Story();
   const [leader, damaged, other] = byRole(await story.cluster());
   story.stop(other);
@@ -58,7 +58,7 @@ test('a damaged follower gets no consent while another member is down, and votes
   );
 });
 
-test('a member whose check of its files fails does not consent, until a check succeeds', async () => {
+test("a repair is not approved until a peer's failed file check is retried successfully", async () => {
   for (const role of ['leader', 'follower'] as const) {
     const story = new Story();
     const [leader, damaged, follower] = byRole(await story.cluster());
@@ -74,17 +74,17 @@ test('a member whose check of its files fails does not consent, until a check su
   }
 });
 
-test('a member that was removed gets no consent, so it cannot come back by healing', async () => {
+test("a removed member's repair request is not approved, so it cannot rejoin by self-healing", async () => {
   const story = new Story();
   const [leader, removed, other] = byRole(await story.cluster());
   story.stop(removed);
   await story.changeVoters([leader, other], [leader, other]);
   const { consent, obstacle } = await petitionFor(story, removed, await remainsOf(removed));
   assert.equal(consent, null);
-  assert.match(obstacle, /do not count it as a member/);
+  assert.match(obstacle, /do not list it as a member/);
 });
 
-test('two damaged members do not consent to each other among three, and both heal among five', async () => {
+test('repairs of two corrupt members are approved in a five-node cluster, but not in a three-node one', async () => {
   for (const count of [3, 5]) {
     const story = new Story();
     const machines = count === 3 ? story.site() : story.five();
@@ -99,7 +99,7 @@ test('two damaged members do not consent to each other among three, and both hea
   }
 });
 
-test('a damaged leader knows an intact voter to hand over to', async () => {
+test('a corrupt leader finds an intact voter to transfer leadership to', async () => {
   const story = new Story();
   const [leader, damaged, intact] = byRole(await story.cluster());
   damaged.process?.guard.noteFiles('a table is damaged', false);
@@ -107,7 +107,7 @@ test('a damaged leader knows an intact voter to hand over to', async () => {
   assert.equal(leader.process?.guard.successors[0], intact.node);
 });
 
-test('a node that cannot run gets the consent with either its record or the id of its directory', async () => {
+test('repair of a node that cannot start is approved if its cluster record or directory ID survives', async () => {
   const story = new Story();
   const [leader, damaged] = byRole(await story.cluster());
   story.stop(damaged);
@@ -121,7 +121,7 @@ test('a node that cannot run gets the consent with either its record or the id o
   }
 });
 
-test('a new cluster at the same addresses cannot consent, because it lacks the writes', async () => {
+test('a new cluster at the same addresses cannot approve a repair, because it lacks the writes', async () => {
   const story = new Story();
   const [damaged, ...others] = await story.cluster();
   story.stop(damaged);
@@ -132,10 +132,10 @@ test('a new cluster at the same addresses cannot consent, because it lacks the w
   assert.equal((await petitionFor(story, damaged, remains)).consent, null);
   const { consent, obstacle } = await petitionFor(story, damaged, { ...remains, cluster: null });
   assert.equal(consent, null);
-  assert.match(obstacle, /do not show that it belongs to the cluster/);
+  assert.match(obstacle, /do not prove that it belongs to the same cluster/);
 });
 
-test('members on old copies cannot consent: the damaged files are the last copy of a write', async () => {
+test('rolled-back members cannot approve the repair of a node that has the last copy of a write', async () => {
   const story = new Story();
   const [damaged, ...others] = byRole(await story.cluster());
   const copies = others.map((machine) => machine.copyDisk());
@@ -148,7 +148,7 @@ test('members on old copies cannot consent: the damaged files are the last copy 
   assert.equal(consent, null, others.map(standingOf).join());
 });
 
-test('a petition ends if only a member without data answers, so that the node can try to start again', async () => {
+test('a repair request times out if only an empty member responds, so the node can retry startup', async () => {
   const story = new Story();
   const [damaged, wiped, down] = await story.cluster();
   story.stop(damaged, down);

@@ -10,7 +10,7 @@ const connection = { isOutgoing: true, tell() {}, refuse() {}, onOpen() {} };
 const greetingOf = ({ process }: Machine): string =>
   process?.guard.watch('n1', connection).greeting() ?? '';
 
-test('clusters with the same names have different identities, and keep them', async () => {
+test('clusters with the same member names get distinct, stable cluster IDs', async () => {
   const story = new Story();
   const [a, b] = [await story.cluster('a'), await story.cluster('b')];
   const ids = (): number => new Set([...a, ...b].map(identityOf)).size;
@@ -22,7 +22,7 @@ test('clusters with the same names have different identities, and keep them', as
   assert.equal(identityOf(a[0]), before);
 });
 
-test('a majority founds a cluster, and a single node does not', async () => {
+test('a majority of the initial members bootstraps a cluster, but a single node does not', async () => {
   const story = new Story();
   const [, n2, n3] = story.site();
   await story.start(n3);
@@ -31,13 +31,13 @@ test('a majority founds a cluster, and a single node does not', async () => {
   assert.ok(await story.write(n3, 'x'));
 });
 
-test('a late member counts only when a majority of the others knows its directory', async () => {
+test('a late member is admitted only after a majority of the others has recorded its directory ID', async () => {
   const story = new Story();
   const [n1, n2, n3] = story.site();
   await story.start(n1, n2);
   story.stop(n2);
   await story.start(n3);
-  // If it counted now, n2 could not tell it from a wiped one later.
+  // If it were admitted now, n2 could not distinguish it from a wiped member later.
   assert.equal(standingOf(n3), 'waiting');
   assert.equal(await story.write(n1, 'x'), false);
   await story.start(n2);
@@ -45,17 +45,17 @@ test('a late member counts only when a majority of the others knows its director
   assert.ok(await story.write(n3, 'y'));
 });
 
-test('two members of five do not admit a directory, although one of them leads', async () => {
+test('two of five members cannot admit a new data directory, even if one of them is the leader', async () => {
   const story = new Story();
   const [n1, n2, n3, n4] = story.five();
   await story.start(n1, n2, n3);
-  // The leader goes on for a moment without its majority.
+  // The leader does not step down immediately after it loses its quorum.
   story.stop(byRole([n1, n2, n3])[1]);
   await story.start(n4);
   assert.equal(standingOf(n4), 'waiting');
 });
 
-test('founders that crash at any moment still found one cluster', async () => {
+test('initial members that crash at any point during bootstrap still form exactly one cluster', async () => {
   for (let atMs = 0; atMs < 24; atMs++) {
     const story = new Story();
     const machines = story.site();
@@ -69,7 +69,7 @@ test('founders that crash at any moment still found one cluster', async () => {
   }
 });
 
-test('an address that leads to another cluster harms neither', async () => {
+test('a peer address that points to another cluster disrupts neither cluster', async () => {
   const story = new Story();
   const [a, b] = [await story.cluster('a'), await story.cluster('b')];
   story.stop(a[2]);
@@ -81,7 +81,7 @@ test('an address that leads to another cluster harms neither', async () => {
   assert.equal(await story.read(b[2]), 'first-b b');
 });
 
-test('a member of another cluster is refused by name', async () => {
+test('a member of another cluster is rejected with a message that names both cluster IDs', async () => {
   const story = new Story();
   const [[own], [, stranger]] = [await story.cluster('a'), await story.cluster('b')];
   assert.throws(
@@ -90,7 +90,7 @@ test('a member of another cluster is refused by name', async () => {
   );
 });
 
-test('an empty node that meets two clusters under one name says so', async () => {
+test('an empty node reports peers of two different clusters that use the same member name', async () => {
   const story = new Story();
   const [a, b] = [await story.cluster('a'), await story.cluster('b')];
   const greetings = [a[1], b[1]].map(greetingOf);
@@ -99,10 +99,10 @@ test('an empty node that meets two clusters under one name says so', async () =>
   await story.start(a[0]);
   assert.throws(() => {
     for (const greeting of greetings) a[0].process?.guard.watch('n2', connection).hear(greeting);
-  }, /goes by the name n2: correct the address that joins the clusters \w+ and \w+/);
+  }, /goes by the name n2: correct the address that connects the clusters \w+ and \w+/);
 });
 
-test('an empty node does not join a cluster that only calls it', async () => {
+test('an empty node does not join a cluster from which it has only inbound connections', async () => {
   const story = new Story();
   const [b1, b2, b3] = story.site('b');
   await story.start(b1, b2);
@@ -113,7 +113,7 @@ test('an empty node does not join a cluster that only calls it', async () => {
   assert.equal(identityOf(a3), undefined);
 });
 
-test('a founder that was alone does not found a second cluster while the others call it', async () => {
+test('a wiped sole initial member does not bootstrap a second cluster while its peers dial it', async () => {
   const story = new Story();
   const machines = story.site();
   const [n1, n2, n3] = machines;

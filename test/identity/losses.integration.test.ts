@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { bindingOf } from '../../src/identity/index.ts';
 import { byRole, identityOf, Story, standingOf, votersAt, wipe } from './world.ts';
 
-test('a wiped member that starts first does not help to lose a write', async () => {
+test('a wiped member that starts first cannot cause the loss of an acknowledged write', async () => {
   const story = new Story();
   const [leader, behind, wiped] = byRole(await story.cluster());
   story.stop(behind);
@@ -20,7 +20,7 @@ test('a wiped member that starts first does not help to lose a write', async () 
   assert.equal(await story.read(behind), 'first-a precious');
 });
 
-test('two wiped members found nothing while they hear the third', async () => {
+test('two wiped members do not bootstrap a new cluster while connected to the third member', async () => {
   const story = new Story();
   const [, n2, n3] = await story.cluster();
   wipe(n2);
@@ -29,7 +29,7 @@ test('two wiped members found nothing while they hear the third', async () => {
   assert.equal(await story.write(n2, 'new'), false);
 });
 
-test('two wiped members that have founded a cluster refuse the third', async () => {
+test('two wiped members that have bootstrapped a new cluster reject the third member', async () => {
   const story = new Story();
   const [n1, n2, n3] = await story.cluster();
   story.stop(n1);
@@ -44,7 +44,7 @@ test('two wiped members that have founded a cluster refuse the third', async () 
   assert.equal(await story.read(n3), 'new');
 });
 
-test('a leader recognises a copy that lacks a single entry, and accepts the right directory again', async () => {
+test('a leader detects a directory rolled back by one entry, and accepts the current one again', async () => {
   const story = new Story();
   const [leader, , member] = byRole(await story.cluster());
   const copy = member.copyDisk();
@@ -62,7 +62,7 @@ test('a leader recognises a copy that lacks a single entry, and accepts the righ
   assert.equal(await story.read(member), 'first-a x y');
 });
 
-test('a follower recognises an old copy after its own restart', async () => {
+test('a follower still detects a rolled-back peer after its own restart', async () => {
   const story = new Story();
   const [leader, behind, member] = byRole(await story.cluster());
   const copy = member.copyDisk();
@@ -82,7 +82,7 @@ test('a follower recognises an old copy after its own restart', async () => {
   assert.equal(await story.read(behind), 'first-a seen precious');
 });
 
-test('members that have gone on from old copies do not mix with the one that has the rest', async () => {
+test('members that continued from rolled-back directories stay isolated from the up-to-date member', async () => {
   for (const lostWrites of [1, 5]) {
     const story = new Story();
     const machines = await story.cluster();
@@ -102,7 +102,7 @@ test('members that have gone on from old copies do not mix with the one that has
   }
 });
 
-test('a clone does not disturb its member, neither while it runs nor later', async () => {
+test('a process on a cloned directory does not disrupt the original member, then or later', async () => {
   const story = new Story();
   const [leader, other, member] = byRole(await story.cluster());
   const clone = story.cloneOf(member);
@@ -117,7 +117,7 @@ test('a clone does not disturb its member, neither while it runs nor later', asy
   assert.ok(await story.write(member, 'y'));
 });
 
-test('a member takes its place back from a clone that has called while it was down', async () => {
+test('a restarted member displaces a clone that connected while it was down', async () => {
   const story = new Story();
   const [, other, member] = byRole(await story.cluster());
   story.stop(member);
@@ -128,7 +128,7 @@ test('a member takes its place back from a clone that has called while it was do
 });
 
 for (const loss of ['wiped', 'rolled back']) {
-  test(`a member that was ${loss} replaces its previous incarnation, when a majority is there`, async () => {
+  test(`a member that was ${loss} replaces its previous incarnation once a majority is available`, async () => {
     const story = new Story();
     const [leader, other, member] = byRole(await story.cluster());
     const disk = loss === 'wiped' ? member.newDisk() : member.copyDisk();
@@ -147,7 +147,7 @@ for (const loss of ['wiped', 'rolled back']) {
   });
 }
 
-test('a previous incarnation that comes back after it was replaced is refused', async () => {
+test("a member's previous incarnation is rejected if it returns after being replaced", async () => {
   const story = new Story();
   const [, , member] = byRole(await story.cluster());
   const former = member.disk;
@@ -161,7 +161,7 @@ test('a previous incarnation that comes back after it was replaced is refused', 
   assert.match(standingOf(member), /another directory has taken the place/);
 });
 
-test('a founder that rejoins does not elect itself by the first membership in its log', async () => {
+test('a rejoining initial member does not elect itself using the first configuration in its log', async () => {
   const story = new Story();
   const machines = story.site();
   const [n1, n2] = machines;

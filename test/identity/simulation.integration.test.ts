@@ -6,7 +6,7 @@ import { simulateIdentity } from '../../src/lab/simulate/identity/run.ts';
 import { repositoryFile, run } from '../support/process.ts';
 import { isDeep } from '../support/tiers.ts';
 
-test('no history mixes and no write is lost, whatever happens to directories and addresses', async () => {
+test('simulated directory and address faults never mix cluster histories or lose a write', async () => {
   const stories: string[] = [];
   for (let seed = 1; seed <= (isDeep ? 100 : 12); seed++) {
     const { violation, story } = await simulateIdentity(seed);
@@ -24,7 +24,7 @@ test('no history mixes and no write is lost, whatever happens to directories and
   }
 });
 
-test('the command tells the same story for the same seed', async () => {
+test('simulate --identity prints the same trace for the same seed', async () => {
   const args = ['simulate', '--identity', '--seed', '2'];
   const { status, stdout } = await run(repositoryFile('bin/raftwright'), args);
   const { story } = await simulateIdentity(2);

@@ -1,4 +1,4 @@
-/** Clusters with guards on virtual time, for stories that are told step by step. */
+/** Clusters with identity guards on virtual time, for step-by-step test scenarios. */
 
 import assert from 'node:assert/strict';
 import { Hosts } from '../../src/lab/ground/network/hosts.ts';
@@ -27,7 +27,7 @@ export class Story implements World {
     return createSite(this, 'a', 5) as [Machine, Machine, Machine, Machine, Machine];
   }
 
-  /** Three machines that have founded a cluster, and have written `first`. */
+  /** Three machines that have bootstrapped a cluster, and have written `first`. */
   async cluster(name = 'a'): Promise<[Machine, Machine, Machine]> {
     const machines = this.site(name);
     await this.start(...machines);
@@ -36,7 +36,7 @@ export class Story implements World {
     return machines;
   }
 
-  /** Starts machines, and gives them time to meet. */
+  /** Starts machines, and gives them time to connect. */
   async start(...machines: readonly Machine[]): Promise<void> {
     for (const machine of machines) machine.start();
     await this.clock.advance(6000);
@@ -101,7 +101,7 @@ export function byRole(machines: readonly Machine[]): [Machine, Machine, Machine
   return [leader, ...machines.filter((it) => it !== leader)] as [Machine, Machine, Machine];
 }
 
-/** The kind of a machine's standing, or the reason of its loss. */
+/** The kind of a node's admission status, or the reason if it has lost data. */
 export function standingOf({ process }: Machine): string {
   const standing = process?.guard.standing;
   return standing?.kind === 'lost' ? standing.reason : `${standing?.kind}`;

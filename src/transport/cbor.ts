@@ -1,14 +1,14 @@
 /**
- * Values as bytes: the part of CBOR (RFC 8949) that messages between nodes need. Frequent names are
- * numbers instead of texts: simple values from 32 on, in the order of `names`.
+ * The subset of CBOR (RFC 8949) that peer messages use. Frequent strings are encoded as CBOR simple values, starting at
+ * 32, in the order of `names`.
  */
 
 import { interned } from '../common/interned.ts';
 import { isUint8Array } from '../common/realm.ts';
 
 /**
- * Only ever add names at the end: nodes of two neighbouring versions talk to each other. A name that
- * is not here travels as a text.
+ * This list is append-only, because nodes of adjacent versions must interoperate. Any other string is encoded as a CBOR
+ * text string.
  */
 const names: readonly string[] = `
   type relay survey told origin number path message heard kind
@@ -43,7 +43,7 @@ export type CborValue =
   | readonly CborValue[]
   | { readonly [name: string]: CborValue | undefined };
 
-/** A value that is encoded once, to be a part of several others. */
+/** A pre-encoded value that can be embedded in several messages. */
 export class EncodedCbor {
   readonly bytes: Uint8Array;
 
@@ -56,16 +56,16 @@ export function encodeCbor(value: CborValue): Uint8Array {
   return writer.encode(value);
 }
 
-/** The memory that stays for the next value. Longer ones get their own. */
+/** The size of the scratch buffer that is reused between values. Larger values get a temporary buffer. */
 const keptBytes = 256 * 1024;
 
-/** From this length on, bytes are copied straight to the result. */
+/** Byte strings of at least this length bypass the scratch buffer, and are copied directly to the result. */
 const longBytes = 2048;
 
 class CborWriter {
   #buffer = Buffer.allocUnsafe(keptBytes);
   #at = 0;
-  /** Long bytes, and where they belong among those in the buffer. */
+  /** The large byte strings, each with the offset in the scratch buffer at which it is inserted. */
   #long: { readonly at: number; readonly bytes: Uint8Array }[] = [];
 
   encode(value: CborValue): Uint8Array {
@@ -103,7 +103,7 @@ class CborWriter {
     this.#buffer = larger;
   }
 
-  /** The type of a value, and its length or number. */
+  /** Writes the head of a CBOR item: its major type, and its length or value. */
   #head(type: number, value: number): void {
     this.#reserve(9);
     const buffer = this.#buffer;
@@ -183,13 +183,13 @@ class CborWriter {
 
 const writer = new CborWriter();
 
-const fault = (what: string): Error => new Error(`this is no message: ${what}`);
+const fault = (what: string): Error => new Error(`malformed message: ${what}`);
 
-/** @throws Error when the bytes are not one such value */
+/** @throws Error when the bytes are not exactly one supported CBOR value */
 export function decodeCbor(bytes: Uint8Array): CborValue {
   const reader = new CborReader(bytes);
   const value = reader.value(0);
-  if (reader.at !== bytes.length) throw fault('something follows');
+  if (reader.at !== bytes.length) throw fault('unexpected trailing bytes');
   return value;
 }
 
@@ -202,10 +202,10 @@ class CborReader {
       bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
-  /** Moves on, and returns where the next `bytes` bytes begin. */
+  /** Consumes `bytes` bytes, and returns their offset. */
   #take(bytes: number): number {
     const at = this.at;
-    if (bytes > this.#buffer.length - at) throw fault('it is cut off');
+    if (bytes > this.#buffer.length - at) throw fault('it is truncated');
     this.at = at + bytes;
     return at;
   }
@@ -226,7 +226,7 @@ class CborReader {
         return value;
       }
       default:
-        if (info > 27) throw fault('a value has an unknown length');
+        if (info > 27) throw fault('unsupported length encoding');
         return info;
     }
   }
@@ -264,18 +264,18 @@ class CborReader {
   }
 
   #array(length: number, depth: number): CborValue {
-    if (length > this.#buffer.length - this.at) throw fault('it is cut off');
+    if (length > this.#buffer.length - this.at) throw fault('it is truncated');
     const items: CborValue[] = [];
     for (let at = 0; at < length; at++) items.push(this.value(depth + 1));
     return items;
   }
 
   #map(length: number, depth: number): CborValue {
-    if (length > this.#buffer.length - this.at) throw fault('it is cut off');
+    if (length > this.#buffer.length - this.at) throw fault('it is truncated');
     const fields: { [name: string]: CborValue } = {};
     for (let at = 0; at < length; at++) {
       const name = this.value(depth + 1);
-      if (typeof name !== 'string') throw fault('a field has no name');
+      if (typeof name !== 'string') throw fault('a map key is not a string');
       const value = this.value(depth + 1);
       if (name === '__proto__') Object.defineProperty(fields, name, { value, enumerable: true });
       else fields[name] = value;

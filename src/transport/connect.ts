@@ -46,7 +46,7 @@ export interface ConnectOptions<Command, Result> {
   readonly alive: (peer: NodeId) => void;
   readonly measured: (peer: NodeId) => void;
   readonly onMalformed: (from: string, fault: string) => void;
-  /** Receives what another node has sent by `tell`. */
+  /** Receives the out-of-band messages that another node has sent with `tell`. */
   readonly onTold?: (from: string, bytes: Uint8Array) => void;
 }
 
@@ -55,7 +55,7 @@ export interface Connection<Command, Result> {
     send(message: PeerMessage<Command, Result>): void;
     reaches(node: NodeId): boolean;
   };
-  /** Sends bytes that are not for the replica. They may be lost. */
+  /** Sends an out-of-band message, which bypasses the peer's replica. Delivery is not guaranteed. */
   readonly tell: (to: string, bytes: Uint8Array) => void;
   /** The measurements of the link with a node, if the network has any. */
   readonly measures: (node: string) => LinkMeasures | null;
@@ -64,7 +64,7 @@ export interface Connection<Command, Result> {
   readonly close: () => Promise<void>;
 }
 
-/** The type of what `tell` sends. */
+/** The wire type of out-of-band messages. */
 const toldType = 'told';
 
 /** @throws Error when the node's name or address is in use */
@@ -121,7 +121,7 @@ export async function connect<Command, Result>(
     decode(from, fields) {
       try {
         if (fields.type === toldType) {
-          onTold?.(from, Buffer.from(bytesOf(fields['bytes'], 'what was told')));
+          onTold?.(from, Buffer.from(bytesOf(fields['bytes'], 'an out-of-band message')));
           return null;
         }
         const message = parseMessageFields(from, id, fields, format);

@@ -1,35 +1,35 @@
 /**
- * Lets a node decide for each connection whether messages pass. Both sides exchange greetings when they
- * connect, and again after changes. A network carries them as text, in order with the messages.
+ * Per-connection admission control. Both sides exchange an identity handshake (a "greeting") when they connect, and
+ * again whenever it changes. The network carries handshakes as opaque strings, in order with the messages.
  */
 
 export interface Gate {
-  /** The network listens now, and will use this gate. Without this call, the node is not protected. */
+  /** Called when the network is listening. If the network never calls this, identity checks stay disabled. */
   begin(): void;
-  /** A connection begins: this node calls a peer, or has a hello from it. */
+  /** Called for each new connection, when this node dials a peer or receives a peer's hello frame. */
   watch(peer: string, connection: GatedConnection): Checkpoint;
 }
 
-/** What a gate can do with a connection. */
+/** The operations that a gate can perform on a connection. */
 export interface GatedConnection {
-  /** Whether this node has called the peer's address. */
+  /** Whether this node dialed the peer. */
   readonly isOutgoing: boolean;
-  /** Sends a greeting. Called only after the peer has sent one. */
+  /** Sends an identity handshake. Called only after the peer has sent one. */
   tell(greeting: string): void;
-  /** Ends the connection. */
+  /** Rejects the peer, and closes the connection. */
   refuse(reason: string): void;
-  /** Messages pass from now on. */
+  /** Called when the gate starts to allow messages on this connection. */
   onOpen(): void;
 }
 
-/** The gate's side of one connection. */
+/** The identity check of one connection. It is unrelated to storage checkpoints. */
 export interface Checkpoint {
-  /** Whether messages pass. Others are dropped. */
+  /** Whether messages are delivered. While it is false, they are dropped. */
   readonly isOpen: boolean;
-  /** This node's greeting, for its hello and before it closes. */
+  /** Returns this node's identity handshake, which is sent in the hello frame and before closing. */
   greeting(): string;
   /**
-   * Takes the peer's greeting; null if it has none.
+   * Validates the peer's identity handshake, which is null if the peer sent none.
    *
    * @throws Error saying why the peer is refused
    */

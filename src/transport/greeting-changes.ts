@@ -1,13 +1,13 @@
 /**
- * A busy node sends each peer its greeting four times a second, and only a few numbers change. Among five nodes, that
- * would fill most of a shared link of 1 Mbit/s. So a greeting is sent as a delta: deflated (RFC 1951), with the
- * previous greeting of its connection as the dictionary.
+ * A busy node sends each peer its identity handshake four times a second, and only a few numbers change. With five
+ * nodes, that would fill most of a shared 1 Mbit/s link. So a handshake is sent as a delta: deflated (RFC 1951), with
+ * the connection's previous handshake as the dictionary.
  */
 
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { maxHelloBytes } from './tcp/hello.ts';
 
-/** One end of one connection. It either encodes or decodes. */
+/** The delta state of one end of a connection. Use an instance either for encoding or for decoding. */
 export class GreetingChanges {
   #previous: { readonly dictionary?: Buffer } = {};
 
@@ -18,7 +18,7 @@ export class GreetingChanges {
     return change;
   }
 
-  /** @throws Error when the change is malformed, or gives a greeting that no hello could hold */
+  /** @throws Error if the delta is malformed, or expands to more than `maxHelloBytes` */
   decode(change: Uint8Array): string {
     const text = inflateRawSync(change, { ...this.#previous, maxOutputLength: maxHelloBytes });
     this.#previous = { dictionary: text };

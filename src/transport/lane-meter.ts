@@ -1,11 +1,11 @@
 /**
- * Measures a lane at both ends. Each pong has the number of bytes received. So the sender learns its round trips and
+ * Measures a lane (one TCP connection). Each pong reports the bytes received, so the sender learns its RTT and
  * its backlog, including the data in the kernel's buffers. The meters use no sockets, so the simulator shares them.
  */
 
 import { pingIntervalMs } from './tcp/options.ts';
 
-/** What the receiver of a lane tells its sender. */
+/** The receiver's progress report to the sender. */
 export interface Pong {
   /** The total bytes received on this connection. */
   readonly receivedBytes: number;
@@ -54,10 +54,10 @@ export class SendingMeter {
   }
 }
 
-/** Pieces of a message that arrive closer together than this count as one, in milliseconds. */
+/** Chunks of a message that arrive within this many milliseconds count as one burst. */
 const pieceMs = 10;
 
-/** Up to this many pieces do not show a slow link, because a busy process can cause them too. */
+/** A frame that takes more bursts than this indicates a slow link. Fewer may be caused by a busy process. */
 const quickPieces = 3;
 
 /** The time between pongs while a message arrives slowly, in milliseconds. */
@@ -75,7 +75,7 @@ export interface Arrival {
 
 export class ReceivingMeter {
   #receivedBytes = 0;
-  /** The number of pieces of the unfinished frame. */
+  /** The number of bursts in which the incomplete frame has arrived so far. */
   #pieces = 0;
   #pieceAtMs = 0;
   #pongAtMs: number;

@@ -1,4 +1,4 @@
-/** Chooses the lane of each packet, and holds long ones back where they would only be sent twice. */
+/** Chooses the lane of each packet, and drops large packets on temporary relay routes to avoid sending them twice. */
 
 import type { Clock, LinkMeasures, Packet, PeerMessageKind } from '../replica/index.ts';
 import { longBytes } from '../replica/relaying/conversation.ts';
@@ -6,8 +6,8 @@ import type { TypedFields } from '../replica/relaying/packet-fields.ts';
 import type { Lane } from './network.ts';
 
 /**
- * The types of messages that may be long or numerous. They share one lane, because an append must follow the one
- * before, and a question must follow its command.
+ * The message types that may be large or numerous. They share one lane to preserve order: an append must follow the
+ * previous append, and a `forwardQuestion` must follow its `forwardRequest`.
  */
 const bulkTypes: ReadonlySet<string> = new Set([
   'appendRequest',
@@ -17,15 +17,15 @@ const bulkTypes: ReadonlySet<string> = new Set([
 ] satisfies PeerMessageKind[]);
 
 /**
- * A node that has just started is often reached over a detour first. Its direct link opens within this many
- * times the patience of that link, or of the detour's first one.
+ * A node that has just started is often reached through a relay first. Its direct link is expected to open within this
+ * many response timeouts of that link, or of the relay route's first hop.
  */
 export const patiencesToConnect = 4;
 
 /** The minimum wait for a direct link, which applies on a fast network. */
 const leastToConnectMs = 250;
 
-/** The patience for a link that has never been open, and so may be far. */
+/** The response timeout assumed for a link that has never been open, and so may have high latency. */
 const unknownPatienceMs = 1200;
 
 export interface LanesOptions {
@@ -37,14 +37,14 @@ export interface LanesOptions {
 
 export class Lanes {
   readonly #options: LanesOptions;
-  /** Since when this node's messages to a peer take a detour. */
+  /** When this node started to relay its messages to each peer. */
   readonly #detouredAtMs = new Map<string, number>();
 
   constructor(options: LanesOptions) {
     this.#options = options;
   }
 
-  /** The lane of a packet on the link to a peer. Null: drop it, because it is sent again later. */
+  /** Returns the lane for a packet, or null if the packet should be dropped and left to retransmission. */
   choose(to: string, packet: Packet<TypedFields>, bytes: number): Lane | null {
     if (packet.kind === 'survey') return 'main';
     const { type } = packet.payload;
@@ -61,15 +61,15 @@ export class Lanes {
     return isLong || (directBytes ?? 0) > longBytes ? null : lane;
   }
 
-  /** The direct link with a peer has opened, so its detour will soon be left. */
+  /** Records that the direct link to a peer has opened, so that its relay route will soon be abandoned. */
   noteOpened(peer: string): void {
     this.#detouredAtMs.delete(peer);
   }
 
   /**
-   * Whether a relayed packet takes a path that may soon be left.
+   * Whether a relayed packet takes a path that may soon be replaced by the direct link.
    *
-   * @param receiver undefined for a copy that only checks the direct link
+   * @param receiver undefined for a copy that only probes the direct link
    */
   #isPremature(next: string, receiver: string | undefined): boolean {
     if (receiver === undefined) return true;
@@ -77,7 +77,7 @@ export class Lanes {
     const sinceMs = this.#detouredAtMs.get(receiver) ?? clock.now();
     this.#detouredAtMs.set(receiver, sinceMs);
     const first = measures(next);
-    // A network without measures has no connections to open.
+    // A network without link measurements has no connections to open.
     if (first === null) return false;
     const directMs = measures(receiver)?.patienceMs ?? unknownPatienceMs;
     const waitMs = patiencesToConnect * Math.max(first.patienceMs, directMs);

@@ -1,6 +1,6 @@
 /**
- * Measures the link with one peer: its round trips, and whether long messages take long. The meter uses no sockets, so
- * the simulator shares it. docs/internals/protocol/links.md gives the reasons.
+ * Measures the round-trip time, backlog and throughput of the link to one peer. The meter uses no sockets, so the
+ * simulator shares it. docs/internals/protocol/links.md explains the design.
  */
 
 import type { Clock, LinkMeasures } from '../replica/index.ts';
@@ -8,36 +8,36 @@ import { type Pong, SendingMeter } from './lane-meter.ts';
 import type { Lane } from './network.ts';
 import { pingIntervalMs, silenceMs } from './tcp/options.ts';
 
-/** The number of round trips to remember: those of a minute. */
+/** The number of round-trip samples to keep, which covers one minute. */
 const maxSamples = 120;
 
-/** The usual round trip is the median of this many. */
+/** The typical round-trip time is the median of this many recent samples. */
 const usualSamples = 7;
 
 /**
- * The longest round trip that a lost packet explains: TCP notices the loss within two round trips and Linux's least
- * timeout of 200 ms. A longer one has met an outage or a pause, which says nothing about the next answer.
+ * The longest round trip that one lost packet can explain: TCP detects the loss within two round trips plus Linux's
+ * minimum RTO of 200 ms. A longer sample was caused by an outage or a pause, and does not predict future latency.
  */
 const withLossMs = (usualMs: number): number => 3 * usualMs + 250;
 
-/** An answer may take this many times the worst round trip. */
+/** The response timeout, as a multiple of the worst round-trip time. */
 const roundTripsOfPatience = 2;
 
-/** A full link drops packets. TCP's first retransmission may then take this long. (RFC 6298, section 2) */
+/** A saturated link drops packets. TCP's first retransmission may then take this long. (RFC 6298, section 2) */
 export const slowPatienceMs = 1000;
 
 const maxPatienceMs = 10_000;
 
-/** A link counts as slow for this long after a long message has moved slowly, in milliseconds. */
+/** A link counts as slow for this long after a slow transfer was observed, in milliseconds. */
 const slowMemoryMs = 10_000;
 
-/** The rate is a mean over about this time, in milliseconds. */
+/** The time constant of the throughput's moving average, in milliseconds. */
 const rateMs = 5000;
 
 /** With a smaller backlog, a lane may be idle for lack of data, and not saturated. */
 const leastBacklogBytes = 1024;
 
-/** While one lane answers, the other may be silent this many times as long, because TCP may only be backing off. */
+/** Multiplies the silence timeout if only one of the two lanes is silent, because TCP may just be backing off. */
 const oneLaneSilences = 5;
 
 type LaneMeters = { readonly [L in Lane]: SendingMeter };
@@ -53,9 +53,9 @@ export class LinkMeter {
   #usualMs: number | null = null;
   #worstMs = 0;
   #slowAtMs = Number.NEGATIVE_INFINITY;
-  /** Since when each pong of the bulk lane has left a backlog. */
+  /** When the current backlog of the bulk lane was first observed; null if there is none. */
   #backlogSinceMs: number | null = null;
-  /** The last pong of the bulk lane, if that lane has been full since. */
+  /** The last pong of the bulk lane, if that lane has been saturated since. */
   #full: { readonly receivedBytes: number; readonly atMs: number } | null = null;
   /** The bytes that the saturated lane has carried, and the time that took. Older samples have less weight. */
   readonly #carried = { bytes: 0, ms: 0 };
@@ -81,7 +81,7 @@ export class LinkMeter {
     const samples = this.#samples;
     const nowMs = this.#clock.now();
     const isAfterOutage = (samples.at(-1) ?? 0) > withLossMs(this.#usualMs ?? ms);
-    // The pings that an outage has held back are answered together, and count as one.
+    // Pings that were delayed by an outage are answered together, and count as one sample.
     if (isAfterOutage && nowMs - this.#sampledAtMs < pingIntervalMs / 2) return;
     this.#sampledAtMs = nowMs;
     samples.push(ms);
@@ -94,7 +94,7 @@ export class LinkMeter {
     this.#worstMs = Math.max(usualMs, telling.sort((a, b) => b - a)[1] ?? 0);
   }
 
-  /** Returns whether long messages to the peer move slowly. */
+  /** Records a pong. Returns true if transfers to the peer are slow. */
   notePong(lane: Lane, pong: Pong): boolean {
     const roundTripMs = this.#lanes[lane].notePong(pong, this.#clock.now());
     if (lane === 'main' && roundTripMs !== null) this.noteRoundTrip(roundTripMs);
@@ -104,12 +104,12 @@ export class LinkMeter {
     return isSlow;
   }
 
-  /** A long message to the peer, or from it, moves slowly. */
+  /** Records a slow transfer of a large message to or from the peer. */
   noteSlow(): void {
     this.#slowAtMs = this.#clock.now();
   }
 
-  /** Many short messages fill a lane as well as a long one. After an outage, a backlog is gone at once. */
+  /** Detects saturation, even by many small messages. A backlog that is left by an outage clears too fast to count. */
   #hasLastingBacklog(): boolean {
     const nowMs = this.#clock.now();
     this.#backlogSinceMs =
@@ -143,7 +143,7 @@ export class LinkMeter {
     return Math.max(silenceMs, 3 * this.#patienceMs);
   }
 
-  /** Whether the peer is gone, after these silences of the lanes. */
+  /** Whether the peer is considered dead, given how long each lane has been silent. */
   isGone(mainMs: number, bulkMs: number): boolean {
     const limitMs = this.silenceMs;
     return (
@@ -151,7 +151,7 @@ export class LinkMeter {
     );
   }
 
-  /** An idle bulk lane has fewer pings than the main lane, because they only show that it is open. */
+  /** An idle bulk lane has fewer pings than the main lane, because they serve only as keepalives. */
   needsBulkPing(silentMs: number): boolean {
     return this.#lanes.bulk.waitingBytes > 0 || silentMs >= silenceMs;
   }

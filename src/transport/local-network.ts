@@ -17,7 +17,7 @@ export class LocalNetwork implements Network {
   readonly maxMessageBytes: number = 64 * 1024 * 1024;
   readonly #delayMs: number;
   readonly #places = new Map<string, NetworkPlace>();
-  /** Nodes that were here before and have lost their votes and logs, so they must not come back. */
+  /** In-memory nodes that have stopped. They have lost their votes and logs, so their names must not be reused. */
   readonly #forgetful = new Set<string>();
   readonly #isolated = new Set<string>();
 
@@ -31,9 +31,9 @@ export class LocalNetwork implements Network {
     if (this.#places.has(id)) throw new Error(`there is a node ${id} in this network already`);
     if (this.#forgetful.has(id)) {
       throw new Error(
-        `${id} was in this network before, and has kept nothing of what it promised: a node that ` +
-          'is in memory must not come back under its name. Keep it in a directory, or give it ' +
-          'another name and add it by a change of membership',
+        `${id} was in this network before, and has lost its term, vote and log: an in-memory ` +
+          'node must not restart under the same name. Use storage.directory, or give it ' +
+          'another name and add it with changeMembership',
       );
     }
     for (const other of this.#places.values()) other.added(id);
@@ -55,7 +55,7 @@ export class LocalNetwork implements Network {
     };
   }
 
-  /** Cuts a node off: messages to it and from it are lost from now on. */
+  /** Partitions a node from the others: messages to it and from it are lost from now on. */
   isolate(id: string): void {
     this.#isolated.add(id);
   }
@@ -69,7 +69,7 @@ export class LocalNetwork implements Network {
     from.clock.after(this.#delayMs, () => {
       if (this.#isolated.has(from.id) || this.#isolated.has(to)) return;
       const receiver = this.#places.get(to);
-      // The sender may have left while the message was on its way.
+      // The sender may have left while the message was in flight.
       if (receiver === undefined || this.#places.get(from.id) !== from) return;
       if (receiver.cluster === from.cluster) receiver.receive(from.id, message);
     });

@@ -20,7 +20,7 @@ export interface Network {
   open(place: NetworkPlace): Promise<Links>;
 }
 
-/** A node in a network, and its callbacks. */
+/** A node's endpoint in a network: its identity and its callbacks. */
 export interface NetworkPlace {
   readonly id: string;
   /** The name of the cluster. Nodes of different clusters do not receive each other's messages. */
@@ -34,15 +34,15 @@ export interface NetworkPlace {
   readonly gate?: Gate;
   /** A message has arrived. The network has verified `from` as far as it can. */
   receive(from: string, message: Uint8Array): void;
-  /** Recent messages to this node may be lost. New ones will probably arrive. */
+  /** Called when recent messages to this peer may have been lost, and the link is usable again. */
   lost(peer: string): void;
-  /** A long message from this peer, or to it, moves slowly. So the peer is alive, although its answers are late. */
+  /** Called while a large transfer to or from this peer makes slow progress. The peer is alive, but responds late. */
   alive?(peer: string): void;
   /** `Links.measures` may have new measurements for this peer. */
   measured?(peer: string): void;
   /** The network has a new node, to which messages may be sent from now on. */
   added(peer: string): void;
-  /** The network has lost a node for good. */
+  /** Called when a node is permanently removed from the network. */
   removed?(peer: string): void;
 }
 
@@ -57,7 +57,7 @@ export interface Links {
   /** The other nodes to which messages may be sent now. */
   readonly peers: readonly string[];
   /**
-   * Sends a message. It may be delayed, overtaken or lost, and need not wait for a node that is
+   * Sends a message. It may be delayed, reordered or lost, and need not wait for a node that is
    * down, because everything important is sent again. But **no message may arrive twice**, changed,
    * or in part. The caller must not change the bytes afterwards.
    *
@@ -73,8 +73,8 @@ export interface Links {
 const borrowers = new WeakSet<NetworkPlace['receive']>();
 
 /**
- * Marks a `receive` that needs messages during the call only, so that a network need not copy them. The mark
- * is on the function, because one that wraps it may keep them.
+ * Marks a `receive` callback that does not retain messages, so that the network need not copy them. The mark belongs to
+ * the function itself, because a wrapper around it might retain them.
  */
 export function borrowing(receive: NetworkPlace['receive']): NetworkPlace['receive'] {
   borrowers.add(receive);

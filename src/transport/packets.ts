@@ -1,4 +1,4 @@
-/** The messages between nodes as CBOR. Commands and results travel in the form that logs have. */
+/** Encodes peer messages as CBOR. Commands and results use the same encoding as in the log. */
 
 import { isUint8Array } from '../common/realm.ts';
 import { Slabs } from '../common/slabs.ts';
@@ -37,7 +37,7 @@ export function encodePacket(packet: Packet<TypedFields>): Uint8Array {
 }
 
 /**
- * Decodes a packet. The message in it is not checked yet, and refers to the bytes.
+ * Decodes a packet. The message in it is not validated yet, and shares memory with `bytes`.
  *
  * @throws Error saying what is wrong
  */
@@ -45,10 +45,10 @@ export function decodePacket(bytes: Uint8Array): Packet<TypedFields> {
   return parsePacket(typedFields(decodeCbor(bytes), 'a packet'));
 }
 
-/** For longer appends, one more copy costs more than it saves. */
+/** Larger batches are not cached, because the extra copy would cost more than encoding them again. */
 const maxSharedBytes = 64 * 1024;
 
-/** Encodes the entries of appends. Mostly all followers get the same, one after the other. */
+/** Encodes the entries of an append. Caches the last batch, because all followers usually get the same one. */
 export class EntryEncoder<Command> {
   readonly #format: Format<Command>;
   #last: readonly Entry<Command>[] = [];
@@ -100,11 +100,11 @@ const kinds: ReadonlyMap<string, PeerMessageKind> = new Map(
   peerMessageKinds.map((kind) => [kind, kind]),
 );
 
-/** Commands stay in the log for long. */
+/** Received commands are copied into slabs, because they stay in the log for a long time. */
 const commandMemory = new Slabs();
 
 /**
- * The message has copies of all bytes in the fields.
+ * Parses a peer message. All byte fields are copied, so the result does not alias the receive buffer.
  *
  * @throws Error saying what is wrong
  */
@@ -115,7 +115,7 @@ export function parseMessageFields<Command, Result>(
   format: BinaryFormat<Command, Result>,
 ): PeerMessage<Command, Result> {
   const kind = kinds.get(fields.type);
-  check(kind !== undefined, 'a message of an unknown kind');
+  check(kind !== undefined, 'unknown message kind');
   const message = parsePeerMessage(kind, from, to, fields, {
     parseCommand: (value) => format.command.decode(commandMemory.copy(bytesOf(value, 'a command'))),
     parseResult: (value) => format.result.decode(Buffer.from(bytesOf(value, 'a result'))),
@@ -126,6 +126,6 @@ export function parseMessageFields<Command, Result>(
 }
 
 export function bytesOf(value: unknown, what: string): Uint8Array {
-  if (!isUint8Array(value)) throw new FieldFault(`${what} has no bytes`);
+  if (!isUint8Array(value)) throw new FieldFault(`${what} must be a byte string`);
   return value;
 }

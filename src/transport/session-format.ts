@@ -1,5 +1,5 @@
 /**
- * The commands and results of a machine with sessions as bytes, for logs and messages:
+ * The binary encoding of session commands and results, for logs and messages:
  *
  * ```
  * command   1, then numbered fields, each as a byte and a varint, then 0, then the client's command
@@ -20,7 +20,7 @@ const fields = { session: 1, sequence: 2, firstOpen: 3, life: 4, node: 5 } as co
 
 const resultKinds = ['opened', 'applied', 'sessionExpired', 'forgotten', 'answered'] as const;
 
-/** @param format of the client's commands and results */
+/** @param format the format of the client's commands and results */
 export function sessionFormat<Command, Result>(
   format: BinaryFormat<Command, Result>,
 ): BinaryFormat<SessionCommand<Command>, SessionResult<Result>> {
@@ -41,13 +41,13 @@ export function sessionFormat<Command, Result>(
   };
 }
 
-/** Shorter commands are encoded again in less time than it takes to remember them. */
+/** Smaller commands are cheaper to encode again than to cache. */
 const longBytes = 2048;
 
-/** The most bytes of long commands that are remembered: as much as may be on its way to a follower. */
+/** The size limit of the cache. It matches the amount of data that may be in flight to a follower. */
 const rememberedBytes = 8 * 1024 * 1024;
 
-/** The bytes of recent long commands, because the log and every peer need the same, mostly soon. */
+/** Caches the encodings of recent large commands, because the log and each peer need the same bytes. */
 class LongCommands<Command> {
   readonly #known = new Map<Command, Uint8Array>();
   #bytes = 0;
@@ -71,7 +71,7 @@ class LongCommands<Command> {
 /** Whether these bytes are a command in this form, and not in the JSON of older logs. */
 export const isBinaryCommand = (bytes: Uint8Array): boolean => bytes[0] === commandMark;
 
-/** The mark and the fields of the command that is being encoded. */
+/** A scratch buffer for the tag and fields of the command that is being encoded. */
 const header = Buffer.alloc(64, commandMark);
 
 function encodeCommand<Command>(
@@ -110,15 +110,15 @@ function decodeCommand<Command>(
   bytes: Uint8Array,
   format: BinaryFormat<Command, unknown>,
 ): SessionCommand<Command> {
-  if (!isBinaryCommand(bytes)) throw wrong('is of an unknown form');
+  if (!isBinaryCommand(bytes)) throw wrong('has an unknown encoding');
   const values: number[] = [];
   const cursor = { bytes, at: 1 };
   for (let field = bytes[cursor.at++]; field !== 0; field = bytes[cursor.at++]) {
-    if (field === undefined) throw wrong('is cut off');
+    if (field === undefined) throw wrong('is truncated');
     if (field > fields.node)
       throw wrong(`has the unknown field ${field}: a newer version wrote it`);
     const value = readLeb128(cursor);
-    if (Number.isNaN(value)) throw wrong('is cut off');
+    if (Number.isNaN(value)) throw wrong('is truncated');
     if (!Number.isSafeInteger(value)) throw wrong('has a number that is too large');
     values[field] = value;
   }
@@ -126,11 +126,12 @@ function decodeCommand<Command>(
   const life = values[fields.life];
   if (life !== undefined) {
     const node = Buffer.from(rest.buffer, rest.byteOffset, rest.length).toString();
-    if (node === '' || rest.length !== values[fields.node]) throw wrong('has no name of a node');
+    if (node === '' || rest.length !== values[fields.node]) throw wrong('has an invalid node name');
     return { kind: 'openSession', owner: { node, life } };
   }
   const { 1: session = 0, 2: sequence = 0, 3: firstOpen = 0 } = values;
-  if (session < 1 || firstOpen < 1 || firstOpen > sequence) throw wrong('has no number');
+  if (session < 1 || firstOpen < 1 || firstOpen > sequence)
+    throw wrong('has an invalid session ID or sequence number');
   return { kind: 'command', session, sequence, firstOpen, command: format.command.decode(rest) };
 }
 
@@ -158,7 +159,7 @@ function decodeResult<Result>(
     case 'opened': {
       const session = Number(Buffer.from(rest).toString());
       if (!Number.isSafeInteger(session) || session < 1)
-        throw new TypeError('a session has no number');
+        throw new TypeError('invalid session ID in a result');
       return { kind, session };
     }
     case 'applied':
@@ -168,6 +169,6 @@ function decodeResult<Result>(
     case 'forgotten':
       return { kind };
     default:
-      throw new TypeError('a result of a session has an unknown kind');
+      throw new TypeError('unknown session result kind');
   }
 }

@@ -3,7 +3,7 @@
  * connects to every other node, once for each lane. So there are four connections between two nodes,
  * two for each direction.
  *
- * docs/library/cluster.md describes the protocol and its protection. Without `tls` there is none.
+ * docs/library/cluster.md describes the protocol. Without `tls`, there is no authentication or encryption.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -105,8 +105,7 @@ export class TcpNetwork implements Network {
   }
 
   /**
-   * Sets another address of a node. An open connection stays, because the node may only move when it
-   * starts again.
+   * Changes the address of a node. An open connection is kept, because the node may not move until it restarts.
    *
    * @throws TypeError when the address is not valid
    */
@@ -118,16 +117,14 @@ export class TcpNetwork implements Network {
   }
 
   /**
-   * Closes the connections with a node, and forgets its address. Call it when the node is no member any
-   * more.
+   * Closes the connections with a node, and forgets its address. Call it when the node is no longer a member.
    */
   removeNode(node: string): void {
     if (this.#addresses.delete(node)) for (const open of this.#open) open.removed(node);
   }
 
   /**
-   * Uses other keys and certificates from now on, for example because the old ones expire. Open
-   * connections stay.
+   * Rotates the keys and certificates for new connections. Open connections are kept.
    *
    * @throws Error when they cannot be used, or the network has no TLS
    */
@@ -143,7 +140,7 @@ export class TcpNetwork implements Network {
     const { observer = {}, introduction, about, admit } = this.#options;
     const { listen = this.#addresses.get(id) } = this.#options;
     if (listen === undefined) {
-      throw new TypeError(`addresses has no ${id}, which is this node: where does it listen?`);
+      throw new TypeError(`addresses has no entry for this node, ${id}: add one, or set listen`);
     }
     const links = new Map<string, OutgoingLink>();
     const callers = await Callers.listen({

@@ -1,5 +1,5 @@
 /**
- * Certificates that sign themselves, for tests of TLS on this host and nothing else; made by
+ * Self-signed certificates, only for local TLS tests. Generated with
  * `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 36500`.
  */
 

@@ -26,7 +26,7 @@ const expected = bodies.map((body) => body.toString());
 const textsOf = (frames: readonly Frame[]): string[] =>
   frames.map(({ body }) => Buffer.from(body).toString());
 
-test('a stream that is cut at any byte, or any two, has the same frames', () => {
+test('peer frames are parsed identically when the stream is split at any one or two offsets', () => {
   for (let first = 0; first <= stream.length; first++) {
     for (let second = first; second <= stream.length; second++) {
       const chunks = [
@@ -39,30 +39,30 @@ test('a stream that is cut at any byte, or any two, has the same frames', () => 
   }
 });
 
-test('a stream that comes byte by byte has the same frames', () => {
+test('peer frames are parsed identically when the stream arrives byte by byte', () => {
   assert.deepEqual(textsOf(read([...stream].map((byte) => Buffer.of(byte)))), expected);
 });
 
-test('every kind comes back as what it was', () => {
+test('every kind of peer frame survives a round trip', () => {
   for (const kind of ['hello', 'welcome', 'refused', 'message', 'ping', 'pong'] as const) {
     assert.equal(read([Buffer.from(frame(kind))])[0]?.kind, kind);
   }
 });
 
-test('a frame that is too long is refused by its header, before its body has come', () => {
+test('an oversized peer frame is rejected from its header, before its body arrives', () => {
   const header = Buffer.from(frameHeader('message', 101));
   assert.throws(() => read([header]), FrameFault);
   assert.deepEqual(read([Buffer.from(frameHeader('message', 100))]), [], 'one of 100 is awaited');
 });
 
-test('what is no frame is refused', () => {
+test('the peer frame reader rejects invalid headers', () => {
   const garbage = ['GET / HTTP/1.1\r\n', '\0\0\0\0M', '\0\0\0\x01?', '\xff\xff\xff\xffM'];
   for (const text of garbage) {
     assert.throws(() => read([Buffer.from(text, 'latin1')]), FrameFault, JSON.stringify(text));
   }
 });
 
-test('what trickles in weighs no more than what comes at once', () => {
+test('a peer frame that arrives in tiny chunks uses no more memory than one that arrives at once', () => {
   setFlagsFromString('--expose-gc');
   const collectGarbage: () => void = runInNewContext('gc');
   const usedBytes = (): number => {

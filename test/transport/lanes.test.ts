@@ -34,7 +34,7 @@ function setUp() {
   return { time, link, lanes, direct, relayed };
 }
 
-test('entries, snapshots and commands take the bulk lane, and all that is urgent the main lane', () => {
+test('appends, snapshots and commands use the bulk connection, and urgent messages the main one', () => {
   const { direct } = setUp();
   const bulk = [...peerMessageKinds, 'told'].filter((kind) => direct(kind) === 'bulk');
   assert.deepEqual(bulk.sort(), [
@@ -46,7 +46,7 @@ test('entries, snapshots and commands take the bulk lane, and all that is urgent
   assert.equal(direct('told', 100_000), 'main');
 });
 
-test('a long result takes the bulk lane', () => {
+test('a large command result is sent on the bulk connection', () => {
   const { direct } = setUp();
   assert.deepEqual(
     [direct('forwardResponse'), direct('forwardResponse', 100_000)],
@@ -54,7 +54,7 @@ test('a long result takes the bulk lane', () => {
   );
 });
 
-test('a short append takes no new detour while a long one is on the direct link', () => {
+test('a small append is not sent on a new relay route while a large one is queued on the direct link', () => {
   const { time, link, relayed, lanes } = setUp();
   link.waitingBytes = 100_000;
   assert.equal(relayed('a', ['b'], 100), null);
@@ -64,7 +64,7 @@ test('a short append takes no new detour while a long one is on the direct link'
   assert.equal(relayed('a', ['b'], 100), null);
 });
 
-test('a long message takes a detour only once the detour has lasted, and is never copied', () => {
+test('a large message is relayed only on an established route, and never duplicated as a link probe', () => {
   const { time, direct, relayed } = setUp();
   assert.deepEqual([relayed('a', ['b'], 100), relayed('a', ['b'], 100_000)], ['bulk', null]);
   assert.equal(relayed('d', ['b'], 100_000), 'bulk', 'its sender has decided');
@@ -74,13 +74,13 @@ test('a long message takes a detour only once the detour has lasted, and is neve
   assert.equal(relayed('a', ['b'], 100_000), null);
 });
 
-test('a long result takes a new detour, because it is never resent, but it is not copied', () => {
+test('a large result is relayed even on a new route, as it is never resent, but is not duplicated', () => {
   const { relayed } = setUp();
   assert.equal(relayed('a', ['b'], 100_000, 'forwardResponse'), 'bulk');
   assert.equal(relayed('a', [], 100_000, 'forwardResponse'), null);
 });
 
-test('a node whose direct link has never been open may be far', () => {
+test('a peer that was never connected directly is assumed to have high latency', () => {
   const { time, link, relayed } = setUp();
   link.patienceMs = 2;
   const lanes = () => [relayed('a', ['b'], 100_000), relayed('a', ['new'], 100_000)];

@@ -1,4 +1,4 @@
-/** What the two ends of a link learn from pings and pongs. */
+/** Link measurements from pings and pongs, and delta encoding of handshakes. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -20,14 +20,14 @@ function meterAfter(...roundTrips: number[]): { meter: LinkMeter; time: { ms: nu
 
 const times = (count: number, ms: number): number[] => Array.from({ length: count }, () => ms);
 
-test('the patience of a far link is two round trips, and its silence limit grows with it', () => {
+test("a high-latency link's response timeout is twice its RTT, and its silence limit grows too", () => {
   assert.equal(meterAfter().meter.measures, null);
   const { meter } = meterAfter(600, 600);
   assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.patienceMs], [600, 1200]);
   assert.deepEqual([meter.isGone(3500, 3500), meter.isGone(4000, 4000)], [false, true]);
 });
 
-test('one long round trip changes nothing, two are allowed for, and a minute later both are forgotten', () => {
+test("a link's timeout ignores one RTT spike, adapts to two, and recovers after a minute", () => {
   const { meter } = meterAfter(...times(20, 1), 240, 1);
   assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.patienceMs], [1, 2]);
   meter.noteRoundTrip(210);
@@ -62,7 +62,7 @@ test("a link's timeout adapts to a longer latency after four round trips", () =>
   assert.equal(meter.measures?.patienceMs, 1200);
 });
 
-test('a new connection keeps the patience until it has its own round trips', () => {
+test('after a reconnect, a link keeps its timeout until it has new RTT samples', () => {
   const { meter } = meterAfter(600, 600);
   meter.restart();
   assert.equal(meter.measures?.patienceMs, 1200);
@@ -70,7 +70,7 @@ test('a new connection keeps the patience until it has its own round trips', () 
   assert.equal(meter.measures?.patienceMs, 2);
 });
 
-test('one silent lane ends a link, but later than two', () => {
+test('a link is declared dead later if only one of its two connections is silent', () => {
   const { meter } = meterAfter(1, 1);
   const verdicts = [
     meter.isGone(2000, 2000),
@@ -81,7 +81,7 @@ test('one silent lane ends a link, but later than two', () => {
   assert.deepEqual(verdicts, [true, false, true, true]);
 });
 
-test('a backlog of short messages makes a link slow, and shows its rate', () => {
+test('a backlog of small messages marks a link as slow, and yields a throughput estimate', () => {
   const { meter, time } = meterAfter(20, 20);
   const { bulk } = meter.lanes;
   bulk.noteWritten(1_000_000);
@@ -112,13 +112,13 @@ function isSlow(arrivalsMs: readonly number[], hasEnd = false): boolean {
   return arrivalsMs.some((ms) => meter.noteArrival(piece, ms)?.isSlow);
 }
 
-test('a message is slow if it trickles, and not if a process has paused or many messages pass', () => {
+test('a trickling message is reported as slow, but a process pause or a stream of messages is not', () => {
   assert.equal(isSlow([0, 20, 40, 60]), true);
   assert.equal(isSlow([0, 1, 2, 3, 4, 900, 901, 902, 903]), false);
   assert.equal(isSlow([0, 100, 200, 300, 400, 500], true), false);
 });
 
-test('a greeting with other numbers takes a few bytes', () => {
+test('a handshake in which only numbers changed is delta-encoded in a few bytes', () => {
   const [sender, receiver] = [new GreetingChanges(), new GreetingChanges()];
   const ids = Array.from({ length: 100 }, (_, at) => Math.sin(at).toString(36));
   const sizes = [1000, 1007, 1020].map((mark) => {
@@ -130,7 +130,7 @@ test('a greeting with other numbers takes a few bytes', () => {
   assert.ok(Math.max(...sizes.slice(1)) < 50, `${sizes}`);
 });
 
-test('a change that is malformed, or inflates beyond the limit, is refused', () => {
+test('a handshake delta that is malformed or inflates beyond the limit is rejected', () => {
   assert.throws(() => new GreetingChanges().decode(Buffer.from('no deflate')));
   const long = new GreetingChanges().encode(' '.repeat(maxHelloBytes + 1));
   assert.throws(() => new GreetingChanges().decode(long), RangeError);

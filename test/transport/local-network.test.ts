@@ -7,7 +7,7 @@ import { createRandom } from '../../src/raft/index.ts';
 import { LocalNetwork } from '../../src/transport/local-network.ts';
 import type { Links } from '../../src/transport/network.ts';
 
-test('what a life has said is not heard once it is over, nor in the next life', async () => {
+test("LocalNetwork drops a stopped node's in-flight messages, even if the node restarts", async () => {
   const clock = new VirtualClock();
   const network = new LocalNetwork({ delayMs: 10 });
   const received: string[] = [];

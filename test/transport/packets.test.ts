@@ -13,14 +13,14 @@ import {
   parseMessageFields,
 } from '../../src/transport/packets.ts';
 
-test('short and long bytes keep their places, also in later values', () => {
+test('small and large byte strings survive a CBOR round trip when the encoder is reused', () => {
   const values = [[3000], [0, 2047, 2048, 5, 300_000, 2048], Array(200).fill(2000), [1]].map(
     (lengths) => lengths.map((length, index) => ({ data: Buffer.alloc(length, index), index })),
   );
   assert.deepEqual(values.map(encodeCbor).map(decodeCbor), values);
 });
 
-test('entries are encoded once for all followers, and never taken for others', () => {
+test('log entries are encoded once for all followers, and the cache never returns other entries', () => {
   const encoded: string[] = [];
   const encoder = new EntryEncoder<string>({
     encode(command) {
@@ -39,7 +39,7 @@ test('entries are encoded once for all followers, and never taken for others', (
   assert.equal(encoded.join(''), 'abaca');
 });
 
-test('a message stays as it is when the network uses its memory again', () => {
+test('a decoded peer message is unchanged when the network reuses its receive buffer', () => {
   const asItIs = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
   const format = { command: asItIs, result: asItIs };
   const membership = { index: 0, membership: { voters: ['a', 'b'], outgoing: [], learners: [] } };

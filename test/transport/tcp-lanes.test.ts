@@ -1,4 +1,4 @@
-/** The two connections to a peer: short messages pass long ones, and slow bytes are a sign of life. */
+/** The main and bulk connections to a peer: small messages overtake large ones, and slow transfers show liveness. */
 
 import assert from 'node:assert/strict';
 import { connect, createServer, type Socket } from 'node:net';
@@ -68,7 +68,7 @@ for (const [name, options] of [
   ['plain', {}],
   ['with TLS', { tls: { ...own, ca: own.cert } }],
 ] as const) {
-  test(`a short message passes a long one that is stuck, ${name}`, async (t) => {
+  test(`a small message overtakes a large one that is stuck on the bulk connection, ${name}`, async (t) => {
     const { a, b, bulk, sendBulk } = await throughProxy(t, options);
     bulk.caller.unpipe();
     const long = 'x'.repeat(8_000_000);
@@ -85,7 +85,7 @@ for (const [name, options] of [
   });
 }
 
-test('a message that trickles is a sign of life at both ends, and keeps a link whose pings are lost', async (t) => {
+test('a slowly arriving message signals liveness to both ends, and keeps a link open without pings', async (t) => {
   const { a, b, pipes, bulk, sendBulk } = await throughProxy(t);
   for (const { caller } of pipes) caller.unpipe();
   sendBulk('x'.repeat(100_000));
@@ -106,7 +106,7 @@ test('a message that trickles is a sign of life at both ends, and keeps a link w
 });
 
 for (const fault of ['ends', 'is silent'] as const) {
-  test(`if the bulk lane ${fault}, both lanes are opened again, and a loss is reported`, async (t) => {
+  test(`if the bulk connection ${fault}, both peer connections reopen and message loss is reported`, async (t) => {
     const { a, b, pipes, bulk, sendBulk } = await throughProxy(t);
     a.told.length = 0;
     const before = pipes.length;
@@ -119,7 +119,7 @@ for (const fault of ['ends', 'is silent'] as const) {
   });
 }
 
-test('a bulk lane joins only with the token of an open main lane, once, and ends with it', async (t) => {
+test('a bulk connection needs the unused token of an open main connection, and closes with it', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   const main = new Stranger(addresses['a'] ?? '');
@@ -138,19 +138,19 @@ test('a bulk lane joins only with the token of an open main lane, once, and ends
   const token = Buffer.from(main.frames[0]?.body ?? []).toString();
   const bulk = join(joinBody({ from: 'b', token }), 'right');
   await until('it has come', () => a.received.length > 0);
-  const lonely = 'a second connection of b without its first one';
+  const lonely = 'the bulk connection of b matches no open main connection';
   assert.equal(await refusalOf(join(joinBody({ from: 'b', token }), 'twice')), lonely);
   assert.equal(await refusalOf(join(joinBody({ from: 'b', token: 'guess' }), 'wrong')), lonely);
   assert.equal(
     await refusalOf(join(Buffer.from('null'), 'empty')),
-    'a join that lacks its name or its token',
+    'the join frame lacks a node name or a token',
   );
   main.socket.destroy();
   await until('the bulk lane has ended', () => bulk.isClosed);
   assert.deepEqual(a.received, ['b: right']);
 });
 
-test('a node of an earlier version gets one connection, with only the frames that it knows', async (t) => {
+test('a peer from an earlier release gets one connection, and only frame kinds that it supports', async (t) => {
   const connections: Frame[][] = [];
   const old = createServer((socket) => {
     const [frames, reader] = [[] as Frame[], new FrameReader(2 ** 20)];

@@ -20,7 +20,7 @@ async function open(t: TestContext, ...given: Parameters<typeof openStation>): P
   return station;
 }
 
-test('a node that has forgotten what it promised is not let in under its name', async (t) => {
+test('TcpNetwork rejects an in-memory node that restarts under the same name', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   const b = await openStation('b', addresses, { isDurable: false });
@@ -28,13 +28,13 @@ test('a node that has forgotten what it promised is not let in under its name', 
   await b.links.close();
   const again = await open(t, 'b', addresses, { isDurable: false });
   await until('it is told', () =>
-    again.told.some((line) => /refused by a: b was here before, and has kept nothing/.test(line)),
+    again.told.some((line) => /refused by a: b has restarted, and has lost its term/.test(line)),
   );
   again.say('a', 'a vote');
   assert.deepEqual(a.received, []);
 });
 
-test('a node in memory is connected again when the connection breaks, in the same life', async (t) => {
+test('an in-memory node may reconnect after a broken connection if it has not restarted', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   for (const round of [1, 2]) {
@@ -46,7 +46,7 @@ test('a node in memory is connected again when the connection breaks, in the sam
   assert.ok(!a.told.some((line) => line.startsWith('turned away')));
 });
 
-test('no earlier life of a peer gets its place back, however many came after it', async (t) => {
+test('an earlier incarnation of a peer cannot displace a later one, even after several restarts', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   await open(t, 'a', addresses);
   for (const life of ['first', 'second', 'third']) {
@@ -63,7 +63,7 @@ test('no earlier life of a peer gets its place back, however many came after it'
   }
 });
 
-test('a run that was displaced comes back when the later one has gone', async (t) => {
+test('a displaced peer process can reconnect once the process that replaced it has gone', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   await open(t, 'a', addresses);
   const call = async (life: string): Promise<Stranger> => {
@@ -80,7 +80,7 @@ test('a run that was displaced comes back when the later one has gone', async (t
   assert.equal((await call('member')).refusal, null);
 });
 
-test('what a stranger says of itself is told in one line, and not without end', async (t) => {
+test('names claimed by an unknown peer are truncated and reported on a single line', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   for (const field of ['cluster', 'to', 'from', 'version']) {
@@ -93,7 +93,7 @@ test('what a stranger says of itself is told in one line, and not without end', 
   assert.ok(lines.every((line) => line.length < 1200 && !line.includes('\n')));
 });
 
-test('a node that is told its own address does not call itself', async (t) => {
+test('a node does not dial itself when its own address is added', async (t) => {
   const { a: atA = '', b: atB = '' } = await freeAddresses('a', 'b');
   const a = await open(t, 'a', { b: atB }, { listen: atA });
   a.network.addNode('a', atA);
@@ -114,14 +114,14 @@ test('a node listens at all of its addresses', async (t) => {
   );
 });
 
-test('messages that no header, and no memory, has room for are not promised', () => {
+test('TcpNetwork rejects a maxMessageBytes of 0, NaN or more than the frame limit', () => {
   for (const maxMessageBytes of [0, Number.NaN, 2 ** 32]) {
     const limits = { maxMessageBytes, maxWaitingBytes: 2 ** 40 };
     assert.throws(() => new TcpNetwork({ addresses: {}, ...limits }), /maxMessageBytes must be/);
   }
 });
 
-test('a process that was stopped for a while does not take it for the silence of others', async (t) => {
+test('a process that was suspended does not treat its peers as timed out', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   let pauseMs = 0;
   const clock = { ...turningClock, now: () => turningClock.now() + pauseMs };
@@ -131,19 +131,19 @@ test('a process that was stopped for a while does not take it for the silence of
     [a.told.includes('connected b'), b.told.includes('connected a')].every(Boolean),
   );
   for (const { told } of [a, b]) told.length = 0;
-  // Timers that were due meanwhile call once, before anything that has arrived is read.
+  // Overdue timers fire once, before any received data is read.
   pauseMs = 60_000;
   await passed(3000);
   assert.deepEqual([a.told, b.told], [[], []]);
 });
 
-test('what was said before the first connection is told as perhaps lost', async (t) => {
+test('messages sent before the first connection to a peer are reported as possibly lost', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const [a] = await Promise.all([open(t, 'a', addresses), open(t, 'b', addresses)].map(saying));
   await until('it is told', () => a?.told.includes('perhaps lost to b') === true);
 });
 
-test('a connection that has ended is told as a loss, though nothing was said since', async (t) => {
+test('a closed peer connection is reported as possible message loss, even if nothing was sent since', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   const b = await openStation('b', addresses);
@@ -155,7 +155,7 @@ test('a connection that has ended is told as a loss, though nothing was said sin
   assert.ok(a.told.includes('perhaps lost to b'));
 });
 
-test('a connection that was made again many times is not taken for silent', async (t) => {
+test('a link that has reconnected many times is not closed as unresponsive', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   for (let life = 0; life < 8; life++) {
@@ -169,12 +169,12 @@ test('a connection that was made again many times is not taken for silent', asyn
   await open(t, 'b', addresses);
   await until('connected again', () => a.told.includes('connected b'));
   a.told.length = 0;
-  // Several intervals in which nothing but a ping and its answer is said.
+  // Wait for several intervals in which only pings and pongs are sent.
   await passed(3000);
   assert.deepEqual(a.told, []);
 });
 
-test('a loss is told once, and not each time that the link has caught up', async (t) => {
+test('message loss is reported once, and not each time the send buffer drains', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const [a, b] = await Promise.all([open(t, 'a', addresses), open(t, 'b', addresses)].map(saying));
   const losses = (): number => a?.told.filter((line) => line === 'perhaps lost to b').length ?? 0;
@@ -192,7 +192,7 @@ async function saying(opening: Promise<Station>): Promise<Station> {
   return station;
 }
 
-test('a link that was down for long is made again quickly when it breaks the next time', async (t) => {
+test('the reconnect backoff is reset after a successful connection', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const waits: number[] = [];
   const clock = {
@@ -212,7 +212,7 @@ test('a link that was down for long is made again quickly when it breaks the nex
   assert.ok(Math.min(...waits) <= 50, `${waits}`);
 });
 
-test('peers are no strangers: however often they call, there is room for others', async (t) => {
+test('reconnecting peers do not use up the limit on unidentified connections', async (t) => {
   const addresses = await freeAddresses('a', 'b', 'c');
   const a = await open(t, 'a', addresses);
   for (let count = 0; count < 2 * maxStrangers; count++) {
@@ -227,7 +227,7 @@ test('peers are no strangers: however often they call, there is room for others'
   );
 });
 
-test('a caller that has vanished without a word is given up', async (t) => {
+test('an inbound connection is closed when its peer goes silent', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   await open(t, 'a', addresses);
   const caller = new Stranger(addresses['a'] ?? '');
@@ -236,7 +236,7 @@ test('a caller that has vanished without a word is given up', async (t) => {
   await until('its connection is closed', () => caller.isClosed);
 });
 
-test('a node that has closed calls nobody who is added later', async () => {
+test('a closed node does not dial peers that are added later', async () => {
   const { a: atA = '', c: atC = '' } = await freeAddresses('a', 'c');
   const a = await openStation('a', { a: atA });
   await a.links.close();

@@ -44,7 +44,7 @@ async function pair(t: TestContext): Promise<{ a: Station; b: Station; addresses
   return { a, b, addresses };
 }
 
-test('a receiver may keep its messages', async (t) => {
+test('messages delivered by TcpNetwork stay valid after the receive callback returns', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const kept: Uint8Array[] = [];
   await open(t, 'b', addresses, { receive: (_, message) => kept.push(message) });
@@ -61,7 +61,7 @@ test('a receiver may keep its messages', async (t) => {
   );
 });
 
-test('messages go both ways, in order, whole, of any size', async (t) => {
+test('TcpNetwork delivers messages of any size intact and in order, in both directions', async (t) => {
   const { a, b } = await pair(t);
   const texts = ['', 'x', 'y'.repeat(3_000_000), '\u{1F600}'];
   for (const text of texts) a.say('b', text);
@@ -74,7 +74,7 @@ test('messages go both ways, in order, whole, of any size', async (t) => {
   assert.deepEqual(a.received, ['b: answer']);
 });
 
-test('a node that comes back is connected again, and nothing that was sent before comes then', async (t) => {
+test('a restarted peer is reconnected, and receives no messages that were sent before', async (t) => {
   const { a, b, addresses } = await pair(t);
   a.say('b', 'first');
   await until('it is there', () => b.received.length === 1);
@@ -89,7 +89,7 @@ test('a node that comes back is connected again, and nothing that was sent befor
   assert.deepEqual(again.received, ['a: second']);
 });
 
-test('a node that is to move keeps its connection, and is called at its new address later', async (t) => {
+test('moveNode keeps the open connection, and the next dial uses the new address', async (t) => {
   const { a, b, addresses } = await pair(t);
   const { next = '' } = await freeAddresses('next');
   a.network.moveNode('b', next);
@@ -101,7 +101,7 @@ test('a node that is to move keeps its connection, and is called at its new addr
   await until('it is connected', () => a.told.includes('connected b'));
 });
 
-test('a node that calls is called back at once, however long the next attempt would wait', async (t) => {
+test('an inbound connection from a peer triggers an immediate dial, skipping the backoff', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses, { clock: stoppedClock });
   await until('it has been tried in vain', () =>
@@ -111,9 +111,9 @@ test('a node that calls is called back at once, however long the next attempt wo
   await until('it is connected', () => a.told.includes('connected b'));
 });
 
-test('nothing arrives twice, and in order, however often the connection breaks', async (t) => {
+test('TcpNetwork never duplicates or reorders messages, however often the connection breaks', async (t) => {
   const { a, b, addresses } = await pair(t);
-  // A new caller by the name of a takes the connection away, again and again.
+  // Another client repeatedly connects as a, which closes the connection of the real a.
   let sent = 0;
   for (let round = 0; round < 5; round++) {
     for (let count = 0; count < 100; count++) a.say('b', `${sent++}`);
@@ -131,7 +131,7 @@ test('nothing arrives twice, and in order, however often the connection breaks',
   );
 });
 
-test('a process whose name another has taken is turned away, and told so', async (t) => {
+test('a process whose node name was taken by another process is rejected with the reason', async (t) => {
   const { a, b, addresses } = await pair(t);
   const other = new Stranger(addresses['b'] ?? '');
   t.after(() => other.socket.destroy());
@@ -143,19 +143,31 @@ test('a process whose name another has taken is turned away, and told so', async
 });
 
 const unwelcome: readonly [rule: string, hello: { [field: string]: unknown }, reason: RegExp][] = [
-  ['another cluster', { cluster: 'other' }, /this is the cluster "test", and not "other"/],
-  ['who means another node', { to: 'c' }, /this is node a, and not c/],
-  ['who is no peer', { from: 'z' }, /z is no peer of a/],
-  ['the node itself', { from: 'a' }, /a is no peer of a/],
-  ['an older version', { version: 1 }, /the caller speaks version 1, and this node 2/],
-  ['a version that is too new', { version: 9, oldestVersion: 8 }, /the caller speaks version 9/],
+  [
+    'the name of another cluster',
+    { cluster: 'other' },
+    /this is the cluster "test", and not "other"/,
+  ],
+  ['the wrong recipient', { to: 'c' }, /this is node a, and not c/],
+  ['an unknown sender', { from: 'z' }, /z is no peer of a/],
+  ['the recipient as its sender', { from: 'a' }, /a is no peer of a/],
+  [
+    'a protocol version that is too old',
+    { version: 1 },
+    /the caller speaks version 1, and this node 2/,
+  ],
+  [
+    'a protocol version that is too new',
+    { version: 9, oldestVersion: 8 },
+    /the caller speaks version 9/,
+  ],
   ['another protocol', { protocol: 'http' }, /does not speak this protocol/],
-  ['who has no name', { from: 7 }, /lacks a name/],
-  ['who may have forgotten', { isDurable: undefined }, /whether its node keeps what it promises/],
+  ['an invalid sender name', { from: 7 }, /lacks a required string field/],
+  ['no isDurable field', { isDurable: undefined }, /"isDurable" must be a boolean/],
 ];
 
 for (const [rule, hello, reason] of unwelcome) {
-  test(`turned away, and told why: ${rule}`, async (t) => {
+  test(`TcpNetwork rejects a hello frame with ${rule}, and sends the reason`, async (t) => {
     const addresses = await freeAddresses('a', 'b');
     const a = await open(t, 'a', addresses);
     const stranger = new Stranger(addresses['a'] ?? '');
@@ -169,7 +181,7 @@ for (const [rule, hello, reason] of unwelcome) {
   });
 }
 
-test('two nodes of different clusters do not hear each other', async (t) => {
+test('TcpNetwork delivers no messages between nodes of different clusters', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   const b = await open(t, 'b', addresses, { cluster: 'other' });
@@ -182,14 +194,18 @@ test('two nodes of different clusters do not hear each other', async (t) => {
 });
 
 const malformed: readonly [rule: string, bytes: Uint8Array, reason: RegExp][] = [
-  ['garbage', Buffer.from('GET / HTTP/1.1\r\n\r\n'), /no frame/],
-  ['a frame that is too long', frameHeader('message', 2 ** 31), /is the limit/],
-  ['a welcome', frame('welcome'), /a welcome from a caller/],
-  ['a second hello', frame('hello', Buffer.from('{}')), /a hello from a caller/],
+  ['garbage', Buffer.from('GET / HTTP/1.1\r\n\r\n'), /invalid frame header/],
+  ['a frame that is too long', frameHeader('message', 2 ** 31), /exceeds the limit/],
+  ['a welcome frame', frame('welcome'), /unexpected welcome frame on an inbound/],
+  [
+    'a second hello frame',
+    frame('hello', Buffer.from('{}')),
+    /unexpected hello frame on an inbound/,
+  ],
 ];
 
 for (const [rule, bytes, reason] of malformed) {
-  test(`a peer that sends ${rule} is cut off, and the others are not`, async (t) => {
+  test(`a peer that sends ${rule} is disconnected, without affecting other peers`, async (t) => {
     const addresses = await freeAddresses('a', 'b', 'c');
     const a = await open(t, 'a', addresses);
     const c = await open(t, 'c', addresses);
@@ -206,7 +222,7 @@ for (const [rule, bytes, reason] of malformed) {
   });
 }
 
-test('a node decides which peers it admits, by what they tell about themselves', async (t) => {
+test('the admit option accepts or rejects peers based on their metadata', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const met: (string | null)[] = [];
   const admit = (peer: string, about: string | null): void => {
@@ -221,7 +237,7 @@ test('a node decides which peers it admits, by what they tell about themselves',
   await until('a is connected', () => a.told.includes('connected b'));
 });
 
-test('a question that cannot be answered is refused, with the cause', async (t) => {
+test('a member discovery request that cannot be answered is rejected with the cause', async (t) => {
   const addresses = await freeAddresses('a');
   const introduction = async (): Promise<string> => {
     throw new Error('a does not know yet');
@@ -234,31 +250,31 @@ test('a question that cannot be answered is refused, with the cause', async (t) 
   assert.equal(stranger.refusal, 'a does not know yet');
 });
 
-test('before a hello nobody is listened to, and long hellos are refused', async (t) => {
+test('TcpNetwork rejects messages before the hello frame, and oversized hello frames', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   const [early, long] = [new Stranger(addresses['a'] ?? ''), new Stranger(addresses['a'] ?? '')];
   early.socket.write(frame('message', Buffer.from('x')));
   long.hello({ life: 'x'.repeat(70_000) });
   await until('both are cut off', () => early.isClosed && long.isClosed);
-  assert.match(early.refusal ?? '', /a message before a hello/);
-  assert.match(long.refusal ?? '', /65536 is the limit/);
+  assert.match(early.refusal ?? '', /unexpected message frame before hello/);
+  assert.match(long.refusal ?? '', /exceeds the limit of 65536/);
   assert.deepEqual(a.received, []);
 });
 
-test('callers that say nothing are turned away, and do not fill the house', async (t) => {
+test('connections that send no hello frame are limited and time out, so peers can still connect', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   const silent = Array.from({ length: maxStrangers + 1 }, () => new Stranger(addresses['a'] ?? ''));
   await until('one is too many', () =>
-    a.told.some((line) => /64 callers have not said/.test(line)),
+    a.told.some((line) => /too many unidentified connections \(64\)/.test(line)),
   );
   await until('all are gone', () => silent.every(({ isClosed }) => isClosed));
   const b = await open(t, 'b', addresses);
   await until('a peer is welcome', () => b.told.includes('connected a'));
 });
 
-test('a connection beyond maxConnections is closed, and a limit without room for a peer is refused', async (t) => {
+test('connections beyond maxConnections are closed, and a limit below 2 is rejected', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   await open(t, 'a', addresses, { maxConnections: 2, clock: stoppedClock });
   const silent = Array.from({ length: 3 }, () => new Stranger(addresses['a'] ?? ''));
@@ -267,7 +283,7 @@ test('a connection beyond maxConnections is closed, and a limit without room for
     assert.throws(() => new TcpNetwork({ addresses, maxConnections }), /maxConnections/);
 });
 
-/** A node that lets itself be called, and does nothing else: it may not even read. */
+/** A server that accepts connections and then does nothing, possibly not even read. */
 async function deafNode(t: TestContext, port = 0): Promise<{ address: string; calls: Socket[] }> {
   const calls: Socket[] = [];
   const server = createServer((socket) => {
@@ -286,7 +302,7 @@ async function deafNode(t: TestContext, port = 0): Promise<{ address: string; ca
   return { address: addressOf(server), calls };
 }
 
-test('what a slow reader does not take is lost, and does not grow', async (t) => {
+test('messages to a slow peer are dropped instead of being buffered without limit', async (t) => {
   const deaf = await deafNode(t);
   const addresses = { ...(await freeAddresses('a')), b: deaf.address };
   const limits = { maxMessageBytes: 100_000, maxWaitingBytes: 1_000_000 };
@@ -297,7 +313,7 @@ test('what a slow reader does not take is lost, and does not grow', async (t) =>
   assert.ok(lost > 300, `${lost} of 500 were lost`);
 });
 
-test('a message passes that is longer than all that may wait', async (t) => {
+test('a single message larger than maxWaitingBytes is still delivered', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses, { maxWaitingBytes: 1000 });
   const b = await open(t, 'b', addresses);
@@ -307,7 +323,7 @@ test('a message passes that is longer than all that may wait', async (t) => {
   assert.ok(a.told.includes('lost to b: waiting'));
 });
 
-test('a message that no peer would take is dropped where it is made', async (t) => {
+test('a message larger than maxMessageBytes is dropped by the sender', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses, { maxMessageBytes: 100 });
   const b = await open(t, 'b', addresses, { maxMessageBytes: 100 });
@@ -318,7 +334,7 @@ test('a message that no peer would take is dropped where it is made', async (t) 
   assert.ok(a.told.includes('lost to b: tooLong'));
 });
 
-test('a connection whose other end has vanished is noticed, and made again', async (t) => {
+test('a connection to an unresponsive peer is closed and redialed', async (t) => {
   const deaf = await deafNode(t);
   const addresses = { ...(await freeAddresses('a')), b: deaf.address };
   const a = await open(t, 'a', addresses);
@@ -329,16 +345,16 @@ test('a connection whose other end has vanished is noticed, and made again', asy
   await until('it calls again', () => deaf.calls.length > 1);
 });
 
-test('a connection over which nothing is said stays', async (t) => {
+test('an idle peer connection stays open', async (t) => {
   const { a, b } = await pair(t);
   a.told.length = 0;
   b.told.length = 0;
-  // Many times as long as silence is borne.
+  // Wait for several times the silence timeout.
   await passed(10_000);
   assert.deepEqual([a.told, b.told], [[], []]);
 });
 
-test('a node that is added later is called, and may call', async (t) => {
+test('a peer added with addNode is dialed, and its connections are accepted', async (t) => {
   const all = await freeAddresses('a', 'b', 'c');
   const { a: atA = '', b: atB = '', c: atC = '' } = all;
   const a = await open(t, 'a', { a: atA, b: atB });
@@ -356,17 +372,17 @@ test('a node that is added later is called, and may call', async (t) => {
   assert.throws(() => a.network.addNode('c', atB), /c is at .*; to move it/);
 });
 
-test('an address that is taken, or is none, is said so', async (t) => {
+test('TcpNetwork reports an address that is in use, missing or malformed', async (t) => {
   const { addresses } = await pair(t);
   await assert.rejects(
     openStation('a', addresses),
     /cannot listen at 127\.0\.0\.1:[0-9]+: .*EADDRINUSE/,
   );
-  await assert.rejects(openStation('z', addresses), /addresses has no z, which is this node/);
+  await assert.rejects(openStation('z', addresses), /addresses has no entry for this node, z/);
   for (const address of ['localhost', ':80', 'a:b', 'x:70000', '1::2:80', '[host]:80', 'a b:80']) {
     assert.throws(
       () => new TcpNetwork({ addresses: { a: address } }),
-      /an address is host:port, .*and addresses\.a is/,
+      /an address must be host:port, .*but addresses\.a is/,
     );
   }
   assert.deepEqual(parseAddress('[::1]:80'), { host: '::1', port: 80, isPlain: false });
@@ -377,7 +393,7 @@ test('an address that is taken, or is none, is said so', async (t) => {
   });
 });
 
-test('closing leaves nothing open, also while peers are not there', async () => {
+test('closing TcpNetwork leaves no open handles, even while peers are down', async () => {
   const addresses = await freeAddresses('a', 'b', 'c');
   const [a, b] = await Promise.all([openStation('a', addresses), openStation('b', addresses)]);
   await until('connected', () => a.told.includes('connected b') && b.told.includes('connected a'));
@@ -388,7 +404,7 @@ test('closing leaves nothing open, also while peers are not there', async () => 
   assert.equal(a.told.length, after, 'nothing is tried any more');
 });
 
-test('with tls, only who has a certificate of the authority is heard', async (t) => {
+test('with TLS, only peers with a certificate from the configured CA are accepted', async (t) => {
   const addresses = await freeAddresses('a', 'b', 'c', 'd');
   const tls = { ...own, ca: own.cert };
   const a = await open(t, 'a', addresses, { tls });
@@ -407,7 +423,7 @@ test('with tls, only who has a certificate of the authority is heard', async (t)
   assert.ok(!a.told.some((line) => /connected [cd]$/.test(line)));
 });
 
-test('a check of callers sees their certificates, and they are told its verdict', async (t) => {
+test('checkCaller receives the client certificate, and its rejection reason is sent to the client', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const tls = { ...own, ca: own.cert };
   const checkCaller = async ({ subject }: PeerCertificate) => `is for ${subject.CN}`;

@@ -14,8 +14,8 @@ import { hangMs } from '../support/process.ts';
 const time = new VirtualClock();
 
 /**
- * Time passes with the turns of the event loop: ten milliseconds in each, which takes one or two. So
- * whatever is said arrives in time, however slow the machine is, and though it stands still.
+ * Virtual time advances by 10 ms per event loop turn, which takes 1 or 2 ms of real time. Messages therefore arrive
+ * before any timeout, even if the host is slow or pauses.
  */
 function turn(): void {
   const endMs = time.now() + 10;
@@ -31,7 +31,7 @@ export const turningClock: Clock = {
   defer: (action) => realClock.defer(action),
 };
 
-/** Nothing is ever due. */
+/** A clock whose timers never fire. */
 export const stoppedClock: Clock = {
   ...turningClock,
   after: () => () => {},
@@ -42,7 +42,7 @@ export interface Station {
   readonly links: Links;
   readonly network: TcpNetwork;
   readonly received: string[];
-  /** Lines of what the observer, and `lost`, were told. */
+  /** One line for each observer event and each call of `lost`. */
   readonly told: string[];
   readonly say: (to: string, text: string) => void;
 }
@@ -116,7 +116,7 @@ export function listening(server: Server, port = 0): Promise<Server> {
   return new Promise((resolve) => server.listen(port, '127.0.0.1', () => resolve(server)));
 }
 
-/** Resolves when something holds; the sockets of this process need some turns. */
+/** Polls until a condition holds, letting the event loop process socket I/O in between. */
 export async function until(what: string, holds: () => boolean): Promise<void> {
   const deadlineMs = realClock.now() + hangMs;
   while (!holds()) {
@@ -127,13 +127,13 @@ export async function until(what: string, holds: () => boolean): Promise<void> {
   }
 }
 
-/** Resolves when so much time has passed on the clock of the nodes. */
+/** Resolves when `ms` milliseconds have passed on the clock of the nodes. */
 export function passed(ms: number): Promise<void> {
   const endMs = turningClock.now() + ms;
   return until(`${ms} ms have passed`, () => turningClock.now() >= endMs);
 }
 
-/** Somebody who calls a node, and says what a test wants said. */
+/** A raw TCP client that sends arbitrary frames to a node. */
 export class Stranger {
   readonly socket: Socket;
   readonly frames: Frame[] = [];

@@ -1,4 +1,4 @@
-/** Asks a node of a cluster who its members are, before this node is one of them. */
+/** Member discovery: a node that is not yet a member asks an existing node for the member list. */
 
 import { messageOf } from '../../common/message-of.ts';
 import type { Clock } from '../../replica/index.ts';
@@ -10,14 +10,14 @@ import type { TcpNetworkOptions } from './options.ts';
 export interface AskOptions {
   readonly address: Address;
   readonly cluster: string;
-  /** The name of the node that asks, for the log of a node that refuses it. */
+  /** The name of the requesting node, which the peer logs if it rejects the request. */
   readonly from: string;
   readonly tls: TcpNetworkOptions['tls'];
   readonly clock: Clock;
   readonly timeoutMs: number;
 }
 
-/** The node's `introduction`, or why there is none. */
+/** The peer's `introduction` response, or the reason for the failure. */
 export type Reply =
   | { readonly kind: 'answer'; readonly text: string }
   | { readonly kind: 'refused' | 'unreachable'; readonly reason: string; readonly cause?: Error };

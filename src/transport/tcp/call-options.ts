@@ -1,4 +1,4 @@
-/** The options of node:tls with which a node calls another one. */
+/** The node:tls options for dialing a peer. */
 
 import { isIP } from 'node:net';
 import { type ConnectionOptions, createSecureContext, type SecureContext } from 'node:tls';
@@ -6,15 +6,15 @@ import type { TcpNetworkOptions } from './options.ts';
 
 type Tls = NonNullable<TcpNetworkOptions['tls']>;
 
-/** Loading many authorities takes long, and a node that is down is called several times a second. */
+/** Contexts are cached, because loading many CAs is slow and a down node is dialed several times a second. */
 const contexts = new WeakMap<Tls, SecureContext>();
 
-/** The certificate's authority is checked as usual, and its host only on request: the hello says which node it is. */
+/** The CA is verified as usual, but the host name only on request, because the hello frame identifies the node. */
 export function callOptions(tls: Tls, host: string): ConnectionOptions {
   const secureContext = contexts.get(tls) ?? createSecureContext({ ...tls, ...tls.asCaller });
   contexts.set(tls, secureContext);
   return {
-    // A proxy may choose the node by this name (SNI). RFC 6066 allows no address, and no final dot.
+    // Send SNI, which a proxy may route by. RFC 6066 forbids IP addresses and a trailing dot.
     ...(isIP(host) === 0 && { servername: host.replace(/\.$/, '') }),
     ...tls,
     secureContext,

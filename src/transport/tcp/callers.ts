@@ -1,4 +1,9 @@
-/** Incoming connections. A node accepts messages from its peers only. */
+/**
+ * Accepts inbound connections, and delivers messages from known peers only.
+ *
+ * Rejection messages are sent to the dialing node (the "caller"), and released versions classify them by their wording.
+ * Do not change the phrases that src/store/server/net/fault-codes.ts matches.
+ */
 
 import { randomBytes } from 'node:crypto';
 import { createServer as createTcpServer, type Server, type Socket } from 'node:net';
@@ -38,7 +43,7 @@ export interface CallersOptions {
   readonly addresses: readonly Address[];
   readonly tls: TcpNetworkOptions['tls'];
   readonly maxMessageBytes: number;
-  /** Includes peers, strangers, and connections whose TLS handshake is not complete. */
+  /** Includes peers, unidentified clients, and connections whose TLS handshake is not complete. */
   readonly maxConnections: number | undefined;
   readonly clock: Clock;
   readonly observer: TcpObserver;
@@ -52,11 +57,11 @@ export interface CallersOptions {
   readonly silenceMs: (peer: string) => number;
   /** A long message from a peer arrives slowly. */
   readonly onSlow: (peer: string) => void;
-  /** The bytes are valid during the call only. */
+  /** The bytes are valid only until this callback returns. */
   readonly receive: (from: string, message: Uint8Array) => void;
 }
 
-/** A peer's connections, and the earlier runs of that peer. */
+/** A peer's inbound connections, and the IDs of its current and earlier incarnations. */
 interface Caller {
   readonly name: string;
   /** The main lane. */
@@ -74,7 +79,7 @@ interface Caller {
 
 const defaultMaxConnections = 2048;
 
-/** The number of earlier runs to remember for each peer. */
+/** The number of earlier incarnations to remember for each peer. */
 const maxEarlierLives = 16;
 
 export class Callers {
@@ -122,7 +127,7 @@ export class Callers {
         cause: error,
       });
     }
-    server.on('error', () => {}); // of single connections: their callers try again
+    server.on('error', () => {}); // These errors affect single connections, and the peers redial.
     this.#servers.push(server);
   }
 
@@ -139,7 +144,7 @@ export class Callers {
     return server;
   }
 
-  /** Node.js would hang up on a caller with a bad certificate, and neither side would learn why. */
+  /** Verifies clients after the handshake, because Node.js would drop a bad certificate without reporting why. */
   #createTlsServer(tls: NonNullable<TcpNetworkOptions['tls']>): Server {
     const requestCert = tls.requestCert !== false;
     const server = createTlsServer(
@@ -154,13 +159,16 @@ export class Callers {
     server.on('tlsClientError', (error, socket) => {
       const fault = handshakeFault(error);
       if (fault !== null) this.#noteTurnedAway(socket, fault.message, null, { cause: fault });
-      // Node.js leaves it open after the time limit of the handshake.
+      // Node.js leaves the socket open after a handshake timeout.
       socket.destroy();
     });
     return server;
   }
 
-  /** Of an untrusted caller, only the name in the first bytes is read. It does not take the place of a stranger. */
+  /**
+   * Verifies the client certificate. From an untrusted client, only the claimed name in the first chunk is read, and
+   * the connection does not count against `maxUnidentifiedConnections`.
+   */
   async #examine(socket: TLSSocket, verdictOf: Verdicts): Promise<void> {
     const cancel = this.#options.clock.after(maxHelloTimeoutMs, () => socket.destroy());
     socket.on('error', () => {});
@@ -197,7 +205,7 @@ export class Callers {
     });
   }
 
-  /** Closes the connection of a node that is no peer any more. */
+  /** Closes the connection of a node that is no longer a peer. */
   drop(peer: string): void {
     this.#callers.get(peer)?.socket.destroy();
     this.#callers.delete(peer);
@@ -213,10 +221,10 @@ export class Callers {
 
   #called(socket: Socket): void {
     const { clock, gate } = this.#options;
-    // An error of the other side. 'close' follows.
+    // Socket errors are handled by the 'close' event that follows.
     socket.on('error', () => {});
     if (this.#strangers >= maxStrangers) {
-      this.#noteTurnedAway(socket, `${maxStrangers} callers have not said who they are`, null);
+      this.#noteTurnedAway(socket, `too many unidentified connections (${maxStrangers})`, null);
       socket.destroy();
       return;
     }
@@ -230,11 +238,13 @@ export class Callers {
       const known = { peer: caller?.name ?? null, about: hello?.about };
       this.#noteTurnedAway(socket, reason, hello?.from ?? null, known);
       socket.end(frame('refused', new TextEncoder().encode(reason)));
-      // Not at once, because unread data would make TCP drop the reason that was just sent.
+      // Delay the close, because closing with unread data resets the connection and could lose the reason just sent.
       cancel();
       cancel = clock.after(closingMs, () => socket.destroy());
     };
-    cancel = clock.after(maxHelloTimeoutMs, () => turnAway('no hello in time'));
+    cancel = clock.after(maxHelloTimeoutMs, () =>
+      turnAway('timed out waiting for the hello frame'),
+    );
     const reader = new FrameReader(maxHelloBytes);
     const meter = new ReceivingMeter(clock.now());
     const arrival = { bytes: 0, hasPing: false, hasEnd: false, isUnfinished: false };
@@ -256,10 +266,11 @@ export class Callers {
       if (received.kind === 'question') {
         return void this.#introduce(socket, received).catch((error) => turnAway(messageOf(error)));
       }
-      if (received.kind !== 'hello') throw new FrameFault(`a ${received.kind} before a hello`);
+      if (received.kind !== 'hello')
+        throw new FrameFault(`unexpected ${received.kind} frame before hello`);
       hello = parseHello(received.body);
       this.#checkNames(hello);
-      // The gate also hears a node that is no peer, because this node may have forgotten it.
+      // Pass handshakes of unknown nodes to the gate too, because this node may have lost its own member list.
       checkpoint = gate?.watch(hello.from, {
         isOutgoing: false,
         tell: (greeting) => void socket.write(frame('greeting', Buffer.from(greeting))),
@@ -301,25 +312,25 @@ export class Callers {
   #join({ from, token }: Join, socket: Socket): Caller {
     const caller = this.#callers.get(from);
     if (caller?.token !== token || caller.bulk !== null || !caller.socket.writable) {
-      throw new Error(`a second connection of ${shown(from)} without its first one`);
+      throw new Error(`the bulk connection of ${shown(from)} matches no open main connection`);
     }
     caller.bulk = socket;
     return caller;
   }
 
   /**
-   * The caller may not know the whole name of the cluster yet.
+   * Answers a discovery request. The cluster name is not checked, because the client may not know all of it yet.
    *
-   * @throws Error saying why the question is refused
+   * @throws Error saying why the request is refused
    */
   async #introduce(socket: Socket, { body }: Frame): Promise<void> {
     const { introduction } = this.#options;
-    if (introduction === undefined) throw new Error('this node answers no questions');
+    if (introduction === undefined) throw new Error('this node does not support member discovery');
     parseHello(body);
     socket.end(frame('answer', new TextEncoder().encode(await introduction())));
   }
 
-  /** @throws Error saying why the caller is refused */
+  /** @throws Error saying why the connection is refused */
   #checkNames(hello: Hello): void {
     const { id, cluster, admit } = this.#options;
     if (hello.cluster !== cluster) {
@@ -331,11 +342,11 @@ export class Callers {
   }
 
   /**
-   * Replaces the peer's previous connection, which may belong to a run that has crashed. A run that
-   * was replaced cannot come back while the later one is connected: two processes use the same name.
-   * A node that lost its data in a restart is refused too.
+   * Registers a peer's connection, replacing its previous one, which may belong to a crashed incarnation. Rejects an
+   * earlier incarnation while a later one is connected, because two processes then use the same name. Also rejects an
+   * in-memory node that has restarted.
    *
-   * @throws Error saying why the caller is refused
+   * @throws Error saying why the connection is refused
    */
   #takePlaceOf(hello: Hello, socket: Socket, checkpoint: Checkpoint | undefined): Caller {
     const { id, observer, isPeer, onWelcomed } = this.#options;
@@ -346,12 +357,12 @@ export class Callers {
     const known = this.#callers.get(from);
     if (known !== undefined && known.life !== life && !isDurable) {
       throw new Error(
-        `${from} was here before, and has kept nothing of what it promised: a node that is in ` +
-          'memory must not come back under its name',
+        `${from} has restarted, and has lost its term, vote and log: an in-memory ` +
+          'node must not restart under the same name',
       );
     }
     if (known?.socket.writable && known.earlierLives.includes(life)) {
-      throw new Error(`another process goes by the name ${from}, and came later`);
+      throw new Error(`another process goes by the name ${from}, and connected more recently`);
     }
     const earlierLives = known?.earlierLives.filter((earlier) => earlier !== life) ?? [];
     if (known !== undefined && known.life !== life) earlierLives.push(known.life);
@@ -359,7 +370,7 @@ export class Callers {
     known?.socket.destroy();
     known?.bulk?.destroy();
     const [name, token] = [interned(from), randomBytes(16).toString('hex')];
-    const caller = {
+    const caller: Caller = {
       name,
       socket,
       token,
@@ -377,20 +388,20 @@ export class Callers {
     return caller;
   }
 
-  /** @throws Error saying why the caller is refused */
+  /** @throws Error saying why the connection is refused */
   #take({ name, checkpoint, changes }: Caller, { kind, body }: Frame): void {
     if (kind === 'message') {
       if (checkpoint?.isOpen !== false) this.#options.receive(name, body);
     } else if (kind === 'greeting') checkpoint?.hear(Buffer.from(body).toString());
     else if (kind === 'change') checkpoint?.hear(changes.decode(body));
-    else throw new FrameFault(`a ${kind} from a caller`);
+    else throw new FrameFault(`unexpected ${kind} frame on an inbound connection`);
   }
 
   /** Handles the arrival of any data, even a part of a long message. */
   #heard(caller: Caller, socket: Socket, pong: Pong | null): void {
     caller.silentLooks = 0;
     if (pong === null) return;
-    // A caller that does not read the answers gets no more of them.
+    // Skip the pong if the peer has not read the previous ones.
     if (socket.writable && socket.writableLength === 0) socket.write(pongFrame(pong));
     if (pong.isSlow && caller.checkpoint?.isOpen !== false) this.#options.onSlow(caller.name);
   }

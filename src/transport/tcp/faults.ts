@@ -1,4 +1,7 @@
-/** Says in plain words why a connection has failed. The errors of the system and of OpenSSL often do not. */
+/**
+ * Translates system and OpenSSL errors into readable reasons for a connection failure. In these messages, "the caller"
+ * is the side that dialed. Released versions match several of them as text: see src/store/server/net/fault-codes.ts.
+ */
 
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
@@ -31,7 +34,7 @@ export class ConnectionFault extends Error {
 
 const unknownAuthority = 'is signed by an authority that is not trusted';
 
-/** By the codes of node:tls. Each also stands for the certificates of the authorities in the chain. */
+/** Descriptions by node:tls error code. A code may also refer to a CA certificate in the chain. */
 const certificateFaults = new Map([
   ['CERT_HAS_EXPIRED', 'has expired'],
   ['CERT_NOT_YET_VALID', 'is not valid yet'],
@@ -40,14 +43,14 @@ const certificateFaults = new Map([
   ['UNABLE_TO_GET_ISSUER_CERT_LOCALLY', unknownAuthority],
   ['SELF_SIGNED_CERT_IN_CHAIN', unknownAuthority],
   ['DEPTH_ZERO_SELF_SIGNED_CERT', unknownAuthority],
-  // Another authority has the same name as a trusted one.
+  // Another CA has the same name as a trusted one.
   ['CERT_SIGNATURE_FAILURE', unknownAuthority],
 ]);
 
 /**
  * What is wrong with the other side's certificate, as the end of a sentence; null if no check has failed.
  *
- * @param purpose what the certificate must allow
+ * @param purpose the extended key usage that the certificate must allow
  */
 export function certificateFault(
   socket: TLSSocket,
@@ -60,7 +63,7 @@ export function certificateFault(
   return certificateFaults.get(code) ?? `cannot be verified (${code})`;
 }
 
-/** OpenSSL's own message begins with addresses and the names of its source files. */
+/** Extracts the reason from an OpenSSL message, which also contains memory addresses and source file names. */
 function tlsFault(error: Error): string {
   const { message, reason } = error as Error & { readonly reason?: string };
   return reason ?? /:SSL routines:[^:]*:([^:]+)/.exec(message)?.[1] ?? messageOf(error);
@@ -69,14 +72,14 @@ function tlsFault(error: Error): string {
 const lacksTls = /wrong version number|packet length too long|http request/;
 
 /**
- * Why a connection to a node has ended before the node has answered.
+ * Explains why an outbound connection ended before the peer responded.
  *
  * @param error null if the other side has closed it
  */
 export function callFault(socket: Socket, error: NodeJS.ErrnoException | null): Error {
   if (error === null) return hungUp(socket);
   if (error instanceof FrameFault) {
-    return new ConnectionFault('otherProtocol', 'a program with another protocol answers there');
+    return new ConnectionFault('otherProtocol', 'the port speaks a different protocol');
   }
   const told = messageOf(error);
   switch (error.code) {
@@ -97,7 +100,7 @@ export function callFault(socket: Socket, error: NodeJS.ErrnoException | null): 
     case 'EPIPE':
       return hungUp(socket);
   }
-  // With `rejectUnauthorized: false`, a connection goes on after a check has failed.
+  // With `rejectUnauthorized: false`, a connection continues after a check has failed.
   if (socket instanceof TLSSocket && error.code === String(socket.authorizationError)) {
     return new Error(`its certificate ${certificateFault(socket, 'serverAuth')}`);
   }
@@ -112,7 +115,7 @@ const hungUp = (socket: Socket): ConnectionFault =>
     ? new ConnectionFault('tlsHungUp', 'the TLS connection was closed without an answer')
     : new ConnectionFault(
         'hungUp',
-        'the connection was closed without an answer, as by a port that needs TLS',
+        'the connection was closed without an answer; the port may require TLS',
       );
 
 const failedHandshake = (reason: string): ConnectionFault =>
@@ -127,7 +130,7 @@ export const timeoutOf = (socket: Socket, ms: number): Error =>
         `the port accepts connections, but is silent: no answer for ${ms} ms`,
       );
 
-/** Why a caller's first bytes are no frame, if they are of a known protocol. */
+/** Returns a rejection message if a client's first bytes are TLS or HTTP instead of a frame; otherwise null. */
 export function foreignProtocol(first: Buffer): string | null {
   if (first[0] === 0x16 && first[1] === 0x03)
     return 'the caller speaks TLS, and this port does not';
@@ -137,9 +140,9 @@ export function foreignProtocol(first: Buffer): string | null {
 }
 
 /**
- * Why a caller's TLS handshake has failed. Null if it has only hung up or kept silent, as probes of a port do.
+ * Explains why an inbound TLS handshake failed. Null if the client only disconnected or idled, as port probes do.
  *
- * @param error of the server's event `tlsClientError`
+ * @param error the error from the server's event `tlsClientError`
  */
 export function handshakeFault(error: Error): ConnectionFault | null {
   if (!error.message.includes('SSL routines')) return null;

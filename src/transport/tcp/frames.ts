@@ -1,27 +1,25 @@
 /**
- * The frames in a stream of bytes:
+ * The framing of the peer protocol:
  *
  * ```
- * length  4 bytes, the highest first: of what follows
+ * length  4 bytes, big-endian: the size of kind and body
  * kind    1 byte, a letter
  * body    the rest
  * ```
  *
- * A connection carries messages in one direction. The caller first sends `hello`, and then waits
- * for `welcome`. After that it sends any number of `message` frames, and a `ping` from time to
- * time. The called node answers each ping with a `pong`, and sends more of them while data arrives.
- * If it does not accept the caller, it sends `refused` with the reason.
+ * A connection carries messages in one direction. The dialer sends `hello`, and waits for `welcome`. It then sends any
+ * number of `message` frames, and a periodic `ping`. The listener answers each ping with a `pong`, and sends additional
+ * pongs while data arrives. To reject the dialer, it sends `refused` with the reason.
  *
- * The body of `welcome` is a token. The caller opens a second connection, the bulk lane, and sends
- * `join` with that token, and then messages and pings. Nodes before 0.4.0 send an empty welcome and
- * empty pongs, so they get no second connection. They ignore the bodies of both frames.
+ * The body of `welcome` is a token. The dialer opens a second connection, the bulk lane, and sends `join` with that
+ * token, followed by messages and pings. Nodes before 0.4.0 send an empty welcome and empty pongs, so they get no
+ * second connection. They ignore the bodies of both frames.
  *
- * If the hello has a greeting (see gate.ts), the called node sends its own `greeting` before its
- * verdict, and both sides send new ones after changes. Nodes of 0.2.0 do not know this frame, so they
- * never get it. A caller that has got a token sends each as a `change`: see greeting-changes.ts.
+ * If the hello includes an identity handshake (see gate.ts), the listener sends its own in a `greeting` frame before
+ * `welcome` or `refused`, and both sides resend theirs after changes. Version 0.2.0 does not know this frame, and is
+ * never sent it. A dialer that has received a token sends updates as `change` frames: see handshake-deltas.ts.
  *
- * A node that does not know the cluster's members yet sends a `question` instead of a `hello`. It gets
- * an `answer`, and the connection ends.
+ * For member discovery, a node sends `question` instead of `hello`. It receives `answer`, and the connection is closed.
  */
 
 import type { Pong } from '../lane-meter.ts';
@@ -59,12 +57,12 @@ const kindOf = new Map(
 
 const lengthBytes = 4;
 
-/** The first memory for a frame that comes in several chunks. */
+/** The initial buffer size for a large frame that spans several chunks. */
 const firstBytes = 1024 * 1024;
 
 export const headerBytes: number = lengthBytes + 1;
 
-/** The longest body. Its length must fit into the header, and its text into memory. */
+/** The maximum body size. The length must fit into the header, and the body must fit into a string. */
 export const maxFrameBytes: number = 256 * 1024 * 1024;
 
 /** The header of a frame. */
@@ -79,7 +77,7 @@ function writeHeader(bytes: Buffer, at: number, kind: FrameKind, bodyBytes: numb
   bytes[at + lengthBytes] = letters[kind].charCodeAt(0);
 }
 
-/** A frame for each body, one after the other. */
+/** Encodes one frame per body into a single buffer. */
 export function frames(kind: FrameKind, bodies: readonly Uint8Array[]): Buffer {
   const total = bodies.reduce((sum, { length }) => sum + headerBytes + length, 0);
   const bytes = Buffer.allocUnsafe(total);
@@ -127,10 +125,10 @@ export interface Frame {
 export class FrameReader {
   /** A longer body is refused as soon as its length is known. */
   maxBodyBytes: number;
-  /** The frame that has begun. It grows while its data comes, because a length is only a claim. */
+  /** The incomplete frame. The buffer grows as data arrives, because the declared length cannot be trusted. */
   #begun: Buffer = Buffer.alloc(0);
   #bytes = 0;
-  /** How long it becomes; the length of a header until that is known. */
+  /** The total size of the incomplete frame, or `headerBytes` until its header has been read. */
   #wholeBytes = headerBytes;
 
   constructor(maxBodyBytes: number) {
@@ -164,7 +162,7 @@ export class FrameReader {
     }
   }
 
-  /** Returns how much of the data belongs to the frame that has begun. */
+  /** Appends data to the incomplete frame, and returns the number of bytes consumed. */
   #add(data: Buffer): number {
     const added = Math.min(data.length, this.#wholeBytes - this.#bytes);
     const needed = this.#bytes + added;
@@ -191,10 +189,12 @@ export class FrameReader {
   #lengthOf(bytes: Buffer, at: number): number {
     const bodyBytes = bytes.readUInt32BE(at) - 1;
     if (!kindOf.has(bytes[at + lengthBytes] ?? 0) || bodyBytes < 0) {
-      throw new FrameFault('this is no frame');
+      throw new FrameFault('invalid frame header');
     }
     if (bodyBytes > this.maxBodyBytes) {
-      throw new FrameFault(`a frame of ${bodyBytes} bytes, and ${this.maxBodyBytes} is the limit`);
+      throw new FrameFault(
+        `a frame of ${bodyBytes} bytes exceeds the limit of ${this.maxBodyBytes}`,
+      );
     }
     return headerBytes + bodyBytes;
   }

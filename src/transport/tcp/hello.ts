@@ -1,4 +1,4 @@
-/** The handshake, in which two nodes check that they belong together. */
+/** Dialing, address parsing, and the hello frame with which a node identifies itself and its cluster. */
 
 import { connect as connectTcp, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
@@ -15,8 +15,8 @@ import { callOptions } from './call-options.ts';
 import type { TcpNetworkOptions } from './options.ts';
 
 /**
- * The protocol between nodes. Neighbouring versions form one cluster: a node says which versions it
- * speaks, from `oldestVersion` to `protocolVersion`.
+ * The version of the peer protocol. Each node advertises the range from `oldestVersion` to `protocolVersion`, so that
+ * adjacent releases can form one cluster.
  */
 const protocolVersion = 2;
 const oldestVersion = 2;
@@ -33,13 +33,13 @@ export interface Hello {
   readonly cluster: string;
   readonly from: string;
   readonly to: string;
-  /** Random for each run, to tell a restart, or another process with the same name, apart. */
+  /** A random incarnation ID, used to detect a restart or a second process with the same name. */
   readonly life: string;
   /** False for a node that loses its data when it stops: see `NetworkPlace`. */
   readonly isDurable: boolean;
   /** See `TcpNetworkOptions`. */
   readonly about?: string | undefined;
-  /** The caller's greeting: see `Gate`. Versions before 0.3.0 do not know it. */
+  /** The dialer's identity handshake: see `Gate`. Versions before 0.3.0 do not know it. */
   readonly credentials?: string | undefined;
 }
 
@@ -88,7 +88,7 @@ export function parseHello(body: Uint8Array): Hello {
   try {
     value = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body));
   } catch {
-    throw new Error('a hello that is not JSON');
+    throw new Error('the hello frame is not valid JSON');
   }
   const { protocol, version = 0, isDurable, ...names } = (value ?? {}) as Partial<Hello>;
   if (protocol !== 'raftwright') throw new Error('the caller does not speak this protocol');
@@ -99,13 +99,13 @@ export function parseHello(body: Uint8Array): Hello {
   }
   const { cluster, from, to, life, about = '', credentials = '' } = names;
   for (const name of [cluster, from, to, life]) {
-    if (typeof name !== 'string') throw new Error('a hello that lacks a name');
+    if (typeof name !== 'string') throw new Error('the hello frame lacks a required string field');
   }
   if (typeof about !== 'string' || typeof credentials !== 'string') {
-    throw new Error('a hello that tells about its node without text');
+    throw new Error('the hello fields "about" and "credentials" must be strings');
   }
   if (typeof isDurable !== 'boolean') {
-    throw new Error('a hello that does not say whether its node keeps what it promises');
+    throw new Error('the hello field "isDurable" must be a boolean');
   }
   return value as Hello;
 }
@@ -126,10 +126,10 @@ export function parseJoin(body: Uint8Array): Join {
   } catch {
     // Fall through to the error below.
   }
-  throw new Error('a join that lacks its name or its token');
+  throw new Error('the join frame lacks a node name or a token');
 }
 
-/** Text from an unknown caller for a log: shortened, and without control characters. */
+/** Makes untrusted text safe to log, by truncating it and replacing control characters. */
 export function shown(text: string): string {
   const beginning = text.length <= maxShown ? text : `${text.slice(0, maxShown)}…`;
   return beginning.replace(/\p{Cc}/gu, '?');
@@ -140,13 +140,13 @@ export interface Address extends SocketAddress {
   readonly isPlain: boolean;
 }
 
-/** The beginning of a plain address. */
+/** The prefix of an address that is used without TLS. */
 export const plainScheme = 'tcp://';
 
 /**
  * @param address as `host:port`; the host is a name or an IP address, with IPv6 and its zone in brackets.
  * It may begin with `tcp://`. A Unix socket is `unix://PATH`, or `unixs://PATH` with TLS
- * @param whose names the owner of the address in the error
+ * @param label identifies the address in the error message
  * @throws TypeError when the address is not valid
  */
 export function parseAddress(address: string, whose = 'this'): Address {
@@ -160,7 +160,8 @@ export function parseAddress(address: string, whose = 'this'): Address {
   const port = Number(digits);
   if (host === null || port > 65_535) {
     throw new TypeError(
-      `an address is host:port, such as 10.0.0.1:7000 or [::1]:7000, and ${whose} is "${address}"${zoneHint(place)}`,
+      'an address must be host:port, such as 10.0.0.1:7000 or [::1]:7000, ' +
+        `but ${whose} is "${address}"${zoneHint(place)}`,
     );
   }
   return { host, port, isPlain };

@@ -1,4 +1,4 @@
-/** Verifies the certificates of a server's callers, after their handshakes. */
+/** Verifies client certificates after the TLS handshake. */
 
 import type { Server, TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
@@ -8,7 +8,7 @@ import type { TcpNetworkOptions } from './options.ts';
 
 type Checks = Pick<NonNullable<TcpNetworkOptions['tls']>, 'checkCaller' | 'verifier'>;
 
-/** Resolves to why a caller is refused, or null. A check that throws refuses it. */
+/** Resolves to the reason for rejecting a client, or to null. A check that throws rejects the client. */
 export type Verdicts = (socket: TLSSocket) => Promise<string | null>;
 
 /** @param current the checks, which change when certificates are renewed */
@@ -23,7 +23,7 @@ export function judgeCallers(server: Server, current: () => Checks): Verdicts {
     verdicts.set(socket, verdict);
     return verdict;
   };
-  // A verifier must see the socket before Node.js, which drops the intermediate authorities in versions such as 24.21
+  // A verifier must see the socket before Node.js, which drops the intermediate CAs in versions such as 24.21
   // and 26.8. No other event has the socket before its handshake ends.
   server.on('keylog', (_line, socket) => {
     if (!current().verifier || verdicts.has(socket)) return;
@@ -34,7 +34,7 @@ export function judgeCallers(server: Server, current: () => Checks): Verdicts {
 
 async function judge(socket: TLSSocket, { verifier, checkCaller }: Checks): Promise<string | null> {
   if (verifier) return verifier.ofCaller(socket);
-  // A caller that resumes a session which had no certificate counts as authorized.
+  // Node.js reports a resumed TLS session as authorized even if it had no client certificate.
   if (socket.getPeerCertificate()?.raw === undefined) return 'the caller has no certificate';
   const fault = socket.authorized
     ? ((await checkCaller?.(socket.getPeerCertificate(true), remoteHostOf(socket))) ?? null)

@@ -12,13 +12,13 @@ export interface TcpNetworkOptions {
    */
   readonly addresses: { readonly [node: string]: string };
   /**
-   * Where this node listens, if that differs. Several addresses are separated by commas. The host `*`
-   * stands for all addresses of IPv4 and IPv6.
+   * The listen address, if it differs from this node's entry in `addresses`. Separate several addresses with commas.
+   * The host `*` means all IPv4 and IPv6 addresses.
    */
   readonly listen?: string;
   /**
    * The keys and certificates for both directions, as in node:tls: `key`, `cert` and `ca`. Both
-   * sides must show a certificate of that authority. Its name is not compared with the node's.
+   * sides must present a certificate signed by that CA. Its name is not compared with the node's.
    * With `rejectUnauthorized: false`, any certificate will do. So connections are encrypted, but
    * everyone who can reach the port can still claim to be a node.
    * Default: no encryption, and everyone who can reach the port can claim to be a node.
@@ -35,22 +35,22 @@ export interface TcpNetworkOptions {
     | 'secureOptions'
     | 'rejectUnauthorized'
   > & {
-    /** False: callers need no certificate, so everyone can claim to be a node. Default: true. */
+    /** If false, no client certificate is required, so anyone can claim to be a node. Default: true. */
     readonly requestCert?: boolean;
-    /** The credentials that this node uses when it calls another one. Default: `key`, `cert` and `ca`. */
+    /** The TLS client credentials for outbound connections. Default: `key`, `cert` and `ca`. */
     readonly asCaller?: Pick<TlsOptions, 'key' | 'cert' | 'ca'>;
-    /** Checks the certificate of a node that was called, as in node:tls. Default: no check. */
+    /** Checks the certificate of a dialed node, as in node:tls. Default: no check. */
     readonly checkServerIdentity?: (host: string, shown: PeerCertificate) => Error | undefined;
     /**
-     * Checks a caller's certificate after its authority. Resolves to null, or to the fault, such as
-     * "is revoked", which the caller is told.
+     * An additional check of a client certificate, after CA verification. Resolves to null to accept it, or to a reason
+     * such as "is revoked", which is sent to the client.
      */
     readonly checkCaller?: (
       certificate: DetailedPeerCertificate,
       address: string | undefined,
     ) => Promise<string | null>;
     /**
-     * Replaces all other checks of certificates, including that of the authority. It verifies a connection once, so
+     * Replaces all other checks of certificates, including CA verification. It verifies a connection once, so
      * turn off renegotiation in `secureOptions`.
      */
     readonly verifier?: Verifier;
@@ -58,33 +58,32 @@ export interface TcpNetworkOptions {
   /** The longest message, in bytes. Default: 16 MiB. */
   readonly maxMessageBytes?: number;
   /**
-   * The maximum number of bytes that may wait in each of the two lanes to a node. Further messages are lost. A long
-   * message counts as half of this at most. Default: 64 MiB.
+   * The maximum number of bytes buffered in each of the two connections to a node. Further messages are dropped. A
+   * single large message counts as at most half of this limit. Default: 64 MiB.
    */
   readonly maxWaitingBytes?: number;
   /**
-   * The maximum number of incoming connections at each address: two of each peer, and those of callers that are not
+   * The maximum number of incoming connections at each address: two per peer, plus those of clients that are not
    * identified yet. Each needs a file descriptor. Default: 2048.
    */
   readonly maxConnections?: number;
   readonly observer?: TcpObserver;
-  /** The answer to a node that asks for the members. Default: such questions are refused. */
+  /** Returns the response to a member discovery request. By default, such requests are rejected. */
   readonly introduction?: () => Promise<string>;
-  /** What this node tells its peers about itself when it connects, such as its version. */
+  /** Metadata that this node sends to its peers when it connects, such as its version. */
   readonly about?: string;
   /**
-   * Called when a node connects, with what it tells about itself, or null. Throws an Error to refuse
-   * the node, which is told the message. A node that is no peer is refused in any case. Default: every
-   * peer is accepted.
+   * Called when a node connects, with its `about` metadata or null. Throw an Error to reject the node, which receives
+   * the message. Nodes without a known address are always rejected. By default, every peer is accepted.
    */
   readonly admit?: (peer: string, about: string | null) => void;
 }
 
 /** Verifies the peer of a connection, once, after the handshake. */
 export interface Verifier {
-  /** Resolves to null, or to why the caller is refused, such as "the caller has no certificate". */
+  /** Verifies a client. Resolves to null, or to a rejection reason such as "the caller has no certificate". */
   ofCaller(socket: TLSSocket): Promise<string | null>;
-  /** Returns null, or why the node at this host is refused, such as "its certificate has expired". It must not throw. */
+  /** Verifies a dialed server. Returns null, or a reason such as "its certificate has expired". It must not throw. */
   ofCalled(socket: TLSSocket, host: string): string | null;
 }
 
@@ -97,10 +96,10 @@ export interface TcpObserver {
   /** A peer has refused this node, for example because the cluster's name differs. */
   onRefused?(peer: string, reason: string): void;
   /**
-   * A caller was refused, because it is not a peer or has broken the protocol. `peer` is null when
-   * it is unknown. The reason includes its address. Also called when a stranger has answered at a
-   * peer's address. `about` is what a caller has told about itself. `caller` has its host, the
-   * name that it has claimed, which nothing proves, and the error if its TLS handshake has failed.
+   * Called when this node rejects an inbound connection from an unknown node, or for a protocol violation. Also called
+   * when a dialed node fails the identity check. `peer` is null if unknown. `reason` includes the remote address.
+   * `about` is the remote node's metadata. `caller` has its host, its claimed but unverified name, and the error if its
+   * TLS handshake failed.
    */
   onTurnedAway?(
     peer: string | null,
@@ -108,11 +107,11 @@ export interface TcpObserver {
     about?: string,
     caller?: { readonly host: string; readonly name: string | null; readonly cause?: Error },
   ): void;
-  /** A peer has called this node, and was accepted. */
+  /** Called when an inbound connection from a peer is accepted. */
   onWelcomed?(peer: string, about?: string): void;
-  /** The connection from a peer that was accepted has ended, and no newer one replaces it. */
+  /** Called when an accepted inbound connection has closed, and no newer one replaces it. */
   onCallEnded?(peer: string): void;
-  /** A message to a peer was dropped, because too much is waiting or the message is too long. */
+  /** A message to a peer was dropped, because the send buffer is full or the message is too long. */
   onMessageLost?(peer: string, reason: 'waiting' | 'tooLong'): void;
 }
 
@@ -167,31 +166,30 @@ export const defaultTcpLimits: TcpLimits = {
 };
 
 /**
- * The delay before a new attempt to connect, in milliseconds. It doubles each time, and is drawn at
- * random from its upper half.
+ * The bounds of the exponential reconnect backoff, in milliseconds. Each delay is jittered to between 50 % and 100 %.
  */
 export const firstRetryMs = 50;
 export const maxRetryMs = 2000;
 
 /**
- * The longest such delay of a node with a gate, while the peer's host is up and its port is closed. A peer
- * that starts without its data must be called before it founds a cluster of its own.
+ * Caps the backoff while connections are refused, if identity checks are enabled. A peer that restarts without its data
+ * must be dialed before it bootstraps a cluster of its own.
  */
 export const maxClosedPortRetryMs = 250;
 
 /**
- * The time limit for connecting and being accepted, in milliseconds. It doubles while the peer's host answers, but
- * too late. A caller always has the longest time for its hello.
+ * The timeout for connecting and being accepted, in milliseconds. It doubles, up to the maximum, whenever the TCP
+ * connection succeeds but the reply is too late. The listener always waits the maximum for a hello frame.
  */
 export const helloTimeoutMs = 3000;
 export const maxHelloTimeoutMs = 12_000;
 
-/** How long a refused caller has to read the reason, in milliseconds. */
+/** How long a rejected client has to read the reason, in milliseconds. */
 export const closingMs = 1000;
 
-/** The interval of pings, and the least silence after which a peer is gone, in milliseconds. */
+/** The ping interval, and the minimum silence after which a peer is considered dead, in milliseconds. */
 export const pingIntervalMs = 500;
 export const silenceMs = 2000;
 
-/** The most connections whose caller has not said its name yet. */
+/** The maximum number of inbound connections that have not identified themselves yet. */
 export const maxStrangers = 64;

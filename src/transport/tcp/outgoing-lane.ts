@@ -1,4 +1,4 @@
-/** Writes the frames of one connection to a peer, and tells its meter about them. */
+/** Writes the frames of one connection to a peer, and records their sizes in the lane's meter. */
 
 import type { Socket } from 'node:net';
 import { withOtherWrites } from '../../common/end-of-turn.ts';
@@ -15,7 +15,7 @@ export class OutgoingLane {
   silentLooks = 0;
   readonly #meter: SendingMeter;
   readonly #onFlushed: () => void;
-  /** The messages of this turn. */
+  /** The messages queued in this event loop turn. */
   #unsent: Uint8Array[] = [];
   #unsentBytes = 0;
 

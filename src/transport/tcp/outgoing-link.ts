@@ -1,7 +1,6 @@
 /**
- * The link from this node to one peer: a connection for each lane. The main lane has the handshake. The
- * bulk lane joins it afterwards, if the peer knows lanes. If one of them ends, both are opened again, until
- * the node stops.
+ * The link from this node to one peer, with one connection per lane. The handshake runs on the main lane. The bulk lane
+ * joins afterwards, if the peer supports it. If either connection closes, both are reopened, until the node stops.
  *
  * Each message is written once, to a connection that is open at that time. If that connection
  * fails, the message is lost, and is never written to the next one. So no message arrives twice.
@@ -48,9 +47,9 @@ export interface OutgoingLinkOptions {
   readonly random: Random;
   readonly observer: TcpObserver;
   readonly meter: LinkMeter;
-  /** Messages were lost. New ones can be sent. */
+  /** Called after messages were dropped, once the link can send again. */
   readonly onLost: () => void;
-  /** A long message to the peer moves slowly. */
+  /** Called while a large transfer to the peer makes slow progress. */
   readonly onAlive: () => void;
   /** Called when the meter may have new measurements. */
   readonly onMeasured: () => void;
@@ -59,9 +58,9 @@ export interface OutgoingLinkOptions {
 export class OutgoingLink {
   readonly #options: OutgoingLinkOptions;
   #main: OutgoingLane | null = null;
-  /** Null before the welcome, and with a peer that knows no lanes. */
+  /** Null until the peer has accepted the main lane, or if it does not support a bulk lane. */
   #bulk: OutgoingLane | null = null;
-  /** Of the current connection; undefined without a gate. */
+  /** The identity check of the current connection; undefined without a gate. */
   #checkpoint: Checkpoint | undefined;
   #hasGreeting = false;
   #isWelcome = false;
@@ -98,7 +97,7 @@ export class OutgoingLink {
       this.#hasLost = true;
       return;
     }
-    // Otherwise a message near the limit, or above it, would never pass.
+    // Cap the counted size, because a message near or above the buffer limit could otherwise never be sent.
     const countedBytes = Math.min(headerBytes + message.length, limits.maxWaitingBytes / 2);
     if (lane.heldBytes + countedBytes > limits.maxWaitingBytes) {
       this.#hasLost = true;
@@ -121,7 +120,7 @@ export class OutgoingLink {
     this.#cancelTimer();
     const lanes = this.#lanes;
     for (const lane of lanes) lane.flush();
-    // So the peer recognises every copy from before the end of this node.
+    // Send the final high-water mark, so that the peer can detect a restart from any older copy of the directory.
     const last = this.#isWelcome && this.#hasGreeting ? this.#checkpoint?.greeting() : undefined;
     if (last !== undefined) this.#main?.tell('greeting', Buffer.from(last));
     this.#main = null;
@@ -173,7 +172,7 @@ export class OutgoingLink {
     });
   }
 
-  /** Messages need not wait for an answer to `join`. They only wait until the certificate is checked. */
+  /** Opens the bulk lane. `join` has no reply, so messages are buffered only until the certificate is verified. */
   #join(token: string): void {
     const lane = this.#openLane('bulk', () => lane.socket.uncork());
     lane.socket.cork();
@@ -187,7 +186,7 @@ export class OutgoingLink {
       socket.setNoDelay(true);
       onOpen();
     });
-    // There is no `drain` after a write that the system takes at once.
+    // Also check after each flush, because a write that the kernel accepts immediately causes no `drain`.
     const lane = new OutgoingLane(socket, meter.lanes[name], () => this.#caughtUp());
     const isCurrent = (): boolean => lane === this.#main || lane === this.#bulk;
     const reader = new FrameReader(maxHelloBytes);
@@ -234,11 +233,11 @@ export class OutgoingLink {
       // Frequent attempts would not help.
       this.#retryMs = maxRetryMs;
       if (isMain) observer.onRefused?.(to, reason);
-      throw new Error(`not welcome: ${reason}`);
-    } else throw new Error(`a ${kind} from the node that was called`);
+      throw new Error(`rejected by the peer: ${reason}`);
+    } else throw new Error(`unexpected ${kind} frame on an outbound connection`);
   }
 
-  /** @param token lets the bulk lane join; empty if the peer knows no lanes */
+  /** @param token lets the bulk lane join; empty if the peer does not support a bulk lane */
   #welcomed(main: OutgoingLane, token: string): void {
     const { clock, observer, to, meter } = this.#options;
     if (!this.#hasGreeting) this.#hear(null);
@@ -257,7 +256,7 @@ export class OutgoingLink {
     this.#caughtUp();
   }
 
-  /** @throws Error when the gate refuses the node that was called */
+  /** @throws Error when the gate refuses the dialed node */
   #hear(greeting: string | null): void {
     const { observer, to, address } = this.#options;
     try {
@@ -265,15 +264,14 @@ export class OutgoingLink {
     } catch (error) {
       const { host, port } = address();
       this.#retryMs = maxRetryMs;
-      observer.onTurnedAway?.(to, `${shown(messageOf(error))} (called at ${host} port ${port})`);
+      observer.onTurnedAway?.(to, `${shown(messageOf(error))} (dialed at ${host} port ${port})`);
       throw error;
     }
   }
 
   /**
    * Sends pings, because a connection whose other end has vanished can look open for many minutes.
-   * It counts checks instead of time, because a process that was stopped has not listened
-   * meanwhile.
+   * Silence is counted in polls instead of elapsed time, because a suspended process could not have received replies.
    */
   #keepAlive(main: OutgoingLane): void {
     const { clock, meter, onMeasured } = this.#options;

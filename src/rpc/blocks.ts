@@ -1,13 +1,13 @@
 /**
- * Memory for long messages. It is used again, because V8 collects all garbage whenever much memory was
- * allocated outside its heap. With many long answers, that would be most of the work.
+ * A pool of fixed-size buffers for large messages. V8 runs a full garbage collection after large off-heap allocations,
+ * which would dominate CPU time when serving many large responses.
  */
 
 import { ifStillRunning } from '../common/timers.ts';
 
 export const blockBytes: number = 64 * 1024;
 
-/** The most unused blocks: 128 MiB. */
+/** The maximum number of free blocks: 128 MiB. */
 const maxSpare = 2048;
 
 /** The time after which unused blocks are freed, in milliseconds. */
@@ -18,7 +18,7 @@ const spare: Buffer[] = [];
 /** The memory of blocks that are in use. */
 const taken = new WeakSet<ArrayBufferLike>();
 
-/** The fewest spare blocks since they were last counted; null when there were none. */
+/** The smallest size of the free list since the last trim; null while no trim is scheduled. */
 let fewest: number | null = null;
 
 export function takeBlock(): Buffer {
@@ -28,7 +28,7 @@ export function takeBlock(): Buffer {
   return block;
 }
 
-/** Takes back the block that these bytes are a part of, if any. Nobody may use it any more. */
+/** Returns the block that contains these bytes to the pool, if there is one. It must not be used afterwards. */
 export function giveBack({ buffer }: Uint8Array): void {
   if (buffer.byteLength !== blockBytes || !taken.delete(buffer) || spare.length >= maxSpare) return;
   spare.push(Buffer.from(buffer));

@@ -1,6 +1,6 @@
 /**
- * The beginning of something whose end has not come yet. It is kept in one buffer, because a list of parts
- * would take a hundred bytes for each byte of a sender that sends them one by one.
+ * Accumulates a partially received frame or message. It uses one contiguous buffer, because a list of chunks would cost
+ * about 100 bytes per byte if the peer sent one byte at a time.
  */
 
 const nothing = Buffer.alloc(0);
@@ -14,13 +14,13 @@ export class KeptBytes {
   }
 
   /**
-   * Copies the part.
+   * Appends a copy of `part`.
    * @param wholeLength the final length, if it is known and its memory is reserved
    */
   add(part: Uint8Array, wholeLength = 0): void {
     const length = this.#length + part.length;
     if (length > this.#memory.length) {
-      // A few bytes in the pool of Node.js would keep all its other bytes alive.
+      // Bypass Node's buffer pool, where a small slice would keep a whole slab alive.
       const larger = Buffer.allocUnsafeSlow(
         wholeLength >= length ? wholeLength : Math.max(length, 2 * this.#memory.length),
       );

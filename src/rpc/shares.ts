@@ -1,18 +1,18 @@
 /**
- * Divides memory among connections. Each may always hold a little. Beyond that, it may hold no more than is still free.
- * So one connection gets at most half, and leaves room for the others. (Choudhury and Hahne, "Dynamic queue length
+ * Divides a memory budget among connections. Each has a small guaranteed allowance. Beyond that, it may hold no more
+ * than the pool has free, so a single connection gets at most half. (Choudhury and Hahne, "Dynamic queue length
  * thresholds for shared-memory packet switches", 1998)
  */
 
 import { codes, GrpcError } from './grpc/status.ts';
 
-/** A connection may hold this much even of a full pool, in bytes. */
+/** The number of bytes that a connection may hold even when the pool is full. */
 export const guaranteedBytes: number = 16 * 1024;
 
 export class Pool {
   readonly limitBytes: number;
   heldBytes = 0;
-  /** Set when a connection has found no room. */
+  /** Set when a request for memory has been denied. */
   wasShort = false;
 
   constructor(limitBytes: number = Number.POSITIVE_INFINITY) {
@@ -20,7 +20,7 @@ export class Pool {
   }
 }
 
-/** What one connection holds of a pool. */
+/** One connection's usage of a pool. */
 export class Share {
   readonly pool: Pool;
   heldBytes = 0;
@@ -46,19 +46,19 @@ export class Share {
   protected fits(bytes: number): boolean {
     const { limitBytes, heldBytes } = this.pool;
     const freeBytes = limitBytes - heldBytes;
-    // Closed connections may still hold their guarantee, so that has a limit too.
+    // Closed connections may still hold their allowances, so allowances stop at twice the pool's limit.
     if (this.heldBytes + bytes <= guaranteedBytes) return freeBytes > -limitBytes;
-    // Otherwise something larger than the pool would never fit.
+    // An empty pool accepts any size. Otherwise an item larger than the pool would never fit.
     return heldBytes === 0 || this.heldBytes + bytes <= freeBytes;
   }
 
-  /** Whether it holds much of a pool that is far over its limit, because of memory that could not be refused. */
+  /** Whether unconditional `add` calls have pushed the pool far over its limit, and this share over its allowance. */
   get isOverdrawn(): boolean {
     const { limitBytes, heldBytes } = this.pool;
     return heldBytes > 1.5 * limitBytes && this.heldBytes > guaranteedBytes && !this.hasRoom(0);
   }
 
-  /** Returns false, and takes nothing, if there is no room. */
+  /** Reserves memory. Returns false, and reserves nothing, if it does not fit. */
   take(bytes: number): boolean {
     if (!this.hasRoom(bytes)) return false;
     this.add(bytes);
@@ -78,23 +78,23 @@ export class Share {
 
 /** The memory that a server spends on one connection. */
 export interface Account {
-  /** Open calls, and what lives as long as they do. */
+  /** Open calls and their associated state. */
   readonly calls: Share;
-  /** Requests that have arrived in part. */
+  /** Partially received requests. */
   readonly arriving: Share;
-  /** Requests that wait until they are carried out. */
+  /** Requests that are waiting to be executed. */
   readonly requests: Share;
-  /** Answers that are being built, or that the client has not read. */
+  /** Responses that are being built, or that the client has not read. */
   readonly answers: Share;
   /** After this time without progress, the client has stalled. */
   readonly stalledMs: number;
-  /** Counts an answer until the client has read it. */
+  /** Counts a response until the client has read it. */
   sent(bytes: number): void;
-  /** Returns the error for a call that has found no room. */
+  /** Returns the error for a call that is rejected for lack of memory. */
   refuse(): GrpcError;
 }
 
-/** The memory of an open call or request besides its own bytes. */
+/** The estimated memory overhead of an open call or request, excluding its payload. */
 export const callBytes = 2000;
 
 const endless = new Share(new Pool());

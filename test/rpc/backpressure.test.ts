@@ -1,4 +1,4 @@
-/** A connection whose other side reads slowly, or takes much at once. */
+/** HTTP/2 backpressure, with peers that read slowly or very quickly. */
 
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
@@ -11,7 +11,7 @@ import type { Stream } from '../../src/rpc/http2/stream.ts';
 import { costInWorks } from '../support/cost.ts';
 import { FakeSocket } from './fake-socket.ts';
 
-/** What a client sends: its settings, and a request. Its streams take so much data without credit. */
+/** Encodes a client's settings and one request. `windowBytes` is its initial stream window. */
 function request(body: readonly Buffer[] = [], windowBytes = 2 ** 30): Buffer {
   const socket = new FakeSocket();
   const writer = new FrameWriter(socket as unknown as Socket);
@@ -52,7 +52,7 @@ function pings(count: number): Buffer {
   return Buffer.concat(socket.written);
 }
 
-test('a long answer that the system takes at once does not stop the connection', async () => {
+test('a large response that the kernel accepts immediately does not stall the HTTP/2 connection', async () => {
   const socket = new FakeSocket();
   answering(socket);
   await new Promise<void>((resolve) => setImmediate(resolve));
@@ -60,7 +60,7 @@ test('a long answer that the system takes at once does not stop the connection',
   assert.equal(socket.isPaused, false);
 });
 
-test('a client that reads a long answer slowly is still read from, if it sends little', () => {
+test('the server keeps reading small amounts from a client that reads a large response slowly', () => {
   const socket = new FakeSocket();
   socket.isSlow = true;
   const connection = answering(socket);
@@ -71,7 +71,7 @@ test('a client that reads a long answer slowly is still read from, if it sends l
   }
 });
 
-test('little is read from a client that does not take its answer, until it does', () => {
+test('the server throttles input from a client until the client reads its response', () => {
   const socket = new FakeSocket();
   socket.isSlow = true;
   answering(socket).receive(pings(1000));
@@ -82,7 +82,7 @@ test('little is read from a client that does not take its answer, until it does'
   assert.equal(socket.isPaused, false);
 });
 
-test('a client reads on while its requests wait, because the server may wait for that', () => {
+test('an HTTP/2 client keeps reading while its requests are blocked, to avoid a deadlock', () => {
   const socket = new FakeSocket();
   const connection = new Connection(socket as unknown as Socket, { isServer: false });
   const server = new FakeSocket();
@@ -101,7 +101,7 @@ test('a client reads on while its requests wait, because the server may wait for
   assert.equal(socket.isPaused, false);
 });
 
-test('a long answer does not hold up a short one, when the connection takes little at a time', () => {
+test('a large response does not block a small one when the connection window is small', () => {
   const socket = new FakeSocket();
   const answers: Stream[] = [];
   const connection = new Connection(socket as unknown as Socket, {
@@ -138,7 +138,7 @@ test('a long answer does not hold up a short one, when the connection takes litt
   assert.equal(long?.isLocalClosed, true);
 });
 
-test('a long answer leaves room for a short one, when the client is slow', () => {
+test('a large response does not fill the socket buffer ahead of a small one for a slow client', () => {
   const socket = new FakeSocket();
   socket.isSlow = true;
   const connection = new Connection(socket as unknown as Socket, {
@@ -160,7 +160,7 @@ test('a long answer leaves room for a short one, when the client is slow', () =>
   assert.ok(Buffer.concat(socket.written).length > 10_000_000);
 });
 
-test('others have their turn after each part of what a client sends', async () => {
+test('the server yields to the event loop while it reads a large amount of data from a client', async () => {
   const socket = new FakeSocket();
   const connection = new Connection(socket as unknown as Socket, { isServer: true });
   const parts = Array.from({ length: 4 }, () => Buffer.alloc(16_384));
@@ -170,7 +170,7 @@ test('others have their turn after each part of what a client sends', async () =
   assert.equal(socket.isPaused, false);
 });
 
-test('a client takes 300,000 messages that wait for it in little time', async () => {
+test('300,000 queued stream messages are sent without quadratic slowdown', async () => {
   const socket = new FakeSocket();
   const connection = new Connection(socket as unknown as Socket, {
     isServer: true,
@@ -193,6 +193,6 @@ test('a client takes 300,000 messages that wait for it in little time', async ()
   });
   await new Promise((resolve) => setImmediate(resolve));
   assert.ok(Buffer.concat(socket.written).length > 6_000_000);
-  // Quadratic time would be a minute, or a thousand works.
+  // Quadratic time would be about a minute, or 1000 units of reference work.
   assert.ok(works < 100, `${works} works`);
 });

@@ -5,7 +5,7 @@ import { blockBytes, giveBack, takeBlock } from '../../src/rpc/blocks.ts';
 import { Output } from '../../src/rpc/http2/output.ts';
 import { FakeSocket } from './fake-socket.ts';
 
-test('blocks that nobody needs are freed', async (context) => {
+test('the block pool frees idle blocks', async (context) => {
   // Other tests of this process may have started the real timer of the shared module.
   const own = new URL('../../src/rpc/blocks.js?own', import.meta.url).href;
   const { giveBack, takeBlock }: typeof import('../../src/rpc/blocks.ts') = await import(own);
@@ -18,10 +18,10 @@ test('blocks that nobody needs are freed', async (context) => {
   assert.equal(known.has(takeBlock().buffer), false);
 });
 
-test('a block is used again when it was given back, and not before', () => {
+test('the block pool reuses a block only after it is released', () => {
   const [first, second] = [takeBlock(), takeBlock()];
   assert.notEqual(first.buffer, second.buffer);
-  // A part stands for the whole block.
+  // Releasing a slice releases the whole block.
   giveBack(first.subarray(100, 200));
   giveBack(first);
   const [third, fourth] = [takeBlock(), takeBlock()];
@@ -30,14 +30,14 @@ test('a block is used again when it was given back, and not before', () => {
   assert.notEqual(fourth.buffer, first.buffer);
 });
 
-test('memory that was not a block is not taken', () => {
+test('the block pool ignores buffers that it did not allocate', () => {
   const other = Buffer.allocUnsafeSlow(blockBytes);
   giveBack(other);
   giveBack(Buffer.from('short'));
   assert.notEqual(takeBlock().buffer, other.buffer);
 });
 
-test('a block is free as soon as the system has taken its bytes, and not before', () => {
+test('an output block returns to the pool exactly when the kernel has accepted its bytes', () => {
   for (const isSlow of [false, true]) {
     const block = takeBlock();
     giveBack(block);

@@ -1,4 +1,4 @@
-/** A connection that gets its bytes in memory which is used again. */
+/** Parsing of input that arrives in a reused buffer. */
 
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
@@ -51,7 +51,7 @@ function messagesIn(chunks: readonly Buffer[]): string[] {
   return seen;
 }
 
-test('messages are the same wherever their frames and chunks end', () => {
+test('gRPC messages are parsed identically at any frame and chunk boundaries', () => {
   for (let firstBytes = 0; firstBytes <= messages.length; firstBytes++) {
     const bytes = callWith(firstBytes);
     for (let cut = 0; cut < bytes.length; cut++) {

@@ -1,4 +1,4 @@
-/** Calls that end at a bad moment. The server of these tests says exactly when. */
+/** Edge cases in the termination of gRPC calls, with a scripted server. */
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
@@ -37,7 +37,7 @@ async function link(onStream: OnStream): Promise<{ client: GrpcClient; server: C
 
 const nothing = Buffer.alloc(0);
 
-test('a server that goes away leaves out later calls, and ends earlier ones', async () => {
+test('after GOAWAY, earlier gRPC calls complete and later ones are refused', async () => {
   const streams: Stream[] = [];
   const { client, server } = await link((stream) => {
     streams.push(stream);
@@ -52,7 +52,7 @@ test('a server that goes away leaves out later calls, and ends earlier ones', as
   assert.equal(String(await first), 'x');
 });
 
-test('answers to thousands of calls that were just cancelled do no harm', async () => {
+test('the gRPC client ignores late responses to thousands of cancelled calls', async () => {
   const streams: Stream[] = [];
   const { client } = await link((stream) => {
     streams.push(stream);
@@ -74,7 +74,7 @@ test('answers to thousands of calls that were just cancelled do no harm', async 
   await assert.rejects(client.unary('/next', nothing), { code: codes.notFound });
 });
 
-test('a call that fails after a long answer has all of it, and the reason', async () => {
+test('a gRPC call that fails after a large response delivers the whole response and the status', async () => {
   const { client } = await link((stream, headers) =>
     serveCall(stream, headers, {
       maxMessageBytes: 100,
@@ -106,7 +106,7 @@ test('a call that fails after a long answer has all of it, and the reason', asyn
   assert.deepEqual([bytes, String(error)], [5_000_000, 'GrpcError: no more']);
 });
 
-test('a long compressed answer is complete although the call ends right behind it', async () => {
+test('a large compressed response is delivered even if the trailers follow immediately', async () => {
   const { client } = await link((stream) => {
     const message = framed(gzipSync(text));
     message[0] = 1;
@@ -119,7 +119,7 @@ test('a long compressed answer is complete although the call ends right behind i
   assert.ok((await client.unary('/long', nothing)).equals(text));
 });
 
-test('a connection takes no more calls when its numbers are used up', () => {
+test('an HTTP/2 connection opens no more streams when its stream IDs are exhausted', () => {
   const ids = new StreamIds(false, 2 ** 31 - 3);
   assert.equal(ids.areLeft(0), true);
   assert.deepEqual([ids.take(), ids.take()], [2 ** 31 - 3, 2 ** 31 - 1]);

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 
-/** Like a socket: `drain` comes only after a write that the system did not take at once. */
+/** A fake socket. Like a real one, it emits `drain` only after a write that had to be buffered. */
 export class FakeSocket extends EventEmitter {
   written: Uint8Array[] = [];
   writableLength = 0;

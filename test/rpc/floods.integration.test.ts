@@ -1,4 +1,4 @@
-/** What clients do all the time is no flood, however long a connection lasts. */
+/** Normal client behaviour must not trigger flood protection, however long a connection lasts. */
 
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
@@ -62,7 +62,7 @@ class Client {
   }
 }
 
-/** Returns a function that lets so much time pass, in milliseconds. */
+/** Mocks the clock. Returns a function that advances it by a number of milliseconds. */
 function stopTime(context: TestContext): (ms: number) => void {
   let nowMs = 0;
   context.mock.method(performance, 'now', () => nowMs);
@@ -71,7 +71,7 @@ function stopTime(context: TestContext): (ms: number) => void {
   };
 }
 
-test('a client may answer everything that it is sent', (context) => {
+test('control frames that acknowledge received data do not trigger HTTP/2 flood protection', (context) => {
   stopTime(context);
   const client = new Client();
   client.open();
@@ -82,7 +82,7 @@ test('a client may answer everything that it is sent', (context) => {
   assert.ok(client.isServed);
 });
 
-test('a quiet connection may be kept alive for days', (context) => {
+test('days of keepalive pings on an idle connection do not trigger HTTP/2 flood protection', (context) => {
   const pass = stopTime(context);
   const client = new Client();
   client.open();
@@ -93,7 +93,7 @@ test('a quiet connection may be kept alive for days', (context) => {
   assert.ok(client.isServed);
 });
 
-test('a client may begin and end any number of watches, but not all at once', (context) => {
+test('HTTP/2 flood protection limits the rate of stream cancellations, but not their total', (context) => {
   const pass = stopTime(context);
   const client = new Client();
   for (let watches = 0; watches < 30_000; watches++) {

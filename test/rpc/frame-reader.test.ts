@@ -8,7 +8,7 @@ const frames = payloads.map((text) =>
 );
 const stream = Buffer.concat(frames);
 
-test('frames arrive whole wherever the chunks end, and only a frame that was cut is copied', () => {
+test('HTTP/2 frames are reassembled at any chunk boundary, and only split frames are copied', () => {
   for (let first = 0; first <= stream.length; first++) {
     for (let second = first; second <= stream.length; second++) {
       const reader = new FrameReader(false);

@@ -102,7 +102,7 @@ async function clientOf(port: number): Promise<GrpcClient> {
 const fails = (code: number, message: RegExp) => (error: unknown) =>
   error instanceof GrpcError && error.code === code && message.test(error.message);
 
-test('unary calls of any size, many at once on one connection', async () => {
+test('concurrent unary gRPC calls of any size succeed on one connection', async () => {
   const client = await clientOf(await serve());
   const sizes = [0, 1, 16_379, 16_384, 65_535, 65_536, 2_000_000];
   await Promise.all(
@@ -115,7 +115,7 @@ test('unary calls of any size, many at once on one connection', async () => {
   assert.equal(large.length, 30_000_000);
 });
 
-test('errors have their code and their text', async () => {
+test('a gRPC error reaches the client with its status code and message', async () => {
   const client = await clientOf(await serve());
   const call = (path: string, bytes = 0) => client.unary(path, Buffer.alloc(bytes));
   await assert.rejects(call('/test.Test/Fail'), fails(codes.notFound, /^nothing à 100 %$/));
@@ -136,13 +136,13 @@ test('errors have their code and their text', async () => {
   assert.equal((await call('/test.Test/Echo', 3)).length, 3, 'the connection still works');
 });
 
-test('a call ends when its time is over', async () => {
+test('a gRPC call fails when its deadline expires', async () => {
   const client = await clientOf(await serve());
   const call = client.unary('/test.Test/Silent', Buffer.alloc(0), { timeoutMs: 20 });
   await assert.rejects(call, fails(codes.deadlineExceeded, /no answer in time/));
 });
 
-test('a call on a connection that was lost fails at once', async () => {
+test('a gRPC call on a lost connection fails immediately', async () => {
   const client = await clientOf(await serve());
   const call = () => client.unary('/test.Test/Silent', Buffer.alloc(0));
   const first = call();
@@ -151,7 +151,7 @@ test('a call on a connection that was lost fails at once', async () => {
   await assert.rejects(call(), fails(codes.unavailable, /is closed/));
 });
 
-test('the server ends a stream whose time is over, and reads what came with it', async () => {
+test("the gRPC server reads a streaming call's metadata, and ends the call at its deadline", async () => {
   const session = connectHttp2(`http://127.0.0.1:${await serve()}`);
   const stream = session.request({
     ':method': 'POST',
@@ -171,7 +171,7 @@ test('the server ends a stream whose time is over, and reads what came with it',
   session.destroy();
 });
 
-test('a call on a connection that was closed has not begun', async () => {
+test('a gRPC call on a closed connection fails as not started, so it can be retried', async () => {
   const client = await clientOf(await serve());
   const call = () => client.unary('/test.Test/Echo', Buffer.from('x'));
   await call();
@@ -184,7 +184,7 @@ test('a call on a connection that was closed has not begun', async () => {
   assert.equal(String(await last), 'x');
 });
 
-test('messages go both ways in a stream, and a cancelled one is told to the server', async () => {
+test('a gRPC stream carries messages both ways, and the server is notified of cancellation', async () => {
   const client = await clientOf(await serve());
   const answers: string[] = [];
   await new Promise<void>((resolve) => {
@@ -208,7 +208,7 @@ test('messages go both ways in a stream, and a cancelled one is told to the serv
   while (!cancelled.includes('double')) await client.unary('/test.Test/Echo', Buffer.alloc(1));
 });
 
-test('the client of Node.js is served, with compressed requests and trailers', async () => {
+test('the gRPC server serves a node:http2 client, with compressed requests and trailers', async () => {
   const port = await serve();
   const session = connectHttp2(`http://127.0.0.1:${port}`);
   const text = 'compressed '.repeat(5000);
@@ -239,13 +239,13 @@ test('the client of Node.js is served, with compressed requests and trailers', a
     const { body, status } = await call(message);
     assert.ok(body.equals(expected));
     assert.equal(status, '0');
-    // The client may clear its table of headers between calls.
+    // The client may clear its HPACK dynamic table between calls.
     for (const headerTableSize of [0, 4096]) session.settings({ headerTableSize });
   }
   session.close();
 });
 
-test('our client calls a server of Node.js', async () => {
+test('the gRPC client can call a node:http2 server', async () => {
   const server = createHttp2Server();
   server.on('stream', (stream, headers) => {
     stream.respond(
@@ -269,7 +269,7 @@ test('our client calls a server of Node.js', async () => {
   server.close();
 });
 
-test('a client that floods a connection is cut off, and others are served', async () => {
+test('the gRPC server disconnects a flooding client, and keeps serving others', async () => {
   const port = await serve();
   const client = await clientOf(port);
   const hello = Buffer.concat([

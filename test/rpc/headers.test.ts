@@ -1,4 +1,4 @@
-/** HPACK, held against the examples of RFC 7541, appendix C. */
+/** HPACK, tested against the examples of RFC 7541, appendix C. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -19,7 +19,7 @@ const request = [
   'www.example.com',
 ];
 
-test('requests with and without the Huffman code (C.3, C.4)', () => {
+test('HPACK decodes requests with and without Huffman coding (RFC 7541, C.3 and C.4)', () => {
   const blocks = {
     plain: [
       '8286 8441 0f77 7777 2e65 7861 6d70 6c65 2e63 6f6d',
@@ -49,9 +49,9 @@ test('requests with and without the Huffman code (C.3, C.4)', () => {
   }
 });
 
-test('responses with a table of 256 bytes, from which entries are evicted (C.6)', () => {
+test('HPACK decodes responses that evict entries from a 256-byte table (RFC 7541, C.6)', () => {
   const decoder = new HeaderDecoder();
-  // The size update is not in the examples, which set the size otherwise.
+  // The RFC's examples set the table size out of band, so a size update is added here.
   const first =
     '3fe1 01 4882 6402 5885 aec3 771a 4b61 96d0 7abe 9410 54d4 44a8 2005 9504 0b81 66e0 82a6 2d1b ff6e 919d 29ad 1718 63c7 8f0b 97c8 e9ae 82ae 43d3';
   const date = 'Mon, 21 Oct 2013 20:13:21 GMT';
@@ -68,7 +68,7 @@ test('responses with a table of 256 bytes, from which entries are evicted (C.6)'
   ]);
 });
 
-test('blocks that are wrong are refused', () => {
+test('the HPACK decoder rejects malformed header blocks', () => {
   for (const block of [
     '80',
     'be',
@@ -83,7 +83,7 @@ test('blocks that are wrong are refused', () => {
   }
 });
 
-test('what is encoded is decoded, with any table that the other side allows', () => {
+test('headers survive an HPACK round trip with any dynamic table size', () => {
   const encoder = new HeaderEncoder();
   const decoder = new HeaderDecoder();
   for (let round = 0; round < 200; round++) {
@@ -101,7 +101,7 @@ test('what is encoded is decoded, with any table that the other side allows', ()
   }
 });
 
-test('a block that grows without end when it is decoded has no headers', () => {
+test('the HPACK decoder returns null for a block that expands beyond the header list limit', () => {
   const decoder = new HeaderDecoder();
   const entry = Buffer.concat([hex('4001 61 7f a11e'), Buffer.alloc(4000, 'b')]);
   const block = Buffer.concat([entry, Buffer.alloc(10_000, 0xbe)]);

@@ -18,7 +18,7 @@ function usedBytes(): number {
   return heapUsed + arrayBuffers;
 }
 
-test('an unfinished message takes at most a few times its length', () => {
+test('a gRPC message that arrives byte by byte uses at most a few times its size in memory', () => {
   const message = Buffer.alloc(500_000, 'abc');
   const bytes = framed(message);
   const received: Buffer[] = [];

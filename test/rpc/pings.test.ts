@@ -5,7 +5,7 @@ import { writing } from '../../src/common/end-of-turn.ts';
 import { Connection } from '../../src/rpc/http2/connection.ts';
 import { FakeSocket } from './fake-socket.ts';
 
-test('every ping is answered in the same turn, also the probe by which grpc-go measures bandwidth', () => {
+test("every HTTP/2 ping is acknowledged in the same event loop turn, including grpc-go's BDP probe", () => {
   const [clientSocket, socket] = [new FakeSocket(), new FakeSocket()];
   const onStream = (): never => assert.fail('there is no stream');
   const client = new Connection(clientSocket as unknown as Socket, { isServer: false, onStream });

@@ -17,19 +17,19 @@ import {
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 
-test('a put as clients of etcd send it', () => {
+test('the protobuf codec matches the bytes of a PutRequest from an etcd client', () => {
   const bytes = hex('0a01 61 1202 00ff 18 ffffffffffffffffff01 2001');
   const message = putRequest.create({ key: 'a', value: '\0\xff', lease: -1n, prevKv: true });
   assert.deepEqual(putRequest.decode(bytes), message);
   assert.deepEqual(putRequest.encode(message), bytes);
 });
 
-test('unknown fields are skipped, whatever their type', () => {
+test('the protobuf decoder skips unknown fields of every wire type', () => {
   const unknown = 'f801 9601 f901 0102030405060708 fa01 0161 fd01 01020304 fb01 0801 fc01';
   assert.equal(putRequest.decode(hex(`0a01 61 ${unknown} 1201 62`)).value, 'b');
 });
 
-test('whole numbers of 64 bits stay whole', () => {
+test('64-bit integers survive a protobuf round trip without loss of precision', () => {
   for (const lease of [
     0n,
     1n,
@@ -47,7 +47,7 @@ test('whole numbers of 64 bits stay whole', () => {
   }
 });
 
-test('lengths of any size, and messages within messages', () => {
+test('fields of any length and nested messages survive a protobuf round trip', () => {
   for (const length of [0, 1, 126, 127, 128, 16_383, 16_384, 100_000, 3_000_000]) {
     const kvs = [keyValue.create({ key: 'k', value: 'v'.repeat(length) }), keyValue.create()];
     const decoded = rangeResponse.decode(rangeResponse.encode({ kvs, count: 2 }));
@@ -55,7 +55,7 @@ test('lengths of any size, and messages within messages', () => {
   }
 });
 
-test('what is no message is refused', () => {
+test('the protobuf decoder rejects malformed input', () => {
   for (const bytes of [
     '0a',
     '0a05 61',
@@ -77,7 +77,7 @@ test('what is no message is refused', () => {
   assert.throws(() => txnRequest.decode(bytes), /nested too deep/);
 });
 
-test('JSON, as the gateway of etcd writes and reads it', () => {
+test("the protobuf JSON mapping matches etcd's gRPC gateway", () => {
   const json = { key: 'YQ==', value: '/w==', lease: '-1', prev_kv: true };
   const message = putRequest.create({ key: 'a', value: '\xff', lease: -1n, prevKv: true });
   assert.deepEqual(toJson(putRequest, message), json);
@@ -100,11 +100,11 @@ test('JSON, as the gateway of etcd writes and reads it', () => {
   const both = { request_put: json, request_range: { key: 'YQ==' } };
   assert.throws(
     () => fromJson(requestOp, both),
-    /request_range and request_put exclude each other/,
+    /request_range and request_put are mutually exclusive/,
   );
 });
 
-test('a long message becomes JSON in short pieces', () => {
+test('a large protobuf message is converted to JSON in small chunks', () => {
   const header = { clusterId: 1n, memberId: 2n, revision: 3, raftTerm: 4 };
   const kvs = Array.from({ length: 5000 }, (_, at) =>
     keyValue.create({ key: `k${at}`, value: 'v'.repeat(at === 7 ? 100_000 : 30), version: at }),

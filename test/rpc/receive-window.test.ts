@@ -1,4 +1,4 @@
-/** The window of a connection follows its link. */
+/** The HTTP/2 receive window adapts to the link's bandwidth and latency. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -36,28 +36,28 @@ function transfer(bytes: number, { roundTripMs, bytesPerSecond, handOver = (atMs
 }
 
 for (const roundTripMs of [1, 600]) {
-  test(`a thin link with a round trip of ${roundTripMs} ms is full, and its queue is short`, () => {
+  test(`the receive window saturates a slow link with an RTT of ${roundTripMs} ms, with little queueing`, () => {
     const { ms, windowBytes } = transfer(5_000_000, { roundTripMs, bytesPerSecond: 125_000 });
     assert.ok(ms < 41_000, `${ms} ms`);
     assert.ok(windowBytes / 125 < roundTripMs + 1100, `${windowBytes} bytes`);
   });
 }
 
-test('data that is delivered at once after a lost packet does not widen the window', () => {
+test('a burst of data after a lost packet does not grow the receive window', () => {
   const handOver = (atMs: number): number => Math.max(atMs, atMs - (atMs % 10_000) + 3000);
   const link = { roundTripMs: 600, bytesPerSecond: 125_000, handOver };
   assert.ok(transfer(10_000_000, link).windowBytes < 250_000);
 });
 
 for (const roundTripMs of [1, 100, 600, 1500]) {
-  test(`on a wide link with a round trip of ${roundTripMs} ms, the window grows to its limit`, () => {
+  test(`the receive window grows to its limit on a fast link with an RTT of ${roundTripMs} ms`, () => {
     const { ms, windowBytes } = transfer(200e6, { roundTripMs, bytesPerSecond: 100e6 });
     assert.equal(windowBytes, mostWindowBytes);
     assert.ok(ms < 3000 + 30 * roundTripMs, `${ms} ms`);
   });
 }
 
-test('credit is given for each frame on a thin link, and seldom on a fast one', () => {
+test('WINDOW_UPDATE is sent for each frame on a slow link, and rarely on a fast one', () => {
   const creditsFor = (frameMs: number): number => {
     const window = new ReceiveWindow(0);
     let credits = 0;
@@ -73,8 +73,8 @@ test('credit is given for each frame on a thin link, and seldom on a fast one', 
   assert.ok(creditsFor(0.1) < 200);
 });
 
-test('data beyond the window is a fault', () => {
+test('DATA that exceeds the receive window is a flow-control error', () => {
   const window = new ReceiveWindow(0);
   window.take(firstWindowBytes);
-  assert.throws(() => window.take(1), /more DATA than allowed/);
+  assert.throws(() => window.take(1), /DATA exceeds the flow-control window/);
 });

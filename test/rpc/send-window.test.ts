@@ -1,10 +1,10 @@
-/** The credit of a connection, and streams that wait for it. */
+/** How a connection's flow-control credit is distributed among blocked streams. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SendWindow } from '../../src/rpc/http2/send-window.ts';
 
-test('credit reaches the streams that can send, also among others that cannot or have ended', () => {
+test('a connection WINDOW_UPDATE resumes ready streams, skipping blocked and closed ones', () => {
   const window = new SendWindow();
   window.left = 0;
   const sent: string[] = [];

@@ -30,7 +30,7 @@ test('writes to many sockets are spread over turns of the event loop, in order',
   assert.deepEqual(done, ids);
 });
 
-test('reads from many sockets are spread over turns, and a lease renewal passes them', async (t) => {
+test('reads from many sockets are spread over event loop turns, but a lease renewal is not delayed', async (t) => {
   const { done, work, longestTurnMs } = setUp(t);
   const arrive = (id: number, bytes: number): void => {
     const socket = new PassThrough();

@@ -11,17 +11,17 @@ import { codes, decodeMessage, formatTimeout, GrpcError } from './status.ts';
 
 export interface CallOptions {
   readonly timeoutMs?: number;
-  /** Names and values in turn. */
+  /** Alternating names and values. */
   readonly metadata?: Headers;
 }
 
-/** The callbacks for a stream's answers. */
+/** The callbacks for a stream's responses. */
 export interface AnswerReceiver {
-  /** The bytes are valid during the call only. */
+  /** The bytes are valid only until this callback returns. */
   onMessage(message: Buffer): void;
-  /** A part of a long message has arrived. */
+  /** Called when part of a large message has arrived. */
   onPart?(): void;
-  /** The call is over; with an error if it has failed. */
+  /** Called when the call ends, with an error if it failed. */
   onEnd(error: GrpcError | null): void;
 }
 
@@ -29,13 +29,13 @@ export interface ClientStream {
   send(message: Uint8Array): void;
   end(): void;
   cancel(): void;
-  /** The time of the last progress of a long message: the call's own, or one that it may be queued behind. */
+  /** When a large message last made progress: either this call's message, or one that it may be queued behind. */
   movedMs(): number;
 }
 
 const never = Number.NEGATIVE_INFINITY;
 
-/** The server has not begun with a call, so it can be repeated at another. */
+/** The server has not started processing the call, so it is safe to retry on another server. */
 export class CallNotBegun extends GrpcError {}
 
 export class GrpcClient {
@@ -44,7 +44,7 @@ export class GrpcClient {
   readonly #scheme: string;
   #openCalls = 0;
   #isRetired = false;
-  /** When the server last gave credit, and when a part of a long answer last arrived. */
+  /** When the last WINDOW_UPDATE arrived, and when the last chunk of a large response arrived. */
   #creditMs = never;
   #partMs = never;
 
@@ -69,7 +69,7 @@ export class GrpcClient {
     });
   }
 
-  /** Whether it takes another call now. */
+  /** Whether the client can start another call. */
   get isOpen(): boolean {
     const { isOpen, ids } = this.#connection;
     return isOpen && !this.#isRetired && ids.areLeft(this.#openCalls);
@@ -83,13 +83,13 @@ export class GrpcClient {
     return this.#openCalls;
   }
 
-  /** Takes no more calls, and closes when those that are open have ended. */
+  /** Stops accepting calls, and closes the connection when the open ones have ended. */
   retire(): void {
     this.#isRetired = true;
     if (this.#openCalls === 0) this.close();
   }
 
-  /** Makes the server send something. */
+  /** Sends an HTTP/2 PING, which the server must acknowledge. */
   ping(): void {
     this.#connection.ping();
   }
@@ -104,7 +104,7 @@ export class GrpcClient {
         },
         onEnd: (error) => {
           if (error !== null) reject(error);
-          else if (answer === null) reject(new GrpcError(codes.internal, 'there is no answer'));
+          else if (answer === null) reject(new GrpcError(codes.internal, 'no response message'));
           else resolve(answer);
         },
       });
@@ -169,7 +169,7 @@ export class GrpcClient {
         },
         onEnd() {
           const error = errorOf(status);
-          // The last message may still be decompressed.
+          // Decompression of the last message may still be in progress.
           if (error !== null || messages === null) finish(error);
           else messages.end(() => finish(null));
         },
@@ -194,10 +194,10 @@ export class GrpcClient {
 
   #resetError(code: number): GrpcError {
     if (code === errors.refusedStream) {
-      return new CallNotBegun(codes.unavailable, `${this.#authority} takes no more calls`);
+      return new CallNotBegun(codes.unavailable, `${this.#authority} is not accepting new calls`);
     }
     const text = this.#connection.isOpen
-      ? `${this.#authority} has ended the call with code ${code}`
+      ? `${this.#authority} reset the stream with code ${code}`
       : `the connection to ${this.#authority} was lost`;
     return new GrpcError(codes.unavailable, text);
   }
@@ -207,7 +207,7 @@ export class GrpcClient {
   }
 }
 
-/** @param status the last headers of the answer */
+/** @param status the last headers of the response */
 function errorOf(status: Headers): GrpcError | null {
   const code = headerOf(status, 'grpc-status');
   if (code === '0') return null;
@@ -215,8 +215,8 @@ function errorOf(status: Headers): GrpcError | null {
     return new GrpcError(Number(code), decodeMessage(headerOf(status, 'grpc-message') ?? ''));
   }
   const httpStatus = headerOf(status, ':status') ?? '';
-  // A proxy that cannot reach the server says so.
+  // Proxies return these statuses when the server is temporarily unavailable.
   const isPassing = ['429', '502', '503', '504'].includes(httpStatus);
-  const text = `the answer is not one of gRPC; its HTTP status is ${httpStatus || 'missing'}`;
+  const text = `the response is not gRPC; its HTTP status is ${httpStatus || 'missing'}`;
   return new GrpcError(isPassing ? codes.unavailable : codes.unknown, text);
 }

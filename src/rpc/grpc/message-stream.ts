@@ -1,4 +1,4 @@
-/** The messages in a stream of data: a flag, the length in four bytes, and the message. */
+/** gRPC message framing: a compression flag, a four-byte length, and the message. */
 
 import { gunzip, gunzipSync } from 'node:zlib';
 import type { Stream } from '../http2/stream.ts';
@@ -28,30 +28,30 @@ export function sendMessage(stream: Stream, parts: readonly Uint8Array[]): numbe
   return length;
 }
 
-/** Begins a message of this length. Its bytes must follow by `Stream.sendData`. */
+/** Sends the prefix of a message of this length. Send the message itself with `Stream.sendData`. */
 export function beginMessage(stream: Stream, length: number): void {
   prefixView.setUint32(1, length);
   stream.sendData(Buffer.from(prefix));
 }
 
-/** The message between `from` and `to`, if these bytes are exactly one, and not compressed; otherwise null. */
+/** Fast path: returns the message if the range holds exactly one uncompressed message, and otherwise null. */
 export function wholeMessage(bytes: Buffer, from: number, to: number): Buffer | null {
   const start = from + prefixBytes;
   if (start > to || bytes[from] !== 0 || bytes.readUInt32BE(from + 1) !== to - start) return null;
   return bytes.subarray(start, to);
 }
 
-/** Smaller messages are decompressed at once, because a thread would take longer. */
+/** Messages up to this size are decompressed synchronously, which is faster than using the thread pool. */
 const smallBytes = 16 * 1024;
 
 interface MessageStreamOptions {
   readonly maxMessageBytes: number;
-  /** `grpc-encoding` of the other side. */
+  /** The peer's `grpc-encoding` header. */
   readonly encoding: string;
-  /** The bytes are valid during the call only. */
+  /** The bytes are valid only until this callback returns. */
   readonly onMessage: (message: Buffer) => void;
   readonly onFault: (error: GrpcError) => void;
-  /** Pays for a message until it is complete. */
+  /** The memory account that is charged for a partially received message. */
   readonly account?: Account;
 }
 
@@ -60,7 +60,7 @@ export class MessageStream {
   readonly #kept = new KeptBytes();
   /** The size of the next message with its prefix; 0 until that is known. */
   #needs = 0;
-  /** What the account pays at present, in bytes. */
+  /** The number of bytes that are currently charged to the account. */
   #paidBytes = 0;
   #isInflating = false;
   #isClosed = false;
@@ -70,7 +70,7 @@ export class MessageStream {
     this.#options = options;
   }
 
-  /** Whether a message has arrived in part. */
+  /** Whether a message has been partially received. */
   get isInMessage(): boolean {
     return this.#kept.length > 0;
   }
@@ -84,7 +84,7 @@ export class MessageStream {
     }
   }
 
-  /** A message is paid in full when its length is known, so that it is not refused halfway. */
+  /** Reserves memory for the whole message as soon as its length is known, so that it is not rejected halfway. */
   #pay(): void {
     const { account = unlimited, maxMessageBytes } = this.#options;
     if (this.#isClosed) return;
@@ -95,7 +95,7 @@ export class MessageStream {
     this.#paidBytes += more;
   }
 
-  /** Drops what has come of the next message. */
+  /** Discards any partial message, and releases its memory. */
   close(): void {
     this.#isClosed = true;
     this.#kept.take();
@@ -120,7 +120,7 @@ export class MessageStream {
   end(done: () => void): void {
     if (this.#isInflating) this.#hasEnded = done;
     else if (this.#kept.length > 0) {
-      this.#options.onFault(new GrpcError(codes.internal, 'a message is cut off'));
+      this.#options.onFault(new GrpcError(codes.internal, 'truncated message'));
     } else done();
   }
 
@@ -128,7 +128,7 @@ export class MessageStream {
     this.#kept.add(this.#take(this.#kept.take()));
   }
 
-  /** Takes all complete messages, and returns the rest. */
+  /** Delivers all complete messages, and returns the rest. */
   #take(chunk: Buffer): Buffer {
     let rest = chunk;
     this.#needs = 0;

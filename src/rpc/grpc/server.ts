@@ -9,77 +9,77 @@ import { type Account, unlimited } from '../shares.ts';
 import { beginMessage, MessageStream, sendMessage, wholeMessage } from './message-stream.ts';
 import { codes, encodeMessage, GrpcError, parseTimeout } from './status.ts';
 
-/** Called once when a call ends. The error is null after an answer, and `cancellation` if the client has gone. */
+/** Called once when a call ends. The error is null on success, and `cancellation` if the client has gone. */
 export type OnOver = (
   error: { readonly code: number; readonly message: string } | null,
   durationMs: number,
   sentBytes: number,
 ) => void;
 
-/** How a call ends whose client waits no longer. */
+/** The status of a call whose client has cancelled it or disconnected. */
 export const cancellation: GrpcError = new GrpcError(codes.cancelled, 'context canceled');
 
-/** A call that has one answer. */
+/** A call that has one response. */
 export interface UnaryCall {
-  /** The user of the client. The check of tokens and certificates sets it. */
+  /** The authenticated user. Set by token or certificate authentication. */
   identity?: Readonly<{ user: string; since: number | null; revision?: number }> | undefined;
-  /** The common name in the client's certificate, if that counts. */
+  /** The common name in the client's certificate, if it may be used for authentication. */
   readonly certificateName?: string | undefined;
   /** The client's host and port. */
   readonly address?: string | undefined;
   /** A header of the request, by its name in lower case. */
   metadata(name: string): string | undefined;
-  /** The time that the client waits, in milliseconds; infinite without a limit. */
+  /** The client's timeout, in milliseconds; infinite if it set none. */
   readonly timeoutMs: number;
   /** How much of that time has passed. Default: none. */
   readonly elapsedMs?: number;
-  /** Whether it is answered, or its client waits no longer. */
+  /** Whether the call has completed or was cancelled. */
   readonly isOver: boolean;
-  /** Whether a part of a long answer has been sent. */
+  /** Whether a response that was started with `beginReply` has been partially sent. */
   readonly isInMessage?: boolean;
-  /** The memory of its connection. */
+  /** The memory account of the call's connection. */
   readonly account: Account;
-  /** How many bytes the client has not taken yet. */
+  /** The number of bytes that are buffered for the client. */
   readonly waitingBytes: number;
-  /** Sends the answer, which may come in several parts. */
+  /** Sends the response, which may come in several parts. */
   reply(...parts: readonly Uint8Array[]): void;
-  /** Instead of `reply`: begins an answer of this length, which need not be in memory all at once. */
+  /** An alternative to `reply` that streams a response of this length, so it need not be in memory all at once. */
   beginReply(length: number): LongReply;
   fail(error: { readonly code: number; readonly message: string }): void;
-  /** Called when the client waits no longer. */
+  /** Called when the client cancels the call or disconnects. */
   onCancel?: (() => void) | null;
-  /** For logs. Methods do not use it. */
+  /** Reserved for request logging. Method handlers must not set it. */
   onOver?: OnOver | null;
-  /** Ends the call with code 4 when its time is over. Most methods do that themselves. */
+  /** Fails the call with DEADLINE_EXCEEDED when its timeout expires. Most methods enforce it themselves. */
   limitTime?(): void;
 }
 
 export interface LongReply {
-  /** Sends some whole fields of the answer. */
+  /** Sends one or more complete protobuf fields of the response. */
   add(part: Uint8Array): void;
   end(): void;
 }
 
-/** A call with one request and one answer. */
+/** A call with one request and one response. */
 export interface UnaryMethod {
   readonly kind: 'unary';
   /**
-   * Answers by `call.reply` or `call.fail`, now or later. The request's bytes are valid during the
-   * call of this function only.
+   * Responds with `call.reply` or `call.fail`, now or later. The request's bytes are valid only until this function
+   * returns.
    */
   readonly handle: (request: Buffer, call: UnaryCall) => void;
 }
 
-/** A call that has any number of answers. */
+/** A call that has any number of responses. */
 export interface StreamCall extends UnaryCall {
-  /** Says that the call is accepted. Clients of long streams wait for this. */
+  /** Sends the response headers. Clients of long-lived streams wait for them. */
   accept(): void;
   /** Sends a message, which may come in several parts. */
   send(...parts: readonly Uint8Array[]): void;
   end(): void;
   /** Ends a call that has had no effect with REFUSED_STREAM of HTTP/2. */
   refuseStream?(): void;
-  /** Ends a call that its method has not ended, and tells the method by `onCancel`. */
+  /** Fails the call from outside its handler, and notifies the handler through `onCancel`. */
   abort(error: { readonly code: number; readonly message: string }): void;
 }
 
@@ -90,9 +90,9 @@ export interface StreamMethod {
 }
 
 export interface MessageReceiver {
-  /** The bytes are valid during the call only. */
+  /** The bytes are valid only until this callback returns. */
   onMessage(message: Buffer): void;
-  /** The client sends no more messages. */
+  /** Called when the client has half-closed the stream. */
   onEnd(): void;
 }
 
@@ -102,22 +102,22 @@ export type OnHandled = (code: number, durationMs: number) => void;
 
 /** Events for metrics. */
 export interface CallObserver {
-  /** Returns what is called at the end of the call. */
+  /** Called when a call starts. Returns the callback for its completion. */
   onStarted?(path: string, method: Method): OnHandled;
-  /** Data of messages has come from a client. */
+  /** Called when message data is received from a client. */
   onReceived?(bytes: number): void;
-  /** A message goes to a client. */
+  /** Called when message data is sent to a client. */
   onSent?(bytes: number): void;
 }
 
-/** The calls of stream methods that are open, so that they can be ended. */
+/** Tracks the open streaming calls, so that the server can abort them. */
 export interface OpenStreams {
   add(call: StreamCall): unknown;
   delete(call: StreamCall): unknown;
 }
 
 export interface GrpcServerOptions {
-  /** By path: `/etcdserverpb.KV/Range`. */
+  /** The handlers by path, such as `/etcdserverpb.KV/Range`. */
   readonly methods: ReadonlyMap<string, Method>;
   readonly maxMessageBytes: number;
   /** The common name in the certificate of the client. */
@@ -125,7 +125,7 @@ export interface GrpcServerOptions {
   /** The client's host and port. */
   readonly address?: string | undefined;
   readonly observer?: CallObserver;
-  /** Is told of the calls of stream methods, as long as they are open. */
+  /** Streaming calls are added to this set while they are open. */
   readonly openStreams?: OpenStreams;
   /** Default: no limits. */
   readonly account?: Account;
@@ -139,7 +139,7 @@ export function isGrpc(headers: Headers): boolean {
   return type === 'application/grpc' || /^application\/grpc[+;]/.test(type);
 }
 
-/** A call, as its method sees it. */
+/** The call object that is passed to a method handler. */
 export class ServerCall implements StreamCall {
   readonly #stream: Stream;
   readonly #headers: Headers;
@@ -152,13 +152,13 @@ export class ServerCall implements StreamCall {
   #isOver = false;
   #sentBytes = 0;
   #cancelTimer: (() => void) | null = null;
-  /** The time that the client waits, in milliseconds; infinite without a limit. */
+  /** The client's timeout, in milliseconds; infinite if it set none. */
   readonly timeoutMs: number;
-  /** The client waits no longer. Nothing can be sent any more. */
+  /** Called when the call is cancelled or aborted. Nothing can be sent afterwards. */
   onCancel: (() => void) | null = null;
   onOver: OnOver | null = null;
   identity: UnaryCall['identity'] = undefined;
-  /** The messages of the client. Null as long as each has come in a frame of its own, which is usual. */
+  /** Reassembles the client's messages. Null as long as each has arrived in exactly one frame, the common case. */
   messages: MessageStream | null = null;
 
   constructor(
@@ -199,7 +199,7 @@ export class ServerCall implements StreamCall {
     return headerOf(this.#headers, name);
   }
 
-  /** Ends the call with code 4 when its time is over. */
+  /** Fails the call with DEADLINE_EXCEEDED when its timeout expires. */
   limitTime(): void {
     if (this.timeoutMs > 2 ** 31 - 1) return;
     const late = { code: codes.deadlineExceeded, message: 'context deadline exceeded' };
@@ -266,12 +266,12 @@ export class ServerCall implements StreamCall {
     if (this.#isOver) return;
     const status = ['grpc-status', String(code), 'grpc-message', encodeMessage(message)];
     this.#finish({ code, message });
-    // Trailers cannot follow half a message. Clients take these two for RESOURCE_EXHAUSTED and INTERNAL.
+    // Trailers cannot follow a partial message. Clients map these reset codes to RESOURCE_EXHAUSTED and INTERNAL.
     if (this.#isInMessage) {
       const isRefused = code === codes.resourceExhausted;
       return this.#stream.reset(isRefused ? errors.enhanceYourCalm : errors.internalError);
     }
-    // The client may still be sending, for nothing.
+    // Reset the stream afterwards, so that the client stops sending data that would be discarded.
     this.#stream.resetsWhenDone = true;
     if (this.#hasAnswered) this.#stream.end(status);
     else this.#stream.sendHeaders([...answerHeaders, ...status], true);
@@ -312,7 +312,7 @@ export class ServerCall implements StreamCall {
   }
 }
 
-/** Takes a call. Returns what receives its stream. */
+/** Dispatches a new call to its method, and returns the receiver for its HTTP/2 stream. */
 export function serveCall(
   stream: Stream,
   headers: Headers,
@@ -335,7 +335,7 @@ export function serveCall(
   return receiver;
 }
 
-/** Passes the messages of a call to its method. A fault there ends the call, and not the process. */
+/** Delivers a call's messages to its handler. An exception fails the call instead of crashing the process. */
 class CallReceiver implements StreamReceiver {
   readonly #call: ServerCall;
   readonly #options: GrpcServerOptions;
@@ -348,7 +348,7 @@ class CallReceiver implements StreamReceiver {
 
   begin(method: Method): void {
     const call = this.#call;
-    // A unary method limits its time itself.
+    // Unary handlers enforce their own deadlines.
     if (method.kind === 'unary') {
       this.#method = new OnlyMessage(method, call);
       return;
@@ -423,7 +423,7 @@ function unknownMethod(path: string, methods: ReadonlyMap<string, Method>): stri
   return isKnown ? `unknown method ${name} for service ${service}` : `unknown service ${service}`;
 }
 
-/** Hands over the request. One that is followed by another is refused, if it is not answered yet. */
+/** Delivers the request of a unary call. A second request message fails the call, unless it has already ended. */
 class OnlyMessage implements MessageReceiver {
   readonly #method: UnaryMethod;
   readonly #call: ServerCall;

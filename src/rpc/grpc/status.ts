@@ -1,4 +1,4 @@
-/** The outcomes of gRPC calls, and their form in trailers. */
+/** gRPC status codes, and the encodings of status messages and timeouts in headers. */
 
 export const codes = {
   ok: 0,
@@ -20,7 +20,7 @@ export const codes = {
   unauthenticated: 16,
 } as const;
 
-/** As gRPC's own libraries name them. */
+/** The names of the status codes, as the official gRPC libraries spell them. */
 const names: readonly string[] = [
   'OK',
   'Canceled',
@@ -43,7 +43,7 @@ const names: readonly string[] = [
 
 export const codeName = (code: number): string => names[code] ?? 'Unknown';
 
-/** How a call ended, if not with an answer. */
+/** A gRPC status other than OK. */
 export class GrpcError extends Error {
   override readonly name: string = 'GrpcError';
   readonly code: number;
@@ -54,7 +54,7 @@ export class GrpcError extends Error {
   }
 }
 
-/** Encodes a text for `grpc-message`: what is not printable ASCII becomes %XX. */
+/** Percent-encodes a string for the `grpc-message` trailer. */
 export function encodeMessage(text: string): string {
   if (/^[\x20-\x24\x26-\x7e]*$/.test(text)) return text;
   const bytes = Buffer.from(text).toString('latin1');
@@ -64,7 +64,7 @@ export function encodeMessage(text: string): string {
   );
 }
 
-/** Decodes `grpc-message`. Wrong sequences stay as they are. */
+/** Decodes `grpc-message`. Invalid escape sequences stay as they are. */
 export function decodeMessage(text: string): string {
   if (!text.includes('%')) return text;
   const bytes = text.replace(/%([0-9a-f]{2})/gi, (_, hex: string) =>

@@ -2,7 +2,7 @@
  * One side of an HTTP/2 connection (RFC 9113), made for gRPC: frames are parsed in place, and all
  * frames of one turn of the event loop are written together.
  *
- * The other side may be hostile. So header blocks, unread answers and useless frames are limited.
+ * The peer may be hostile, so header blocks, unread responses and frames that make no progress are limited.
  */
 
 import type { Socket } from 'node:net';
@@ -48,22 +48,22 @@ import { StreamIds } from './stream-ids.ts';
 
 export interface ConnectionOptions {
   readonly isServer: boolean;
-  /** A stream that the other side has opened. Without a receiver it is ignored. */
+  /** Called when the peer opens a stream. If it returns null, the stream's data is ignored. */
   readonly onStream?: (stream: Stream, headers: Headers) => StreamReceiver | null;
   readonly onClose?: () => void;
   /** Counts the memory of the streams that the other side has opened. */
   readonly streams?: Share;
-  /** The other side takes no more streams. Those with which it has not begun are reset next. */
+  /** Called on GOAWAY. Streams that the peer has not started to process are reset afterwards. */
   readonly onGoAway?: () => void;
   /** Called when the peer grants more flow-control credit. */
   readonly onCredit?: () => void;
-  /** The most streams that a client may have open, if that is below the usual limit. */
+  /** Lowers the default limit on a client's concurrent streams. */
   readonly maxStreams?: number | undefined;
-  /** The least time between two pings of a client that gets no data, in milliseconds. Default: 0. */
+  /** The minimum interval between pings from a client that receives no data, in milliseconds. Default: 0. */
   readonly pingPauseMs?: number | undefined;
 }
 
-/** Tells the answer to this ping from those to others. */
+/** The payload of the graceful shutdown ping, which distinguishes its acknowledgement from others. */
 const closingPing = Buffer.from('closing.');
 
 export class Connection implements StreamConnection {
@@ -95,7 +95,7 @@ export class Connection implements StreamConnection {
     this.#maxStreams = Math.min(options.maxStreams ?? maxStreams, maxStreams);
     this.ids = new StreamIds(options.isServer);
     this.output = new FrameWriter(socket);
-    // Before the intake looks whether the socket is still busy.
+    // Registered first, so that it runs before the read throttle checks whether the socket is still busy.
     socket.on('drain', () => this.sendWindow.pump());
     this.#intake = new Intake(socket, () => this.#isFull());
     this.#reader = new FrameReader(options.isServer);
@@ -131,7 +131,7 @@ export class Connection implements StreamConnection {
     return this.sendWindow.waitingBytes + this.output.waitingBytes - this.#socket.writableLength;
   }
 
-  /** Whether a client does not read its answers. Data that only waits for credit is no reason to stop reading. */
+  /** Whether to apply backpressure to a client that is not reading. Being blocked by flow control does not count. */
   #isFull(): boolean {
     // A client never stops reading, because both sides could then wait forever.
     if (!this.#options.isServer || !this.output.isBusy) return false;
@@ -176,13 +176,13 @@ export class Connection implements StreamConnection {
       throw new ConnectionFault(errors.protocolError, 'the first frame must be SETTINGS');
     }
     this.#blocks.check(frame);
-    // The other side answers what it gets, by credit and pings.
+    // WINDOW_UPDATE and PING frames are legitimate reactions to sent data, so reset the flood counters.
     if (this.output.hasNewData()) {
       this.#idleFrames.clear();
       this.#pings.clear();
     }
     if (this.#idleFrames.add()) {
-      throw new ConnectionFault(errors.enhanceYourCalm, 'too many frames without a use');
+      throw new ConnectionFault(errors.enhanceYourCalm, 'too many frames that make no progress');
     }
     try {
       this.#dispatch(frame);
@@ -212,14 +212,14 @@ export class Connection implements StreamConnection {
       case frames.settings:
         return this.#settings(frame);
       case frames.pushPromise:
-        throw new ConnectionFault(errors.protocolError, 'nothing can be pushed');
+        throw new ConnectionFault(errors.protocolError, 'server push is not supported');
       case frames.ping:
         return this.#ping(bytes.subarray(from, from + 8), (frame.flags & flags.ack) !== 0);
       case frames.goAway:
         return this.#goneAway(uint31At(bytes, from));
       case frames.windowUpdate:
         return this.#windowUpdate(id, uint31At(bytes, from));
-      default: // must be ignored
+      default: // Unknown frame types must be ignored.
     }
   }
 
@@ -231,12 +231,12 @@ export class Connection implements StreamConnection {
     } else if (payload.equals(closingPing)) this.#onPong?.();
   }
 
-  /** Asks the other side for a sign of life. */
+  /** Sends a keepalive PING. */
   ping(): void {
     this.output.ping(Buffer.alloc(8), false);
   }
 
-  /** The other side ignores the streams after the last, and would never answer. */
+  /** Handles GOAWAY. The peer ignores streams with IDs above `last`, so they are failed as refused. */
   #goneAway(last: number): void {
     this.#options.onGoAway?.();
     for (const stream of [...this.#streams.values()]) {
@@ -254,11 +254,11 @@ export class Connection implements StreamConnection {
     const stream = this.#streams.get(id);
     if (stream === undefined || stream.isRemoteClosed) {
       if (this.ids.isLate(id)) return;
-      throw new StreamFault(errors.streamClosed, 'DATA after the end');
+      throw new StreamFault(errors.streamClosed, 'DATA on a closed stream');
     }
     stream.receiveWindow -= length;
     if (stream.receiveWindow < 0) {
-      throw new StreamFault(errors.flowControlError, 'more DATA than allowed');
+      throw new StreamFault(errors.flowControlError, 'DATA exceeds the flow-control window');
     }
     if (stream.expectedBytes !== null) stream.expectedBytes -= end - start;
     const isEnd = (flag & flags.endStream) !== 0;
@@ -275,7 +275,7 @@ export class Connection implements StreamConnection {
 
   #remoteEnded(stream: Stream): void {
     if (stream.expectedBytes !== null && stream.expectedBytes !== 0) {
-      throw new StreamFault(errors.protocolError, 'content-length is wrong');
+      throw new StreamFault(errors.protocolError, 'content-length does not match the body');
     }
     if (stream.isRemoteClosed) return;
     stream.isRemoteClosed = true;
@@ -283,7 +283,7 @@ export class Connection implements StreamConnection {
     this.closed(stream);
   }
 
-  /** One side of a stream has ended. When both have, it is forgotten. */
+  /** Called when either side closes a stream. Removes the stream once both have. */
   closed(stream: Stream): void {
     if (stream.isLocalClosed && stream.isRemoteClosed) this.#forget(stream);
   }
@@ -294,7 +294,7 @@ export class Connection implements StreamConnection {
     if (!(flag & flags.priority)) return this.#headerBlock(this.#blocks.begin(frame, first, end));
     if (end - first < 5) throw new ConnectionFault(errors.frameSizeError, 'HEADERS is too short');
     const dependency = bytes.readUInt32BE(first);
-    // The block is decoded first, because it changes the table.
+    // The block is decoded first, because it changes the HPACK dynamic table.
     this.#headerBlock(this.#blocks.begin(frame, first + 5, end));
     checkDependency(id, dependency);
   }
@@ -308,7 +308,7 @@ export class Connection implements StreamConnection {
     if (this.ids.isLate(id)) return;
     this.ids.addRemote(id);
     if (this.#isClosing || this.#streams.size >= this.#maxStreams) {
-      throw new StreamFault(errors.refusedStream, 'no more streams are taken');
+      throw new StreamFault(errors.refusedStream, 'not accepting new streams');
     }
     if (headers === null) throw new StreamFault(errors.enhanceYourCalm, 'the headers are too long');
     const stream = this.#addStream(id);
@@ -321,9 +321,10 @@ export class Connection implements StreamConnection {
     if (isEnd) this.#remoteEnded(stream);
   }
 
-  /** An answer or trailers. */
+  /** Handles HEADERS on an existing stream: response headers or trailers. */
   #moreHeaders(stream: Stream, headers: Headers | null, isEnd: boolean): void {
-    if (stream.isRemoteClosed) throw new StreamFault(errors.streamClosed, 'HEADERS after the end');
+    if (stream.isRemoteClosed)
+      throw new StreamFault(errors.streamClosed, 'HEADERS on a closed stream');
     if (headers === null) throw new StreamFault(errors.enhanceYourCalm, 'the headers are too long');
     if (this.#options.isServer) {
       if (!isEnd) throw new StreamFault(errors.protocolError, 'trailers must end a request');
@@ -404,8 +405,7 @@ export class Connection implements StreamConnection {
   }
 
   /**
-   * Ends the connection in order: the other side opens no more streams, and gets the answers to
-   * those that are open.
+   * Shuts down gracefully: the peer may open no more streams, but open streams are completed.
    */
   close(): void {
     if (this.#isClosing || this.#isEnded) return;

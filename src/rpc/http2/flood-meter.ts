@@ -1,20 +1,19 @@
-/** Notices when the other side does something of no use all the time, and not only now and then. */
+/** Detects a sustained flood of events from a peer, while tolerating a single burst. */
 
-/** In milliseconds. */
 const periodMs = 1000;
 
 export class FloodMeter {
   readonly #most: number;
   #count = 0;
-  /** When the count was last so high, in milliseconds. */
+  /** When the count last exceeded the limit, in milliseconds. */
   #fullAtMs = Number.NEGATIVE_INFINITY;
 
-  /** @param most how often it may happen within a second */
+  /** @param maxPerSecond the number of events that are allowed per second */
   constructor(most: number) {
     this.#most = most;
   }
 
-  /** Counts it once more. Returns whether it happens too often. */
+  /** Counts an event. Returns true if the rate limit is exceeded. */
   add(): boolean {
     if (++this.#count <= this.#most) return false;
     const nowMs = performance.now();
@@ -24,7 +23,7 @@ export class FloodMeter {
     return isFlood;
   }
 
-  /** Begins to count again, because there was a use. */
+  /** Resets the count. Call this when the connection has made progress. */
   clear(): void {
     this.#count = 0;
   }

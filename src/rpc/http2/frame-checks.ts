@@ -1,4 +1,4 @@
-/** Checks frames for what is wrong with them in any state of a connection. */
+/** Frame validation that does not depend on the state of the connection. */
 
 import type { Frame } from './frame-reader.ts';
 import {
@@ -23,11 +23,14 @@ const ofConnections: readonly number[] = [frames.settings, frames.ping, frames.g
 
 /** @throws ConnectionFault or StreamFault when the frame has a wrong length or stream */
 export function checkFrame({ type, id, from, to }: Frame): void {
-  // Nearly all frames end here.
+  // Fast path for the most common frames.
   if (id !== 0 && (type === frames.data || type === frames.headers)) return;
   checkLength(type, to - from);
   if (!(id === 0 ? ofStreams : ofConnections).includes(type)) return;
-  throw new ConnectionFault(errors.protocolError, `a frame of type ${type} on stream ${id}`);
+  throw new ConnectionFault(
+    errors.protocolError,
+    `unexpected frame of type ${type} on stream ${id}`,
+  );
 }
 
 /** @throws ConnectionFault when there is more padding than payload */
@@ -65,10 +68,10 @@ export function checkDependency(id: number, dependency: number): void {
   }
 }
 
-/** @throws ConnectionFault when a setting has a value that it cannot have */
+/** @throws ConnectionFault when a setting has an invalid value */
 export function checkSetting(name: number, value: number): void {
   if (name === settings.enablePush && value > 1) {
-    throw new ConnectionFault(errors.protocolError, 'ENABLE_PUSH is 0 or 1');
+    throw new ConnectionFault(errors.protocolError, 'ENABLE_PUSH must be 0 or 1');
   }
   if (name === settings.initialWindowSize && value > maxWindowBytes) {
     throw new ConnectionFault(errors.flowControlError, 'INITIAL_WINDOW_SIZE is too large');
@@ -79,7 +82,7 @@ export function checkSetting(name: number, value: number): void {
   }
 }
 
-/** Checks the lengths of frames that may have several. */
+/** Checks the length of the variable-length frames SETTINGS and GOAWAY. */
 function isComplete(type: number, length: number): boolean {
   if (type === frames.settings) return length % 6 === 0;
   return type !== frames.goAway || length >= 8;

@@ -1,4 +1,4 @@
-/** Takes frames out of a stream of bytes, in place where a chunk has them whole. */
+/** Parses HTTP/2 frames from a byte stream. A frame that lies within one chunk is not copied. */
 
 import { KeptBytes } from '../kept-bytes.ts';
 import {
@@ -10,7 +10,7 @@ import {
   uint31At,
 } from './protocol.ts';
 
-/** A frame. Its payload lies in `bytes` between `from` and `to`, valid during the call only. */
+/** A frame. Its payload lies in `bytes` between `from` and `to`, valid only until the callback returns. */
 export interface Frame {
   readonly type: number;
   readonly flags: number;
@@ -22,7 +22,7 @@ export interface Frame {
 
 export class FrameReader {
   #prefaceLeft: string;
-  /** The beginning of a frame whose end has not come yet. */
+  /** The bytes of a partially received frame. */
   readonly #kept = new KeptBytes();
   /** The size of that frame, as far as it is known. */
   #needs = 0;
@@ -33,9 +33,9 @@ export class FrameReader {
   }
 
   /**
-   * Reads a chunk, and does not keep it.
+   * Parses a chunk without retaining it.
    *
-   * @throws ConnectionFault when these are no frames
+   * @throws ConnectionFault when the preface is invalid, or a frame is too large
    */
   push(chunk: Buffer, onFrame: (frame: Frame) => void): void {
     let rest = chunk;
@@ -60,7 +60,7 @@ export class FrameReader {
         ((bytes[at + 1] as number) << 8) |
         (bytes[at + 2] as number);
       if (length > maxFrameBytes) {
-        throw new ConnectionFault(errors.frameSizeError, `a frame of ${length} bytes`);
+        throw new ConnectionFault(errors.frameSizeError, `frame too large: ${length} bytes`);
       }
       const from = at + frameHeaderBytes;
       const to = from + length;
@@ -78,7 +78,7 @@ export class FrameReader {
   #skipPreface(bytes: Buffer): number {
     const part = bytes.toString('latin1', 0, this.#prefaceLeft.length);
     if (!this.#prefaceLeft.startsWith(part)) {
-      throw new ConnectionFault(errors.protocolError, 'this is not HTTP/2');
+      throw new ConnectionFault(errors.protocolError, 'invalid HTTP/2 connection preface');
     }
     this.#prefaceLeft = this.#prefaceLeft.slice(part.length);
     return part.length;

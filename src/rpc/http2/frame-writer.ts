@@ -1,4 +1,4 @@
-/** Writes frames. Those of one turn of the event loop go to the socket together. */
+/** Serializes HTTP/2 frames. The frames of one event loop turn are written to the socket together. */
 
 import { Output } from './output.ts';
 import { flags, frames, maxFrameBytes } from './protocol.ts';
@@ -6,21 +6,21 @@ import { flags, frames, maxFrameBytes } from './protocol.ts';
 export class FrameWriter extends Output {
   #hasNewData = false;
 
-  /** Whether there was data since the last call. */
+  /** Whether a DATA frame has been written since the last call of this method. */
   hasNewData(): boolean {
     const hasNewData = this.#hasNewData;
     this.#hasNewData = false;
     return hasNewData;
   }
 
-  /** Exactly `length` bytes of data must follow. */
+  /** Starts a DATA frame. The caller must then write exactly `length` bytes. */
   data(id: number, length: number, isEnd: boolean): void {
     this.#hasNewData = true;
     const end = isEnd ? flags.endStream : 0;
     if (!this.extendFrame(frames.data, end, id, length)) this.frame(frames.data, end, id, length);
   }
 
-  /** A block of header fields, in as many frames as it needs. */
+  /** Writes a header block as a HEADERS frame, followed by CONTINUATION frames if necessary. */
   headers(id: number, block: Uint8Array, isEnd: boolean): void {
     for (let at = 0; at === 0 || at < block.length; at += maxFrameBytes) {
       const part = block.length <= maxFrameBytes ? block : block.subarray(at, at + maxFrameBytes);
@@ -44,7 +44,7 @@ export class FrameWriter extends Output {
     this.frame(frames.settings, flags.ack, 0, 0);
   }
 
-  /** Allows this much more data; on the whole connection when `id` is 0. */
+  /** Grants flow-control credit to a stream, or to the connection if `id` is 0. */
   windowUpdate(id: number, credit: number): void {
     this.frame(frames.windowUpdate, 0, id, 4);
     this.uint32(credit);

@@ -1,15 +1,15 @@
-/** Puts blocks of header fields together that come in several frames. */
+/** Reassembles header blocks from HEADERS and CONTINUATION frames. */
 
 import { KeptBytes } from '../kept-bytes.ts';
 import type { Frame } from './frame-reader.ts';
 import { ConnectionFault, errors, flags, frameHeaderBytes, frames } from './protocol.ts';
 
-/** The longest block, in bytes, as it is sent. */
+/** The maximum encoded size of a header block, in bytes. */
 const maxBlockBytes = 64 * 1024;
 
 export interface HeaderBlock {
   readonly id: number;
-  /** Whether the stream ends with it. */
+  /** Whether the HEADERS frame had the END_STREAM flag. */
   readonly isEnd: boolean;
   readonly bytes: Buffer;
   readonly from: number;
@@ -26,7 +26,7 @@ export class HeaderBlocks {
     throw new ConnectionFault(errors.protocolError, 'a header block is interrupted');
   }
 
-  /** Takes the block of a HEADERS frame, from `from` to `to`. Null when it goes on. */
+  /** Handles the block fragment of a HEADERS frame. Returns the block, or null if CONTINUATION frames follow. */
   begin({ id, flags: flag, bytes }: Frame, from: number, to: number): HeaderBlock | null {
     const isEnd = (flag & flags.endStream) !== 0;
     if (flag & flags.endHeaders) return { id, isEnd, bytes, from, to };
@@ -35,12 +35,12 @@ export class HeaderBlocks {
     return null;
   }
 
-  /** Takes a CONTINUATION frame. */
+  /** Handles a CONTINUATION frame. Returns the block once it is complete. */
   goOn({ flags: flag, bytes, from, to }: Frame): HeaderBlock | null {
     const open = this.#open;
-    if (open === null) throw new ConnectionFault(errors.protocolError, 'CONTINUATION of nothing');
+    if (open === null) throw new ConnectionFault(errors.protocolError, 'unexpected CONTINUATION');
     this.#kept.add(bytes.subarray(from, to));
-    // Empty frames count too, or a block could go on for ever.
+    // Count the frame header too, so that a flood of empty frames reaches the limit.
     open.bytes += to - from + frameHeaderBytes;
     if (open.bytes > maxBlockBytes) {
       throw new ConnectionFault(errors.enhanceYourCalm, 'a header block is too long');

@@ -10,10 +10,10 @@ import {
 import { decodeHuffman } from './huffman.ts';
 import { ConnectionFault, errors } from './protocol.ts';
 
-/** Headers that are longer together are cut off, with the overhead that HPACK counts. */
+/** The maximum size of a decoded header list, including HPACK's per-field overhead. */
 export const maxHeaderListBytes: number = 256 * 1024;
 
-/** Interned copies of the names that most calls have. V8 compares interned texts by their address. */
+/** Interned copies of the names that most calls have. V8 compares interned strings by their address. */
 const usualNames: ReadonlyMap<string, string> = new Map(
   ['client-api-version', 'grpc-accept-encoding', 'grpc-timeout', 'te'].map((name) => [name, name]),
 );
@@ -29,9 +29,9 @@ export class HeaderDecoder {
   #end = 0;
 
   /**
-   * Every block must be decoded, also of streams that are refused, because blocks change the table.
+   * Decodes a header block. Blocks of refused streams must be decoded too, because they update the dynamic table.
    *
-   * @returns null when the headers are too long together
+   * @returns null when the header list exceeds `maxHeaderListBytes`
    * @throws ConnectionFault when the block is not valid
    */
   decode(block: Buffer, from = 0, to: number = block.length): Headers | null {
@@ -44,9 +44,9 @@ export class HeaderDecoder {
     while (this.#at < to) {
       const first = block[this.#at] as number;
       if (first >= 0x20 && first < 0x40) {
-        if (hasField) throw fault('the table is resized in the middle of a block');
+        if (hasField) throw fault('dynamic table size update after the start of a header block');
         const maxBytes = this.#integer(5);
-        if (maxBytes > defaultTableBytes) throw fault('the table is larger than allowed');
+        if (maxBytes > defaultTableBytes) throw fault('dynamic table size exceeds the limit');
         this.#table.resize(maxBytes);
         continue;
       }
@@ -60,7 +60,7 @@ export class HeaderDecoder {
 
   #entry(index: number): Field {
     const field = this.#table.at(index);
-    if (field === undefined) throw fault(`there is no header ${index}`);
+    if (field === undefined) throw fault(`invalid header table index ${index}`);
     return field;
   }
 
@@ -73,13 +73,13 @@ export class HeaderDecoder {
     return field;
   }
 
-  /** A number that begins with the lowest bits of a byte. (5.1) */
+  /** Decodes an integer with a prefix of `bits` bits. (RFC 7541, section 5.1) */
   #integer(bits: number): number {
     const most = (1 << bits) - 1;
     let value = this.#next() & most;
     if (value < most) return value;
     for (let shift = 0; ; shift += 7) {
-      if (shift > 21) throw fault('a number is too large');
+      if (shift > 21) throw fault('HPACK integer is too large');
       const byte = this.#next();
       value += (byte & 127) << shift;
       if (byte < 128) return value;
@@ -91,16 +91,16 @@ export class HeaderDecoder {
     const length = this.#integer(7);
     const from = this.#at;
     const to = from + length;
-    if (to > this.#end) throw fault('a text is cut off');
+    if (to > this.#end) throw fault('truncated HPACK string');
     this.#at = to;
     if (!isHuffman) return this.#bytes.toString('latin1', from, to);
     const text = decodeHuffman(this.#bytes, from, to);
-    if (text === null) throw fault('a text is not in the Huffman code');
+    if (text === null) throw fault('invalid Huffman-encoded string');
     return text;
   }
 
   #next(): number {
-    if (this.#at >= this.#end) throw fault('a block is cut off');
+    if (this.#at >= this.#end) throw fault('truncated header block');
     return this.#bytes[this.#at++] as number;
   }
 }

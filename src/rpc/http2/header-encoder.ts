@@ -2,7 +2,7 @@
 
 import { defaultTableBytes, fieldOf, type Headers, HeaderTable } from './header-table.ts';
 
-/** Headers that differ in each block, and so are not worth a place in the table. */
+/** Headers whose values vary too much to be worth adding to the dynamic table. */
 const changing: ReadonlySet<string> = new Set([
   'content-length',
   'grpc-message',
@@ -12,13 +12,13 @@ const changing: ReadonlySet<string> = new Set([
 
 export class HeaderEncoder {
   readonly #table = new HeaderTable();
-  /** Blocks that consist of indices alone. They stay the same until the table changes. */
+  /** Caches encoded blocks that consist only of table indices. They are valid until the table changes. */
   #known = new WeakMap<Headers, Uint8Array>();
   /** The smallest size of the table since the last block; null if it has not changed. */
   #smallest: number | null = null;
   #bytes: number[] = [];
 
-  /** The other side has set the largest size of its table. */
+  /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE. */
   resize(maxBytes: number): void {
     const size = Math.min(maxBytes, defaultTableBytes);
     if (size === this.#table.maxBytes) return;
@@ -33,7 +33,7 @@ export class HeaderEncoder {
     const smallest = this.#smallest;
     const { maxBytes } = this.#table;
     this.#bytes = [];
-    // The other side drops the same entries only if it is told of both. (4.2)
+    // Signal the smallest size and the final size, so that the peer evicts the same entries. (RFC 7541, section 4.2)
     if (smallest !== null && smallest < maxBytes) this.#integer(0x20, 5, smallest);
     if (smallest !== null) this.#integer(0x20, 5, maxBytes);
     this.#smallest = null;

@@ -1,6 +1,6 @@
 /** The tables of header fields of HPACK (RFC 7541, section 2.3 and appendix A). */
 
-/** Names and values in turn. */
+/** A header list as a flat array of alternating names and values. */
 export type Headers = readonly string[];
 
 const staticTable: readonly (readonly [name: string, value: string])[] = [
@@ -91,7 +91,7 @@ export interface Field {
 
 /** The static table, and after it the dynamic one, whose newest entry comes first. */
 export class HeaderTable {
-  /** The dynamic entries from the oldest on, after some that were evicted. */
+  /** The dynamic entries, oldest first. The first `#evicted` elements are no longer in the table. */
   #fields: Field[] = [];
   #evicted = 0;
   #bytes = 0;
@@ -119,13 +119,13 @@ export class HeaderTable {
     while (this.#evicted < fields.length && this.#bytes + neededBytes > this.#maxBytes) {
       this.#bytes -= (fields[this.#evicted++] as Field).bytes;
     }
-    // Clients add an entry with each request, so the rest is moved only now and then.
+    // Clients add an entry with each request, so compact the array only when over half of it is evicted.
     if (2 * this.#evicted <= fields.length) return;
     this.#fields = fields.slice(this.#evicted);
     this.#evicted = 0;
   }
 
-  /** @returns undefined when there is no entry with this index, from 1 */
+  /** Returns the entry with this 1-based index, or undefined. */
   at(index: number): Field | undefined {
     if (index <= staticEntries) return staticFields[index - 1];
     const at = this.#fields.length - (index - staticEntries);

@@ -84,7 +84,7 @@ const lengths: readonly Codes[] = (() => {
   });
 })();
 
-/** Entry n is for the eight bits n: the symbol they begin with, and in how many bits. 0: none. */
+/** Maps the next eight input bits to `(code length << 8) | symbol`, or to 0 if the code is longer. */
 const short: Uint16Array = (() => {
   const table = new Uint16Array(256);
   for (const { bits, first, symbols } of lengths.filter((codes) => codes.bits <= 8)) {
@@ -96,10 +96,10 @@ const short: Uint16Array = (() => {
   return table;
 })();
 
-/** The last text, as far as it is decoded. */
+/** A scratch buffer for the decoded string, reused between calls. */
 let decoded: Buffer = Buffer.alloc(1024);
 
-/** Decodes a text of one-byte characters; null when the bits are not valid. */
+/** Decodes a Huffman-encoded Latin-1 string. Returns null if the encoding is invalid. */
 export function decodeHuffman(bytes: Uint8Array, from: number, to: number): string | null {
   // No code is shorter than five bits.
   const most = ((to - from) * 8) / 5;
@@ -115,7 +115,7 @@ export function decodeHuffman(bytes: Uint8Array, from: number, to: number): stri
       held = (held << 8) | (bytes[at++] as number);
       heldBits += 8;
     }
-    // At the end there may be fewer than eight bits. Zeros fill them up.
+    // At the end there may be fewer than eight bits. They are padded with zeros for the lookup.
     const isEnd = heldBits < 8;
     // The rest is padding with ones.
     if (isEnd && held === (1 << heldBits) - 1) return latin1(text, 0, length);

@@ -1,7 +1,7 @@
-/** Decides when a connection reads on from the other side. */
+/** Pauses and resumes reading from a socket, for backpressure and for fairness between connections. */
 
 import type { Socket } from 'node:net';
-// Not the global one, because the fake timers of a program's test would hold all data back.
+// Imported explicitly, because fake timers in an application's tests replace the global and would stall all I/O.
 import { setImmediate } from 'node:timers';
 import { maxTurnBytes, trickleBytes } from './limits.ts';
 import { readBudget } from './turn-budgets.ts';
@@ -12,12 +12,12 @@ const urgentBytes = 64;
 export class Intake {
   readonly #socket: Socket;
   readonly #isFull: () => boolean;
-  /** What has come since other work had its last turn. */
+  /** The bytes received since this connection last yielded to the event loop. */
   #turnBytes = 0;
   /** The bytes received while the connection is full, minus the allowance that the peer gets for reading. */
   #excessBytes = 0;
 
-  /** @param isFull whether the other side must first read what is sent to it. Then `drain` will come */
+  /** @param isFull whether too much output is buffered. If it is true, the socket must emit `drain` later */
   constructor(socket: Socket, isFull: () => boolean) {
     this.#socket = socket;
     this.#isFull = isFull;
@@ -35,7 +35,7 @@ export class Intake {
     if (!this.#mustWait) this.#socket.resume();
   }
 
-  /** Passes a chunk to `receive`, or puts it back until the next turn if connections have used up this one. */
+  /** Passes a chunk to `receive`, or defers it to the next event loop turn if the shared read budget is used up. */
   admit(chunk: Buffer, receive: (chunk: Buffer) => void): void {
     if (readBudget.isUsedUp && chunk.length > urgentBytes) {
       this.#socket.pause().unshift(chunk);
@@ -47,8 +47,8 @@ export class Intake {
   }
 
   /**
-   * To be called after each chunk. Node.js reads up to 2 MB from a socket before anything else has its
-   * turn. That may be tens of thousands of requests, and heartbeats would wait for all of them.
+   * Call this after each chunk, to pause the socket if necessary. Node.js reads up to 2 MB from a socket without
+   * yielding. That may be tens of thousands of requests, and Raft heartbeats would wait for all of them.
    */
   handled(chunkBytes: number): void {
     this.#turnBytes += chunkBytes;

@@ -1,31 +1,31 @@
 /** Limits for the other side of a connection, which may be hostile. */
 
-/** The most streams that it may have open. */
+/** The maximum number of concurrent streams per connection. */
 export const maxStreams: number = 50_000;
 
 /**
- * How much data the other side may send before it is given credit: see receive-window.ts. The first window takes a second
- * at 1 Mbit/s. Each stream has the largest window, so only that of the connection limits it.
+ * The initial and maximum size of the connection's flow-control window: see receive-window.ts. The initial window takes
+ * a second to fill at 1 Mbit/s. Streams always get the maximum, so only the connection's window limits them.
  */
 export const firstWindowBytes: number = 128 * 1024;
 export const mostWindowBytes: number = 16 * 1024 * 1024;
 
 /**
- * While the socket has more than this to send, in bytes, it gets no more of long answers. Short ones only wait
- * for what it has.
+ * Large responses are paused while the socket has more than this many bytes buffered. This bounds how long a small
+ * response waits behind them.
  */
 export const maxQueuedBytes: number = 256 * 1024;
 
-/** If this many bytes wait for a client to read them, it may only send `trickleBytes` for each part that it reads. */
+/** Once this many bytes of responses are unread, a client may send only `trickleBytes` per `drain` event. */
 export const maxUnreadBytes: number = 4 * 1024 * 1024;
 
-/** Enough for pings, credit and renewals of leases. */
+/** The input allowance under backpressure. It is enough for pings, window updates and lease renewals. */
 export const trickleBytes: number = 4 * 1024;
 
-/** After this many bytes from the other side, other connections have their turn. */
+/** After reading this many bytes, a connection yields to the event loop. */
 export const maxTurnBytes: number = 64 * 1024;
 
-/** How many frames without a use may come within a second, and before one with a use. */
+/** The maximum number of consecutive frames per second that carry neither headers nor data. */
 export const maxIdleFrames: number = 10_000;
 
 /** How many streams the other side may cancel within a second. Clients end watches in this way. */
@@ -34,5 +34,5 @@ export const maxCancelled: number = 10_000;
 /** How long the other side has to close a connection that has failed, in milliseconds. */
 export const closingMs: number = 1000;
 
-/** The frames of streams that this side has reset may still be on their way. */
+/** How many reset streams to remember, so that their in-flight frames can be ignored. */
 export const maxRememberedResets: number = 1000;

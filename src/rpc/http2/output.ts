@@ -8,7 +8,7 @@ import { flushSoon } from './turn-budgets.ts';
 
 const firstBytes = 2048;
 
-/** Longer output goes to the socket in blocks. */
+/** Output beyond this size is buffered in pooled blocks. */
 const maxShortBytes = 16 * 1024;
 
 const none = Buffer.alloc(0);
@@ -17,7 +17,7 @@ export class Output {
   readonly #socket: Socket;
   #buffer: Buffer = none;
   #at = 0;
-  /** Where the last frame begins. Nothing follows it. Null when that part is written already. */
+  /** The offset of the last frame in the buffer, or null if its header has already been written to the socket. */
   #frameAt: number | null = null;
   #isDue = false;
   readonly #flush = (): void => this.flush();
@@ -26,15 +26,15 @@ export class Output {
     this.#socket = socket;
   }
 
-  /** How many bytes the other side has not taken yet. */
+  /** The number of bytes buffered here and in the socket. */
   get waitingBytes(): number {
     return this.#socket.writableLength + this.#at;
   }
 
-  /** Whether the socket has enough to send. It will emit `drain` when it has sent that. */
+  /** Whether the socket's buffer is over its limit. If so, the socket will emit `drain` later. */
   get isBusy(): boolean {
     if (this.waitingBytes <= maxQueuedBytes) return false;
-    // There is no `drain` after a write that the system takes at once. So only what is left counts.
+    // A write that the kernel accepts immediately causes no `drain`, so flush and count only the remainder.
     this.flush();
     return this.#socket.writableLength > maxQueuedBytes;
   }
@@ -58,9 +58,8 @@ export class Output {
   }
 
   /**
-   * Makes the last frame longer, if it is of this type and stream, has no flags, and does not become
-   * too long. Exactly `length` bytes must follow. The other side has less work with one frame than
-   * with many.
+   * Extends the last frame, if it has this type and stream, has no flags, and stays within the size limit. The caller
+   * must then write exactly `length` bytes. One large frame is cheaper for the peer than many small ones.
    */
   extendFrame(type: number, flags: number, stream: number, length: number): boolean {
     const at = this.#frameAt;
@@ -114,7 +113,7 @@ export class Output {
     if (this.#at > 0) this.#write();
   }
 
-  /** Other buffers are shorter. */
+  /** Whether the buffer is a pooled block. All other buffers are smaller. */
   #isBlock(): boolean {
     return this.#buffer.length === blockBytes;
   }
@@ -133,7 +132,7 @@ export class Output {
     this.#socket.write(buffer.subarray(0, length), (error) => {
       if (isWaiting && !error) giveBack(buffer);
     });
-    // The callback comes only after this turn, which may write to hundreds of sockets.
+    // Release the block now if possible. The callback runs after this turn, which may write to hundreds of sockets.
     isWaiting = this.#socket.writableLength > 0;
     if (!isWaiting) giveBack(buffer);
   }

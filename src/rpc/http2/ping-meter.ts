@@ -1,4 +1,4 @@
-/** Notices a client that pings more often than it may, by the rule of gRPC's servers. */
+/** Detects a client that pings too often, following gRPC's keepalive enforcement policy. */
 
 /** More early pings than this end a connection. */
 const maxEarlyPings = 2;
@@ -8,7 +8,7 @@ export class PingMeter {
   #earlyPings = 0;
   #lastMs: number | null = null;
 
-  /** @param pauseMs the least time between two pings */
+  /** @param minIntervalMs the minimum time between two pings */
   constructor(pauseMs: number) {
     this.#pauseMs = pauseMs;
   }

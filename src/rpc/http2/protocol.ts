@@ -1,4 +1,4 @@
-/** The numbers of HTTP/2 (RFC 9113). */
+/** The constants and error types of HTTP/2 (RFC 9113). */
 
 /** The first bytes that a client sends. */
 export const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
@@ -49,7 +49,7 @@ export const errors = {
   enhanceYourCalm: 11,
 } as const;
 
-/** The other side has broken the protocol, so the connection ends. */
+/** An HTTP/2 connection error: a protocol violation that closes the connection. */
 export class ConnectionFault extends Error {
   override readonly name: string = 'ConnectionFault';
   readonly code: number;
@@ -60,7 +60,7 @@ export class ConnectionFault extends Error {
   }
 }
 
-/** The other side has broken the protocol in one stream, which is reset. */
+/** An HTTP/2 stream error: a protocol violation that resets one stream. */
 export class StreamFault extends Error {
   override readonly name: string = 'StreamFault';
   readonly code: number;
@@ -71,7 +71,7 @@ export class StreamFault extends Error {
   }
 }
 
-/** A number of 31 bits behind a reserved one, as stream ids and credit are sent. */
+/** Reads a 31-bit integer that follows a reserved bit, such as a stream ID or a window increment. */
 export const uint31At = (bytes: Uint8Array, at: number): number =>
   (((bytes[at] as number) & 0x7f) << 24) |
   ((bytes[at + 1] as number) << 16) |

@@ -17,7 +17,7 @@ const shortestRoundTripMs = 400;
 /** The cap on the measured round trip. A later acknowledgement means a busy peer, not a distant one. */
 const longestRoundTripMs = 2000;
 
-/** Within this time of the last credit, new credit waits for an eighth of the window, because each wakes the peer. */
+/** Within this time of a WINDOW_UPDATE, the next waits until 1/8 of the window is used, as each wakes the peer. */
 const creditMs = 100;
 
 export class ReceiveWindow {
@@ -50,17 +50,17 @@ export class ReceiveWindow {
   take(bytes: number): void {
     this.#leftBytes -= bytes;
     if (this.#leftBytes < 0) {
-      throw new ConnectionFault(errors.flowControlError, 'more DATA than allowed');
+      throw new ConnectionFault(errors.flowControlError, 'DATA exceeds the flow-control window');
     }
   }
 
-  /** On a thin link, credit is due after each full frame. It tells the sender that this side is alive. */
+  /** Whether to send WINDOW_UPDATE. A slow link gets one per full frame, which also serves as a liveness signal. */
   isCreditDue(nowMs: number): boolean {
     const isRecent = nowMs - this.#renewedMs < creditMs;
     return this.#sizeBytes - this.#leftBytes >= (isRecent ? this.#sizeBytes / 8 : maxFrameBytes);
   }
 
-  /** Opens the window again. Returns the credit to send. */
+  /** Replenishes the window, and grows it if the throughput requires. Returns the credit to send. */
   renew(nowMs: number): number {
     const windowMs = Math.max(this.roundTripMs, shortestRoundTripMs) + queueMs;
     const sampleMs = windowMs / 2;

@@ -3,7 +3,7 @@
 import type { Headers } from './header-table.ts';
 import { errors, StreamFault } from './protocol.ts';
 
-/** Fields that concern one connection of HTTP/1.1. */
+/** Connection-specific HTTP/1.1 headers, which HTTP/2 forbids. */
 const forbidden: ReadonlySet<string> = new Set([
   'connection',
   'keep-alive',
@@ -42,7 +42,7 @@ export function checkRequest(headers: Headers): number | null {
   for (; at < headers.length; at += 2) {
     const bit = bitOf(headers[at] as string);
     if (bit === 0) break;
-    if ((seen & bit) !== 0) throw malformed(`${headers[at]} is not expected`);
+    if ((seen & bit) !== 0) throw malformed(`duplicate ${headers[at]}`);
     if (headers[at + 1] === '' && bit !== 8) throw malformed(`${headers[at]} is empty`);
     seen |= bit;
   }
@@ -50,11 +50,11 @@ export function checkRequest(headers: Headers): number | null {
   checkNames(headers, at);
   const length = headerOf(headers, 'content-length');
   if (length === undefined) return null;
-  if (!/^\d{1,15}$/.test(length)) throw malformed('content-length is no number');
+  if (!/^\d{1,15}$/.test(length)) throw malformed('content-length is not a number');
   return Number(length);
 }
 
-/** A bit for each pseudo-header of a request, and 0 for other names. The first three are necessary. */
+/** A bit for each pseudo-header of a request, and 0 for other names. The first three are required. */
 function bitOf(name: string): number {
   if (name === ':method') return 1;
   if (name === ':scheme') return 2;
@@ -62,14 +62,14 @@ function bitOf(name: string): number {
   return name === ':authority' ? 8 : 0;
 }
 
-/** @throws StreamFault when a field from `from` on may not be in a request */
+/** @throws StreamFault if a header at or after index `from` is not allowed in a request */
 export function checkNames(headers: Headers, from: number): void {
   for (let at = from; at < headers.length; at += 2) {
     const name = headers[at] as string;
     if (isUsual(name) || (name === 'te' && headers[at + 1] === 'trailers')) continue;
     if (name.startsWith(':') || name === '') throw malformed(`${name} is not expected here`);
     if (/[A-Z]/.test(name)) throw malformed(`${name} has capital letters`);
-    if (forbidden.has(name)) throw malformed(`${name} is of HTTP/1.1`);
+    if (forbidden.has(name)) throw malformed(`${name} is not allowed in HTTP/2`);
     if (name === 'te') throw malformed('te must be trailers');
   }
 }

@@ -1,4 +1,4 @@
-/** How much data the other side of a connection takes, and the streams that wait for that. */
+/** Outbound flow control: the connection's send window, and the queue of blocked streams. */
 
 import {
   ConnectionFault,
@@ -8,32 +8,32 @@ import {
   maxWindowBytes,
 } from './protocol.ts';
 
-/** A stream, as far as its window is concerned. */
+/** The part of a stream that flow control uses. */
 interface Sender {
   sendWindow: number;
-  /** Sends what the windows allow, and not much more than `mostBytes`. */
+  /** Sends queued data as far as the windows allow, stopping once `maxBytes` is reached. */
   pump(mostBytes?: number): void;
 }
 
 const tooLarge = (): ConnectionFault =>
-  new ConnectionFault(errors.flowControlError, 'a window becomes too large');
+  new ConnectionFault(errors.flowControlError, 'flow-control window overflow');
 
 export class SendWindow {
-  /** For all streams together, in bytes. */
+  /** The remaining connection-level window, in bytes. */
   left: number = defaultWindowBytes;
-  /** What each new stream begins with. */
+  /** The initial window of each new stream, in bytes. */
   streamBytes: number = defaultWindowBytes;
-  /** How much data waits, in bytes. */
+  /** The number of bytes queued in all streams. */
   waitingBytes = 0;
   readonly #waiting = new Set<Sender>();
   readonly #isBusy: () => boolean;
 
-  /** @param isBusy whether the socket takes nothing now */
+  /** @param isBusy whether the socket is applying backpressure */
   constructor(isBusy: () => boolean = () => false) {
     this.#isBusy = isBusy;
   }
 
-  /** A stream has data that cannot be sent now. */
+  /** Queues a stream whose data cannot be sent yet. */
   wait(stream: Sender): void {
     this.#waiting.add(stream);
   }
@@ -49,7 +49,7 @@ export class SendWindow {
     this.pump();
   }
 
-  /** Streams that are open get the difference, which may make their windows negative. */
+  /** Applies SETTINGS_INITIAL_WINDOW_SIZE. Open streams are adjusted by the difference, and may go negative. */
   resizeStreams(streams: Iterable<Sender>, bytes: number): void {
     const change = bytes - this.streamBytes;
     this.streamBytes = bytes;
@@ -59,14 +59,14 @@ export class SendWindow {
     }
   }
 
-  /** Lets waiting streams send in turn, so that a long answer does not hold up the others. */
+  /** Serves the queued streams round-robin, so that a large response does not block the others. */
   pump(): void {
-    /** How many in a row still wait and could send nothing, because of their own windows. */
+    /** The number of consecutive streams that were blocked by their own windows. */
     let stuck = 0;
     for (const stream of this.#waiting) {
       if (this.left <= 0 || stuck >= this.#waiting.size || this.#isBusy()) return;
       const { left } = this;
-      // If it has more to send, it comes last.
+      // A stream that has more to send adds itself to the end of the queue again.
       this.#waiting.delete(stream);
       stream.pump(maxFrameBytes);
       if (this.left < left) stuck = 0;

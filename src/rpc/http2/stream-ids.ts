@@ -1,11 +1,11 @@
-/** Which streams of a connection were ever opened. Those of a client have odd numbers. */
+/** Allocates and validates the stream IDs of a connection. Client-initiated streams have odd IDs. */
 
 import { maxRememberedResets } from './limits.ts';
 import { ConnectionFault, errors, maxStreamId } from './protocol.ts';
 
 export class StreamIds {
   readonly #isServer: boolean;
-  /** Servers open none. */
+  /** The next ID to allocate. Only clients open streams. */
   #next: number;
   #lastRemote = 0;
   /** How many streams of this side may be open at once. */
@@ -17,7 +17,7 @@ export class StreamIds {
     this.#next = first;
   }
 
-  /** The last one that the other side has opened. */
+  /** The highest stream ID that the peer has opened. */
   get lastRemote(): number {
     return this.#lastRemote;
   }
@@ -34,16 +34,16 @@ export class StreamIds {
   }
 
   /**
-   * The other side opens a stream.
+   * Records a stream that the peer has opened.
    *
-   * @throws ConnectionFault when it cannot open this one
+   * @throws ConnectionFault when the peer may not use this ID
    */
   addRemote(id: number): void {
     if (!this.#isServer || this.isOwn(id)) {
-      throw new ConnectionFault(errors.protocolError, `HEADERS on stream ${id}`);
+      throw new ConnectionFault(errors.protocolError, `unexpected HEADERS on stream ${id}`);
     }
     if (id <= this.#lastRemote) {
-      throw new ConnectionFault(errors.streamClosed, 'HEADERS after the end');
+      throw new ConnectionFault(errors.streamClosed, 'HEADERS on a closed stream');
     }
     this.#lastRemote = id;
   }
@@ -63,16 +63,16 @@ export class StreamIds {
     throw new ConnectionFault(errors.protocolError, `stream ${id} was never opened`);
   }
 
-  /** This side has reset a stream. */
+  /** Records that this side has reset a stream. */
   addReset(id: number): void {
-    // Own ones are known by their numbers.
+    // Locally opened streams need no record, because `isLate` recognizes them by ID.
     if (this.isOwn(id)) return;
     this.#resets.add(id);
     const [oldest = id] = this.#resets;
     if (this.#resets.size > maxRememberedResets) this.#resets.delete(oldest);
   }
 
-  /** Whether what comes on a stream that is not open must be ignored: it was sent before a reset came. */
+  /** Whether frames on this closed stream must be ignored, because the peer may have sent them before a reset. */
   isLate(id: number): boolean {
     return this.#resets.has(id) || (this.isOwn(id) && id < this.#next);
   }

@@ -1,6 +1,6 @@
-/** One stream of a connection: a request and its answer. */
+/** One stream of a connection: a request and its response. */
 
-// Not the global one, because the fake timers of a program's test would hold all data back.
+// Imported explicitly, because fake timers in an application's tests replace the global and would stall all I/O.
 import { setImmediate } from 'node:timers';
 import { giveBack } from '../blocks.ts';
 import type { FrameWriter } from './frame-writer.ts';
@@ -10,13 +10,13 @@ import type { SendWindow } from './send-window.ts';
 
 /** Receives what the other side sends on a stream. */
 export interface StreamReceiver {
-  /** Headers after the first ones: a server's answer, or trailers. */
+  /** Called with response headers or trailers. */
   onHeaders?(headers: Headers): void;
-  /** Data, between `from` and `to`. The bytes are valid during the call only. */
+  /** Called with the data between `from` and `to`. The bytes are valid only until this callback returns. */
   onData(bytes: Buffer, from: number, to: number): void;
-  /** The other side has sent everything. */
+  /** Called when the peer has ended its side of the stream. */
   onEnd(): void;
-  /** The stream has ended before its time, and nothing can be sent any more. */
+  /** Called when the stream is reset or its connection is lost. Nothing can be sent afterwards. */
   onReset(code: number): void;
 }
 
@@ -34,21 +34,21 @@ export class Stream {
   readonly id: number;
   readonly #connection: StreamConnection;
   receiver: StreamReceiver | null = null;
-  /** How much data the other side takes now. A change of its settings may make it negative. */
+  /** The stream's remaining send window, in bytes. A SETTINGS change can make it negative. */
   sendWindow: number;
-  /** How much data it may send before it gets credit. */
+  /** The stream's remaining receive window, in bytes. */
   receiveWindow: number;
   isRemoteClosed = false;
   isLocalClosed = false;
-  /** Whether the other side is told to stop sending when this side has ended. */
+  /** Whether to send RST_STREAM after this side has ended, so that the peer stops sending. */
   resetsWhenDone = false;
-  /** What `content-length` has announced, less what has come; null without one. */
+  /** The number of body bytes still expected according to `content-length`; null without that header. */
   expectedBytes: number | null = null;
-  /** The memory that its connection has counted for it. */
+  /** The number of bytes charged to the connection's memory share for this stream. */
   bytes = 0;
   /** Whether the stream has ever had data that could not be sent at once, in one frame. */
   hasQueued = false;
-  /** Data that waits for the windows, or for the socket. */
+  /** Data that is blocked by flow control or by socket backpressure. */
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #trailers: Headers | null = null;
@@ -61,12 +61,12 @@ export class Stream {
     this.receiveWindow = receiveWindow;
   }
 
-  /** How much data was neither sent nor handed to the operating system. */
+  /** The number of bytes queued in this stream and in the connection's output buffers. */
   get waitingBytes(): number {
     return this.#waitingBytes + this.#connection.output.waitingBytes;
   }
 
-  /** @param isEnd whether nothing follows */
+  /** @param isEnd whether to set END_STREAM */
   sendHeaders(headers: Headers, isEnd = false): void {
     if (this.isLocalClosed) return;
     this.#connection.sendHeaders(this.id, headers, isEnd);
@@ -74,8 +74,8 @@ export class Stream {
   }
 
   /**
-   * Sends data of this length, which is a head and further parts, and copies it. False when the windows
-   * do not allow that now.
+   * Fast path: copies `head` and `parts`, `length` bytes in total, into one DATA frame. Returns false, and sends
+   * nothing, if they cannot be sent immediately.
    */
   sendNow(length: number, head: Uint8Array, parts: readonly Uint8Array[]): boolean {
     const { sendWindow, output } = this.#connection;
@@ -91,8 +91,8 @@ export class Stream {
   }
 
   /**
-   * Sends data as soon as the windows allow it. The caller must not change the bytes. If they are a block,
-   * it is given back.
+   * Sends data as soon as flow control allows. The caller must not modify the bytes. If they are a pooled block, it is
+   * released after sending.
    */
   sendData(bytes: Uint8Array): void {
     if (this.isLocalClosed || this.#isEnding || bytes.length === 0) return;
@@ -110,7 +110,7 @@ export class Stream {
     this.pump();
   }
 
-  /** Sends what the windows and the socket allow, and not much more than `mostBytes`. */
+  /** Sends queued data as far as the windows and the socket allow, stopping once `maxBytes` is reached. */
   pump(mostBytes: number = Number.POSITIVE_INFINITY): void {
     const connection = this.#connection;
     if (this.#waiting.length > 0 && !this.#sendWaiting(mostBytes))
@@ -121,7 +121,7 @@ export class Stream {
     this.#closeLocal();
   }
 
-  /** Returns whether nothing waits any more. */
+  /** Sends queued data. Returns true if the queue is now empty. */
   #sendWaiting(mostBytes: number): boolean {
     const { sendWindow, output } = this.#connection;
     const waiting = this.#waiting;
@@ -143,7 +143,7 @@ export class Stream {
       if (part === next) giveBack(part);
       if (isLast) this.#closeLocal();
     }
-    // All at once, because each removal from a long array moves everything behind.
+    // Remove the sent items in one splice, because each removal shifts the rest of the array.
     if (sent > 0) waiting.splice(0, sent);
     return waiting.length === 0;
   }
@@ -161,7 +161,7 @@ export class Stream {
     }
   }
 
-  /** Ends the stream at once. The receiver hears nothing more. */
+  /** Resets the stream. The receiver gets no further callbacks. */
   reset(code: number = errors.cancel): void {
     if (this.isLocalClosed && this.isRemoteClosed) return;
     this.receiver = null;
@@ -169,7 +169,7 @@ export class Stream {
     this.#connection.sendReset(this.id, code);
   }
 
-  /** Drops what waits, because the stream has ended. */
+  /** Marks the stream as closed, and discards its queued data. */
   drop(): void {
     this.isLocalClosed = true;
     this.isRemoteClosed = true;
@@ -182,7 +182,7 @@ export class Stream {
     this.isLocalClosed = true;
     this.#connection.closed(this);
     if (!this.resetsWhenDone) return;
-    // The peer's end may have come already.
+    // Defer the reset, because the peer's END_STREAM may already have been received but not yet parsed.
     setImmediate(() => {
       if (!this.isRemoteClosed) this.reset(errors.noError);
     });

@@ -3,11 +3,11 @@
  * quick, but thousands of them in a row would delay Raft's heartbeats beyond the election timeout.
  */
 
-// Not the global one, because the fake timers of a program's test would hold all data back.
+// Imported explicitly, because fake timers in an application's tests replace the global and would stall all I/O.
 import { setImmediate } from 'node:timers';
 import { writing } from '../../common/end-of-turn.ts';
 
-/** Larger than the other slices of work, because a request that is not read cannot be rejected either. */
+/** The read budget per turn. It exceeds other time slices, because load shedding must read a request to reject it. */
 const readingMs = 20;
 
 const writingMs = 10;
@@ -23,7 +23,7 @@ class ReadBudget {
 
   spend(ms: number): void {
     this.#usedMs += ms;
-    // A renewal in each turn would cost more than a rare needless pause.
+    // Renew only an exhausted budget: renewing in every turn would cost more than an occasional needless pause.
     if (!this.isUsedUp || this.#isRenewalDue) return;
     this.#isRenewalDue = true;
     setImmediate(() => {
@@ -33,7 +33,7 @@ class ReadBudget {
     });
   }
 
-  /** Calls `resume` when the used-up budget is renewed. Those that have waited longest go first. */
+  /** Calls `resume` when the used-up budget is renewed. Callbacks run in FIFO order. */
   whenRenewed(resume: () => void): void {
     this.#paused.push(resume);
   }

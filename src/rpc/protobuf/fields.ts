@@ -1,4 +1,4 @@
-/** The fields of tables that describe protobuf messages. */
+/** Constructors for the field descriptors of protobuf message types. */
 
 import type { Field, MessageType } from './message-type.ts';
 

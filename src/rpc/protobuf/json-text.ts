@@ -1,10 +1,10 @@
-/** The JSON text of a long message, which is made piece by piece. */
+/** Converts a large protobuf message to JSON incrementally. */
 
 import { toJson } from './json.ts';
 import type { MessageType } from './message-type.ts';
 import { Reader } from './reader.ts';
 
-/** About how many bytes of a message become text at once. */
+/** The approximate number of message bytes that are converted per step. */
 const stepBytes = 64 * 1024;
 
 /** A field whose value is a long message. */
@@ -17,7 +17,7 @@ interface LongField {
   readonly start: number;
 }
 
-/** Together, the pieces are the text of `toJson`. */
+/** Yields JSON fragments whose concatenation equals the serialized result of `toJson`. */
 export function* jsonText<T extends object>(
   type: MessageType<T>,
   bytes: Uint8Array,
@@ -27,10 +27,10 @@ export function* jsonText<T extends object>(
   yield* text.end();
 }
 
-/** Takes a message in parts. The values of a repeated field must follow each other, as all encoders write them. */
+/** Converts a message that arrives in parts. A repeated field's values must be contiguous, as encoders write them. */
 export class JsonText<T extends object> {
   readonly #type: MessageType<T>;
-  /** The list to which the last value belongs. */
+  /** The name of the repeated field whose JSON array is still open, or null. */
   #list: string | null = null;
   #separator = '{';
 
@@ -38,7 +38,7 @@ export class JsonText<T extends object> {
     this.#type = type;
   }
 
-  /** @param bytes some whole fields. The pieces of earlier ones must have been taken */
+  /** @param bytes one or more complete fields. The output of the previous call must have been consumed */
   *add(bytes: Uint8Array): Iterable<string> {
     const type = this.#type;
     const reader = new Reader(bytes);
@@ -73,7 +73,7 @@ export class JsonText<T extends object> {
   }
 }
 
-/** Skips as many fields as become text at once, or up to the end of a long one, which it returns. */
+/** Skips about `stepBytes` of fields. Stops after a large nested message, and returns it. */
 function skipShort<T extends object>(
   { fields }: MessageType<T>,
   reader: Reader,

@@ -1,6 +1,6 @@
 /**
  * Protobuf messages as JSON, as gateways for gRPC write them: bytes are base64, 64-bit integers are
- * texts, enums are names, and fields with their default value are left out.
+ * strings, enums are names, and fields with their default value are left out.
  */
 
 import { type Field, type MessageType, maxDepth } from './message-type.ts';
@@ -52,7 +52,7 @@ function valueToJson({ kind, names, type }: Field, value: unknown): Json {
 export function fromJson<T extends object>(type: MessageType<T>, json: unknown, depth = 0): T {
   if (depth > maxDepth) throw new ProtobufFault('messages are nested too deep');
   if (typeof json !== 'object' || json === null || Array.isArray(json)) {
-    throw new ProtobufFault('this is no JSON object');
+    throw new ProtobufFault('expected a JSON object');
   }
   const message: { [name: string]: unknown } = {};
   let chosen = '';
@@ -62,11 +62,11 @@ export function fromJson<T extends object>(type: MessageType<T>, json: unknown, 
     const value = name === undefined ? null : (json as { readonly [name: string]: unknown })[name];
     if (value === null || value === undefined) continue;
     if (field.isInOneof) {
-      if (chosen !== '') throw new ProtobufFault(`${chosen} and ${name} exclude each other`);
+      if (chosen !== '') throw new ProtobufFault(`${chosen} and ${name} are mutually exclusive`);
       chosen = name ?? '';
     }
     if (field.isRepeated) {
-      if (!Array.isArray(value)) throw new ProtobufFault(`${name} is no list`);
+      if (!Array.isArray(value)) throw new ProtobufFault(`${name} is not an array`);
       message[field.name] = value.flatMap(
         (item) => valueFromJson(field, item, name ?? '', depth) ?? [],
       );
@@ -95,7 +95,7 @@ function valueFromJson(
       return Buffer.from(digits, 'base64').toString('latin1');
     }
     case 'text':
-      if (typeof value !== 'string') throw wrong('no text');
+      if (typeof value !== 'string') throw wrong('not a string');
       return value;
     case 'bool':
       if (typeof value !== 'boolean') throw wrong('neither true nor false');
@@ -106,7 +106,7 @@ function valueFromJson(
     case 'long':
     case 'unsigned': {
       const number = integerOf(value);
-      if (number === null) throw wrong('no whole number');
+      if (number === null) throw wrong('not an integer');
       const isSigned = kind !== 'unsigned' && kind !== 'uint32';
       if (BigInt[isSigned ? 'asIntN' : 'asUintN'](kind === 'uint32' ? 32 : 64, number) !== number) {
         throw wrong('too large');
@@ -118,13 +118,13 @@ function valueFromJson(
       if (typeof value === 'string')
         return names.includes(value) ? names.indexOf(value) : undefined;
       if (typeof value === 'number' && (value | 0) === value) return value;
-      throw wrong(`none of ${names.join(', ')}`);
+      throw wrong(`not one of ${names.join(', ')}`);
     case 'message':
       return type === null ? undefined : fromJson(type(), value, depth + 1);
   }
 }
 
-/** A whole number in any notation, such as `1.5e3`, as a number or as a text. Null for anything else. */
+/** Parses an integer in any notation, such as `1.5e3`, from a number or a string. Returns null for anything else. */
 function integerOf(value: unknown): bigint | null {
   if (typeof value !== 'string' && typeof value !== 'number') return null;
   const notation = /^(-?\d{1,99})(?:\.(\d{1,99}))?(?:e([+-]?0*\d{1,2}))?$/i;

@@ -1,6 +1,5 @@
 /**
- * Protobuf messages from tables of their fields (proto3). Fields that are not in the table are
- * skipped. Fields with their default value are not written.
+ * A table-driven protobuf (proto3) codec. Unknown fields are skipped. Fields with their default value are not written.
  */
 
 import { ProtobufFault, Reader, wireTypes } from './reader.ts';
@@ -10,8 +9,8 @@ import { Writer } from './writer.ts';
 export interface Field {
   readonly number: number;
   /**
-   * `bytes` are byte strings: texts with a character for each byte. A `view` of them is a part of the decoded array,
-   * which saves the copy. `int` is an int64 as a number. `long` and `unsigned` are int64 and uint64 as bigints.
+   * `bytes` decodes to a Latin-1 string, with one character per byte. `view` decodes to a zero-copy slice of the input.
+   * `int` is an int64 as a number. `long` and `unsigned` are int64 and uint64 as bigints.
    * `exact` is an int64 as a number if that is exact, and otherwise as a bigint.
    */
   readonly kind:
@@ -26,11 +25,11 @@ export interface Field {
     | 'unsigned'
     | 'enum'
     | 'message';
-  /** Whether the message has any number of these. */
+  /** Whether the field is `repeated`. */
   readonly isRepeated: boolean;
-  /** Whether it matters that the field is there. Absent ones are undefined. */
+  /** Whether the field has explicit presence. If so, it is undefined when absent. */
   readonly isOptional: boolean;
-  /** Whether the field belongs to the message's oneof, of which only one field can be there. */
+  /** Whether the field belongs to the message's oneof, of which only one field can be set. */
   readonly isInOneof: boolean;
   /** The names of an enum's values, by number. */
   readonly names: readonly string[];
@@ -38,7 +37,7 @@ export interface Field {
   readonly type: (() => MessageType<object>) | null;
 }
 
-/** A message that is nested this deep is refused. */
+/** The maximum nesting depth of messages. */
 export const maxDepth = 100;
 
 /** How the names of fields are spelled in JSON and in .proto files. */
@@ -91,7 +90,7 @@ export class MessageType<T extends object> {
     }
   }
 
-  /** The same message, with some fields read in another way. */
+  /** Returns a copy of this message type with some field descriptors replaced. */
   with<Other extends object>(fields: { readonly [name in keyof T]?: Field }): MessageType<Other> {
     const table = Object.fromEntries(this.fields.map((field) => [field.name, field]));
     return new MessageType<Other>({ ...table, ...fields } as never);
@@ -109,14 +108,14 @@ export class MessageType<T extends object> {
     return this.read(reader, bytes.length, 0);
   }
 
-  /** @param memory where to write, if it fits */
+  /** @param memory a buffer to encode into, which is used if it is large enough */
   encode(message: Partial<T>, memory?: Buffer): Buffer {
     const writer = new Writer(memory);
     this.write(writer, message);
     return writer.finish();
   }
 
-  /** @param depth in how many other messages it is */
+  /** @param depth the nesting depth of the message */
   read(reader: Reader, end: number, depth: number): T {
     if (depth > maxDepth) throw new ProtobufFault('messages are nested too deep');
     const message = { ...this.#empty };
@@ -134,7 +133,7 @@ export class MessageType<T extends object> {
           const value = readValue(reader, field, packedEnd, depth);
           message[field.name] = added(message[field.name], value);
         }
-      } else throw new ProtobufFault(`the field ${field.protoName} has another type`);
+      } else throw new ProtobufFault(`the field ${field.protoName} has the wrong wire type`);
     }
     return message as T;
   }
@@ -203,7 +202,7 @@ function writeField(writer: Writer, { kind, tag, type }: NamedField, value: Valu
     case 'uint32':
     case 'enum':
       if (typeof value === 'bigint') return writer.bigVarint(value);
-      // The nearest number to the largest int64 is beyond it.
+      // The largest int64 rounds up to 2 ** 63 as a double, which would overflow.
       return value === 2 ** 63 ? writer.bigVarint(2n ** 63n - 1n) : writer.varint(value as number);
     case 'bool':
       return writer.varint(value ? 1 : 0);

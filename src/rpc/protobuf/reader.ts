@@ -1,4 +1,4 @@
-/** Reads the parts of a protobuf message from bytes. */
+/** Reads the primitives of the protobuf wire format. */
 
 import { asBuffer, latin1 } from '../../common/latin1.ts';
 import { bigLeb128At, readLeb128 } from '../../common/leb128.ts';
@@ -27,7 +27,7 @@ export class Reader {
   }
 
   /**
-   * A number that is too large to be exact comes as a bigint.
+   * Reads a varint. Returns a bigint if the value is not a safe integer.
    *
    * @throws ProtobufFault when it is longer than 64 bits or goes past `end`
    */
@@ -36,7 +36,7 @@ export class Reader {
     const value = readLeb128(this, end);
     if (value <= Number.MAX_SAFE_INTEGER) return value;
     if (Number.isFinite(value)) return BigInt.asUintN(64, bigLeb128At(this.bytes, start, this.at));
-    throw new ProtobufFault(Number.isNaN(value) ? 'a number is cut off' : 'a number is too long');
+    throw new ProtobufFault(Number.isNaN(value) ? 'truncated varint' : 'varint is too long');
   }
 
   /** A tag, a length, or another number of 32 bits. Higher bits are dropped. */
@@ -45,14 +45,14 @@ export class Reader {
     return typeof value === 'number' ? value >>> 0 : Number(BigInt.asUintN(32, value));
   }
 
-  /** The length of what follows. */
+  /** Reads a length prefix, and checks that this many bytes remain. */
   length(end: number): number {
     const length = this.uint32(end);
-    if (length > end - this.at) throw new ProtobufFault('a field is cut off');
+    if (length > end - this.at) throw new ProtobufFault('truncated field');
     return length;
   }
 
-  /** A text or a byte string, after its length. */
+  /** Reads a length-prefixed string. */
   text(end: number, encoding: 'utf8' | 'latin1'): string {
     const length = this.length(end);
     if (length === 0) return '';
@@ -69,7 +69,7 @@ export class Reader {
     return this.bytes.subarray(this.at - length, this.at);
   }
 
-  /** An int64 as a number. Beyond 2 ** 53 it is the nearest number. */
+  /** Reads an int64 as a number. Values beyond 2 ** 53 are rounded. */
   int53(end: number): number {
     const value = this.#varint(end);
     return typeof value === 'number' ? value : Number(BigInt.asIntN(64, value));
@@ -83,7 +83,7 @@ export class Reader {
     return BigInt(this.#varint(end));
   }
 
-  /** Skips a field that is not known, as the format demands. */
+  /** Skips an unknown field, as protobuf requires. */
   skip(tag: number, end: number, depth = 0): void {
     switch (tag & 7) {
       case wireTypes.varint:
@@ -97,7 +97,7 @@ export class Reader {
       case wireTypes.groupStart:
         return this.#skipGroup(tag, end, depth);
       default:
-        throw new ProtobufFault(`a field has the unknown type ${tag & 7}`);
+        throw new ProtobufFault(`a field has the unknown wire type ${tag & 7}`);
     }
   }
 
@@ -107,14 +107,14 @@ export class Reader {
       const next = this.uint32(end);
       if ((next & 7) === wireTypes.groupEnd) {
         if (next >>> 3 === tag >>> 3) return;
-        throw new ProtobufFault('a group ends that has not begun');
+        throw new ProtobufFault('mismatched end-group tag');
       }
       this.skip(next, end, depth + 1);
     }
   }
 
   #advance(bytes: number, end: number): void {
-    if (bytes > end - this.at) throw new ProtobufFault('a field is cut off');
+    if (bytes > end - this.at) throw new ProtobufFault('truncated field');
     this.at += bytes;
   }
 }

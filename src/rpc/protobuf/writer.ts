@@ -1,4 +1,4 @@
-/** Writes the parts of a protobuf message into memory that grows as needed. */
+/** Writes the primitives of the protobuf wire format into a growable buffer. */
 
 import { maxLeb128Bytes, writeBigLeb128, writeLeb128 } from '../../common/leb128.ts';
 
@@ -8,7 +8,7 @@ export class Writer {
   #buffer: Buffer;
   #at = 0;
 
-  /** @param memory where to write, as long as it fits */
+  /** @param memory the initial buffer, which is replaced if it is too small */
   constructor(memory: Buffer = Buffer.allocUnsafe(256)) {
     this.#buffer = memory;
   }
@@ -32,14 +32,14 @@ export class Writer {
     this.#buffer = larger;
   }
 
-  /** A whole number. A negative one takes ten bytes, as an int64 does. */
+  /** Writes an integer. A negative one takes ten bytes, as an int64 does. */
   varint(value: number): void {
     if (value < 0) return this.bigVarint(BigInt(value));
     this.#reserve(maxLeb128Bytes);
     this.#at = writeLeb128(this.#buffer, this.#at, value);
   }
 
-  /** A tag and its number. */
+  /** Writes a tag, followed by a varint value. */
   field(tag: number, value: number): void {
     this.varint(tag);
     this.varint(value);
@@ -51,7 +51,7 @@ export class Writer {
     this.#at = writeBigLeb128(this.#buffer, this.#at, BigInt.asUintN(64, value));
   }
 
-  /** The characters of a byte string, one byte each, after their number. */
+  /** Writes length-prefixed bytes. A string is encoded as Latin-1. */
   byteString(value: string | Uint8Array): void {
     this.varint(value.length);
     if (typeof value !== 'string') return this.encoded(value);
@@ -60,14 +60,14 @@ export class Writer {
     this.#at += value.length;
   }
 
-  /** Fields that are encoded already. */
+  /** Appends fields that are already encoded. */
   encoded(fields: Uint8Array): void {
     this.#reserve(fields.length);
     this.#buffer.set(fields, this.#at);
     this.#at += fields.length;
   }
 
-  /** A text in UTF-8, after its length. */
+  /** Writes a length-prefixed UTF-8 string. */
   text(value: string): void {
     const bytes = Buffer.byteLength(value);
     this.varint(bytes);
@@ -76,7 +76,7 @@ export class Writer {
     this.#at += bytes;
   }
 
-  /** Writes something after its length, which is known only when it is written. */
+  /** Calls `write`, and then inserts the length of its output as a prefix. */
   sized(write: () => void): void {
     this.#reserve(1);
     const start = this.#at++;

@@ -1,4 +1,4 @@
-/** Checks what callers hand in. The engine would read a string as other bytes, and say nothing. */
+/** Validates API arguments. Without these checks, the engine would silently misread a string as bytes. */
 
 import { shown } from '../common/options.ts';
 import type { Disk } from '../persistence/disk.ts';
@@ -10,13 +10,13 @@ import { checkSize } from './options.ts';
 export function checkBytes(name: string, bytes: Uint8Array): void {
   if (bytes?.BYTES_PER_ELEMENT === 1) return;
   throw new TypeError(
-    `${name} must be a Uint8Array, such as Buffer.from(text), and not ${shown(bytes)}`,
+    `${name} must be a Uint8Array, such as Buffer.from(text), got ${shown(bytes)}`,
   );
 }
 
 export function checkChange(change: Change): void {
   if (!Array.isArray(change))
-    throw new TypeError(`a change is [key, value], and not ${shown(change)}`);
+    throw new TypeError(`a change must be [key, value], got ${shown(change)}`);
   const [key, value] = change;
   checkBytes('a key', key);
   if (value !== undefined) checkBytes('a value', value);
@@ -26,24 +26,22 @@ export function checkChange(change: Change): void {
 export function checkPosition(position: Position): void {
   if (typeof position.index === 'number')
     return checkBytes('the metadata of a position', position.metadata);
-  throw new TypeError(`a position is { index, metadata }, and not ${shown(position)}`);
+  throw new TypeError(`a position must be { index, metadata }, got ${shown(position)}`);
 }
 
 export function checkRange({ from, to }: KeyRange): void {
-  checkBytes('from of a range { from, to }', from);
-  if (to !== null) checkBytes('to of a range, unless it is null,', to);
+  checkBytes('range.from', from);
+  if (to !== null) checkBytes('range.to, unless it is null,', to);
 }
 
 export function checkRead(range: KeyRange, limit: number, isReverse: boolean): void {
   checkRange(range);
   if (typeof limit === 'number' && !Number.isNaN(limit) && typeof isReverse === 'boolean') return;
   const given = `${shown(limit)} and ${shown(isReverse)}`;
-  throw new TypeError(
-    `read(range, limit, isReverse) needs a number and true or false, and not ${given}`,
-  );
+  throw new TypeError(`read(range, limit, isReverse) needs a number and a boolean, got ${given}`);
 }
 
 export function checkDisk(disk: Disk): void {
   if (typeof disk?.acquire === 'function') return;
-  throw new TypeError(`an engine needs a disk, such as nodeDisk(path), and not ${shown(disk)}`);
+  throw new TypeError(`an engine needs a disk, such as nodeDisk(path), got ${shown(disk)}`);
 }

@@ -1,16 +1,15 @@
 /**
  * Searches a block that stays in memory: the index of a table or of a level.
  *
- * Each step of a search looks at another place in memory, which takes most of the time. So the first
- * four bytes of each key, after the common prefix, are kept close together here. Complete keys are
- * compared only if these are equal.
+ * The cost of a binary search is dominated by CPU cache misses. So the first four bytes of each key, after the common
+ * prefix, are kept in a compact array. Full keys are compared only if those bytes are equal.
  */
 
 import type { Block } from './block.ts';
 
 export class BlockIndex {
   readonly block: Block;
-  /** In the order of the keys. */
+  /** The first four bytes of each key after the common prefix, in key order. */
   readonly #heads: Int32Array;
 
   constructor(block: Block) {
@@ -22,7 +21,7 @@ export class BlockIndex {
     }
   }
 
-  /** The number of the first entry whose key is not before this one, or the number of entries. */
+  /** The index of the first entry whose key is >= `key`, or the entry count if there is none. */
   firstFrom(key: Uint8Array): number {
     const head = headOf(key, this.block.prefixLength, key.length);
     const low = this.#firstWith(head);
@@ -30,7 +29,7 @@ export class BlockIndex {
     return this.block.firstFrom(key, low, high);
   }
 
-  /** The number of the last entry whose key is not after this one, or -1. */
+  /** The index of the last entry whose key is <= `key`, or -1. */
   lastUpTo(key: Uint8Array): number {
     const at = this.firstFrom(key);
     return this.block.hasAt(at, key) ? at : at - 1;
@@ -49,7 +48,7 @@ export class BlockIndex {
   }
 }
 
-/** The first four bytes of a key as a signed number. Such numbers have the order of the keys. */
+/** Packs the first four bytes of a key into a signed integer that sorts in key order. */
 function headOf(bytes: Uint8Array, start: number, end: number): number {
   let head = 0;
   for (let at = start; at < start + 4; at++)

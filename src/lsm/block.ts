@@ -1,21 +1,19 @@
 /**
- * A block: some kilobytes of neighbouring entries of a table. It is the unit that is read from the
- * disk, checked and cached.
+ * A block holds a few kilobytes of consecutive SSTable entries. It is the unit of disk reads, checksums and caching.
  *
- * Neighbouring keys begin alike. So the block stores the common beginning of all its keys once, and
- * of each key only the rest (prefix compression):
+ * Adjacent keys tend to share a prefix, so the block stores the common prefix of all its keys once, and only the suffix
+ * of each key (prefix compression):
  *
  *     | at | type        | what                                                       |
  *     | 0  | u32         | number of entries, at least 1                              |
  *     | 4  | u32         | length of the common prefix                                |
- *     | 8  | u8          | 2 or 4: how many bytes each of the following numbers has   |
- *     | 9  | 2 × numbers | for each entry, where the rest of its key ends, and twice  |
- *     |    |             | where its value ends, plus 1 for a tombstone               |
- *     |    | bytes       | the prefix, the rests of all keys, all values              |
+ *     | 8  | u8          | 2 or 4: the width of each following offset, in bytes       |
+ *     | 9  | 2 × offsets | for each entry: the end of its key suffix, and the end of  |
+ *     |    |             | its value times 2, plus 1 for a tombstone                  |
+ *     |    | bytes       | the prefix, all key suffixes, all values                   |
  *
- * Every entry can be found by its number. So a search halves the block at each step, and reading in
- * reverse is as easy as forwards. (LevelDB compresses each key against the one before it, which
- * saves more, but it can only be read forwards, from "restart points".)
+ * Entries can be accessed by index, which allows binary search and cheap reverse iteration. (LevelDB compresses each
+ * key against the previous one, which saves more space, but can only be decoded forwards, from "restart points".)
  */
 
 import {
@@ -35,22 +33,23 @@ export class Block {
   readonly count: number;
   readonly prefixLength: number;
   readonly prefixAt: number;
-  /** Where the rests of the keys start. */
+  /** The offset of the first key suffix. */
   readonly keysAt: number;
   readonly valuesAt: number;
   readonly #isWide: boolean;
 
-  /** @throws RangeError when the bytes are no block */
+  /** @throws RangeError when the bytes are not a valid block */
   constructor(bytes: Uint8Array) {
     this.bytes = bytes;
     const width = bytes[8];
-    if (width !== 2 && width !== 4) throw new RangeError('it is no block');
+    if (width !== 2 && width !== 4) throw new RangeError('invalid offset width in block header');
     this.#isWide = width === 4;
     this.count = readUint32(bytes, 0);
     this.prefixLength = readUint32(bytes, 4);
     this.prefixAt = headerBytes + 2 * width * this.count;
     this.keysAt = this.prefixAt + this.prefixLength;
-    if (this.count === 0 || this.keysAt > bytes.length) throw new RangeError('its header is wrong');
+    if (this.count === 0 || this.keysAt > bytes.length)
+      throw new RangeError('invalid block header');
     this.valuesAt = this.keysAt + this.keyEnd(this.count - 1);
     this.#check();
   }
@@ -62,9 +61,11 @@ export class Block {
       const [keyStart, valueStart] = [keyEnd, valueEnd];
       keyEnd = this.keyEnd(at);
       valueEnd = this.valueEnd(at);
-      if (keyEnd < keyStart || valueEnd < valueStart) throw new RangeError(`entry ${at} is wrong`);
+      if (keyEnd < keyStart || valueEnd < valueStart)
+        throw new RangeError(`invalid block entry ${at}`);
     }
-    if (this.valuesAt + valueEnd !== this.bytes.length) throw new RangeError('its length is wrong');
+    if (this.valuesAt + valueEnd !== this.bytes.length)
+      throw new RangeError('invalid block length');
   }
 
   #number(position: number): number {
@@ -74,12 +75,12 @@ export class Block {
     return (bytes[at] as number) | ((bytes[at + 1] as number) << 8);
   }
 
-  /** Where the rest of a key ends, from `keysAt` on. */
+  /** The end offset of an entry's key suffix, relative to `keysAt`. */
   keyEnd(at: number): number {
     return this.#number(2 * at);
   }
 
-  /** Where a value ends, from `valuesAt` on. */
+  /** The end offset of an entry's value, relative to `valuesAt`. */
   valueEnd(at: number): number {
     return this.#number(2 * at + 1) >>> 1;
   }
@@ -102,10 +103,10 @@ export class Block {
   }
 
   /**
-   * The number of the first entry whose key is not before this one, or `count`.
+   * The index of the first entry whose key is >= `key`, or `count` if there is none.
    *
-   * @param low the result is known to be at least this, ...
-   * @param high ... and at most this
+   * @param low a known lower bound of the result
+   * @param high a known upper bound of the result
    */
   firstFrom(key: Uint8Array, low = 0, high: number = this.count): number {
     const { bytes, prefixLength, prefixAt, keysAt } = this;
@@ -127,7 +128,7 @@ export class Block {
     return first;
   }
 
-  /** Whether the entry with this number, which `firstFrom` has returned, has this key. */
+  /** Whether the entry at this index, as returned by `lowerBound`, has exactly this key. */
   hasAt(at: number, key: Uint8Array): boolean {
     if (at === this.count) return false;
     const { bytes, prefixLength, prefixAt, keysAt } = this;
@@ -135,15 +136,15 @@ export class Block {
     const end = keysAt + this.keyEnd(at);
     if (end - start !== key.length - prefixLength) return false;
     if (compareBytes(bytes, start, end, key, prefixLength, key.length) !== 0) return false;
-    // A key that is before all others is not found by its rest, which may be equal.
+    // Compare the prefix too: a key that sorts before the block may have the same suffix as the first entry.
     return compareBytes(bytes, prefixAt, keysAt, key, 0, prefixLength) === 0;
   }
 }
 
-/** Collects entries, which must come in the order of their keys, and makes a block of them. */
+/** Builds a block from entries that are added in key order. */
 export class BlockBuilder {
   count = 0;
-  /** Complete keys, one after the other. */
+  /** The full keys, concatenated. */
   #keys: Uint8Array = new Uint8Array(4096);
   #keysEnd = 0;
   #values: Uint8Array = new Uint8Array(8192);
@@ -151,7 +152,7 @@ export class BlockBuilder {
   /** For each entry, where its key and value end, as in the block. */
   #ends = new Int32Array(256);
 
-  /** About the length of the block. */
+  /** The approximate size of the block, in bytes. */
   get size(): number {
     return this.#keysEnd + this.#valuesEnd + 4 * this.count;
   }
@@ -188,7 +189,7 @@ export class BlockBuilder {
     copyBytes(value, 0, value.length, this.#values, this.#valuesEnd - value.length);
   }
 
-  /** The last key that was added. Valid until the next one. */
+  /** The last key that was added. Valid until the next call of `add`. */
   get lastKey(): Uint8Array {
     return this.#keys.subarray(this.#keyStart(this.count - 1), this.#keysEnd);
   }
@@ -197,21 +198,21 @@ export class BlockBuilder {
     return at === 0 ? 0 : (this.#ends[2 * at - 2] as number);
   }
 
-  /** The most bytes that `finish` writes. */
+  /** An upper bound on the number of bytes that `finish` writes. */
   get maxBytes(): number {
     return headerBytes + 8 * this.count + this.#keysEnd + this.#valuesEnd;
   }
 
   /**
-   * Writes the block, and begins another one.
+   * Writes the block to `out`, and resets the builder.
    *
-   * @returns where it ends
+   * @returns the end offset of the block
    */
   finish(out: Uint8Array, start: number): number {
     const { count } = this;
     const keys = this.#keys;
     const firstEnd = this.#ends[0] as number;
-    // Keys are sorted, so what the first and the last have in common is common to all.
+    // Keys are sorted, so the common prefix of the first and last key is common to all.
     const lastStart = this.#keyStart(count - 1);
     const prefixLength = commonLength(keys, 0, firstEnd, keys, lastStart, this.#keysEnd);
     const isWide = this.#keysEnd > 0xffff || 2 * this.#valuesEnd + 1 > 0xffff;

@@ -1,20 +1,18 @@
 /**
- * A Bloom filter says of a key "certainly not in this table" or "probably in it", so that most
- * tables without a key are not read for it. (Bloom, 1970)
+ * A Bloom filter lets a lookup skip most SSTables that do not contain the key. (Bloom, 1970)
  *
- * Each key sets some bits of the filter. If one of a key's bits is not set, the key was never added.
- * With 10 bits for each key, about one in a hundred others seems to be there.
+ * Each key sets some bits of the filter. If one of a key's bits is not set, the key was never added. With 10 bits per
+ * key, the false positive rate is about 1 %.
  *
- * All bits of a key are within 64 bytes, which a processor loads at once. That costs a few more
- * errors, and saves most of the time. (Putze, Sanders and Singler, "Cache-, Hash- and
- * Space-Efficient Bloom Filters", 2007)
+ * All bits of a key lie within one 64-byte CPU cache line. That causes slightly more false positives, but is much
+ * faster. (Putze, Sanders and Singler, "Cache-, Hash- and Space-Efficient Bloom Filters", 2007)
  */
 
 const bitsPerKey = 10;
 const probes = 6;
 const lineBytes = 64;
 
-/** A hash of a key, well mixed (MurmurHash3's, Appleby 2011). A signed number of 32 bits. */
+/** Hashes a key to a signed 32-bit integer, with the mixing functions of MurmurHash3. (Appleby, 2011) */
 export function hashKey(key: Uint8Array, start: number, end: number): number {
   let hash = 0x2f0b4c47;
   let at = start;
@@ -68,7 +66,7 @@ export function mayHave(filter: Uint8Array, hash: number): boolean {
   return true;
 }
 
-/** Where the 64 bytes of a hash start. */
+/** The offset of the 64-byte line that holds the bits for a hash. */
 function lineOf(hash: number, lines: number): number {
   return Math.floor(((hash >>> 0) / 2 ** 32) * lines) * lineBytes;
 }

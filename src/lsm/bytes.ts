@@ -1,9 +1,8 @@
 /**
- * Byte strings, which are all that the engine knows of keys and values. Keys are ordered by their
- * bytes, and a key comes before all longer ones that begin with it.
+ * Helpers for byte strings. The engine treats keys and values as opaque bytes, and orders keys lexicographically.
  *
- * Most functions take a part of an array, from `start` to `end`. To create an object for each part
- * would cost more than the work itself.
+ * Most functions take an array with `start` and `end` offsets, because allocating a subarray would cost more than the
+ * operation itself.
  */
 
 /** Negative if `a` comes before `b`, 0 if they are the same, positive if it comes after. */
@@ -28,7 +27,7 @@ export function compareKeys(a: Uint8Array, b: Uint8Array): number {
   return compareBytes(a, 0, a.length, b, 0, b.length);
 }
 
-/** From this length on, the function of the runtime is faster than a loop. */
+/** At this length and above, `Uint8Array.set` is faster than a loop. */
 const longBytes = 64;
 
 /** Copies a part of `from` to position `at` of `to`. */
@@ -45,7 +44,7 @@ export function copyBytes(
   for (let source = start, target = at; source < end; ) to[target++] = from[source++] as number;
 }
 
-/** How many bytes two byte strings have in common at their beginning. */
+/** The length of the common prefix of two byte strings. */
 export function commonLength(
   a: Uint8Array,
   aStart: number,
@@ -60,7 +59,7 @@ export function commonLength(
   return length;
 }
 
-/** An array that has room for `bytes`: the given one, or a larger one with the same content. */
+/** Returns `array` if it can hold `bytes` bytes, and otherwise a larger copy. */
 export function withRoom(array: Uint8Array, bytes: number): Uint8Array {
   if (bytes <= array.length) return array;
   const larger = new Uint8Array(Math.max(bytes, 2 * array.length));
@@ -68,7 +67,7 @@ export function withRoom(array: Uint8Array, bytes: number): Uint8Array {
   return larger;
 }
 
-/** Reads an unsigned number of 32 bits, the lowest byte first. */
+/** Reads a little-endian unsigned 32-bit integer. */
 export function readUint32(bytes: Uint8Array, at: number): number {
   const low =
     (bytes[at] as number) | ((bytes[at + 1] as number) << 8) | ((bytes[at + 2] as number) << 16);

@@ -1,21 +1,21 @@
 /**
- * The block cache keeps the blocks that are read most, up to a size. Tables find their blocks in
- * it without a search, because each has a list of its own ones.
+ * A size-limited cache of SSTable blocks. Lookups need no hashing, because each table has an array with one slot per
+ * block.
  *
- * Which block has to go is decided by "second chance", which comes close to "least recently used",
- * but a read only sets a mark. All blocks stand in a queue. If the first one has a mark, it loses
- * that, and goes to the end. Otherwise it is removed. (Corbató, 1968)
+ * Eviction uses the second-chance (CLOCK) algorithm, which approximates LRU while a read only sets a flag. Blocks form
+ * a queue. If the block at the head is flagged, its flag is cleared and it moves to the tail. Otherwise it is evicted.
+ * (Corbató, 1968)
  *
- * A pinned block leaves the queue when it is the first one, and comes back when nobody needs it any
- * more. So to make room takes no longer when many blocks are pinned.
+ * A pinned block leaves the queue when it reaches the head, and returns when it is unpinned, so eviction does not slow
+ * down when many blocks are pinned.
  */
 
 import type { Block } from './block.ts';
 
-/** Blocks up to this length, in bytes, are read into memory that is used again. */
+/** Uncached blocks up to this size, in bytes, are read into reusable scratch buffers. */
 const spareBytes = 8192;
 
-/** The most pieces of such memory to keep. */
+/** The maximum number of idle scratch buffers. */
 const maxSpares = 64;
 
 /**
@@ -27,19 +27,19 @@ const recentDivisor = 8;
 /** A block in the cache. */
 export interface CachedBlock {
   readonly block: Block;
-  /** The list in which its table finds it, and its place there. */
+  /** The owning table's array of cached blocks, in which this block has the index `at`. */
   readonly home: (CachedBlock | undefined)[];
   readonly at: number;
-  /** Whether it was read since it was first in the queue. */
+  /** Whether the block has been read since it was last at the head of the queue. */
   isUsed: boolean;
-  /** As long as this is not 0, it stays. */
+  /** The pin count. A pinned block is never evicted. */
   pins: number;
   isInQueue: boolean;
-  /** The one behind it in the queue. */
+  /** The next block in the eviction queue. */
   next: CachedBlock | null;
 }
 
-/** About how much memory a block takes besides its bytes. */
+/** The approximate memory overhead of a cached block. */
 const overheadBytes = 300;
 
 export class BlockCache {
@@ -57,13 +57,13 @@ export class BlockCache {
   }
 
   /**
-   * Notes a read from the disk. Returns whether the block should stay in the cache: there is room,
-   * or it was read lately.
+   * Records a disk read. Returns whether to admit the block to the cache, which is the case if there is free space or
+   * the block was also read recently.
    *
-   * Most blocks of a large state are not read again soon. They would only replace better ones, and
-   * be work for the garbage collector. (Einziger, Friedman and Manes, "TinyLFU", 2017)
+   * Most blocks of a large state are not read again soon. Caching them would only evict more useful blocks, and add
+   * garbage collection work. (Einziger, Friedman and Manes, "TinyLFU", 2017)
    *
-   * @param lastReads for each block of the table, the number of its last read
+   * @param lastReads for each block of the table, the sequence number of its last read
    */
   noteRead(length: number, lastReads: Uint32Array, at: number): boolean {
     const before = lastReads[at] as number;
@@ -73,7 +73,7 @@ export class BlockCache {
     return hasRoom || (before !== 0 && this.#reads - before <= this.#count / recentDivisor);
   }
 
-  /** Memory for a block that does not stay. `giveBack` ends its use. */
+  /** Returns a scratch buffer for a block that will not be cached. Return it with `release`. */
   borrow(length: number): Uint8Array {
     if (length > spareBytes) return new Uint8Array(length);
     return this.#spares.pop() ?? new Uint8Array(spareBytes);
@@ -86,7 +86,15 @@ export class BlockCache {
 
   /** Adds a block that was read from the disk. */
   add(block: Block, home: (CachedBlock | undefined)[], at: number): CachedBlock {
-    const cached = { block, home, at, isUsed: false, pins: 0, isInQueue: false, next: null };
+    const cached: CachedBlock = {
+      block,
+      home,
+      at,
+      isUsed: false,
+      pins: 0,
+      isInQueue: false,
+      next: null,
+    };
     this.#bytes += block.bytes.length + overheadBytes;
     this.#makeRoom();
     this.#append(cached);
@@ -94,7 +102,7 @@ export class BlockCache {
     return cached;
   }
 
-  /** Keeps a block until `unpin`, also if it has just been removed. */
+  /** Keeps a block in the cache until `unpin`. Adds it again if it has just been evicted. */
   pin(cached: CachedBlock): CachedBlock {
     const { block, home, at } = cached;
     const present = home[at] ?? this.add(block, home, at);

@@ -1,4 +1,4 @@
-/** Checks tables without an engine: every byte of them. */
+/** Verifies every checksum of a set of SSTables, without opening an engine. */
 
 import type { Disk } from '../persistence/disk.ts';
 import type { ScrubStep } from '../persistence/file-damage.ts';
@@ -8,20 +8,20 @@ import { decodeManifest } from './manifest.ts';
 import { Table } from './table.ts';
 import { type TableInfo, tableName } from './table-format.ts';
 
-/** A table of a snapshot, and what is wrong with it. */
+/** The result of verifying one SSTable of a snapshot. */
 export interface CheckedTable {
   readonly file: string;
   readonly bytes: number;
   readonly entries: number;
-  /** Null when it is as it was written. */
+  /** Null if the table is intact. */
   readonly fault: EngineFault | null;
 }
 
 /**
- * Reads all tables of a snapshot. It changes nothing, and takes no lock.
+ * Verifies all SSTables of a snapshot. It changes nothing, and takes no lock.
  *
- * @param manifest of the snapshot
- * @throws RangeError when this is no manifest
+ * @param manifest the snapshot's manifest
+ * @throws RangeError if the manifest is invalid
  */
 export async function checkSnapshot(
   disk: Disk,
@@ -36,7 +36,7 @@ export async function checkSnapshot(
   return checked;
 }
 
-/** What is wrong with a table, or null. */
+/** Verifies a table. Returns the error, or null if the table is intact. */
 export async function faultOf(
   disk: Disk,
   info: TableInfo,

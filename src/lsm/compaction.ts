@@ -2,8 +2,8 @@
  * Writes sorted entries to new tables: those of a memtable in a flush, or merged tables in a
  * compaction.
  *
- * It works in slices of a millisecond or so, and others have their turn in between. A slice is
- * measured in bytes and not in time, so the same input always gives the same steps.
+ * The work is done in slices of about a millisecond, and yields to the event loop between them. Slices are measured in
+ * bytes instead of time, so that the steps are deterministic.
  */
 
 import type { Disk } from '../persistence/disk.ts';
@@ -15,34 +15,34 @@ import type { Table } from './table.ts';
 import { type TableInfo, tableName } from './table-format.ts';
 import { TableWriter } from './table-writer.ts';
 
-/** How much is merged without a pause. */
+/** The number of bytes to process before yielding. */
 const sliceBytes = 64 * 1024;
-/** The work for an entry, besides its bytes, in bytes. */
+/** The fixed processing cost of an entry, expressed in bytes. */
 const entryCost = 100;
 
 export interface TableOptions {
   readonly disk: Disk;
-  /** A table ends when it has this many bytes, or more with very long keys. */
+  /** The target size of an output table. Tables with very long keys may be larger. */
   readonly tableBytes: number;
-  /** Sorted keys. No table has entries up to one of them, and also behind it. */
+  /** Sorted split keys. No output table has both a key <= a split key and a key greater than it. */
   readonly cuts: readonly Uint8Array[];
-  /** Whether an older table may have this key. If not, its tombstone has nothing to hide, and is dropped. */
+  /** Whether an older table may have this key. If not, a tombstone for it is obsolete and is dropped. */
   mayHide(key: Uint8Array): boolean;
-  /** Called once for each entry, in order. Default: no entry is left out. */
+  /** A filter that is called once for each entry, in order. Returning true drops the entry. */
   isLeftOut?(): boolean;
   createNumber(): number;
   /** Called when the new tables have grown by `bytes`. */
   onWritten?(bytes: number): void;
-  /** Called with the size of a table that has all its entries, before the wait for the disk. */
+  /** Called with the size of a completed table, before it is fsynced. */
   onEnded?(bytes: number): void;
-  /** Lets others have their turn. */
+  /** Yields to the event loop. */
   pause(): Promise<void>;
 }
 
 /**
  * Writes all entries from the start of `source`.
  *
- * @returns the new tables, whose contents are durable and whose names are not yet
+ * @returns the new tables. Their contents are fsynced, but their directory entries are not
  * @throws the disk's error. Then the files are removed again
  */
 export async function writeTables(
@@ -75,7 +75,7 @@ export async function writeTables(
       }
       await pause();
     }
-    // All that was left may have been tombstones.
+    // The last table is empty if all remaining entries were dropped tombstones.
     if (writer?.isEmpty) await abandon(disk, writer);
     else if (writer !== null) await finish(writer);
     return tables;
@@ -92,12 +92,12 @@ async function abandon(disk: Disk, writer: TableWriter): Promise<void> {
   await removeTables(disk, [writer.number]);
 }
 
-/** Removes tables that nothing needs. What cannot be removed now will be at the next opening. */
+/** Deletes unused tables. Errors are ignored, because leftovers are deleted when the engine is next opened. */
 export async function removeTables(disk: Disk, numbers: readonly number[]): Promise<void> {
   for (const number of numbers) await disk.remove(tableName(number)).catch(() => {});
 }
 
-/** Adds the entries of a slice, or those that come before something must be read. */
+/** Adds one slice of entries. Stops early, and returns a promise, if the cursor has to read from disk. */
 function addSome(
   source: Cursor,
   writer: TableWriter,
@@ -118,7 +118,7 @@ function addSome(
 const isBehind = ({ key, keyStart, keyEnd }: Cursor, cut: Uint8Array | undefined): boolean =>
   cut !== undefined && compareBytes(key, keyStart, keyEnd, cut, 0, cut.length) > 0;
 
-/** Reads tables from their first block to the last. What is read once does not go to the cache. */
+/** Returns a block source for full sequential scans. It bypasses the block cache. */
 export function readWhole(): GetBlock {
   const readers = new Map<Table, ReturnType<Table['reader']>>();
   return (table, at) => {

@@ -1,6 +1,6 @@
 /**
- * Merges tables in the background, until no level is too large. A merge that finds no space waits for the next `start`,
- * and a purge then goes on by thinning.
+ * Runs background compactions until no level is too large. A compaction that lacks disk space waits for the next
+ * `start`. A purge that lacks space falls back to space-reclaiming compaction (space-reclaim.ts).
  */
 
 import { isDiskFull } from '../persistence/disk.ts';
@@ -26,14 +26,14 @@ import type { Table } from './table.ts';
 import type { TableInfo } from './table-format.ts';
 import { levelsAfterThinning, newerThan, survey, Thinning } from './thinning.ts';
 
-/** By these factors, level 0 may outgrow its usual size before writes slow down, and before they stop. */
+/** Writes are throttled, and then stalled, when level 0 reaches these multiples of its compaction trigger. */
 const lagging = 4;
 const farBehind = 8;
 
 /** A new table overlaps about this many full tables of deeper levels, at most. */
 const overlappedTables = 8;
 
-/** Without space for merges, a table has up to this many times `EngineSpace.fileBytes`. */
+/** When disk space is low, a table may be up to this many times `EngineSpace.fileBytes`. */
 const joinedFiles = 2;
 
 export interface CompactorOptions {
@@ -41,7 +41,7 @@ export interface CompactorOptions {
   readonly shape: Shape;
   readonly space: EngineSpace;
   readonly tables: Omit<TableOptions, 'cuts' | 'mayHide'>;
-  /** `isFarBehind` may have ended. */
+  /** Called when `mustStallWrites` may have become false. */
   onProgress(): void;
   onFailure(error: unknown): void;
   /** Whether the engine is closed, or a snapshot replaces its tables. No step may then begin. */
@@ -51,12 +51,12 @@ export interface CompactorOptions {
 export class Compactor {
   readonly #options: CompactorOptions;
   #running: Promise<void> | null = null;
-  /** How many bytes have to be merged to make up for recent writes. */
+  /** The compaction debt: how many bytes must be compacted to make up for recent writes. */
   #owedBytes = 0;
-  /** How far a purge has come; null if there is none. */
+  /** The progress of the running purge; null if there is none. */
   #purge: PurgePlace | null = null;
   readonly #thinning = new Thinning();
-  /** Whether a merge that is due has found no space. */
+  /** Whether a due compaction is blocked by a lack of disk space. */
   #lacksSpace = false;
   isThinning = false;
 
@@ -68,12 +68,12 @@ export class Compactor {
     return this.#options.levels.current.tables[0]?.length ?? 0;
   }
 
-  /** Whether a merge or thinning is blocked by a lack of disk space. */
+  /** Whether a regular or space-reclaiming compaction is blocked by a lack of disk space. */
   get waitsForSpace(): boolean {
     return this.#lacksSpace || (!this.isThinning && !this.#thinning.isDone);
   }
 
-  /** Whether level 0 has twice its usual size. */
+  /** Whether level 0 has twice the number of tables that triggers a compaction. */
   get hasBacklog(): boolean {
     return this.#newestTables >= 2 * this.#options.shape.newestTables;
   }
@@ -94,8 +94,8 @@ export class Compactor {
   }
 
   /**
-   * The more level 0 lags, the more must be merged for each write. So writes wait often and briefly,
-   * instead of once for a whole compaction, which can take seconds.
+   * Adds compaction debt in proportion to the backlog of level 0. Writes then stall often and briefly, instead of once
+   * for a whole compaction, which can take seconds.
    */
   noteWrite(bytes: number): void {
     const excess = this.#newestTables - lagging * this.#options.shape.newestTables;
@@ -112,19 +112,19 @@ export class Compactor {
     this.#running ??= Promise.resolve().then(() => this.#run());
   }
 
-  /** Begins to merge all present tombstones with what they hide. */
+  /** Starts compacting all current tombstones with the entries that they shadow. */
   purge(): void {
     this.#purge = { level: 0, after: null };
     this.start();
   }
 
-  /** Begins to thin all present tables. */
+  /** Starts a space-reclaiming compaction of all current tables. */
   thin(): void {
     this.#thinning.add(this.#options.levels.current.tables.flat());
     this.start();
   }
 
-  /** Forgets the tables, because a snapshot has replaced them. */
+  /** Clears the queue of tables to reclaim, after a snapshot has replaced them. */
   clear(): void {
     this.#thinning.clear();
   }
@@ -147,7 +147,7 @@ export class Compactor {
     }
   }
 
-  /** Begins the most urgent work that fits. Null if there is none. */
+  /** Starts the most urgent compaction for which there is disk space. Returns null if there is none. */
   #step(): Promise<void> | null {
     const { levels, shape, space, onProgress, isStopped } = this.#options;
     if (isStopped()) return null;
@@ -178,7 +178,7 @@ export class Compactor {
     claimFor: (bytes: number) => SpaceClaim | null,
   ): Promise<void> | null {
     const { inputs, overlapped, isMove } = compaction;
-    // A move writes no table, but a manifest.
+    // A trivial move writes only a manifest.
     const claim = isMove
       ? this.#options.space.claimUrgently(0)
       : claimFor(bytesOf([...inputs, ...overlapped]));
@@ -218,7 +218,7 @@ export class Compactor {
     const cursors = runs.map((run) => new RunCursor(run, everything, false, getBlock));
     const source = new MergingCursor(cursors, false);
     const { tables } = this.#options;
-    // In level 0, every table costs each read. So it is not cut.
+    // Output to level 0 is not split, because every read has to search each table of that level.
     const tableBytes = target === 0 ? Number.POSITIVE_INFINITY : tables.tableBytes;
     const oldest = inputs.at(-1) as Table;
     const behind = levels.placeOf(oldest) + 1;

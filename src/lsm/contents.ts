@@ -1,4 +1,4 @@
-/** Reads the present contents of an engine: its memtables and levels. */
+/** The read path of an engine, over its current memtables and levels. */
 
 import type { BlockCache } from './cache.ts';
 import type { KeyRange } from './cursor.ts';
@@ -14,7 +14,7 @@ export interface ContentsOptions {
   readonly levels: DurableLevels;
   /** The present memtables, the newest first. */
   memtables(): readonly Memtable[];
-  /** Lets others have their turn. */
+  /** Yields to the event loop. */
   pause(): Promise<void>;
 }
 
@@ -23,7 +23,7 @@ export class Contents {
   readonly #loaded = new Set<LoadedView>();
   /** Each engine has its own registry. A shared one would keep an abandoned engine in memory, through its views' levels. */
   readonly #forgotten = new FinalizationRegistry<Levels>((levels) => levels.release());
-  /** Everything, later writes included. */
+  /** A view that also sees writes made after its creation. */
   #present: StoredView;
 
   constructor(options: ContentsOptions) {
@@ -42,7 +42,9 @@ export class Contents {
   }
 
   #view(): StoredView {
-    const parts = this.#parts().map(({ memtable }) => ({ memtable, moment: memtable.moment() }));
+    const parts = this.#parts().map(
+      ({ memtable }): MemtablePart => ({ memtable, moment: memtable.moment() }),
+    );
     return this.#viewOf(parts);
   }
 
@@ -67,7 +69,7 @@ export class Contents {
     return this.#options.memtables().map((memtable) => ({ memtable, moment: always }));
   }
 
-  /** Writes go to a new memtable from now on. */
+  /** Adds a new active memtable to all loaded views, so that they see later writes. */
   addMemtable(memtable: Memtable): void {
     for (const loaded of this.#loaded) loaded.addMemtable(memtable);
   }

@@ -1,14 +1,14 @@
 /**
- * A cursor stands on an entry of a range, and moves to the next one, or in reverse to the one
- * before. Memtables, tables and merged lists have cursors, and all can be read in the same way.
+ * A cursor iterates over the entries of a key range, forwards or in reverse. Memtables, SSTables and merges all
+ * implement it.
  *
- * It shows its entry in place: a key is the bytes from `keyStart` to `keyEnd` of `key`. They are
- * valid until the cursor moves. So to visit an entry creates no object.
+ * The current entry is exposed without allocation: its key is the bytes of `key` from `keyStart` to `keyEnd`. They are
+ * valid until the cursor moves.
  */
 
 import { compareKeys } from './bytes.ts';
 
-/** The keys from `from` on and before `to`. Null: to the end. */
+/** The half-open key range [from, to). If `to` is null, there is no upper bound. */
 export interface KeyRange {
   readonly from: Uint8Array;
   readonly to: Uint8Array | null;
@@ -24,7 +24,7 @@ export function isEmpty({ from, to }: KeyRange): boolean {
 const nothing = new Uint8Array(0);
 
 export abstract class Cursor {
-  /** Whether there is no entry any more. Then the other fields mean nothing. */
+  /** Whether the cursor is exhausted. If so, the other fields are invalid. */
   isAtEnd: boolean = true;
   key: Uint8Array = nothing;
   keyStart: number = 0;
@@ -32,7 +32,7 @@ export abstract class Cursor {
   value: Uint8Array = nothing;
   valueStart: number = 0;
   valueEnd: number = 0;
-  /** Whether the entry says that the key was deleted. Such an entry is called a tombstone. */
+  /** Whether the entry is a tombstone, which marks its key as deleted. */
   isDeletion: boolean = false;
   /** Of two cursors with the same key, the one with the lower age has the newer value. */
   age: number = 0;
@@ -40,7 +40,7 @@ export abstract class Cursor {
   /**
    * Moves to the first entry.
    *
-   * @returns null when it is done, or a promise when something must be read from the disk first
+   * @returns null if it completed synchronously, or a promise if it has to read from disk
    */
   abstract start(): Promise<void> | null;
   /** Moves to the next entry. Returns the same as `start`. */

@@ -1,6 +1,6 @@
 /**
- * The levels as the manifest has them. Every change is a commit: the new tables are durable, then the
- * manifest that names them replaces the last one, and then readers see the new levels.
+ * The set of SSTables that the manifest lists. Every change is an atomic commit: the new tables are fsynced, a new
+ * manifest replaces the previous one, and only then do readers see the new levels.
  */
 
 import { closingOnFailure } from '../persistence/closing.ts';
@@ -41,36 +41,36 @@ export const emptyManifest: Manifest = {
   levels: [[]],
 };
 
-/** The levels that follow from the present ones and from the new tables. */
+/** Computes the new levels from the current ones and the added tables. */
 export type LevelsChange = (levels: readonly Tables[], added: Tables) => readonly Tables[];
 
 interface Commit {
   readonly added: readonly TableInfo[];
   readonly change: LevelsChange;
-  /** Null to keep the present one. */
+  /** The new log position, or null to keep the current one. */
   readonly position: Position | null;
-  /** Called instead of `onChange`, for tables of a snapshot. These stay when the commit fails. */
+  /** Called instead of `onChange` when installing a snapshot. Its tables are not deleted if the commit fails. */
   readonly onReplaced?: () => void;
 }
 
 export class DurableLevels {
   /** Called when the levels have changed. */
   onChange: () => void = () => {};
-  /** Called whenever a read of a table finds damage or fails. */
+  /** Called whenever a read of a table finds corruption or fails. */
   onFault: Table['onFault'] = () => {};
   readonly #disk: Disk;
   readonly #cache: BlockCache;
   #current: Levels;
   /** The manifest as it is on the disk. */
   #manifest: Manifest;
-  /** The damage of a manifest that was rewritten on opening. Kept until a scrub reports it. */
+  /** The corruption of a manifest that was rewritten on opening. Kept until a scrub reports it. */
   #repaired: FileDamage | null = null;
   #nextNumber: number;
-  /** The last commit. Each waits for the one before. */
+  /** The tail of the promise chain that serializes commits. */
   #committing: Promise<unknown> = Promise.resolve();
-  /** All tables whose files are open. Some may only be in the levels of readers. */
+  /** All tables whose files are open. This includes obsolete tables that readers still use. */
   readonly #open = new Set<Table>();
-  /** The last removal. Each waits for the one before, because many at once would take all threads from the log. */
+  /** Serializes deletions, because many at once would occupy the thread pool that log writes need. */
   #removing: Promise<void> = Promise.resolve();
 
   private constructor(
@@ -88,7 +88,7 @@ export class DurableLevels {
   }
 
   /**
-   * @param kept of a snapshot that counts instead of the newest contents; null for an empty one
+   * @param snapshotManifest a snapshot to open instead of the latest contents; null to open an empty engine
    * @throws EngineFault when a file is missing or damaged. Then nothing was changed
    */
   static async open(disk: Disk, cache: BlockCache, kept?: Manifest | null): Promise<DurableLevels> {
@@ -99,7 +99,7 @@ export class DurableLevels {
     const tables = await openTables(disk, cache, manifest.levels);
     return await closingOnFailure(tables.flat(), async () => {
       await removeOthers(disk, names, manifest);
-      // Write the manifest before any table, so that tables without a manifest always mean damage.
+      // Write the manifest before any table, so that tables without a manifest always mean corruption.
       if (stored === null) await installManifest(disk, await prepareManifest(disk, manifest));
       return new DurableLevels(disk, cache, manifest, tables);
     });
@@ -125,7 +125,7 @@ export class DurableLevels {
       const left = present === null ? names : await removeOthers(disk, names, manifest, present);
       const isPresent =
         present !== null && Buffer.compare(encodeManifest(present), encodeManifest(manifest)) === 0;
-      // A manifest is synced before it gets its name, but a crash may have come before the sync of the name.
+      // The manifest was fsynced before its rename, but a crash may have prevented the directory fsync.
       if (isPresent) await disk.syncNames();
       else await installManifest(disk, await prepareManifest(disk, manifest));
       await removeOthers(disk, left, manifest);
@@ -148,12 +148,12 @@ export class DurableLevels {
     return this.#current;
   }
 
-  /** Everything up to here is in the tables. */
+  /** The log position up to which all changes are in SSTables. */
   get position(): Position {
     return this.#manifest.position;
   }
 
-  /** The length of all tables, including those that only readers still have. */
+  /** The total size of all open tables, including obsolete ones that readers still use. */
   get openBytes(): number {
     return bytesOf([...this.#open]);
   }
@@ -218,7 +218,7 @@ export class DurableLevels {
     );
   }
 
-  /** Gives received files names of this engine. They are durable, and nobody reads them yet. */
+  /** Durably renames received files to table names of this engine. Readers do not see them until `replace`. */
   async adopt(manifest: Manifest, parts: readonly string[]): Promise<Manifest> {
     const levels: TableInfo[][] = [];
     let at = 0;
@@ -263,7 +263,7 @@ export class DurableLevels {
     let next: readonly Tables[];
     const opened: Table[] = [];
     try {
-      // One after the other, because to check an index takes some time.
+      // Open the tables one at a time, because verifying an index takes a while.
       for (const info of added) opened.push(await Table.open(this.#disk, info, this.#cache));
       next = change(this.#current.tables, opened);
       const nextNumber = this.createNumber() + 1;
@@ -288,7 +288,7 @@ export class DurableLevels {
     last.release();
   }
 
-  /** Removes a table that no levels have any more. */
+  /** Closes and deletes a table that is no longer referenced. */
   #remove(table: Table): void {
     if (!this.#open.delete(table)) return;
     this.#removing = this.#removing
@@ -307,7 +307,7 @@ export class DurableLevels {
   }
 }
 
-/** Removes the files that none of these needs; returns the names of all others. */
+/** Deletes the engine files that none of the manifests references. Returns the names of the remaining files. */
 async function removeOthers(
   disk: Disk,
   names: readonly string[],

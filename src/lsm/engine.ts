@@ -2,17 +2,16 @@
  * An ordered key-value engine on disk: a log-structured merge tree. (O'Neil and others, 1996; this
  * form is LevelDB's, Dean and Ghemawat, 2011)
  *
- * Writes go to a sorted table in memory. When it is full, it is written to the disk as a whole. So
- * the disk sees only large sequential writes. Later, tables are merged in the background, so that
- * reads do not have to search many of them.
+ * Writes go to a sorted in-memory buffer, the memtable. When it is full, it is flushed to an SSTable (a "table" in this
+ * module), so the disk sees only large sequential writes. Background compactions merge the tables, so that reads do not
+ * have to search many of them.
  *
  *     write -> memtable -> flush -> level 0 -> compaction -> level 1 -> compaction -> level 2 …
  *     read  -> memtable, level 0, level 1, … until the key is found
  *
- * Other engines write each change to a log of their own first, because the memtable is lost in a
- * crash. This one is made for a replicated state machine, which has a log already. So it only
- * remembers up to which entry of that log its tables have everything. After a restart, the caller
- * applies the entries behind it again.
+ * Other engines have their own write-ahead log, because the memtable is lost in a crash. This one is designed for a
+ * replicated state machine, which already has a log. It records only the log position up to which its tables are
+ * complete. After a restart, the caller replays the entries after that position.
  */
 
 import type { Disk } from '../persistence/disk.ts';
@@ -45,8 +44,7 @@ export class Engine {
   }
 
   /**
-   * Opens the engine of a directory, or creates an empty one. Its `position` says from where the
-   * caller must apply its log again.
+   * Opens the engine in a directory, or creates an empty one. The caller must replay its log after `position`.
    *
    * @throws EngineFault when a file is missing or damaged. Then nothing was changed
    */
@@ -58,12 +56,12 @@ export class Engine {
   }
 
   /**
-   * Opens the engine as it was at one of its snapshots, for a caller that has kept the manifest. All
-   * that the snapshot does not need is removed.
+   * Opens the engine at one of its snapshots, whose manifest the caller has stored. Tables that are not part of the
+   * snapshot are deleted.
    *
    * @param manifest null for an empty engine
-   * @returns the engine, and the snapshot, which is to be released as usual
-   * @throws RangeError when this is no manifest
+   * @returns the engine, and the snapshot, which the caller must release
+   * @throws RangeError when the manifest is invalid
    * @throws EngineFault when a file is missing or damaged. Then nothing was changed
    */
   static async openAt(
@@ -84,22 +82,22 @@ export class Engine {
     return this.#writer.position;
   }
 
-  /** Everything up to here is on disk. The caller's log is needed only behind it. */
+  /** The position up to which all changes are on disk. The caller needs to keep only later log entries. */
   get durablePosition(): Position {
     return this.#levels.position;
   }
 
-  /** The length of all tables that have the present contents. */
+  /** The total size of the live SSTables. */
   get diskBytes(): number {
     return this.#levels.current.bytes;
   }
 
-  /** The number of these tables. Each has an open file. */
+  /** The number of live SSTables. Each has an open file. */
   get tableCount(): number {
     return this.#levels.current.tables.reduce((sum, { length }) => sum + length, 0);
   }
 
-  /** The length of the other tables. Merges have replaced them, but views or snapshots still keep them. */
+  /** The total size of obsolete SSTables, which compactions have replaced but views or snapshots still use. */
   get replacedBytes(): number {
     return Math.max(0, this.#levels.openBytes - this.diskBytes);
   }
@@ -111,7 +109,7 @@ export class Engine {
     return bytesOf([...kept]);
   }
 
-  /** The length of the largest table. Thinning needs at most this much space. */
+  /** The size of the largest SSTable. `thin` needs at most this much free space. */
   get largestTableBytes(): number {
     const tables = this.#levels.current.tables.flat();
     return tables.reduce((most, { info }) => Math.max(most, info.bytes), 0);
@@ -128,32 +126,32 @@ export class Engine {
     return this.#writer.unwrittenBytes;
   }
 
-  /** Whether merges or thinning have found no space. `compacted` tries them again. */
+  /** Whether a compaction is blocked by a lack of disk space. Call `compacted` to retry. */
   get waitsForSpace(): boolean {
     return this.#writer.compactor.waitsForSpace;
   }
 
-  /** Whether a table is being thinned. */
+  /** Whether a space-reclaiming compaction is running: see `thin`. */
   get isThinning(): boolean {
     return this.#writer.compactor.isThinning;
   }
 
   /**
-   * Makes these changes together, in memory. They become durable with a later flush.
+   * Applies a batch of changes atomically, in memory. They become durable with a later flush.
    *
-   * @param position of the log entry from which they come. Null if more changes of the same entry
-   * follow: these must come before anything else is awaited. The last position again is for changes
-   * that are not in the log, and that the caller would make again after a restart. Default: this one
-   * @throws EngineFault when the disk has refused an earlier write. Then nothing has changed
+   * @param position the position of the log entry that caused the changes. Pass null if more changes of the same entry
+   * follow, and write those before awaiting anything. The default, the current position, is for changes that are not in
+   * the log and that the caller would repeat after a restart
+   * @throws EngineFault if an earlier disk write has failed. In that case nothing is changed
    */
   write(changes: readonly Change[], position: Position | null = this.#writer.position): void {
     this.#writer.write(changes, position);
   }
 
   /**
-   * Writes changes straight to the disk, with less work than `write` and `flush`. They must be sorted
-   * by their keys, each key once. The arrays of a change may be used again for the next. Reads see
-   * the changes when it resolves. Later writes count as newer.
+   * Bulk-loads changes directly into SSTables, which is cheaper than `write` and `flush`. The keys must be sorted and
+   * unique. The iterator may reuse its arrays between changes. Reads see the changes once the promise resolves. Later
+   * writes take precedence.
    *
    * @throws EngineFault when they are not sorted, or the disk refuses them. Then none is written
    */
@@ -162,19 +160,19 @@ export class Engine {
   }
 
   /**
-   * Null, or a promise to wait for before the next write, because flushes and compactions lag
-   * behind. Writes are still accepted, and use more and more memory.
+   * Backpressure for writers. Returns null, or a promise to await before the next write if flushes and compactions have
+   * fallen behind. Writes are still accepted if you ignore it, but memory use grows without limit.
    */
   room(): Promise<void> | null {
     return this.#writer.room();
   }
 
-  /** Whether flushes or compactions begin to fall behind. They should not rest then. */
+  /** Whether flushes or compactions begin to fall behind. If so, `pause` should not throttle them. */
   get hasBacklog(): boolean {
     return this.#writer.hasBacklog;
   }
 
-  /** Whether compactions should hurry. Writes are slowed down to their pace. */
+  /** Whether compactions are so far behind that writes are throttled to their throughput. */
   get isLagging(): boolean {
     return this.#writer.compactor.isLagging;
   }
@@ -185,51 +183,51 @@ export class Engine {
   }
 
   /**
-   * The contents at this moment. Call `release` when it is not needed any more. Otherwise its files
-   * stay until it is collected as garbage.
+   * Returns a consistent point-in-time view. Call `release` when you no longer need it. Otherwise its files are kept
+   * until it is garbage collected.
    */
   view(): View {
     return this.#writer.contents.view();
   }
 
-  /** Some entries of a range: see `View.read`. */
+  /** Reads up to `limit` entries of a range: see `View.read`. */
   read(range: KeyRange, limit: number, isReverse = false): Entries | Promise<Entries> {
     checkRead(range, limit, isReverse);
     return this.#writer.contents.read(range, limit, isReverse);
   }
 
   /**
-   * Loads what will be read next, so that it can be read without waiting. It is a promise only if
-   * something must be read from the disk.
+   * Prefetches and pins keys and ranges, so that they can be read synchronously. Returns a promise only if it has to
+   * wait for the disk.
    */
   load(needs: Needs): Loaded | Promise<Loaded> {
     return this.#writer.contents.load(needs);
   }
 
   /**
-   * Writes everything up to the present position to the disk. After a failure of the disk, it tries
-   * again, and if it succeeds, writes are accepted again.
+   * Makes all changes up to the current position durable. After a disk failure it retries, and if that succeeds, writes
+   * are accepted again.
    *
-   * @throws EngineFault when the disk refuses it. What was durable before still is
+   * @throws EngineFault if a disk write fails. Previously flushed data is unaffected
    */
   flush(): Promise<void> {
     return this.#writer.flushAll();
   }
 
   /**
-   * Resolves when no level is too large, or no further step finds space.
+   * Runs compactions until no level is too large, or there is no disk space for another step.
    *
-   * @throws EngineFault when the disk refuses a compaction
+   * @throws EngineFault if a compaction fails
    */
   compacted(): Promise<void> {
     return this.#writer.compacted();
   }
 
   /**
-   * Gives back the space of all keys that were deleted before the call. Otherwise that happens only where a quarter of
-   * the entries is deleted. Views and snapshots keep their files until they are released.
+   * Reclaims the space of all keys that were deleted before the call. Without this, tombstones trigger a compaction
+   * only where they make up a quarter of the entries. Views and snapshots keep their files until they are released.
    *
-   * @throws EngineFault when the disk refuses it
+   * @throws EngineFault if a disk write fails
    */
   async purge(): Promise<void> {
     await this.flush();
@@ -238,9 +236,10 @@ export class Engine {
   }
 
   /**
-   * Like `purge`, in steps that need the least space: see thinning.ts. Also drops values that were replaced.
+   * Space-reclaiming compaction. Like `purge`, but rewrites one table at a time, so that it works on a nearly full
+   * disk: see space-reclaim.ts. It also drops overwritten values.
    *
-   * @throws EngineFault when the disk refuses it
+   * @throws EngineFault if a disk write fails
    */
   async thin(): Promise<void> {
     await this.flush();
@@ -249,19 +248,19 @@ export class Engine {
   }
 
   /**
-   * Reads all files of the engine from the disk while it is in use, about `stepBytes` in each step. A damaged manifest
-   * is written again. End the loop before you close the engine.
+   * Verifies all files of the running engine, about `stepBytes` per step. A corrupt manifest is rewritten. Finish
+   * iterating before you close the engine.
    *
-   * @throws EngineFault at the first other damage, or the disk's error
+   * @throws EngineFault on any other corruption, or the disk's error
    */
   scrub(stepBytes: number): AsyncIterable<ScrubStep> {
     return this.#levels.scrub(stepBytes);
   }
 
   /**
-   * The contents at the time of the call as files, for another engine. It flushes first.
+   * Flushes, and returns the contents at the time of the call as a set of files that another engine can receive.
    *
-   * @throws EngineFault when the disk refuses the flush
+   * @throws EngineFault when the flush fails
    */
   snapshot(): Promise<Snapshot> {
     return new Promise((resolve, reject) => {
@@ -284,11 +283,11 @@ export class Engine {
   }
 
   /**
-   * Begins to receive a snapshot of another engine, or goes on with it. When it is complete, it
+   * Starts or resumes receiving a snapshot of another engine. When it is complete, it
    * replaces all contents. Until then, nothing changes.
    *
-   * @param manifest of the snapshot
-   * @throws RangeError when this is no manifest
+   * @param manifest the snapshot's manifest
+   * @throws RangeError if the manifest is invalid
    */
   receive(manifest: Uint8Array): Promise<Receiving> {
     return SnapshotReceiver.start(this.#disk, manifest, {
@@ -300,10 +299,10 @@ export class Engine {
   }
 
   /**
-   * Replaces the contents by a snapshot that `Receiving.keep` has kept. If that fails, both stay.
+   * Replaces the contents with a snapshot that `Receiving.keep` has stored. On failure, neither is deleted.
    *
    * @param manifest null to remove everything
-   * @returns the snapshot, which is to be released as usual
+   * @returns the snapshot, which the caller must release
    */
   restore(manifest: Uint8Array | null): Promise<Snapshot> {
     return this.#replace(manifest === null ? emptyManifest : decodeManifest(manifest));
@@ -314,8 +313,8 @@ export class Engine {
   }
 
   /**
-   * Ends all work, and closes the files. What was written since the last flush is lost, and must be
-   * applied again. Call `flush` before, so that the next start is faster.
+   * Stops background work, and closes the files. Changes since the last flush are lost and must be replayed. Call
+   * `flush` first to make the next start faster.
    */
   close(): Promise<void> {
     return this.#writer.close();

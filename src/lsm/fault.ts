@@ -1,21 +1,21 @@
-/** What goes wrong with files, as errors that name the file and the place. */
+/** The errors of the storage engine. */
 
 import { problemText } from '../persistence/file-damage.ts';
 
-/** The kind of problem, for programs. */
+/** A machine-readable classification of an `EngineFault`. */
 export type EngineProblem =
-  /** A file has changed, or a part of it is missing. */
+  /** A file is corrupt or truncated. */
   | 'damaged'
   /** A file that the manifest names is gone. */
   | 'missing'
-  /** A newer version of this program has written it. */
+  /** A file was written by a newer version. */
   | 'newerFormat'
-  /** The disk has refused a write. `flush` tries again. */
+  /** A disk write has failed. `flush` retries. */
   | 'failed'
   /** The engine was closed. */
   | 'closed';
 
-/** A file is damaged, or the disk refuses something. The message names the file and the place. */
+/** A file is corrupt, or disk I/O has failed. The message names the file, and the offset if it is known. */
 export class EngineFault extends Error {
   readonly problem: EngineProblem;
   /** The file, and the position in it if that is known. */
@@ -31,7 +31,7 @@ export class EngineFault extends Error {
   }
 }
 
-/** A place in a file, for messages. */
+/** Formats the path of a file for error messages. */
 export function placeIn(directory: string, file: string): string {
   return `${directory}/${file}`;
 }

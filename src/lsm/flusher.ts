@@ -1,8 +1,8 @@
 /**
- * Writes full memtables, and changes that come sorted, to tables, the oldest first.
+ * Flushes full memtables and bulk loads to SSTables, oldest first.
  *
- * Keys behind all earlier ones get a table of their own. It overlaps nothing, so it can skip level 0 and every merge.
- * So keys that only grow, such as revisions, are written once.
+ * Keys that sort after all existing keys get their own table. It overlaps no other, so it can skip level 0 and all
+ * compactions. Monotonically increasing keys, such as revisions, are therefore written only once.
  */
 
 import { compareKeys } from './bytes.ts';
@@ -16,12 +16,12 @@ import type { Table } from './table.ts';
 import { always } from './view.ts';
 
 interface Flush {
-  /** A memtable that is not written to any more. Null for changes that come sorted. */
+  /** The immutable memtable to flush. Null for a bulk load. */
   readonly memtable: Memtable | null;
   readonly source: () => Cursor;
-  /** Afterwards, the tables have everything up to here. */
+  /** The log position that is durable after this flush. */
   readonly position: Position;
-  /** Called when the tables have all up to here, and nothing later. */
+  /** Called when the tables contain exactly the changes up to this flush. */
   readonly onDurable: () => void;
 }
 
@@ -30,13 +30,13 @@ export interface FlusherOptions {
   readonly tables: Omit<TableOptions, 'cuts' | 'mayHide'>;
   /** Called when a memtable is not needed any more. */
   onFlushed(): void;
-  /** `owedBytes` has fallen. */
+  /** Called when `pendingBytes` has decreased. */
   onProgress(): void;
 }
 
 export class Flusher {
   readonly #options: FlusherOptions;
-  /** The newest first. */
+  /** The pending flushes, newest first. */
   #waiting: readonly Flush[] = [];
   /** The memtables that are not in tables yet, the newest first. */
   memtables: readonly Memtable[] = [];
@@ -54,8 +54,8 @@ export class Flusher {
   }
 
   /**
-   * The size of the memtables that still has to be flushed. Half of an entry counts when it is written, and the other
-   * half when its table ends. So writers that wait for this can go on during the syncs, too.
+   * The number of memtable bytes that remain to be flushed. Half of an entry is credited when it is written, and the
+   * other half when its table is complete, so that stalled writers can also make progress during the fsyncs.
    */
   get owedBytes(): number {
     return this.memtables.reduce((sum, { size }) => sum + size, -this.#paidBytes);
@@ -66,19 +66,19 @@ export class Flusher {
     this.#setWaiting([{ memtable, source, position, onDurable }, ...this.#waiting]);
   }
 
-  /** After a failure, these are forgotten. */
+  /** Queues a bulk load. Unlike a memtable, it is discarded if a flush fails. */
   addSorted(source: Cursor, position: Position, onDurable: () => void): void {
     const flush = { memtable: null, source: () => source, position, onDurable };
     this.#setWaiting([flush, ...this.#waiting]);
   }
 
-  /** Forgets everything. No flush may be under way. */
+  /** Discards all pending flushes. No flush may be in progress. */
   clear(): void {
     this.#setWaiting([]);
   }
 
   /**
-   * Flushes all, unless that is under way already.
+   * Runs all pending flushes, or joins the run that is in progress.
    *
    * @throws the disk's error. A memtable is kept, and can be flushed again
    */

@@ -1,4 +1,4 @@
-/** What an engine gives to its users: views, loaded keys, and snapshots. Each has to be released. */
+/** The handles that an engine returns: views, loaded keys, and snapshots. The caller must release each of them. */
 
 import type { KeyRange } from './cursor.ts';
 import type { Position } from './manifest.ts';
@@ -6,7 +6,7 @@ import type { Position } from './manifest.ts';
 /** A key with its new value. Undefined deletes it. */
 export type Change = readonly [key: Uint8Array, value: Uint8Array | undefined];
 
-/** Keys with their values. Both must not be changed. */
+/** Key-value pairs. The caller must not modify the bytes. */
 export type Entries = readonly (readonly [key: Uint8Array, value: Uint8Array])[];
 
 /**
@@ -17,10 +17,10 @@ export interface View {
   /** The value of a key, or undefined. It must not be changed. */
   get(key: Uint8Array): Uint8Array | undefined | Promise<Uint8Array | undefined>;
   /**
-   * The first entries of a range, or in reverse the last ones, the last first. To read a long range
-   * in parts, go on after the last key.
+   * Reads up to `limit` entries of a range, in ascending order, or descending if `isReverse` is set. To paginate,
+   * continue after the last returned key.
    *
-   * @param isEnough is told the length of each entry, in bytes, and may end the read after it
+   * @param isEnough called with the size of each entry, in bytes. Returning true ends the read after that entry
    */
   read(
     range: KeyRange,
@@ -30,11 +30,11 @@ export interface View {
   ): Entries | Promise<Entries>;
   /** The number of keys in a range. It reads all of them, but copies nothing. */
   count(range: KeyRange): number | Promise<number>;
-  /** Ends the view. Its files can be removed when nobody else needs them. */
+  /** Releases the view, so that obsolete files can be deleted. */
   release(): void;
 }
 
-/** The keys and ranges that will be read. */
+/** The keys and ranges for `Engine.load` to prefetch. */
 export interface Needs {
   readonly keys: Iterable<Uint8Array>;
   readonly ranges: Iterable<KeyRange>;
@@ -42,7 +42,7 @@ export interface Needs {
   readonly maxBytes?: number;
 }
 
-/** Loaded keys and ranges, which can be read without waiting. Later writes can be seen. */
+/** Prefetched keys and ranges, which can be read synchronously. Reads also see later writes. */
 export interface Loaded {
   /**
    * The present value of a key.
@@ -62,7 +62,7 @@ export interface Loaded {
    * @throws Error when it was not loaded
    */
   count(range: KeyRange): number;
-  /** Ends its use of memory and files. */
+  /** Unpins the loaded blocks and their files. */
   release(): void;
 }
 
@@ -73,39 +73,39 @@ export interface SnapshotFile {
   readonly bytes: number;
 }
 
-/** Everything up to a position, as a set of immutable files. They stay until `release`. */
+/** The engine's contents at a log position, as a set of immutable files. They are kept until `release`. */
 export interface Snapshot {
   readonly position: Position;
   /** Describes the snapshot. `Engine.receive` needs it first. */
   readonly manifest: Uint8Array;
   readonly files: readonly SnapshotFile[];
-  /** The number of entries in them, replaced and deleted ones included. */
+  /** The number of entries in the files, including overwritten values and tombstones. */
   readonly entries: number;
   /**
-   * Reads a part of a file, both numbers in bytes; less at its end. The first and the last part are
-   * given out only if the whole file is as it was written.
+   * Reads `length` bytes of a file at `offset`, or fewer at the end of the file. The whole file is verified before its
+   * first chunk is returned, and again before its last.
    *
    * @throws RangeError when the snapshot has no such file
    * @throws EngineFault when the file is damaged
    */
   read(name: string, offset: number, length: number): Promise<Uint8Array>;
-  /** The snapshot's files can be removed when the engine does not need them any more. */
+  /** Releases the snapshot, so that obsolete files can be deleted. */
   release(): void;
 }
 
-/** A snapshot of another engine on its way. This engine shows its old contents meanwhile. */
+/** An incoming snapshot transfer. The engine serves its old contents until the transfer is finished. */
 export interface Receiving {
-  /** Where the contents will be. */
+  /** The log position of the snapshot. */
   readonly position: Position;
   /** All files of the snapshot. */
   readonly files: readonly SnapshotFile[];
-  /** The files that are not complete, and from which byte on they are needed. */
+  /** The incomplete files, each with the offset at which to resume. */
   readonly missing: readonly (SnapshotFile & { readonly from: number })[];
   /**
-   * Takes the next part of a file, from `offset` on, in bytes.
+   * Writes the next chunk of a file at this byte offset.
    *
-   * @throws RangeError when another part is needed
-   * @throws EngineFault when the file is complete, and damaged. It is then needed again
+   * @throws RangeError if this is not the expected chunk
+   * @throws EngineFault if the completed file is corrupt. It must then be sent again
    */
   write(name: string, offset: number, data: Uint8Array): Promise<void>;
   /**
@@ -121,8 +121,8 @@ export interface Receiving {
    * @throws RangeError when a file is missing
    */
   keep(): Promise<Uint8Array>;
-  /** Closes its files. What has arrived is kept, for the same snapshot. */
+  /** Closes the open files. Received files are kept, so that the transfer can be resumed. */
   close(): Promise<void>;
-  /** Removes what has arrived, because the snapshot is not needed any more. */
+  /** Aborts the transfer, and deletes the received files. */
   discard(): Promise<void>;
 }

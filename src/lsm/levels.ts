@@ -1,15 +1,15 @@
 /**
- * The levels: all tables of an engine at one moment.
+ * An immutable view of all SSTables of an engine, like LevelDB's `Version`.
  *
  *     level 0   [a ------- t] [c ----- z] [b ---- x]   flushed memtables, the newest first
  *     level 1   [a -- f] [g ---- p] [q -- z]           sorted, and without overlaps
  *     level 2   [a] [b - c] [d] [f - g] [h] [k - p] …  the same, and ten times as large
  *
- * A newer value is always in a higher place than an older one of the same key. So a search goes from
- * above to below, with one table for each level from 1 on, and stops at the first that has the key.
+ * Each table of level 0, and each further level, is a sorted run. Runs are indexed from newest to oldest. A lookup
+ * checks one table per run, and stops at the first that has the key.
  *
- * Levels never change. A flush or a compaction makes new ones, which share most tables. A reader
- * keeps those with which it began, and a table is removed when no levels have it any more.
+ * A flush or a compaction creates a new `Levels`, which shares most tables with the previous one. Readers retain the
+ * instance with which they started, and a table is deleted when no instance references it.
  */
 
 import { Block, BlockBuilder } from './block.ts';
@@ -26,12 +26,12 @@ export class Levels {
   readonly tables: readonly Tables[];
   /** The total size of all tables. */
   readonly bytes: number;
-  /** For each level, the last keys of its tables, close together for a quick search. */
+  /** For each level, a compact index of the largest keys of its tables. */
   readonly #indexes: readonly (BlockIndex | null)[];
   #users = 1;
   readonly #onUnused: (table: Table) => void;
 
-  /** @param onUnused called for each table that no levels have any more */
+  /** @param onUnused called for each table whose reference count drops to zero */
   constructor(tables: readonly Tables[], onUnused: (table: Table) => void) {
     this.tables = tables;
     this.bytes = bytesOf(tables.flat());
@@ -40,7 +40,7 @@ export class Levels {
     for (const table of tables.flat()) table.users++;
   }
 
-  /** Keeps them until `release`. */
+  /** Increments the reference count. Each call must be paired with `release`. */
   retain(): this {
     this.#users++;
     return this;
@@ -93,12 +93,12 @@ export class Levels {
     }
   }
 
-  /** Whether a table of this level, or of a deeper one, may have a key. Only filters are asked. */
+  /** Whether a table of this level, or of a deeper one, may have a key. Only Bloom filters are consulted. */
   mayHave(key: Uint8Array, firstLevel: number): boolean {
     return this.mayHaveFrom(key, firstLevel === 0 ? 0 : this.#placeOfLevel(firstLevel));
   }
 
-  /** Like `mayHave`, for the tables from position `first` on. */
+  /** Like `mayContain`, for the runs from index `first` on. */
   mayHaveFrom(key: Uint8Array, first: number): boolean {
     const hash = hashKey(key, 0, key.length);
     for (let place = first; place < this.#places; place++) {
@@ -107,7 +107,7 @@ export class Levels {
     return false;
   }
 
-  /** Whether a table before position `end` has a value or a tombstone for a key. */
+  /** Whether a run before index `end` has a value or a tombstone for a key. */
   hasBefore(key: Uint8Array, end: number, first = 0): boolean | Promise<boolean> {
     const hash = hashKey(key, 0, key.length);
     for (let place = first; place < end; place++) {
@@ -132,7 +132,7 @@ export class Levels {
     return (this.tables[0] as Tables).length + level - 1;
   }
 
-  /** The last key of all tables, or null. */
+  /** The largest key in any table, or null if there are no tables. */
   get largest(): Uint8Array | null {
     const last = this.tables.flatMap((level, at) => (at === 0 ? level : level.slice(-1)));
     return (
@@ -143,12 +143,12 @@ export class Levels {
     );
   }
 
-  /** Each table of level 0 is a place to search, and so is each other level. */
+  /** The number of sorted runs: one per table of level 0, and one per further level. */
   get #places(): number {
     return (this.tables[0] as Tables).length + this.tables.length - 1;
   }
 
-  /** The only table at a place that may have a key. */
+  /** The only table of a run that may have a key. */
   #tableAt(place: number, key: Uint8Array): Table | undefined {
     const newest = this.tables[0] as Tables;
     if (place < newest.length) return newest[place];
@@ -158,7 +158,7 @@ export class Levels {
   }
 
   /**
-   * Gets every block that `get` may need, from a place on.
+   * Fetches every block that `get` may need for a key, starting at run `first`.
    *
    * @returns null, or a promise when a block must be read from the disk first
    */
@@ -178,7 +178,7 @@ export class Levels {
     return null;
   }
 
-  /** A cursor for each place, the newest first. */
+  /** Returns a cursor for each run that touches the range, newest first. */
   cursors(range: KeyRange, isReverse: boolean, getBlock: GetBlock): Cursor[] {
     const [newest = [], ...others] = this.tables;
     const runs = [...newest.map((table) => [table]), ...others].filter((run) => meets(run, range));
@@ -186,7 +186,7 @@ export class Levels {
   }
 }
 
-/** Whether a run has a table that reaches into a range, or to its border. */
+/** Whether a run has a table that overlaps the range, including its upper bound. */
 function meets(run: Tables, { from, to }: KeyRange): boolean {
   const table = run[firstEndingFrom(run, from)];
   return table !== undefined && (to === null || compareKeys(table.info.smallest, to) <= 0);
@@ -211,7 +211,7 @@ function valueIn(block: Block, key: Uint8Array): Found {
   return block.isDeletion(entry) ? undefined : block.value(entry);
 }
 
-/** A small copy comes from a pool, which takes a tenth of the time of a new array. */
+/** `Buffer.from` takes small copies from Node's pool, which is ten times faster than allocating an array. */
 const copyOf = (found: Found): Found => found && Buffer.from(found);
 
 const hasKey = (block: Block, key: Uint8Array): boolean => block.hasAt(block.firstFrom(key), key);

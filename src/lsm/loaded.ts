@@ -1,8 +1,8 @@
 /**
- * Loaded keys and ranges can be read without waiting. A state machine needs this: it must apply a
- * command in one step, but can say before what that will read.
+ * Prefetches keys and ranges so that they can be read synchronously. A state machine needs this, because it must apply
+ * a command synchronously, but can declare in advance which keys the command will read.
  *
- * The blocks with these keys stay in the cache until `release`. Later writes can be seen.
+ * The blocks with these keys are pinned in the cache until `release`. Reads also see later writes.
  */
 
 import type { Block } from './block.ts';
@@ -27,7 +27,7 @@ export class LoadedView implements Loaded {
   readonly #onRelease: () => void;
   readonly #view: StoredView;
   readonly #pinned: CachedBlock[] = [];
-  /** How much more may be loaded. */
+  /** The remaining part of `Needs.maxBytes`. */
   #leftBytes = 0;
 
   constructor(
@@ -43,12 +43,12 @@ export class LoadedView implements Loaded {
     this.#view = new StoredView(this.#memtables, levels, null);
   }
 
-  /** For the engine: later writes go to this one. */
+  /** Called by the engine when a new memtable becomes active. */
   addMemtable(memtable: Memtable): void {
     this.#memtables.unshift({ memtable, moment: always });
   }
 
-  /** For the engine. If everything is in memory, it costs no promise. */
+  /** Pins the needed blocks. Returns synchronously if there is nothing to wait for. */
   load(needs: Needs, pause: () => Promise<void>): this | Promise<this> {
     const loading = this.#load(needs, pause);
     if (loading === null) return this;
@@ -102,7 +102,7 @@ export class LoadedView implements Loaded {
         if (steps % stepEntries === 0) await pause();
       }
     }
-    // Reading in reverse looks for an entry before the range.
+    // A reverse scan also reads the entry just before the range.
     const before = { from: everything.from, to: range.from };
     for (const cursor of this.#levels.cursors(before, true, getBlock)) await cursor.start();
   }
@@ -126,7 +126,7 @@ export class LoadedView implements Loaded {
   }
 }
 
-/** Waits for all, also after a failure, so that no block is pinned later. */
+/** Waits for all loads even if one fails, so that no block is pinned after the release. */
 async function allEnded(loading: readonly Promise<void>[]): Promise<void> {
   const results = await Promise.allSettled(loading);
   for (const result of results) if (result.status === 'rejected') throw result.reason;

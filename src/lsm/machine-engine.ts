@@ -1,9 +1,9 @@
 /**
- * An engine for a replicated state machine whose snapshots are those of Raft. It is the member `files`
- * of such a machine: see `MachineFiles`. The replica opens it.
+ * An engine whose snapshots serve as the Raft snapshots of a state machine. It is the machine's `files` property (see
+ * `MachineFiles`), and the replica opens it.
  *
- * Then the engine's own positions are not needed: it always begins as it was at the last snapshot, and
- * the replica applies the log from there on.
+ * The engine's own log positions are not used: it always opens at the last snapshot, and the replica replays the log
+ * from there.
  */
 
 import type { HealableFiles } from '../machine/machine.ts';
@@ -21,7 +21,7 @@ export class MachineEngine {
   readonly #options: EngineOptions;
   #engine: Engine | null = null;
   #onDamage: (damage: FileDamage) => void = () => {};
-  /** For the node: see `HealableFiles`. */
+  /** Lets the node verify and quarantine the engine's files: see `HealableFiles`. */
   readonly healable: HealableFiles;
 
   constructor(disk: Disk, options: EngineOptions = {}) {
@@ -43,7 +43,7 @@ export class MachineEngine {
   }
 
   /**
-   * The engine. Between two commands it has what the last one has left.
+   * The underlying engine. Between commands, it reflects the last applied command.
    *
    * @throws Error when it is not open yet
    */
@@ -52,7 +52,7 @@ export class MachineEngine {
     return this.#engine;
   }
 
-  /** For the replica: begins with the contents of a snapshot; null for none. */
+  /** Called by the replica to open the engine at a snapshot, or empty if `manifest` is null. */
   async open(manifest: Uint8Array | null): Promise<Snapshot> {
     if (this.#engine !== null) return this.#engine.restore(manifest);
     const options = withDefaults(this.#options);
@@ -68,17 +68,17 @@ export class MachineEngine {
     return snapshot;
   }
 
-  /** For the replica: see `Engine.snapshot`. */
+  /** Called by the replica: see `Engine.snapshot`. */
   save(): Promise<Snapshot> {
     return this.engine.snapshot();
   }
 
-  /** For the replica: see `Engine.receive`. */
+  /** Called by the replica: see `Engine.receive`. */
   receive(manifest: Uint8Array): Promise<Receiving> {
     return this.engine.receive(manifest);
   }
 
-  /** Call it when the node has stopped. */
+  /** Closes the engine. Call this after the node has stopped. */
   async close(): Promise<void> {
     await this.#engine?.close();
   }

@@ -1,9 +1,9 @@
 /**
- * The manifest names the tables that count, each with its level, and the position in the log up to
- * which they have everything. What it does not name does not exist.
+ * The manifest lists the live SSTables of each level, and the log position up to which they are complete. Tables that
+ * it does not list are garbage.
  *
- * Each change writes a whole new manifest beside the old one, and then renames it. So a crash leaves
- * one or the other.
+ * Each change writes a complete new manifest to a temporary file and renames it, so a crash leaves either the old
+ * manifest or the new one.
  *
  *     | type        | what                                                                   |
  *     | u32         | format                                                                 |
@@ -15,7 +15,7 @@
  *     | for each    | u64 number, u32 length, u32 entries, u32 tombstones, u32 checksum,     |
  *     |             | smallest and largest key as bytes                                      |
  *
- * Bytes are a u32 for their length, and themselves. Numbers have their lowest byte first.
+ * Byte strings are prefixed with their length as a u32. Integers are little-endian.
  */
 
 import { writeAndClose } from '../persistence/closing.ts';
@@ -26,11 +26,11 @@ import { readUint32, writeUint32 } from './bytes.ts';
 import { EngineFault, placeIn } from './fault.ts';
 import type { TableInfo } from './table-format.ts';
 
-/** A place in the caller's log. */
+/** A position in the caller's log. */
 export interface Position {
   /** The index of the last entry that is applied. */
   readonly index: number;
-  /** What else the caller wants to know after a restart, such as term and membership. */
+  /** Opaque data that the caller needs after a restart, such as the term and membership. */
   readonly metadata: Uint8Array;
 }
 
@@ -44,7 +44,7 @@ export interface Manifest {
 export const manifestName = 'manifest';
 const format = 0x314d4c52; // RLM1
 const headerBytes = 8;
-/** The bytes of all numbers of a table. */
+/** The size of the fixed-width fields of a table's record in the manifest. */
 export const tableNumbers = 32;
 /** A full table is at least as long as this many of its keys. Otherwise the manifest would repeat most long keys. */
 export const leastKeys = 16;
@@ -91,9 +91,9 @@ export function encodeManifest({ nextNumber, position, levels }: Manifest): Uint
   return encoded;
 }
 
-/** @throws RangeError when the bytes are no manifest */
+/** @throws RangeError when the bytes are not a valid manifest */
 export function decodeManifest(encoded: Uint8Array): Manifest {
-  if (encoded.length < headerBytes) throw new RangeError('the file ends too early');
+  if (encoded.length < headerBytes) throw new RangeError('the file is truncated');
   if (readUint32(encoded, 0) !== format) throw new RangeError('the format is unknown');
   if (readUint32(encoded, 4) !== crc32c(encoded, headerBytes)) {
     throw new RangeError('the checksum is wrong');
@@ -102,7 +102,7 @@ export function decodeManifest(encoded: Uint8Array): Manifest {
   const take = (length: number): number => {
     const start = at;
     at += length;
-    if (at > encoded.length) throw new RangeError('the file ends too early');
+    if (at > encoded.length) throw new RangeError('the file is truncated');
     return start;
   };
   const number32 = (): number => readUint32(encoded, take(4));
@@ -134,13 +134,13 @@ export function decodeManifest(encoded: Uint8Array): Manifest {
       largest: bytes(),
     })),
   );
-  if (at !== encoded.length) throw new RangeError('something stands after its end');
+  if (at !== encoded.length) throw new RangeError('unexpected trailing bytes');
   if (levels.length === 0) throw new RangeError('it has no levels');
   return { nextNumber, position, levels };
 }
 
 /**
- * Reads the manifest of a directory. Null for a new one.
+ * Reads the manifest of a directory. Returns null for a new directory.
  *
  * @throws EngineFault when it is missing or damaged
  */
@@ -172,26 +172,26 @@ function isOfLaterFormat(bytes: Uint8Array): boolean {
 }
 
 /**
- * Writes a manifest beside the present one, and makes it durable together with the tables' names.
+ * Writes a manifest to a temporary file. Fsyncs it and the directory, which also makes new table names durable.
  *
  * @returns the name of the file, for `installManifest`
- * @throws the disk's error. Then the present manifest still counts
+ * @throws the disk's error. The current manifest then remains in effect
  */
 export async function prepareManifest(disk: Disk, manifest: Manifest): Promise<string> {
-  // Nobody has used this number, so the file is empty.
+  // File numbers are never reused, so the file is empty.
   const name = `manifest-${manifest.nextNumber}.tmp`;
   try {
     await writeAndClose(disk, name, encodeManifest(manifest));
     await disk.syncNames();
     return name;
   } catch (error) {
-    // On a full disk, each attempt would leave another one.
+    // Otherwise each attempt on a full disk would leave another temporary file.
     await disk.remove(name).catch(() => {});
     throw error;
   }
 }
 
-/** Makes it the present one. If this fails, only the next opening can tell which one counts. */
+/** Renames a prepared manifest into place. After a failure, which one is in effect is unknown until reopening. */
 export async function installManifest(disk: Disk, name: string): Promise<void> {
   await disk.rename(name, manifestName);
   await disk.syncNames();

@@ -4,34 +4,32 @@
  *
  * It is a skip list (Pugh, 1990): a linked list of nodes in the order of their keys. A quarter of
  * the nodes is also in a second list, a quarter of these in a third, and so on. A search begins in
- * the shortest list, and goes on in the next one where it would go too far:
+ * the shortest list, and drops to the next lower list before it would pass the key:
  *
  *     level 2   head ---------------------------> m ------------------>
  *     level 1   head ------> c -----------------> m ------> r -------->
  *     level 0   head -> a -> c -> d -> f -> k --> m -> p -> r -> x ---->
  *
- * All nodes, keys and values are in one array of bytes, which is also seen as one of numbers. So a
- * million entries are a few objects for the garbage collector, and a key is beside its node, where
- * the processor has it already.
+ * All nodes, keys and values are stored in one arena, which is accessed both as bytes and as 32-bit words. A million
+ * entries are therefore only a few objects for the garbage collector, and each key is next to its node in the CPU
+ * cache.
  *
- * Nodes are never removed, and each new one gets a higher position than all before it. So a position
- * is also a moment: the contents at a moment are the nodes below the position that was free then.
- * That is all a view needs. While a view exists, a key that is written again gets another node, in
- * front of the older one. Without a view, its node gets the new value. Each node points to the oldest
- * one of its key, so a scan skips all versions in one step.
+ * The arena is append-only, so a view needs only a watermark: the first free offset at the time of its creation. It
+ * sees exactly the nodes below that offset. Overwriting a node that a view can see inserts a new node in front of it.
+ * Any other node is updated in place. Each node points to the oldest version of its key, so a scan skips all versions
+ * in one step.
  *
- * Keys are often written in their order, in several groups that differ in the first byte: the maps
- * that share an engine. So the place of the last write of each group is remembered. If the next key
- * comes right behind it, there is no search. This is called a finger.
+ * Keys are often written in ascending order within groups that differ in the first byte, as when several maps share an
+ * engine. The memtable therefore keeps a finger per group: the position of its last insert. A key that directly follows
+ * the finger is inserted without a search.
  */
 
 import { addKey, createFilter, mayHave } from './bloom.ts';
 import { compareBytes, copyBytes } from './bytes.ts';
 import { Cursor, type KeyRange } from './cursor.ts';
 
-// A node: the length of its key, where its value starts in bytes, the value's length or `deleted`,
-// the oldest node of its key, and the key itself. Before these are the next nodes: that of level 0
-// last.
+// The layout of a node, as word offsets: the key length, the byte offset of the value, the value length or `deleted`,
+// the oldest node of the same key, and the key. The next pointers precede the node, with that of level 0 last.
 const keyLengthOf = 0;
 const valueStartOf = 1;
 const valueLengthOf = 2;
@@ -41,40 +39,40 @@ const nextOf = -1;
 
 const deleted = -1;
 const maxLevels = 12;
-/** Room for the changes that fill it, because to move it to a larger array takes milliseconds. */
+/** Extra capacity for the batch that fills the memtable, because growing the arena takes milliseconds. */
 const spareBytes = 2 ** 21;
-/** About how much memory an entry takes, for the size of the filter. */
+/** The estimated size of an entry, used to size the Bloom filter. */
 const expectedBytes = 150;
-/** The node before all others. */
+/** The sentinel node at the start of all lists. */
 const head: number = maxLevels;
-/** As a next node: there is none. */
+/** The null node pointer. */
 const none = 0;
 
 export class Memtable {
-  /** For its cursors: everything, as bytes and as numbers of 32 bits. */
+  /** The arena, as bytes and as 32-bit words. */
   bytes: Uint8Array;
   numbers: Int32Array;
-  /** The first free position, in numbers. */
+  /** The first free offset in the arena, in words. */
   #used: number = head + keyOf;
   /** A Bloom filter: most reads are for keys that are not here. */
   readonly #filter: Uint8Array;
   #levels = 1;
-  /** A view can see the nodes below this position. */
+  /** The highest watermark given to a view. Nodes below it must not be updated in place. */
   #seen = 0;
   /** The last node before the searched key, for each level. */
   readonly #before = new Int32Array(maxLevels);
   /** Whether the last search has found the key itself. */
   #isFound = false;
   /**
-   * For each first byte, the last new node, and for the levels that it is not in, a node somewhere
-   * before it.
+   * The finger for each first key byte. At each level it holds the last inserted node, or a predecessor if that node
+   * does not reach the level.
    */
   readonly #fingers = new Map<number, Int32Array>();
   #random = 0x9e3779b9;
   #writes = 0;
   #keyBytes = 0;
 
-  /** @param capacity about how many bytes it will get. Memory is used only as it fills */
+  /** @param capacity the expected size in bytes. Memory is committed only as the memtable fills */
   constructor(capacity: number) {
     this.bytes = createArray(capacity + Math.min(capacity, spareBytes) + 1024);
     this.numbers = new Int32Array(this.bytes.buffer);
@@ -95,7 +93,7 @@ export class Memtable {
     return this.numbers[head + nextOf] === none;
   }
 
-  /** The present moment, for `find` and cursors. Later writes do not change what it shows. */
+  /** Returns a watermark for `find` and cursors. Reads at that watermark do not see later writes. */
   moment(): number {
     this.#seen = this.#used;
     return this.#seen;
@@ -109,7 +107,7 @@ export class Memtable {
     const isKnown = this.#isFound;
     const isFree = isKnown && found >= this.#seen;
     const node = isFree ? found : this.#insert(key, isKnown ? found : none);
-    // A new value comes behind its node, and that of an older node behind all others.
+    // A new node's value follows its key. The value of an overwritten node is appended to the arena.
     const valueStart = isFree ? 4 * this.#used : this.#keyStart(node) + key.length;
     this.numbers[node + valueStartOf] = valueStart;
     this.numbers[node + valueLengthOf] = value === undefined ? deleted : length;
@@ -129,7 +127,7 @@ export class Memtable {
     this.numbers = new Int32Array(larger.buffer);
   }
 
-  /** Whether a new key belongs right behind the last one of its group. Then `#before` is set. */
+  /** Whether a key belongs directly after the finger of its group. If so, sets `#before` as a search would. */
   #isBehindFinger(key: Uint8Array): boolean {
     const finger = this.#fingers.get(key[0] ?? 0);
     if (finger === undefined) return false;
@@ -143,7 +141,7 @@ export class Memtable {
   }
 
   /**
-   * Inserts a node after those that the last search has passed.
+   * Inserts a node after the predecessors in `#before`.
    *
    * @param older the newest node of this key so far, or `none`
    */
@@ -165,11 +163,11 @@ export class Memtable {
     return node;
   }
 
-  /** Where the last node of a level that comes before a new key points to the next one. */
+  /** Returns the offset of the next pointer that must be redirected to insert a key at this level. */
   #linkBefore(key: Uint8Array, level: number): number {
     const link = nextOf - level;
     let node = this.#before[level] as number;
-    // Since the finger was there, others may have come between; but not at level 0, which is compared.
+    // A finger may be stale at higher levels. Level 0 is exact, because `#followsFinger` has checked it.
     if (level === 0) return node + link;
     let next = this.numbers[node + link] as number;
     while (next !== none && this.compare(next, key) < 0) {
@@ -179,7 +177,7 @@ export class Memtable {
     return node + link;
   }
 
-  /** `#before` has the place of the last new node. */
+  /** Saves `#before`, the position of the node just inserted, as the finger of the key's group. */
   #pointTo(key: Uint8Array): void {
     const group = key[0] ?? 0;
     let finger = this.#fingers.get(group);
@@ -191,7 +189,7 @@ export class Memtable {
     finger.fill(head, this.#levels);
   }
 
-  /** One level, and with a chance of a quarter each time another one. */
+  /** Chooses a node's height. Each level above the first is added with probability 1/4. */
   #drawLevels(): number {
     this.#random ^= this.#random << 13;
     this.#random ^= this.#random >>> 17;
@@ -200,17 +198,17 @@ export class Memtable {
   }
 
   /**
-   * The first node whose key is not before this one, or `none`. Of several, the newest.
+   * Returns the newest node of the first key that is >= `key`, or `none`.
    *
-   * Neighbouring keys often begin alike. All keys between two others begin with what the searched key
-   * has in common with both. So this beginning is not compared again.
+   * All keys between the current bounds start with the prefix that `key` shares with both bounds, so comparisons skip
+   * that prefix.
    */
   #search(key: Uint8Array, start: number, end: number): number {
     const { numbers, bytes } = this;
     const length = end - start;
     let node = head;
     let next = none;
-    // The node at which the level above has ended.
+    // The node at which the search stopped on the level above.
     let limit = none;
     // How many bytes the key has in common with `node` and with `limit`.
     let commonBefore = 0;
@@ -260,7 +258,7 @@ export class Memtable {
     return compareBytes(this.bytes, start, start + this.#keyLength(node), key, 0, key.length);
   }
 
-  /** The node that has a key at a moment, or 0. */
+  /** The node of a key that is visible at a watermark, or 0. */
   find(key: Uint8Array, hash: number, moment: number): number {
     if (!mayHave(this.#filter, hash)) return 0;
     const node = this.#search(key, 0, key.length);
@@ -275,7 +273,7 @@ export class Memtable {
     return this.bytes.subarray(start, start + length);
   }
 
-  /** Of the versions of a key, from `node` on, the newest that is visible at a moment, or 0. */
+  /** The newest version of a key, starting at `node`, that is visible at a watermark; 0 if there is none. */
   versionAt(node: number, moment: number): number {
     let version = node;
     while (version >= moment) {
@@ -324,7 +322,7 @@ export class Memtable {
     return this.#search(this.bytes, start, start + this.#keyLength(node));
   }
 
-  /** Lets a cursor show a node. */
+  /** Sets a cursor's current entry to a node. */
   show(node: number, cursor: Cursor): void {
     const length = this.numbers[node + valueLengthOf] as number;
     cursor.key = this.bytes;
@@ -336,13 +334,13 @@ export class Memtable {
     cursor.valueEnd = cursor.valueStart + Math.max(0, length);
   }
 
-  /** The entries of a range at a moment, in reverse from the last one on. */
+  /** Returns a cursor over the entries of a range that are visible at a watermark. */
   cursor(range: KeyRange, moment: number, isReverse: boolean): Cursor {
     return new MemtableCursor(this, range, moment, isReverse);
   }
 }
 
-/** An array with any content. To fill 16 MiB with zeros would take milliseconds. */
+/** Allocates uninitialized memory, because zeroing 16 MiB would take milliseconds. */
 function createArray(bytes: number): Uint8Array {
   return new Uint8Array(Buffer.allocUnsafeSlow(4 * Math.ceil(bytes / 4)).buffer);
 }
@@ -352,7 +350,7 @@ class MemtableCursor extends Cursor {
   readonly #range: KeyRange;
   readonly #moment: number;
   readonly #isReverse: boolean;
-  /** The newest version of the key at which it stands. It may be too new. */
+  /** The newest version of the current key, which may be above the watermark. */
   #newest = 0;
 
   constructor(memtable: Memtable, range: KeyRange, moment: number, isReverse: boolean) {
@@ -381,7 +379,7 @@ class MemtableCursor extends Cursor {
     this.#newest = this.#isReverse ? memtable.before(this.#newest) : memtable.after(this.#newest);
   }
 
-  /** Shows the first key from here on that is in the range and was there at the moment. */
+  /** Advances to the first key, starting at the current one, that is in range and visible at the watermark. */
   #show(): null {
     for (; this.#newest !== 0 && !this.#isOutside(); this.#step()) {
       const node = this.#memtable.versionAt(this.#newest, this.#moment);

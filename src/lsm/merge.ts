@@ -1,16 +1,16 @@
 /**
- * Merges sorted lists into one. This is what reading a range, and a compaction, come down to.
+ * A k-way merge of sorted cursors, used by range reads and compactions.
  *
- * The sources stand in the order of the keys at which they are. The first has the next entry. When it
- * has moved, it goes back to where it belongs. If two have the same key, the newer value hides the
- * older one, so the older source moves on. So each key comes once.
+ * The sources are kept sorted by their current keys, so the first one has the next entry. After it advances, it is
+ * reinserted in order. If two sources have the same key, the older one is advanced past it, so each key is returned
+ * once, with its newest value.
  */
 
 import { compareBytes } from './bytes.ts';
 import { Cursor } from './cursor.ts';
 
 export class MergingCursor extends Cursor {
-  /** Sorted, with different keys, when no source is moving. */
+  /** The sources that are not exhausted. Between steps, their keys are sorted and distinct. */
   readonly #sources: Cursor[] = [];
   readonly #all: readonly Cursor[];
   readonly #isReverse: boolean;
@@ -55,7 +55,7 @@ export class MergingCursor extends Cursor {
     return this.#place(first, 0);
   }
 
-  /** Puts a source that has moved to its place. `free` is free for it, all before it are smaller. */
+  /** Reinserts a source that has advanced. `free` is a vacant slot, and all sources before it have earlier keys. */
   #place(moved: Cursor, free: number): Promise<void> | null {
     const sources = this.#sources;
     let source = moved;

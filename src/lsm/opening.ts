@@ -14,7 +14,7 @@ export interface OpenedFiles {
 }
 
 /**
- * @param kept see `DurableLevels.open`
+ * @param kept the manifest of a snapshot to open: see `DurableLevels.open`
  * @throws EngineFault when a file is missing or damaged. Then nothing was changed
  */
 export async function openFiles(

@@ -6,28 +6,28 @@ import type { FileDamage } from '../persistence/file-damage.ts';
 import type { Shape } from './picking.ts';
 import { type EngineSpace, endlessSpace } from './space.ts';
 
-/** All are optional. */
+/** The options of `Engine.open`. */
 export interface EngineOptions {
   /** A memtable is flushed when it takes this much memory. Default: 16 MiB. */
   readonly memtableBytes?: number;
-  /** How much memory the cache of blocks may take. Default: 64 MiB. */
+  /** The size limit of the block cache. Default: 64 MiB. */
   readonly cacheBytes?: number;
-  /** The size of tables from level 1 on. Default: 8 MiB. */
+  /** The target size of SSTables in level 1 and deeper. Default: 8 MiB. */
   readonly tableBytes?: number;
-  /** Lets others have their turn during long work. Default: `setImmediate`. */
+  /** Called to yield to the event loop during long work. Default: `setImmediate`. */
   readonly pause?: () => Promise<void>;
   /** Like `pause`, but called during a long read. Default: `pause`. */
   readonly pauseRead?: () => Promise<void>;
-  /** Grants disk space before each merge. Default: there is always enough. */
+  /** Reserves disk space before each compaction. By default, space is assumed to be unlimited. */
   readonly space?: EngineSpace;
-  /** Called when a read, a merge or a snapshot of the open engine meets damage, before it fails. */
+  /** Called when a read, compaction or snapshot detects corruption, before that operation fails. */
   readonly onDamage?: (damage: FileDamage) => void;
   /** Called when the disk fails a read of a table. The reader gets the same error. */
   readonly onReadFailure?: (error: Error) => void;
 }
 
 const mebibyte = 2 ** 20;
-/** The most bytes of a key and its value together. */
+/** The maximum combined size of a key and its value. */
 const maxEntryBytes = 256 * mebibyte;
 
 /** The maximum number of full memtables that may wait for their flush. With more, writers should wait. */
@@ -66,7 +66,7 @@ export function withDefaults(options: EngineOptions): Required<EngineOptions> {
   const sizes = { memtableBytes, cacheBytes, tableBytes };
   for (const [name, bytes] of Object.entries(sizes)) {
     if (!(bytes >= 0))
-      throw new TypeError(`an engine: ${name} must be at least 0, and not ${shown(bytes)}`);
+      throw new TypeError(`an engine: ${name} must be at least 0, got ${shown(bytes)}`);
   }
   return { pause, pauseRead, space, onDamage, onReadFailure, ...sizes };
 }

@@ -1,15 +1,14 @@
 /**
  * Levelled compaction: which tables to merge next.
  *
- * A level that has become too large gives a table to the next one. There, the table is merged with
- * all tables whose keys it overlaps. So values that were replaced or deleted disappear, and a read
- * never has many places to search.
+ * When a level is too large, one of its tables is merged with the overlapping tables of the next level. This drops
+ * overwritten and deleted values, and bounds the number of tables that a read must search.
  *
- * Tombstones also make a level give tables away, before it is too large, if they delete much of
- * what is below them. So the space of deleted keys comes back by itself.
+ * A table is also compacted early if its tombstones are numerous relative to the data that it overlaps, so the space of
+ * deleted keys is reclaimed automatically.
  *
- * Each entry is written again some times on its way down: "write amplification". To keep that low,
- * the level gives the table that overlaps least, relative to its size.
+ * Each entry is rewritten several times as it moves down the levels. To keep this write amplification low, the picker
+ * chooses the table with the least overlap relative to its size.
  */
 
 import { compareKeys } from './bytes.ts';
@@ -28,20 +27,20 @@ export interface Shape {
 
 export interface Compaction {
   readonly inputs: Tables;
-  /** The level to which they go. */
+  /** The output level. */
   readonly target: number;
-  /** The tables of that level with which they are merged. */
+  /** The tables of the output level that overlap the inputs. */
   readonly overlapped: Tables;
-  /** No lower level has keys in this range. So tombstones have nothing left to hide. */
+  /** Whether no deeper level has keys in this range, so that tombstones can be dropped. */
   readonly isDeepest: boolean;
-  /** Nothing needs to be merged. The tables only change their level. */
+  /** Whether this is a trivial move, in which the tables change level without being rewritten. */
   readonly isMove: boolean;
 }
 
-/** A merge for the sake of tombstones may write this many entries for each of them. */
+/** A compaction that is triggered by tombstones may process at most this many entries per tombstone. */
 const entriesPerDeletion = 4;
 
-/** Level 0 is merged with level 1 when that is at most this much larger. */
+/** Level 0 is compacted into level 1 only if the overlapping data is at most this many times its size. */
 const worthwhileRatio = 4;
 
 /** The compaction that is most urgent, or null. */
@@ -65,13 +64,13 @@ function pickForDeletions(levels: readonly Tables[]): Compaction | null {
   return null;
 }
 
-/** A place in the levels, behind which tombstones remain to be purged. */
+/** The progress of a purge: the current level, and the last key processed in it. */
 export interface PurgePlace {
   readonly level: number;
   readonly after: Uint8Array | null;
 }
 
-/** The next merge of a purge, which takes all tombstones down to what they hide; null at its end. */
+/** Picks the next compaction of a purge, which pushes all tombstones to the bottom. Null when it is complete. */
 export function pickForPurge(
   levels: readonly Tables[],
   start: PurgePlace,
@@ -90,15 +89,15 @@ export function pickForPurge(
   return null;
 }
 
-/** Tombstones that hide nothing any more disappear only if their table is written again. */
+/** Disables a trivial move into the deepest level, because only a rewrite drops tombstones. */
 const forDeletions = (compaction: Compaction): Compaction => ({
   ...compaction,
   isMove: compaction.isMove && !compaction.isDeepest,
 });
 
 /**
- * Where the new tables of a level end: after each `bytes` of the deeper levels. Otherwise a small table, such as one of
- * tombstones, could span them all, and its merge would write everything again.
+ * Chooses split keys so that each output table overlaps about `bytes` of the deeper levels. Otherwise a small table,
+ * such as one of tombstones, could span all of them, and its compaction would rewrite everything.
  */
 export function cutsFor(levels: readonly Tables[], level: number, bytes: number): Uint8Array[] {
   const cuts: Uint8Array[] = [];
@@ -141,8 +140,8 @@ function withinNewest(tables: Tables): Compaction {
 }
 
 /**
- * For a disk without room for the usual merge: the smallest two neighbours in level 0. Otherwise each flush would make
- * reads slower. Null if level 0 is short, or they have more than `maxBytes`.
+ * Picks the smallest pair of adjacent level 0 tables, for when there is no disk space for the regular compaction.
+ * Otherwise each flush would slow reads down. Returns null if level 0 has few tables, or the pair exceeds `maxBytes`.
  */
 export function pickNeighbours(
   [newest = []]: readonly Tables[],
@@ -157,7 +156,7 @@ export function pickNeighbours(
 
 function planned(levels: readonly Tables[], level: number, inputs: Tables): Compaction {
   const overlapped = overlapping(levels[level + 1] ?? [], ...rangeOf(inputs));
-  // Tombstones of all that is merged, and not only of the inputs, may hide something further down.
+  // Use the range of all merged tables, because tombstones of the overlapped ones may also shadow deeper entries.
   const merged = rangeOf([...inputs, ...overlapped]);
   const isDeepest = levels
     .slice(level + 2)
@@ -166,7 +165,7 @@ function planned(levels: readonly Tables[], level: number, inputs: Tables): Comp
   return { inputs, target: level + 1, overlapped, isDeepest, isMove };
 }
 
-/** The table that overlaps the fewest bytes of the next level, for each of its own. */
+/** The table that overlaps the fewest bytes of the next level, relative to its own size. */
 function cheapest(tables: Tables, next: Tables): Table {
   const costOf = ({ info }: Table): number =>
     bytesOf(overlapping(next, info.smallest, info.largest)) / info.bytes;
@@ -189,7 +188,7 @@ function rangeOf(tables: Tables): [smallest: Uint8Array, largest: Uint8Array] {
   return [smallest, largest];
 }
 
-/** Sorted by their keys. */
+/** Returns the tables sorted by their smallest keys. */
 export function sorted(tables: Tables): Tables {
   return tables.toSorted((a, b) => compareKeys(a.info.smallest, b.info.smallest));
 }
@@ -220,8 +219,8 @@ export function levelsAfter(
 }
 
 /**
- * The levels after a flush. An appended table goes to the deepest level. It never goes to level 1, which each merge of
- * level 0 writes again.
+ * The levels after a flush. A table whose keys follow all existing keys goes to the deepest level, but never to level
+ * 1, which every level 0 compaction rewrites.
  */
 export function levelsAfterFlush(
   levels: readonly Tables[],

@@ -1,9 +1,9 @@
 /**
- * Receives the files of another engine's snapshot, while this engine still shows its old contents.
+ * Receives the files of another engine's snapshot, while this engine keeps serving its old contents.
  *
- * Each file is checked when it is complete. After a restart, `Engine.receive` with the same manifest
- * finds the complete ones, and goes on with the others. A later snapshot of the same engine has mostly
- * the same files. These are not needed again, also if they have become tables of this engine meanwhile.
+ * Each file is verified when it is complete. After a restart, `Engine.receive` with the same manifest reuses the
+ * complete files. A later snapshot of the same engine shares most of its files, and these are not transferred again,
+ * even if they have since become tables of this engine.
  */
 
 import type { Disk, DiskFile } from '../persistence/disk.ts';
@@ -16,26 +16,26 @@ import { decodeManifest, encodeManifest, type Manifest, type Position } from './
 import { fileOf } from './snapshot.ts';
 import { type TableInfo, tableName } from './table-format.ts';
 
-/** What the receivers of an engine leave to the next one. */
+/** The state that is carried over from one snapshot transfer to the next. */
 export interface EarlierFiles {
-  /** The names of files that were checked. To read them all again could take minutes. */
+  /** The names of files that are already verified. Verifying them all again could take minutes. */
   checked: Set<string>;
-  /** The tables of the last complete snapshot. The engine may not show them yet. */
+  /** The tables of the last complete snapshot. They may not be installed yet. */
   adopted: readonly TableInfo[];
 }
 
-/** What the engine has, and does with complete files. */
+/** The parts of the engine that a snapshot receiver uses. */
 export interface ReceivedFiles {
   /** The engine's present tables. */
   readonly tables: readonly TableInfo[];
   readonly earlier: EarlierFiles;
-  /** Gives them names of this engine. `parts` are the files, in the order of the manifest. */
+  /** Renames the received files to table names of this engine. `parts` lists them in manifest order. */
   adopt(manifest: Manifest, parts: readonly string[]): Promise<Manifest>;
   /** Replaces the contents by adopted files. */
   replace(manifest: Manifest): Promise<void>;
 }
 
-/** What has arrived of a file. */
+/** The transfer state of one file. */
 interface Part {
   readonly info: TableInfo;
   received: number;
@@ -44,14 +44,14 @@ interface Part {
   isOwn?: boolean;
 }
 
-/** The contents of a file decide its name, so that no other snapshot can take it for its own. */
+/** The name includes size and checksum, so that it cannot be confused with a different file of another snapshot. */
 function partName({ number, bytes, checksum }: TableInfo): string {
   return `received-${number}-${bytes}-${checksum}.part`;
 }
 
 const isPart = (name: string): boolean => /^received-[\d-]+\.part$/.test(name);
 
-/** Whether this is a part of a file, which is of no use after a restart. */
+/** Whether this is a partially received file, which cannot be resumed after a restart. */
 export async function isHalfReceived(disk: Disk, name: string): Promise<boolean> {
   if (!isPart(name)) return false;
   const bytes = Number(name.split('-')[2]);
@@ -74,7 +74,7 @@ export class SnapshotReceiver implements Receiving {
     );
   }
 
-  /** For the engine. Removes what is left of other snapshots. */
+  /** Starts a transfer. Reuses matching files, and deletes the leftovers of other snapshots. */
   static async start(
     disk: Disk,
     manifest: Uint8Array,
@@ -98,7 +98,7 @@ export class SnapshotReceiver implements Receiving {
     return receiving;
   }
 
-  /** Makes an equal table of this engine the received file. False if there is none, or the disk cannot do that. */
+  /** Hard-links an identical local table instead of receiving it. False if there is none, or linking fails. */
   async #linkOwn(info: TableInfo): Promise<boolean> {
     const { tables, earlier } = this.#engine;
     const own = [...tables, ...earlier.adopted].find((table) => areEqual(table, info));
@@ -129,7 +129,9 @@ export class SnapshotReceiver implements Receiving {
     const { info, received, isOwn } = part;
     if (isOwn) return;
     if (offset !== received || offset + data.length > info.bytes) {
-      throw new RangeError(`${name} is needed from byte ${received} on, and not from ${offset}`);
+      throw new RangeError(
+        `${name}: expected the chunk at offset ${received}, got offset ${offset}`,
+      );
     }
     part.file ??= await this.#disk.open(partName(info));
     await part.file.write(data, offset);
@@ -146,7 +148,7 @@ export class SnapshotReceiver implements Receiving {
     if (fault.problem === 'missing') throw fault;
     await this.#disk.remove(partName(info));
     const where = placeIn(this.#disk.path, partName(info));
-    throw new EngineFault('damaged', where, 'the file has not arrived as it was sent');
+    throw new EngineFault('damaged', where, 'the received file failed verification');
   }
 
   async #closePart(part: Part): Promise<void> {

@@ -1,4 +1,4 @@
-/** Writers that wait until flushes and compactions have caught up. */
+/** Write backpressure: stalls writers until flushes and compactions have caught up. */
 
 interface Waiter {
   resolve(): void;
@@ -13,7 +13,7 @@ export class Room {
     this.#isFree = isFree;
   }
 
-  /** Null if there is room. */
+  /** Returns null if writes may proceed, and otherwise a promise that resolves when they may. */
   wait(): Promise<void> | null {
     if (this.#isFree()) return null;
     return new Promise((resolve, reject) => {
@@ -21,13 +21,13 @@ export class Room {
     });
   }
 
-  /** There may be room again. */
+  /** Wakes all waiting writers if the stall has ended. */
   check(): void {
     if (!this.#isFree()) return;
     for (const { resolve } of this.#waiters.splice(0)) resolve();
   }
 
-  /** There will be no room. */
+  /** Rejects all waiting writers. */
   fail(error: Error): void {
     for (const { reject } of this.#waiters.splice(0)) reject(error);
   }

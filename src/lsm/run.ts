@@ -1,6 +1,5 @@
 /**
- * A run: tables one after the other, whose keys do not overlap. A level is a run, and so is a single
- * table. This is the cursor over one.
+ * A cursor over a sorted run: a sequence of tables with disjoint key ranges, such as a level or a single table.
  */
 
 import type { Block } from './block.ts';
@@ -20,7 +19,7 @@ export class RunCursor extends Cursor {
   #blockAt = 0;
   #block: Block | null = null;
   #entry = 0;
-  /** The number of the entry before which the range, or the block, ends. In reverse, it may be -1. */
+  /** The exclusive end index of the scan within the current block. In reverse, it may be -1. */
   #end = 0;
 
   constructor(tables: readonly Table[], range: KeyRange, isReverse: boolean, getBlock: GetBlock) {
@@ -56,7 +55,7 @@ export class RunCursor extends Cursor {
     return null;
   }
 
-  /** The range has ended, or only the block. */
+  /** Moves to the next block, or ends the scan if the range ends within this one. */
   #leave(block: Block): Promise<void> | null {
     if (this.#end < 0 || this.#end === block.count) return this.#nextBlock();
     this.isAtEnd = true;
@@ -78,7 +77,7 @@ export class RunCursor extends Cursor {
     return this.#enter((block) => (this.#isReverse ? block.count - 1 : 0));
   }
 
-  /** Gets the block, and stands on one of its entries. */
+  /** Fetches the current block, and positions the cursor on the entry that `entryOf` selects. */
   #enter(entryOf: (block: Block) => number): Promise<void> | null {
     const block = this.#getBlock(this.#tables[this.#table] as Table, this.#blockAt);
     if (!(block instanceof Promise)) return this.#stand(block, entryOf(block));
@@ -113,7 +112,7 @@ export class RunCursor extends Cursor {
   }
 }
 
-/** The number of the first table that ends at a key or after it. */
+/** The index of the first table whose largest key is >= `key`. */
 export function firstEndingFrom(tables: readonly Table[], key: Uint8Array): number {
   let low = 0;
   let high = tables.length;

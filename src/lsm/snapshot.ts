@@ -1,6 +1,6 @@
 /**
- * A snapshot is a set of immutable files that have everything up to a position. They are the files
- * that the engine uses itself, so nothing is copied. They stay until `release`.
+ * A snapshot is the set of SSTables that holds the engine's contents at a log position. It references the engine's own
+ * files, so nothing is copied. They are kept until `release`.
  */
 
 import { isError } from '../common/realm.ts';
@@ -45,8 +45,8 @@ export class StoredSnapshot implements Snapshot {
       (error: unknown) => error as Error,
     );
     const isWhole = !isError(data) && data.length >= Math.min(length, bytes - offset);
-    // The check before the first part saves a useless transfer. The one before the last part finds damage that occurred
-    // during the transfer.
+    // Verifying before the first chunk avoids a useless transfer. Verifying before the last chunk detects corruption
+    // that occurred during the transfer.
     if (isWhole && offset > 0 && offset + length < bytes) return data;
     const fault = await faultOf(this.#disk, table.info);
     if (fault !== null) table.onFault(fault);

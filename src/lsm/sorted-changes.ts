@@ -1,4 +1,4 @@
-/** A cursor over changes that come sorted from outside: see `Engine.writeSorted`. */
+/** A cursor over the sorted changes of a bulk load: see `Engine.writeSorted`. */
 
 import { checkChange } from './arguments.ts';
 import { compareBytes, copyBytes, withRoom } from './bytes.ts';
@@ -9,7 +9,7 @@ const nothing = new Uint8Array(0);
 
 export class SortedChanges extends Cursor {
   readonly #changes: Iterator<Change>;
-  /** The last key. The caller may use its array for the next one. */
+  /** A copy of the previous key, because the caller may reuse its array. */
   #last: Uint8Array = new Uint8Array(256);
   #lastLength = 0;
   #isFirst = true;

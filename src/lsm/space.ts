@@ -1,4 +1,4 @@
-/** How an engine asks for space on its disk. */
+/** The interface through which an engine reserves disk space. */
 
 /** Disk space that is reserved for one task. */
 export interface SpaceClaim {
@@ -8,13 +8,13 @@ export interface SpaceClaim {
   end(): void;
 }
 
-/** The space on an engine's disk. Flushes do not ask, so the caller must keep room for `Engine.unwrittenBytes`. */
+/** Manages an engine's disk space. Flushes reserve none, so the caller must keep `Engine.unwrittenBytes` free. */
 export interface EngineSpace {
   /** New memtables and tables have at most about this size, so that each step needs little space. */
   readonly fileBytes: number;
   /** Reserves space for a merge. Null if there is too little. */
   claim(bytes: number): SpaceClaim | null;
-  /** Like `claim`, for a small step that frees space or keeps reads fast. The step may take the last space. */
+  /** Like `claim`, for a small step that frees space or keeps reads fast. It may use up all remaining space. */
   claimUrgently(bytes: number): SpaceClaim | null;
 }
 

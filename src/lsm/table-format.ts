@@ -1,5 +1,5 @@
 /**
- * The format of a table: an immutable file of sorted entries.
+ * The format of an SSTable: an immutable file of sorted entries.
  *
  *     | part   | what                                                                        |
  *     | blocks | the entries: see block.ts                                                   |
@@ -7,15 +7,14 @@
  *     | index  | a block with an entry for each block: where it is, its length and checksum  |
  *     | footer | where filter and index start, the number of entries, checksums              |
  *
- * The checksum of each block is in the index, that of the index in the footer, and that of the footer
- * in the manifest. So the manifest vouches for every byte, and a block or file in a wrong place is
- * noticed as well as a changed one.
+ * The checksum of each block is in the index, that of the index in the footer, and that of the footer in the manifest.
+ * This chain covers every byte, and detects misplaced blocks and files as well as modified ones.
  */
 
 import { crc32c } from '../persistence/crc32c.ts';
 import { readUint32, writeUint32 } from './bytes.ts';
 
-/** What the manifest knows of a table. */
+/** A table's metadata, as stored in the manifest. */
 export interface TableInfo {
   /** The number in its file name. */
   readonly number: number;
@@ -39,7 +38,7 @@ export interface Footer {
   readonly filterAt: number;
   readonly indexAt: number;
   readonly entries: number;
-  /** Of filter and index together. */
+  /** The checksum of the filter and the index together. */
   readonly checksum: number;
 }
 
@@ -56,19 +55,19 @@ export function encodeFooter({ filterAt, indexAt, entries, checksum }: Footer): 
 
 export const footerChecksum = (footer: Uint8Array): number => readUint32(footer, footerBytes - 4);
 
-/** @throws RangeError when the bytes are no footer */
+/** @throws RangeError when the bytes are not a valid footer */
 export function decodeFooter(bytes: Uint8Array): Footer {
-  if (bytes.length !== footerBytes) throw new RangeError('the file has another length');
+  if (bytes.length !== footerBytes) throw new RangeError('the file has the wrong length');
   if (crc32c(bytes, 0, footerBytes - 4) !== footerChecksum(bytes)) {
     throw new RangeError("the footer's checksum is wrong");
   }
   if (readUint32(bytes, 0) !== format) throw new RangeError('the format is unknown');
   const [filterAt, indexAt] = [readUint32(bytes, 4), readUint32(bytes, 8)];
-  if (filterAt >= indexAt) throw new RangeError('the footer is wrong');
+  if (filterAt >= indexAt) throw new RangeError('invalid offsets in the footer');
   return { filterAt, indexAt, entries: readUint32(bytes, 12), checksum: readUint32(bytes, 16) };
 }
 
-/** Where a block is. This is a value of the index. */
+/** The location and checksum of a block, as stored in the table's index. */
 export interface BlockPlace {
   readonly at: number;
   readonly length: number;
@@ -84,6 +83,6 @@ export function encodePlace({ at, length, checksum }: BlockPlace, bytes: Uint8Ar
 }
 
 export function decodePlace(bytes: Uint8Array): BlockPlace {
-  if (bytes.length !== placeBytes) throw new RangeError('the index is wrong');
+  if (bytes.length !== placeBytes) throw new RangeError('invalid index entry');
   return { at: readUint32(bytes, 0), length: readUint32(bytes, 4), checksum: readUint32(bytes, 8) };
 }

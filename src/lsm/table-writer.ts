@@ -1,8 +1,8 @@
 /**
- * Writes a table. Entries must come in the order of their keys, each key once.
+ * Writes an SSTable. Entries must be added in key order, without duplicates.
  *
- * `add` only changes memory. From time to time, `write` brings the finished blocks to the disk, and
- * the caller lets others have their turn. The table counts from `finish` on, when all is durable.
+ * `add` only buffers in memory. The caller periodically calls `write` to write out the finished blocks, and yields to
+ * the event loop. The table is complete and durable after `finish`.
  */
 
 import { crc32c } from '../persistence/crc32c.ts';
@@ -34,7 +34,7 @@ export class TableWriter {
   readonly #block = new BlockBuilder();
   readonly #index = new BlockBuilder();
   readonly #place = new Uint8Array(placeBytes);
-  /** Finished blocks that are not on the disk yet, and how much of the file is before them. */
+  /** The finished blocks that are not written yet. They start at the file offset `#written`. */
   #chunk: Uint8Array = new Uint8Array(chunkBytes);
   #chunkUsed = 0;
   #written = 0;
@@ -43,7 +43,7 @@ export class TableWriter {
   #entries = 0;
   #deletions = 0;
   #smallest = new Uint8Array(0);
-  /** The last key of the last block. To create an array for each would cost more than all the rest. */
+  /** The last key of the previous block. The buffer is reused, because allocation would dominate the cost. */
   #last: Uint8Array = new Uint8Array(256);
   #lastLength = 0;
 
@@ -56,7 +56,7 @@ export class TableWriter {
     return new TableWriter(number, await disk.open(tableName(number)));
   }
 
-  /** About the length of the file so far. */
+  /** The approximate size of the file so far. */
   get size(): number {
     return this.#written + this.#chunkUsed + this.#block.size;
   }
@@ -65,7 +65,7 @@ export class TableWriter {
     return this.#entries === 0;
   }
 
-  /** Adds the entry at which a cursor stands. */
+  /** Adds a cursor's current entry. */
   add(entry: Cursor): void {
     const { key, keyStart, keyEnd, value, valueStart, valueEnd, isDeletion } = entry;
     if (this.#block.count === 0) this.#beginBlock(key, keyStart, keyEnd);
@@ -81,15 +81,15 @@ export class TableWriter {
   }
 
   /**
-   * The key in the index need not be in the block. It only has to be after the block before. So it
-   * is cut after the first byte that differs.
+   * Adds the index entry of a new block. Its key only has to separate this block from the previous one, so it is
+   * truncated after the first byte that differs.
    */
   #beginBlock(key: Uint8Array, start: number, end: number): void {
     let indexEnd = end;
     // The `slice` of a Buffer would not copy.
     if (this.#entries === 0) this.#smallest = new Uint8Array(key.subarray(start, end));
     else indexEnd = start + 1 + commonLength(key, start, end, this.#last, 0, this.#lastLength);
-    // The place is not known yet: `#endBlock` sets it.
+    // The block handle is not known yet: `#endBlock` sets it.
     this.#index.add(key, start, indexEnd, this.#place, 0, placeBytes, false);
   }
 
@@ -107,7 +107,7 @@ export class TableWriter {
     this.#index.replaceLastValue(this.#place);
   }
 
-  /** Writes finished blocks, if there are enough. Until it has ended, nothing may be added. */
+  /** Writes finished blocks, if there are enough. Do not call `add` until the write has completed. */
   write(): Promise<void> | null {
     return this.#chunkUsed < chunkBytes - 8 * blockBytes ? null : this.#writeChunk();
   }
@@ -124,7 +124,7 @@ export class TableWriter {
   /**
    * Ends the table, and makes it durable. Its name is durable after the next `syncNames`.
    *
-   * @param pause lets others have their turn
+   * @param pause yields to the event loop
    */
   async finish(pause: () => Promise<void>): Promise<TableInfo> {
     if (this.#block.count > 0) this.#endBlock();

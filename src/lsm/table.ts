@@ -1,6 +1,6 @@
 /**
- * Reads a table. Its index and its filter are always in memory: some 2 bytes for an entry of 100
- * bytes. So a key costs at most one read of the disk, of a single block.
+ * Reads an SSTable. Its index and Bloom filter are always in memory, at about 2 bytes per 100-byte entry, so a point
+ * lookup reads at most one block from disk.
  */
 
 import { isError } from '../common/realm.ts';
@@ -23,18 +23,18 @@ import {
   tableName,
 } from './table-format.ts';
 
-/** How much is read at a time to read the whole table. */
+/** The read size for full scans. */
 const chunkBytes = 256 * 1024;
-/** How many blocks are read at once, for a reader that needs many. */
+/** The maximum number of blocks to read ahead for a sequential reader. */
 const maxLoadBlocks = 32;
 
 export class Table {
   readonly info: TableInfo;
-  /** How many `Levels` have this table. */
+  /** How many `Levels` reference this table. */
   users: number = 0;
   /** The path of the file. */
   readonly #where: string;
-  /** Called whenever a read finds damage or fails. */
+  /** Called whenever a read finds corruption or fails. */
   onFault: (fault: EngineFault | ReadFailure) => void = () => {};
   readonly #file: ReadableFile;
   readonly #cache: BlockCache;
@@ -43,7 +43,7 @@ export class Table {
   readonly #cached: (CachedBlock | undefined)[];
   /** See `BlockCache.noteRead`. */
   readonly #lastReads: Uint32Array;
-  /** How many blocks were read at last, and which one comes after them. */
+  /** The size of the last readahead, and the index of the block that follows it. */
   #loadBlocks = 1;
   #nextLoad = 0;
 
@@ -94,7 +94,7 @@ export class Table {
     return this.#place(at).length;
   }
 
-  /** Whether the filter knows a key with this hash. */
+  /** Whether the Bloom filter may contain a key with this hash. */
   mayHave(hash: number): boolean {
     return mayHave(this.#filter, hash);
   }
@@ -104,7 +104,7 @@ export class Table {
     return Math.max(0, this.#index.lastUpTo(key));
   }
 
-  /** A block, or a promise if the disk makes it wait. */
+  /** Returns a block from the cache or the disk. Returns a promise if the read is asynchronous. */
   block(at: number): CachedBlock | Promise<CachedBlock> {
     return this.cachedBlock(at) ?? this.#load(at);
   }
@@ -116,7 +116,7 @@ export class Table {
     return cached;
   }
 
-  /** Reads a block for one search, which must not keep any part of it. */
+  /** Reads a block for a point lookup. `find` must not retain any of its bytes, because the buffer may be reused. */
   search<Found>(at: number, find: (block: Block) => Found): Found | Promise<Found> {
     const place = this.#place(at);
     if (this.#cache.noteRead(place.length, this.#lastReads, at)) {
@@ -145,7 +145,7 @@ export class Table {
     });
   }
 
-  /** A failure is always a rejected promise. */
+  /** Reads synchronously if possible. Errors are always returned as a rejected promise, and never thrown. */
   #read<Result>(
     start: number,
     length: number,
@@ -178,7 +178,7 @@ export class Table {
     return fault;
   }
 
-  /** Reading one block after the other gets more and more of them at once. */
+  /** Returns the end of the range of blocks to read. The readahead doubles while access is sequential. */
   #endOfLoad(at: number): number {
     this.#loadBlocks = at === this.#nextLoad ? Math.min(2 * this.#loadBlocks, maxLoadBlocks) : 1;
     let end = Math.min(at + this.#loadBlocks, this.blockCount);
@@ -188,13 +188,13 @@ export class Table {
     return end;
   }
 
-  /** Adds a block to the cache, if no other reader was faster. */
+  /** Adds a block to the cache, unless a concurrent read already has. */
   #add(at: number, bytes: Uint8Array, start: number): CachedBlock {
     const cached = this.#cached[at];
     if (cached !== undefined) return cached;
     const place = this.#place(at);
     const own = bytes.subarray(place.at - start, place.at - start + place.length);
-    // The others that were read with it may be dropped earlier.
+    // Copy the block out of a shared readahead buffer, so that blocks can be evicted and freed independently.
     const block = this.#check(own.length < bytes.length ? new Uint8Array(own) : own, place);
     return this.#cache.add(block, this.#cached, at);
   }
@@ -203,13 +203,13 @@ export class Table {
     return decodePlace(this.#index.block.value(at));
   }
 
-  /** @throws EngineFault when these are not the bytes that were written there */
+  /** @throws EngineFault if the block's length or checksum does not match the index */
   #check(bytes: Uint8Array, { at, length, checksum }: BlockPlace): Block {
     if (bytes.length === length && crc32c(bytes) === checksum) return new Block(bytes);
     const what =
       bytes.length === length
         ? `the checksum of a block of ${length} bytes is wrong`
-        : 'the file ends too early';
+        : 'the file is truncated';
     throw this.#fault('damaged', at, what);
   }
 
@@ -249,7 +249,7 @@ export class Table {
       bytes: read,
       memory,
     }));
-    // The reader that waits for it gets the failure. If there is none any more, it does not matter.
+    // Avoid an unhandled rejection if the scan is abandoned. A reader that awaits the chunk still gets the error.
     chunk.catch(() => {});
     return chunk;
   }
@@ -267,7 +267,7 @@ interface Chunk {
   /** The number of the first block after it. */
   readonly end: number;
   readonly bytes: Uint8Array;
-  /** A later chunk is read into it. New memory for each would cause many garbage collections. */
+  /** The backing buffer, which is reused for a later chunk to reduce garbage collection. */
   readonly memory: Uint8Array;
 }
 
@@ -276,7 +276,7 @@ interface Parts {
   readonly index: BlockIndex;
 }
 
-/** @throws RangeError when they are not what the manifest says */
+/** @throws RangeError if the footer, filter or index does not match the manifest */
 async function readParts(
   file: ReadableFile,
   { bytes, checksum, entries }: TableInfo,
@@ -285,7 +285,7 @@ async function readParts(
   const end = await file.read(bytes - footerBytes, footerBytes + 1);
   const footer = decodeFooter(end);
   if (footerChecksum(end) !== checksum || footer.entries !== entries) {
-    throw new RangeError('it is another table than the manifest names');
+    throw new RangeError('the table does not match the manifest');
   }
   const tail = await file.read(footer.filterAt, bytes - footerBytes - footer.filterAt);
   if (crc32c(tail) !== footer.checksum) throw new RangeError('the checksum of the index is wrong');

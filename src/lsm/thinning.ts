@@ -1,12 +1,12 @@
 /**
- * Thinning frees space on a disk that has no room for a merge. It rewrites one table without the entries that newer
- * tables hide, and without the tombstones that hide nothing. So a step needs at most the space of that table, and none
- * if all of it is garbage.
+ * Space-reclaiming compaction (`Engine.thin`) frees space on a disk that is too full for a regular compaction. It
+ * rewrites one table at a time, dropping entries that newer tables shadow and tombstones (†) that shadow nothing. A
+ * step therefore needs at most the size of that table, and no space if the whole table is garbage.
  *
  *     newer   [ b†  c'      ]        [ b†  c'      ]        [     c'      ]
  *     older   [ a  b  c  d  ]   ->   [ a        d  ]   ->   [ a        d  ]
  *
- * The oldest tables come first, because a tombstone must stay until the entries that it hides are gone.
+ * The oldest tables come first, because a tombstone must stay until the entries that it shadows are gone.
  */
 
 import { isNativePromise } from '../common/realm.ts';
@@ -25,7 +25,7 @@ export interface Survey {
   readonly keptBytes: number;
 }
 
-/** A table is written again if at least this share of it is garbage. */
+/** A table is rewritten only if at least this fraction of it is garbage. */
 const leastShare = 1 / 32;
 
 /** The bytes to scan between two pauses, and the fixed cost of an entry, also in bytes. */
@@ -37,7 +37,7 @@ const entryBytes = 5;
 
 /** The tables that may have garbage. */
 export class Thinning {
-  /** The tables to thin, each with the least space that it is known to need. */
+  /** The tables to process, each with the minimum free space that it is known to need. */
   readonly #pending = new Map<Table, number>();
 
   get isDone(): boolean {
@@ -48,7 +48,7 @@ export class Thinning {
     for (const table of tables) this.#pending.set(table, 0);
   }
 
-  /** The oldest table that may fit into the space. */
+  /** Returns the oldest pending table for which there may be enough free space. */
   next(levels: readonly Tables[], fits: (bytes: number) => boolean): Table | undefined {
     if (this.isDone) return undefined;
     let refusedBytes = Number.POSITIVE_INFINITY;

@@ -1,6 +1,6 @@
 /**
- * The contents of an engine at one moment. Later writes do not change what a view shows, and to
- * create one copies nothing: memtables know what they had at a moment, and levels never change.
+ * A point-in-time view of an engine. Creating one copies nothing, because memtables can be read at a watermark and
+ * levels are immutable.
  */
 
 import { checkBytes, checkRange, checkRead } from './arguments.ts';
@@ -14,30 +14,30 @@ import type { Memtable } from './memtable.ts';
 import { MergingCursor } from './merge.ts';
 import type { Table } from './table.ts';
 
-/** What a memtable had at a moment. */
+/** A memtable, with the watermark at which it is read. */
 export interface MemtablePart {
   readonly memtable: Memtable;
   readonly moment: number;
 }
 
-/** The moment that never comes: it shows all writes, later ones included. */
+/** The maximum watermark, at which all writes are visible, including future ones. */
 export const always: number = 2 ** 31 - 1;
 
-/** After this many entries, others have their turn. */
+/** A scan yields to the event loop after this many entries. */
 export const stepEntries = 2000;
 
-/** How many keys share an array. */
+/** The number of result keys that share one allocation. */
 const sharedKeys = 64;
 
 export class StoredView implements View {
-  /** The newest first. */
+  /** The memtables, newest first. */
   readonly #memtables: readonly MemtablePart[];
   readonly #levels: Levels;
   readonly #pause: (() => Promise<void>) | null;
   #isReleased = false;
   #forgotten: FinalizationRegistry<Levels> | null = null;
 
-  /** @param pause lets others have their turn; null if what is read is loaded, and nobody waits */
+  /** @param pause yields to the event loop; null for a loaded view, whose reads must be synchronous */
   constructor(
     memtables: readonly MemtablePart[],
     levels: Levels,
@@ -66,7 +66,7 @@ export class StoredView implements View {
   ): Entries | Promise<Entries> {
     checkRead(range, limit, isReverse);
     const entries: [Uint8Array, Uint8Array][] = [];
-    // One array has the keys of many entries: to create one for each takes longer than reading them.
+    // Pack many keys into one array, because allocating an array per key takes longer than reading it.
     let keys = new Uint8Array(0);
     let used = 0;
     const add = ({ key, keyStart, keyEnd, value, valueStart, valueEnd }: Cursor): boolean => {
@@ -91,7 +91,7 @@ export class StoredView implements View {
     return ended === null ? count : ended.then(() => count);
   }
 
-  /** @param visit returns whether to go on */
+  /** @param visit returns whether to continue */
   #visit(
     range: KeyRange,
     isReverse: boolean,
@@ -129,7 +129,7 @@ export class StoredView implements View {
     return entries;
   }
 
-  /** For a view that its user may forget to release. */
+  /** Releases the view when it is garbage collected, in case the caller forgets to. */
   releaseWhenForgotten(forgotten: FinalizationRegistry<Levels>): void {
     this.#forgotten = forgotten;
     forgotten.register(this, this.#levels, this);

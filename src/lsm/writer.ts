@@ -118,7 +118,8 @@ export class Writer {
   }
 
   #checkWhole(): void {
-    if (this.#isWithinEntry) throw new Error('the position of the last changes is missing');
+    if (this.#isWithinEntry)
+      throw new Error('a log entry is incomplete: the last write had no position');
   }
 
   async writeSorted(changes: Iterable<Change>): Promise<void> {
@@ -135,7 +136,7 @@ export class Writer {
     return this.#failure === null ? this.#room.wait() : Promise.reject(this.#failure);
   }
 
-  /** Each part of a flush makes room for more writes, so writers wait briefly instead of for a whole flush. */
+  /** Whether writes must stall. Partial flush progress counts, so writers do not wait for a whole flush. */
   get #isFlushBehind(): boolean {
     if (this.#flusher.memtables.length <= maxFull) return false;
     return this.#flusher.owedBytes + this.#memtable.size > (maxFull + 1) * this.#memtableBytes;
@@ -241,7 +242,7 @@ export class Writer {
 
   #fail(error: unknown): EngineFault {
     if (this.#isClosed || this.#isReplacing) return this.#ending();
-    const what = `${messageOf(error)}. What was durable still is. No write is accepted until \`flush\` succeeds`;
+    const what = `${messageOf(error)}. Flushed data is intact. No write is accepted until \`flush\` succeeds`;
     const isKnown = error instanceof EngineFault;
     if (isKnown && damageOf(error) !== null) this.#levels.onFault(error);
     this.#failure = isKnown ? error : new EngineFault('failed', this.#disk.path, what, error);
@@ -250,7 +251,7 @@ export class Writer {
   }
 
   #ending(): EngineFault {
-    const what = this.#isClosed ? 'the engine is closed' : 'a snapshot replaces the contents';
+    const what = this.#isClosed ? 'the engine is closed' : 'a snapshot is replacing the contents';
     return new EngineFault('closed', this.#disk.path, what);
   }
 

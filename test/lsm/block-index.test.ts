@@ -1,4 +1,4 @@
-/** A search with the beginnings of keys finds the same as one that looks at every key. */
+/** Compares BlockIndex's prefix-based search with a linear scan. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -7,7 +7,7 @@ import { BlockIndex } from '../../src/lsm/block-index.ts';
 import { compareKeys } from '../../src/lsm/bytes.ts';
 import { createRandom, nextInteger, type Random } from '../../src/raft/index.ts';
 
-/** Few different bytes, the extreme ones among them, so that many keys begin alike. */
+/** A small alphabet that includes the boundary values, so that many keys share a prefix. */
 const alphabet = [0, 1, 127, 128, 255];
 
 function randomKey(random: Random, beginning: Uint8Array): Uint8Array {
@@ -25,7 +25,7 @@ function indexOf(keys: readonly Uint8Array[]): BlockIndex {
   return new BlockIndex(new Block(bytes.slice(0, builder.finish(bytes, 0))));
 }
 
-test('it finds what a look at every key finds', () => {
+test('BlockIndex returns the same positions as a linear scan', () => {
   const random = createRandom(5);
   for (let round = 0; round < 300; round++) {
     const beginning = Uint8Array.from({ length: nextInteger(random, 0, 4) }, () => 7);

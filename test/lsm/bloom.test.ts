@@ -1,4 +1,4 @@
-/** A Bloom filter knows all of its keys, and few others. */
+/** The error rates of the Bloom filter. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -6,7 +6,7 @@ import { addKey, createFilter, hashKey, mayHave } from '../../src/lsm/bloom.ts';
 
 const hashOf = (text: string): number => hashKey(Buffer.from(text), 0, text.length);
 
-test('a filter knows every key, and takes one of fifty others for its own at most', () => {
+test('the Bloom filter has no false negatives, and at most 2 % false positives', () => {
   for (const count of [1, 100, 20_000]) {
     const filter = createFilter(count);
     for (let key = 0; key < count; key++) addKey(filter, hashOf(`/registry/pods/${key}`));

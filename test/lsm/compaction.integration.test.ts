@@ -22,7 +22,7 @@ const keyOf = (number: number): Uint8Array => bytesOf(`key ${String(number).padS
 const sizeOf = (path: string): number =>
   readdirSync(path).reduce((sum, name) => sum + statSync(join(path, name)).size, 0);
 
-/** Every key has the value of one round. */
+/** Asserts that every key has the value that was written in this round. */
 async function checkRound(view: View, round: number): Promise<void> {
   const entries = await view.read(everything, Number.POSITIVE_INFINITY);
   assert.equal(entries.length, keys);
@@ -30,7 +30,7 @@ async function checkRound(view: View, round: number): Promise<void> {
   assert.equal(await view.count(everything), keys);
 }
 
-test('views stay as they are while compactions replace all tables below them', async () => {
+test('engine views are unchanged while compactions replace all their SSTables', async () => {
   const path = join(directory, 'views');
   const engine = await Engine.open(nodeDisk(path), { memtableBytes: 50_000, tableBytes: 40_000 });
   const views: View[] = [];
@@ -38,7 +38,7 @@ test('views stay as they are while compactions replace all tables below them', a
   for (let round = 0; round < 12; round++) {
     const value = bytesOf(`round ${round} `.padEnd(60, '.'));
     for (let first = 0; first < keys; first += 50) {
-      // In an order without a pattern, so that all tables overlap.
+      // Write in a scattered order, so that all tables overlap.
       const numbers = Array.from({ length: 50 }, (_, at) => ((first + at) * 769) % keys);
       engine.write(
         numbers.map((number) => [keyOf(number), value]),
@@ -59,7 +59,7 @@ test('views stay as they are while compactions replace all tables below them', a
   assert.ok(sizeOf(path) < withViews, 'files that only views needed are removed');
 });
 
-test('the files of a forgotten view are removed', async () => {
+test('the SSTables of an unreleased view are deleted after it is garbage collected', async () => {
   setFlagsFromString('--expose-gc');
   const collectGarbage: () => void = runInNewContext('gc');
   const path = join(directory, 'forgotten');
@@ -83,7 +83,7 @@ test('the files of a forgotten view are removed', async () => {
   await engine.close();
 });
 
-test('deleted keys give their space back', async () => {
+test('compaction reclaims the disk space of deleted keys', async () => {
   const path = join(directory, 'deleted');
   const engine = await Engine.open(nodeDisk(path), { memtableBytes: 50_000, tableBytes: 40_000 });
   let index = 0;
@@ -100,7 +100,7 @@ test('deleted keys give their space back', async () => {
   assert.ok(sizeOf(path) < 150_000, `${sizeOf(path)} bytes are left`);
 });
 
-test('long work has pauses, whatever it merges or reads', async () => {
+test('long compactions and scans yield to the event loop', async () => {
   let pauses = 0;
   const pause = (): Promise<void> => {
     pauses++;
@@ -119,7 +119,7 @@ test('long work has pauses, whatever it merges or reads', async () => {
   await engine.close();
 });
 
-test('tables that are read in many chunks are merged with all their values', async () => {
+test('compaction preserves all values of SSTables that span many read chunks', async () => {
   const engine = await Engine.open(nodeDisk(join(directory, 'large')));
   const contentOf = (number: number): Buffer => Buffer.alloc(1000 * number, `${number} `);
   for (let table = 0; table < 4; table++) {
@@ -147,7 +147,7 @@ async function fill(engine: Engine, numbers: readonly number[], value?: Uint8Arr
 
 const allKeys = Array.from({ length: keys }, (_, at) => at);
 
-test('keys that only grow are written once', async () => {
+test('monotonically increasing keys are written once, and never compacted', async () => {
   const disk = new MemoryDisk();
   const names = new Set<string>();
   disk.onChange = () => {
@@ -160,7 +160,7 @@ test('keys that only grow are written once', async () => {
   await engine.close();
 });
 
-test('a purge gives the space of a few deleted keys back', async () => {
+test('purge reclaims disk space even if only a few keys were deleted', async () => {
   const engine = await Engine.open(new MemoryDisk(), small);
   await fill(engine, allKeys, new Uint8Array(1000));
   const before = engine.diskBytes;
@@ -176,7 +176,7 @@ test('a purge gives the space of a few deleted keys back', async () => {
   await engine.close();
 });
 
-test('replaced tables count while a snapshot keeps them, and are then removed one at a time', async (t) => {
+test('obsolete SSTables count in replacedBytes while a snapshot holds them, then are deleted serially', async (t) => {
   const disk = new MemoryDisk();
   const engine = await Engine.open(disk, small);
   await fill(engine, allKeys, new Uint8Array(1000));
@@ -199,7 +199,7 @@ test('replaced tables count while a snapshot keeps them, and are then removed on
   assert.equal(Math.max(...atOnce), 1);
 });
 
-test('a read goes on when its view is released, and its tables are replaced', async () => {
+test('a scan in progress completes even if its view is released and its SSTables are compacted', async () => {
   const engine = await Engine.open(new MemoryDisk(), {
     ...small,
     cacheBytes: 5000,

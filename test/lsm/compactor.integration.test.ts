@@ -5,10 +5,10 @@ import { Compactor, type CompactorOptions } from '../../src/lsm/compactor.ts';
 import { Engine } from '../../src/lsm/index.ts';
 import { MemoryDisk } from '../persistence/memory-disk.ts';
 
-test('merging has to hurry long before writes have to stop', () => {
+test('the compactor reports lag well before it stalls writes', () => {
   const stateWith = (newest: number) => {
     const levels = { current: { tables: [Array(newest), Array(100)] } };
-    const shape = { newestTables: 4, firstBytes: 1, growth: 10 };
+    const shape: CompactorOptions['shape'] = { newestTables: 4, firstBytes: 1, growth: 10 };
     return new Compactor({
       levels,
       shape,
@@ -30,7 +30,7 @@ test('merging has to hurry long before writes have to stop', () => {
   );
 });
 
-test('a writer that outruns the merging never waits for a whole compaction', async () => {
+test('a writer that outpaces compaction never stalls for a whole compaction', async () => {
   let steps = 0;
   const pause = async (): Promise<void> => void (await setImmediate(steps++));
   const options = { memtableBytes: 100_000, tableBytes: 100_000, pause };
@@ -50,7 +50,7 @@ test('a writer that outruns the merging never waits for a whole compaction', asy
   assert.ok(longest <= 15, `it has waited for ${longest} steps`);
 });
 
-test('keys as long as a memtable do not make the manifest as large as the tables', async () => {
+test('memtable-sized keys do not make the manifest as large as the SSTables', async () => {
   const engine = await Engine.open(new MemoryDisk(), { memtableBytes: 70_000, tableBytes: 70_000 });
   for (let at = 0; at < 200; at++) {
     engine.write([[Buffer.from(`${(at * 769) % 200}`.padEnd(70_000)), new Uint8Array(0)]]);

@@ -1,6 +1,6 @@
 /**
- * The engine on a disk that loses its power at any byte, rots or is full. It has everything up to the
- * position that it names, or it names the file that is damaged.
+ * Tests the engine under power loss at any byte, bit rot and a full disk. It must either have all writes up to its
+ * reported position, or fail with the name of the corrupt file.
  */
 
 import assert from 'node:assert/strict';
@@ -28,7 +28,7 @@ const faults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 0, loose
 const options: EngineOptions = {
   memtableBytes: 1000,
   tableBytes: 4000,
-  // Every read is one of the disk.
+  // Every read goes to the disk.
   cacheBytes: 0,
   pause: () => Promise.resolve(),
 };
@@ -41,7 +41,7 @@ function createDisk(): SimulatedDisk {
 }
 
 interface EnginePoint extends CrashPoint {
-  /** What was durable for certain, and what was written. */
+  /** The log positions that were known to be durable, and that had been written, at this point. */
   readonly durable: number;
   readonly written: number;
 }
@@ -75,7 +75,7 @@ async function recordPoints(plain: PlainEngine, writes: number): Promise<EngineP
 const allOf = async (engine: Engine): Promise<unknown> =>
   toTexts(await engine.read(everything, Number.POSITIVE_INFINITY));
 
-/** Opens it, and compares all of it with what must be there at its position. */
+/** Opens the engine, and compares its contents with the reference at the same position. */
 async function check(disk: SimulatedDisk, plain: PlainEngine): Promise<number> {
   const engine = await Engine.open(mountDisk(disk), options);
   try {
@@ -93,7 +93,7 @@ async function check(disk: SimulatedDisk, plain: PlainEngine): Promise<number> {
   }
 }
 
-test('whatever byte a crash comes at, the engine has all up to its position', async () => {
+test('after a crash at any byte, the engine has all writes up to its reported position', async () => {
   const plain = new PlainEngine();
   const points = await recordPoints(plain, isDeep ? 60 : 25);
   const random = createRandom(3);
@@ -113,7 +113,7 @@ test('whatever byte a crash comes at, the engine has all up to its position', as
   assert.ok(crashes > 1000, `${crashes} crashes`);
 });
 
-/** The snapshot that a member's log names, and all that it has. */
+/** The snapshot that a member's log refers to, and its expected contents. */
 interface Kept {
   readonly manifest: Uint8Array | null;
   readonly entries: unknown;
@@ -163,7 +163,7 @@ async function recordSnapshots(): Promise<(CrashPoint & { readonly kept: Kept })
   return points;
 }
 
-test('whatever byte a crash comes at, the last snapshot is there', async () => {
+test('after a crash at any byte, the engine opens at its last snapshot', async () => {
   const random = createRandom(4);
   for (const point of await recordSnapshots()) {
     for (const { disk, what } of disksAfter(point, random, isDeep ? 199 : 1999)) {
@@ -171,7 +171,7 @@ test('whatever byte a crash comes at, the last snapshot is there', async () => {
       const fail = (error: unknown): never => {
         throw new Error(`a crash before "${what}"`, { cause: error });
       };
-      // Without the log, the engine still has what it had at some moment.
+      // Opened without a snapshot, the engine must still have a consistent earlier state.
       await (await Engine.open(mountDisk(disk.copy()), options).catch(fail)).close();
       const { engine } = await Engine.openAt(mountDisk(disk), manifest, options).catch(fail);
       assert.deepEqual(await allOf(engine), entries, what);
@@ -202,7 +202,7 @@ async function isRefused(disk: SimulatedDisk, plain: PlainEngine, name: string):
   }
 }
 
-test('a file that is gone, or has a changed bit or a missing end, is refused by name', async () => {
+test('the engine reports a missing, bit-flipped or truncated file by name', async () => {
   const plain = new PlainEngine();
   const sound = lastDisk(await recordPoints(plain, 60));
   assert.ok(sound.files.size >= 3, `${sound.files.size} files`);
@@ -223,7 +223,7 @@ test('a file that is gone, or has a changed bit or a missing end, is refused by 
   }
 });
 
-test('a full disk refuses writes clearly, and takes them when it has room again', async () => {
+test('the engine rejects writes on a full disk, and accepts them again once space is freed', async () => {
   const disk = createDisk();
   const plain = new PlainEngine();
   const engine = await Engine.open(mountDisk(disk), options);
@@ -254,7 +254,7 @@ test('a full disk refuses writes clearly, and takes them when it has room again'
   assert.equal(await check(disk, plain), 300);
 });
 
-test('an open engine keeps others out of its directory', async () => {
+test('an open engine holds an exclusive lock on its directory', async () => {
   const disk = createDisk();
   const engine = await Engine.open(mountDisk(disk), options);
   await assert.rejects(Engine.open(mountDisk(disk), options), /used by another process/);

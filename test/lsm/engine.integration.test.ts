@@ -1,4 +1,4 @@
-/** Random operations: the engine answers as a plain sorted map does, also after it was opened again. */
+/** Compares the engine with a reference sorted map under random operations, including reopening. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -23,7 +23,7 @@ import { drawChanges, drawKey, drawRange } from './random-operations.ts';
 
 /** So small that a few writes fill memtables, tables, levels and the cache. */
 const small: EngineOptions = { memtableBytes: 16_384, tableBytes: 12_000, cacheBytes: 30_000 };
-/** The same contents then have one level more. */
+/** With these sizes, the same data needs one more level. */
 const smaller: EngineOptions = { memtableBytes: 4096, tableBytes: 5000, cacheBytes: 10_000 };
 
 const metadata = new Uint8Array(0);
@@ -60,7 +60,7 @@ class Session {
     await this.#end();
   }
 
-  /** No file is left that nothing needs. */
+  /** Checks that no unreferenced files remain. */
   async #end(): Promise<void> {
     this.#snapshot?.release();
     await this.#engine.flush();
@@ -73,7 +73,7 @@ class Session {
     assert.equal(this.#disk.openFiles, 0);
   }
 
-  /** The log is applied from the position on that the engine has. */
+  /** Replays the log from the engine's position. */
   async #open(): Promise<void> {
     const { manifest = null } = this.#snapshot ?? {};
     if (manifest === null) this.#engine = await Engine.open(this.#disk, this.#options);
@@ -110,7 +110,7 @@ class Session {
     } else await this.#fillDisk();
   }
 
-  /** The next flush writes what the disk has refused. */
+  /** The next flush must write the data whose write has failed. */
   async #fillDisk(): Promise<void> {
     let left = nextInteger(this.#random, 0, 6);
     this.#disk.onChange = (what) => {
@@ -129,7 +129,7 @@ class Session {
     assert.deepEqual(this.#snapshot.position, positionAt(this.#plain.log.length));
   }
 
-  /** The snapshot comes back as if another engine had sent it. Earlier views still show what came later. */
+  /** Installs an earlier snapshot as if another engine had sent it. Open views must keep their newer contents. */
   async #restore(): Promise<void> {
     if (this.#snapshot === null) return;
     const { manifest, position, files } = this.#snapshot;
@@ -152,7 +152,7 @@ class Session {
     if (nextInteger(this.#random, 0, 3) === 0) await this.#engine.room();
   }
 
-  /** Later writes are newer, also those before it has ended. */
+  /** Later writes must take precedence over a bulk load, even if they are made before it completes. */
   async #writeSorted(): Promise<void> {
     const changes = drawChanges(this.#random);
     this.#plain.write(changes);
@@ -186,7 +186,7 @@ class Session {
     }
   }
 
-  /** What was loaded is read at once, with all that was written meanwhile. */
+  /** Loaded keys must be readable synchronously, and reflect the writes since the load. */
   async #load(): Promise<void> {
     const keys = [drawKey(this.#random), drawKey(this.#random)];
     const range = drawRange(this.#random);
@@ -209,11 +209,11 @@ class Session {
 }
 
 for (let seed = 1; seed <= (isDeep ? 80 : 8); seed++) {
-  test(`an engine answers as a plain sorted map does, seed ${seed}`, () =>
+  test(`the engine matches a reference sorted map under random operations, seed ${seed}`, () =>
     new Session(seed).run(400));
 }
 
-test('changes that are not sorted are refused, and those after a flush are accepted', async () => {
+test('writeSorted rejects unsorted changes, and the engine accepts writes again after a flush', async () => {
   const engine = await Engine.open(new MemoryDisk());
   engine.write(toChanges([['b', 'before']]));
   for (const keys of ['ba', 'bb']) {
@@ -234,7 +234,7 @@ test('changes that are not sorted are refused, and those after a flush are accep
   await engine.close();
 });
 
-test('sorted changes may all come in the same buffer', async () => {
+test('writeSorted allows the caller to reuse one buffer for all changes', async () => {
   const engine = await Engine.open(new MemoryDisk());
   const bytes = Buffer.alloc(1);
   await engine.writeSorted(
@@ -251,7 +251,7 @@ test('sorted changes may all come in the same buffer', async () => {
   await engine.close();
 });
 
-test('writes do not wait for ever after a merge has failed', async () => {
+test('stalled writers do not wait forever after a compaction has failed', async () => {
   const disk = new MemoryDisk();
   const openToRead = disk.openToRead.bind(disk);
   let fail = (_: Error): void => {};
@@ -282,7 +282,7 @@ test('writes do not wait for ever after a merge has failed', async () => {
   await engine.close();
 });
 
-test('writers that outrun a flush get room bit by bit, and their memory has a limit', async () => {
+test('writers that outpace a flush are unblocked incrementally, and memtable memory stays bounded', async () => {
   const engine = await Engine.open(new MemoryDisk(), { memtableBytes: 1_000_000 });
   /** For each wait, whether a flush has ended in it. */
   const waits: boolean[] = [];
@@ -300,11 +300,10 @@ test('writers that outrun a flush get room bit by bit, and their memory has a li
   await engine.close();
 });
 
-test('a key before a large entry is not mistaken for it', async () => {
+test('a lookup of an absent key that sorts before a single-entry block does not return that entry', async () => {
   const engine = await Engine.open(new MemoryDisk());
   const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-  // The first block has a single entry. With many others, the filter takes some absent keys for
-  // present.
+  // The first block has a single entry. The many other entries cause false positives in the Bloom filter.
   const changes: Change[] = [[bytes('a9999'), new Uint8Array(10_000)]];
   for (let number = 1000; number < 3000; number++) changes.push([bytes(`b${number}`), bytes('')]);
   engine.write(changes, { index: 1, metadata });
@@ -316,7 +315,7 @@ test('a key before a large entry is not mistaken for it', async () => {
   await engine.close();
 });
 
-test('what was read from a file stays as it was', async () => {
+test('a value read from an SSTable is not overwritten by later reads', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-engine-'));
   try {
     const engine = await Engine.open(nodeDisk(directory), { ...small, cacheBytes: 20_000 });

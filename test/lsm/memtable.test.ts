@@ -27,7 +27,7 @@ function contents(memtable: Memtable, moment: number): [key: string, value: stri
 const sorted = (map: ReadonlyMap<string, string>): [string, string][] =>
   [...map].sort(([a], [b]) => (a < b ? -1 : 1));
 
-/** Mostly the next key of a group, sometimes any key, as the maps of a store are written. */
+/** Returns the next key of a group, or occasionally a random one, to mimic the store's write pattern. */
 function draw(random: Random, next: Map<string, number>): string {
   const group = 'abc'[nextInteger(random, 0, 3)] ?? 'a';
   if (nextInteger(random, 0, 5) === 0) {
@@ -38,7 +38,7 @@ function draw(random: Random, next: Map<string, number>): string {
   return nextInteger(random, 0, 200) === 0 ? '' : group + String(number).padStart(4, '0');
 }
 
-test('keys that come in order, in several groups, are found like all others', () => {
+test('the memtable finds keys that were inserted sequentially under several prefixes', () => {
   for (let seed = 1; seed <= 20; seed++) {
     const random = createRandom(seed);
     const memtable = new Memtable(10_000);
@@ -67,7 +67,7 @@ test('keys that come in order, in several groups, are found like all others', ()
   }
 });
 
-test('a scan skips all versions of a key in one step', () => {
+test('a memtable scan skips all versions of a key in one step', () => {
   const memtable = new Memtable(10_000);
   const set = (key: string, value: string): void => {
     const bytes = Buffer.from(key);

@@ -2,18 +2,18 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Compaction, pickCompaction } from '../../src/lsm/picking.ts';
+import { type Compaction, pickCompaction, type Shape } from '../../src/lsm/picking.ts';
 import type { Table } from '../../src/lsm/table.ts';
 import { bytesOf } from './plain-engine.ts';
 
-const shape = { newestTables: 4, firstBytes: 100, growth: 10 };
+const shape: Shape = { newestTables: 4, firstBytes: 100, growth: 10 };
 
 function tableOf(smallest: string, largest: string, bytes: number): Table {
   const keys = { smallest: bytesOf(smallest), largest: bytesOf(largest) };
   return { info: { ...keys, bytes, entries: 9, deletions: 0 } } as Partial<Table> as Table;
 }
 
-test('tombstones are dropped only if nothing below any merged table has their keys', () => {
+test('compaction drops tombstones only if no deeper level overlaps any of the merged SSTables', () => {
   const [top, next] = [tableOf('a', 'f', 200), tableOf('e', 'z', 10)];
   const pick = (deeper: Table): Compaction | null =>
     pickCompaction([[], [top], [next], [deeper]], shape);

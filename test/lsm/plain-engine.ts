@@ -1,11 +1,11 @@
 /**
- * What an engine must answer: a plain sorted list of keys, made from the log of all writes. So it
- * can say what was there at any earlier position, too.
+ * A reference model of the engine: a sorted list of keys, derived from the log of all writes. It can therefore also
+ * return the contents at any earlier position.
  */
 
 import type { Change, Entries, KeyRange } from '../../src/lsm/index.ts';
 
-/** Keys and values as texts with one character for each byte. */
+/** Keys and values as strings with one character for each byte. */
 export type PlainChange = readonly [key: string, value: string | undefined];
 
 export const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'latin1'));
@@ -28,7 +28,7 @@ export const toRange = ({ from, to }: PlainRange): KeyRange => ({
 });
 
 export class PlainEngine {
-  /** The entry with index 1 is the first. */
+  /** The log of writes. The first entry has index 1. */
   readonly log: (readonly PlainChange[])[] = [];
   readonly #values = new Map<string, string>();
 

@@ -1,9 +1,9 @@
-/** Draws what tests do with an engine. */
+/** Generates random keys, values, changes and ranges for engine tests. */
 
 import { nextInteger, type Random } from '../../src/raft/index.ts';
 import type { PlainChange, PlainRange } from './plain-engine.ts';
 
-/** Few enough that keys are written again and deleted, with long common beginnings and odd bytes. */
+/** Draws from a small key space, so that keys are overwritten and deleted. Keys have long prefixes and odd bytes. */
 export function drawKey(random: Random): string {
   const number = nextInteger(random, 0, 400);
   const group = ['/registry/pods/default/', '', '\xff', 'a\0'][number % 4];

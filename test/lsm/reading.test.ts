@@ -1,4 +1,4 @@
-/** What reads cost: pauses, and the cache. */
+/** Yielding and block caching on the engine's read path. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -10,7 +10,7 @@ import { MemoryDisk } from '../persistence/memory-disk.ts';
 const everything = { from: new Uint8Array(0), to: null };
 const keyAt = (at: number): Buffer => Buffer.from(`key ${at}`);
 
-test('a long read has pauses of its own', async (t) => {
+test('a long scan yields through the pauseRead option', async (t) => {
   const [pause, pauseRead] = [t.mock.fn(async () => {}), t.mock.fn(async () => {})];
   const engine = await Engine.open(new MemoryDisk(), { pause, pauseRead });
   for (let at = 0; at < 5000; at++) engine.write([[keyAt(at), keyAt(at)]]);
@@ -19,7 +19,7 @@ test('a long read has pauses of its own', async (t) => {
   await engine.close();
 });
 
-test('the blocks of a closed table make room for others, unless they are pinned', () => {
+test('closing an SSTable evicts its blocks from the cache, unless they are pinned', () => {
   const builder = new BlockBuilder();
   builder.add(keyAt(1), 0, 5, Buffer.alloc(10_000), 0, 10_000, false);
   const bytes = new Uint8Array(builder.maxBytes);

@@ -18,7 +18,7 @@ async function usedEngine(disk = new MemoryDisk()) {
   return { disk, engine, table, reported };
 }
 
-test('a scrub finds any damage to a table, although the engine has the old file open', async () => {
+test('a scrub detects any corruption of an SSTable, even while the engine has the old file open', async () => {
   const { disk, engine, table } = await usedEngine();
   const bytes = disk.files.get(table) as Buffer;
   for (const [way, damaged] of damagesOf(bytes, 23)) {
@@ -32,7 +32,7 @@ test('a scrub finds any damage to a table, although the engine has the old file 
   assert.equal(disk.openFiles, 0);
 });
 
-test('a scrub rewrites a damaged manifest', async () => {
+test('a scrub rewrites a corrupt manifest', async () => {
   const { disk, engine } = await usedEngine();
   for (const [way, damaged] of damagesOf(disk.files.get('manifest') as Buffer, 7)) {
     if (damaged === null) disk.files.delete('manifest');
@@ -44,7 +44,7 @@ test('a scrub rewrites a damaged manifest', async () => {
   assert.deepEqual(await reopened.get(keyOf(7)), Buffer.alloc(100, 7));
 });
 
-test('a scrub completes although the disk refuses a new manifest, and the next one writes it', async (t) => {
+test('a scrub completes even if rewriting the manifest fails, and the next scrub rewrites it', async (t) => {
   const { disk, engine } = await usedEngine();
   disk.files.delete('manifest');
   const renaming = t.mock.method(disk, 'rename', () => Promise.reject(systemError('ENOSPC')));
@@ -53,7 +53,7 @@ test('a scrub completes although the disk refuses a new manifest, and the next o
   assert.equal(await scrubbed(engine.scrub(5000)), 'repaired manifest');
 });
 
-test('a scrub reads a replaced table that a snapshot still needs', async () => {
+test('a scrub verifies an obsolete SSTable that a snapshot still references', async () => {
   const { disk, engine, table } = await usedEngine();
   const snapshot = await engine.snapshot();
   for (let at = 0; at < 100; at++) engine.write([[keyOf(at), undefined]]);
@@ -64,7 +64,7 @@ test('a scrub reads a replaced table that a snapshot still needs', async () => {
   assert.equal(await scrubbed(engine.scrub(5000)), 'intact');
 });
 
-test('flushes and merges during a scrub cause no alarm', async () => {
+test('flushes and compactions during a scrub cause no false corruption reports', async () => {
   const engine = await Engine.open(new MemoryDisk(), { memtableBytes: 5000, tableBytes: 10_000 });
   async function* slowly() {
     for await (const step of engine.scrub(1)) yield await setImmediate(step);
@@ -88,25 +88,24 @@ type Use = (engine: Engine, table: string) => Promise<unknown>;
 
 const uses: { readonly [name: string]: Use } = {
   'a lookup': async (engine) => engine.get(keyOf(0)),
-  'a range': async (engine) => engine.read({ from: keyOf(0), to: keyOf(9) }, 10),
-  'a load': async (engine) => engine.load({ keys: [keyOf(0)], ranges: [] }),
-  'a merge': async (engine) => {
+  'a range scan': async (engine) => engine.read({ from: keyOf(0), to: keyOf(9) }, 10),
+  'a prefetch': async (engine) => engine.load({ keys: [keyOf(0)], ranges: [] }),
+  'a compaction': async (engine) => {
     engine.write([[keyOf(5), undefined]]);
     await engine.purge();
   },
-  'a snapshot for another engine': async (engine, table) =>
-    (await engine.snapshot()).read(table, 0, 100),
+  'a snapshot transfer': async (engine, table) => (await engine.snapshot()).read(table, 0, 100),
 };
 
 for (const [name, use] of Object.entries(uses)) {
-  test(`${name} reports a changed table`, async () => {
+  test(`${name} reports a corrupt SSTable`, async () => {
     const { disk, engine, table, reported } = await usedEngine();
     disk.files.get(table)?.fill(255, 10, 11);
     await assert.rejects(use(engine, table), { problem: 'damaged' });
     assert.equal(reported[0]?.where, `/data/n1/${table}, byte 0`);
   });
 
-  test(`${name} names a table that the system cannot read, and reports no damage`, async () => {
+  test(`${name} reports an unreadable SSTable by name, and not as corruption`, async () => {
     const disk = new MemoryDisk();
     const openToRead = disk.openToRead.bind(disk);
     let broken = '';
@@ -127,7 +126,7 @@ for (const [name, use] of Object.entries(uses)) {
   });
 }
 
-test('a failed read of the sender or the receiver of a snapshot says what to wait for', async () => {
+test('a read failure while sending or receiving a snapshot reports the failing path', async () => {
   const { disk, engine, table } = await usedEngine();
   const snapshot = await engine.snapshot();
   const isOf = (path: string) => (error: unknown) => readFailureOf(error)?.path === path;
@@ -140,7 +139,7 @@ test('a failed read of the sender or the receiver of a snapshot says what to wai
   await assert.rejects(engine.receive(snapshot.manifest), isOf('/data/n1'));
 });
 
-test('the sender of a table reports a truncation that happens during the transfer', async () => {
+test('a snapshot sender detects an SSTable that is truncated during the transfer', async () => {
   const { disk, engine, table, reported } = await usedEngine();
   const snapshot = await engine.snapshot();
   await snapshot.read(table, 0, 100);
@@ -149,7 +148,7 @@ test('the sender of a table reports a truncation that happens during the transfe
   assert.equal(reported[0]?.where, `/data/n1/${table}`);
 });
 
-test('the sender of a table reports a change that happens during the transfer, before its last part', async () => {
+test('a snapshot sender detects an SSTable corrupted during the transfer, before the last chunk', async () => {
   const { disk, engine, table, reported } = await usedEngine();
   const snapshot = await engine.snapshot();
   await snapshot.read(table, 0, 100);

@@ -28,7 +28,7 @@ async function contentsOf(engine: Pick<Engine, 'read'>): Promise<unknown> {
 
 const contents = (plain: PlainEngine): unknown => plain.read({ from: '', to: null }, 1e9);
 
-/** Sends what is missing, until `bytes` are sent. */
+/** Sends the missing files, and stops after `bytes` bytes. */
 async function send(snapshot: Snapshot, receiving: Receiving, bytes: number): Promise<void> {
   let left = bytes;
   for (const { name, from, bytes: length } of receiving.missing) {
@@ -41,14 +41,14 @@ async function send(snapshot: Snapshot, receiving: Receiving, bytes: number): Pr
   }
 }
 
-test('a follower receives a snapshot in parts, through a restart', async () => {
+test('a chunked engine snapshot transfer resumes after the receiver restarts', async () => {
   const [leaderPlain, followerPlain] = [new PlainEngine(), new PlainEngine()];
   const leader = await Engine.open(new MemoryDisk(), options);
   await fill(leader, leaderPlain, 1, 300);
   const snapshot = await leader.snapshot();
   const sent = contents(leaderPlain);
   assert.ok(snapshot.files.length > 4, `${snapshot.files.length} files`);
-  // The snapshot stays, whatever the leader does.
+  // The snapshot is unaffected by the leader's later writes.
   await fill(leader, leaderPlain, 2, 600);
   await leader.compacted();
 
@@ -90,7 +90,7 @@ test('a follower receives a snapshot in parts, through a restart', async () => {
   await leader.close();
 });
 
-test('files of an earlier snapshot are not received again, and are checked once', async (t) => {
+test('SSTables shared with an earlier snapshot are not transferred again, and are verified only once', async (t) => {
   const plain = new PlainEngine();
   const leader = await Engine.open(new MemoryDisk(), options);
   await fill(leader, plain, 1, 300);
@@ -112,7 +112,7 @@ test('files of an earlier snapshot are not received again, and are checked once'
   assert.equal(opened.mock.callCount(), 0);
   await follower.close();
 
-  // A later process does not trust them.
+  // After a restart they are verified again.
   const [part = ''] = [...disk.files.keys()].filter((name) => name.endsWith('.part'));
   disk.files.set(part, Buffer.alloc(disk.files.get(part)?.length ?? 0));
   follower = await Engine.open(disk, options);
@@ -123,7 +123,7 @@ test('files of an earlier snapshot are not received again, and are checked once'
   assert.deepEqual(await contentsOf(follower), contents(plain));
 });
 
-test('a file that has changed on its way is needed again', async () => {
+test('a snapshot file that is corrupted in transit is requested again', async () => {
   const plain = new PlainEngine();
   const disk = new MemoryDisk();
   const leader = await Engine.open(disk, options);
@@ -135,7 +135,7 @@ test('a file that has changed on its way is needed again', async () => {
   assert.ok(file !== undefined);
   const bytes = Buffer.from(await snapshot.read(file.name, 0, file.bytes));
   bytes[100] = (bytes[100] as number) ^ 1;
-  await assert.rejects(receiving.write(file.name, 0, bytes), /has not arrived as it was sent/);
+  await assert.rejects(receiving.write(file.name, 0, bytes), /received file failed verification/);
   assert.deepEqual(receiving.missing[0], file);
   const stored = disk.files.get(file.name) as Buffer;
   disk.files.set(file.name, bytes);
@@ -152,7 +152,7 @@ for (const [when, sentBytes] of [
   ['while it arrives', 1],
   ['after it has arrived', Number.POSITIVE_INFINITY],
 ] as const) {
-  test(`a file that is removed ${when} is named as damaged`, async () => {
+  test(`a received snapshot file that is deleted ${when} is reported as damaged`, async () => {
     const leader = await Engine.open(new MemoryDisk(), options);
     await fill(leader, new PlainEngine(), 1, 200);
     const snapshot = await leader.snapshot();
@@ -168,7 +168,7 @@ for (const [when, sentBytes] of [
   });
 }
 
-test('a snapshot has what was there at the call, and the engine opens there again', async () => {
+test('an engine snapshot has the contents at the time of the call, and openAt restores them', async () => {
   const disk = new MemoryDisk();
   let engine = await Engine.open(disk, options);
   const plain = new PlainEngine();
@@ -201,7 +201,7 @@ test('a snapshot has what was there at the call, and the engine opens there agai
   await assert.rejects(Engine.openAt(disk, manifest, options), /is missing/);
 });
 
-test('an engine that has filled the disk opens again, without what it does not need', async () => {
+test('an engine that has filled the disk reopens by deleting its unreferenced files', async () => {
   const leader = await Engine.open(new MemoryDisk(), options);
   await fill(leader, new PlainEngine(), 1, 300);
   const sent = await leader.snapshot();
@@ -227,7 +227,7 @@ test('an engine that has filled the disk opens again, without what it does not n
   await leader.close();
 });
 
-test('after the disk was full, a snapshot has what was there at the call', async () => {
+test('an engine snapshot taken after a disk-full error has the contents at the time of the call', async () => {
   const disk = new MemoryDisk();
   const engine = await Engine.open(disk, options);
   engine.write([[bytesOf('key'), bytesOf('first')]], { index: 1, metadata });
@@ -250,7 +250,7 @@ test('after the disk was full, a snapshot has what was there at the call', async
   await engine.close();
 });
 
-test('received files can be kept, and shown later, also after a restart', async () => {
+test('a snapshot stored with Receiving.keep can be installed later, even after a restart', async () => {
   const [leaderPlain, plain] = [new PlainEngine(), new PlainEngine()];
   const leader = await Engine.open(new MemoryDisk(), options);
   await fill(leader, leaderPlain, 1, 300);
@@ -286,7 +286,7 @@ test('received files can be kept, and shown later, also after a restart', async 
 });
 
 for (const call of ['snapshot', 'flush'] as const) {
-  test(`while a snapshot replaces the contents, a ${call} cannot bring them back`, async () => {
+  test(`${call}() is rejected while a snapshot is being installed, so old data cannot reappear`, async () => {
     let goOn = (): void => {};
     let pausing = Promise.resolve();
     const engine = await Engine.open(new MemoryDisk(), { ...options, pause: () => pausing });
@@ -297,7 +297,7 @@ for (const call of ['snapshot', 'flush'] as const) {
       goOn = resolve;
     });
     const restoring = engine.restore(manifest);
-    const refused = assert.rejects(engine[call](), /a snapshot replaces the contents/);
+    const refused = assert.rejects(engine[call](), /a snapshot is replacing the contents/);
     await restoring;
     goOn();
     await refused;

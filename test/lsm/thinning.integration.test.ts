@@ -30,7 +30,7 @@ async function tightEngine() {
   return { disk, engine, limits, fill };
 }
 
-test('without space for merges, writes continue, and tables stay small', async () => {
+test('without disk space for compactions, writes continue and SSTables stay small', async () => {
   const { engine, fill, limits } = await tightEngine();
   await fill(3000);
   assert.ok(engine.waitsForSpace && engine.tableCount > 32, `${engine.tableCount} tables`);
@@ -43,7 +43,7 @@ test('without space for merges, writes continue, and tables stay small', async (
   assert.equal(await engine.view().count({ from: keyOf(0), to: null }), 3000);
 });
 
-test('a purge without space for merges frees space by thinning', async () => {
+test('purge falls back to space-reclaiming compaction if a regular compaction does not fit', async () => {
   const { engine, fill } = await tightEngine();
   await fill(600);
   const fullBytes = engine.diskBytes;
@@ -55,7 +55,7 @@ test('a purge without space for merges frees space by thinning', async () => {
   assert.equal(await engine.view().count({ from: keyOf(0), to: null }), 150);
 });
 
-test('a table that is all garbage needs no space, and the others wait until there is some', async () => {
+test('an all-garbage SSTable is dropped without free space, while other tables wait for space', async () => {
   const { engine, fill, limits } = await tightEngine();
   await fill(600);
   limits.urgentBytes = 0;
@@ -71,7 +71,7 @@ test('a table that is all garbage needs no space, and the others wait until ther
   assert.equal(engine.diskBytes, 0);
 });
 
-test('tables change their level only if there is space for the manifest', async () => {
+test('an SSTable moves to another level only if there is disk space for the new manifest', async () => {
   const { disk, engine, limits } = await tightEngine();
   limits.urgentBytes = -1;
   for (const at of [4, 3, 2, 1]) {
@@ -88,7 +88,7 @@ test('tables change their level only if there is space for the manifest', async 
   assert.equal(engine.waitsForSpace, false);
 });
 
-test('a snapshot keeps the tables that thinning has replaced, until it is released', async () => {
+test('a snapshot retains SSTables replaced by space-reclaiming compaction until it is released', async () => {
   const { engine, fill } = await tightEngine();
   await fill(100);
   const snapshot = await engine.snapshot();
@@ -100,7 +100,7 @@ test('a snapshot keeps the tables that thinning has replaced, until it is releas
   assert.deepEqual([engine.replacedInSnapshotsBytes, engine.replacedBytes], [0, 0]);
 });
 
-test('a merge that loses its reserved space waits, and writes continue', async () => {
+test('a compaction that runs out of disk space despite its reservation waits, and writes continue', async () => {
   const { disk, engine, fill, limits } = await tightEngine();
   await fill(300);
   limits.mergeBytes = Number.POSITIVE_INFINITY;
@@ -114,7 +114,7 @@ test('a merge that loses its reserved space waits, and writes continue', async (
   assert.equal(engine.waitsForSpace, false);
 });
 
-test('reads match the writes while free space varies, also after a restart', async () => {
+test('the engine returns correct data while free disk space varies, including after a restart', async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const random = createRandom(seed);
     const below = (end: number): number => nextInteger(random, 0, end);
@@ -141,7 +141,7 @@ test('reads match the writes while free space varies, also after a restart', asy
   }
 });
 
-test('work that has waited for space does not begin while a snapshot replaces the tables', async () => {
+test('a compaction that waited for disk space does not start while a snapshot is being installed', async () => {
   const { disk, engine, fill, limits } = await tightEngine();
   await fill(600);
   limits.mergeBytes = Number.POSITIVE_INFINITY;

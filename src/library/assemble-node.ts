@@ -98,7 +98,8 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
 }
 
 /**
- * Call this before a machine is created: it may clear a file that a running node still uses.
+ * Checks that no process has locked the directory. Call this before creating the state machine, whose constructor may
+ * clear a file that a running node still uses.
  *
  * @throws StoreRefusal
  */
@@ -109,7 +110,7 @@ async function checkNotInUse(host: Host, path: string): Promise<void> {
   await disk.release();
 }
 
-/** What operators use besides operations. */
+/** The administrative services of a node. */
 interface OperatorTools<Query> {
   readonly controls: Controls;
   readonly backups: Backups<Query>;
@@ -153,7 +154,7 @@ const appliedIndexOf = <Query>(life: NodeLife<Query>): number =>
   life.incarnation?.ledger.appliedIndex ?? 0;
 
 /**
- * Returns what to call after each command, or null if the observer does not want to know.
+ * Returns the callback to run after each command, or null if the observer has no `onCommand`.
  *
  * @param indexOf returns the index of that command in the log
  */
@@ -165,7 +166,7 @@ function commandEvents<Command, Result>(
   if (observer.onCommand === undefined) return null;
   let lastIndex = 0;
   return (command, result) => {
-    // A node that heals applies the log again.
+    // A self-healing node replays the log. Do not report those commands twice.
     if (indexOf() <= lastIndex) return;
     lastIndex = indexOf();
     // Both are decoded again, because the machine may keep the command and a part of its result.
@@ -177,7 +178,7 @@ function commandEvents<Command, Result>(
   };
 }
 
-/** Undefined if the result cannot be written or read. That is no reason to stop the node. */
+/** Decodes a result. Returns undefined if encoding or decoding failed, which must not stop the node. */
 function resultIn<Result>(
   text: Text,
   { result }: Pick<Formats<unknown, Result, unknown>, 'result'>,

@@ -6,7 +6,7 @@
  * | to the first line feed | "raftwright backup 1", where 1 is the version of this format |
  * | to the next line feed | a `BackupHeader` as JSON |
  * | any number | the snapshot of the machine |
- * | 8 | the length of the snapshot, the highest byte first |
+ * | 8 | the length of the snapshot, big-endian |
  * | 32 | the SHA-256 of everything before it |
  */
 
@@ -17,7 +17,7 @@ export interface BackupHeader {
   readonly machineVersion: number;
   /** The last entry of the log whose effect the state includes. */
   readonly index: number;
-  /** The name of the cluster, for people. */
+  /** The name of the cluster. Informational only. */
   readonly cluster: string;
 }
 
@@ -26,10 +26,10 @@ const version = 1;
 
 export const hashBytes = 32;
 
-/** The length and the hash. */
+/** The size of the trailer: the snapshot length and the hash. */
 export const endBytes: number = 8 + hashBytes;
 
-/** The longest beginning. It contains the cluster's name, which is limited. */
+/** The maximum size of the header lines. They contain the cluster name, whose length is limited. */
 export const maxHeadBytes: number = 64 * 1024;
 
 /** How much to read or write at once. */
@@ -39,28 +39,27 @@ export function encodeHead(header: BackupHeader): Buffer {
   return Buffer.from(`${mark}${version}\n${JSON.stringify(header)}\n`);
 }
 
-/** What is wrong with a file, as the end of a sentence that begins with its path. */
+/** An invalid backup file. The message continues a sentence that begins with the file's path. */
 export class BackupFault extends Error {}
 
-export const cutOff = 'is cut off: its end is missing. Use another one';
+export const cutOff = 'is truncated. Use another backup';
 
 /**
- * Reads the first bytes of a file. `bytes` is the length of the lines before the snapshot. Null: the
- * lines are damaged.
+ * Parses the header lines of a backup. `bytes` is their total length. Returns null if they are corrupt.
  *
- * @throws BackupFault when this is no backup, or one that this version cannot read
+ * @throws BackupError if the file is not a backup, is truncated, or has a newer format
  */
 export function parseHead(
   beginning: Buffer,
 ): { readonly header: BackupHeader; readonly bytes: number } | null {
   const text = beginning.toString('latin1', 0, mark.length);
-  if (!mark.startsWith(text)) throw new BackupFault('is no backup of a node');
+  if (!mark.startsWith(text)) throw new BackupFault('is not a node backup');
   const lineEnd = beginning.indexOf('\n');
   const found = Number(beginning.toString('latin1', mark.length, lineEnd));
   if (lineEnd !== -1 && found > version) {
     throw new BackupFault(
-      `has the format ${found}, and this version of raftwright reads formats up to ${version}: use ` +
-        'a newer one',
+      `has format ${found}, but this version only supports formats up to ${version}: ` +
+        'upgrade raftwright',
     );
   }
   const end = beginning.indexOf('\n', lineEnd + 1);

@@ -1,4 +1,4 @@
-/** Reads a backup, after it has checked that all of it is there and unchanged. */
+/** Reads a backup after verifying its length and checksum. */
 
 import { createHash } from 'node:crypto';
 import { messageOf } from '../common/message-of.ts';
@@ -21,7 +21,7 @@ export interface OpenBackup {
   readonly hash: Buffer;
   /** The length of the snapshot. */
   readonly bytes: number;
-  /** The snapshot, piece by piece. */
+  /** Reads the snapshot in chunks. */
   readonly pieces: () => AsyncIterable<Uint8Array>;
 }
 
@@ -63,7 +63,7 @@ async function checked(file: InputFile): Promise<OpenBackup> {
   for await (const piece of piecesOf(file, 0, size - hashBytes)) hash.update(piece);
   const stored = await read(file, size - hashBytes, hashBytes);
   if (head === null || !hash.digest().equals(stored)) {
-    throw new BackupFault('is damaged: it does not match the SHA-256 at its end. Use another one');
+    throw new BackupFault('is damaged: SHA-256 checksum mismatch. Use another backup');
   }
   return {
     header: head.header,
@@ -85,7 +85,7 @@ async function read(file: InputFile, position: number, bytes: number): Promise<B
     const { bytesRead } = await file
       .read(data, done, bytes - done, position + done)
       .catch(explained);
-    if (bytesRead === 0) throw new BackupFault('has become shorter while it was read');
+    if (bytesRead === 0) throw new BackupFault('was truncated while it was being read');
     done += bytesRead;
   }
   return data;

@@ -1,4 +1,4 @@
-/** Writes a backup. The file has its name only when it is complete and durable. */
+/** Writes a backup atomically: a temporary file is fsynced and then renamed. */
 
 import { createHash } from 'node:crypto';
 import { basename, dirname } from 'node:path';
@@ -8,9 +8,9 @@ import { type BackupHeader, encodeHead, encodeLength } from './backup-format.ts'
 import type { Host } from './host.ts';
 
 /**
- * Other work runs between the pieces.
+ * Writes the backup, yielding to the event loop between chunks.
  *
- * @param pieces of the machine's snapshot. If one cannot be created, nothing is left of the backup
+ * @param chunks the machine's snapshot. If the iterator throws, the partial file is removed
  * @throws Error when the file cannot be written
  */
 export async function writeBackup(

@@ -32,8 +32,8 @@ export class Backups<Query> {
   /**
    * Writes the state to a file. It includes everything that was completed before the call.
    *
-   * @param limits how long it may take until the leader has confirmed the state
-   * @returns the outcome of that confirmation. The file is written only if it is `done`
+   * @param limits the timeouts for the linearizable read that captures the state
+   * @returns the outcome of that read. The file is written only if it is `done`
    * @throws Error when the file cannot be written
    */
   async write(path: string, limits: TimeLimits): Promise<Outcome<unknown>> {
@@ -77,14 +77,14 @@ export class Backups<Query> {
     }
   }
 
-  /** Ends all backups, and resolves when their files are closed. */
+  /** Aborts all backups, and resolves when their files are closed. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.allSettled(this.#running);
   }
 }
 
-/** Cuts long parts, and joins short ones. */
+/** Splits large parts and merges small ones, to get chunks of roughly `chunkBytes`. */
 function* inPieces(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
   let short: Uint8Array[] = [];
   let bytes = 0;

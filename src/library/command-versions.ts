@@ -15,17 +15,17 @@ import { type Text, withVersionAtLeast } from './text.ts';
 export interface CommandVersionsOptions {
   /** The version of this node's machine; 0 for none. */
   readonly version: number;
-  /** Holds the ledger as of the last applied entry. */
+  /** Holds the machine registry as of the last applied entry. */
   readonly machine: { readonly ledger: Ledger };
   /** Returns null until the log is loaded. */
   readonly core: () => RaftView | null;
-  /** See `Upkeep`. */
+  /** See `Maintenance`. */
   readonly registration: { readonly isRegistered: boolean; readonly isGracePeriodOver: boolean };
 }
 
 export class CommandVersions {
   readonly #options: CommandVersionsOptions;
-  /** The ledger at an index of the leader's log. It stays valid for the term, because a leader only appends. */
+  /** The registry at an index of the leader's log. It stays valid for the term, because a leader only appends. */
   #scanned: { readonly term: number; index: number; ledger: Ledger } | null = null;
 
   constructor(options: CommandVersionsOptions) {
@@ -70,7 +70,7 @@ export class CommandVersions {
     return common === null ? null : Math.min(version, common);
   }
 
-  /** Null while the machine restores a snapshot, whose ledger is not known yet. */
+  /** Null while the machine restores a snapshot, whose registry is not known yet. */
   #ledgerAtEndOfLog({ log, currentTerm, appliedIndex }: RaftView): Ledger | null {
     if (appliedIndex < log.baseIndex) return null;
     if (this.#scanned?.term !== currentTerm || this.#scanned.index < log.baseIndex) {

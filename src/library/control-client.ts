@@ -1,9 +1,9 @@
 /**
- * Asks the leader to carry out an operator's requests: this node, if it leads, or another one.
+ * Sends administrative requests to the leader, or executes them locally if this node is the leader.
  *
- * Another leader gets a request again and again until it answers. If it was elected for another
- * term since, it refuses, and the next leader is asked. If it falls silent, nobody knows what it has
- * done, so no other leader is asked.
+ * A request to a remote leader is retransmitted until it is answered. If that node is no longer leader in the same
+ * term, it rejects the request, which is then sent to the next leader. If it stops responding, the outcome is unknown,
+ * so the request is not retried elsewhere.
  */
 
 import type { RaftStatus } from '../raft/index.ts';
@@ -17,27 +17,27 @@ const lookMs = 100;
 export interface ControlClientOptions {
   readonly id: string;
   readonly clock: Clock;
-  /** See `Attempt`. */
+  /** This node's incarnation ID: see `Attempt`. */
   readonly life: number;
-  /** How long to look for a leader, and how long a leader may be silent. */
+  /** The timeout for finding a leader, and for each response from it. */
   readonly timeoutMs: () => number;
-  /** How long an answer may take on the link with a node, in milliseconds. */
+  /** The retransmission timeout of the link to a node, in milliseconds. */
   readonly linkPatienceMs: (node: string) => number;
   readonly status: () => RaftStatus;
   readonly reaches: (node: string) => boolean;
   readonly tell: (to: string, message: ControlMessage) => void;
-  /** Carries out a request on this node. */
+  /** Executes a request on this node. */
   readonly carryOut: (request: ControlRequest) => Promise<Failure | null>;
   /** Creates a failure that names this node. */
   readonly failed: typeof failed;
 }
 
-/** An attempt of another node. */
+/** An attempt to execute a request on a remote leader. */
 interface Asked {
   readonly number: number;
   readonly leader: string;
   readonly term: number;
-  /** When the leader was heard last, or was asked first. */
+  /** The time of the leader's last response, or of the first transmission if it has not responded. */
   heardMs: number;
   /** When to repeat the request. */
   againMs: number;
@@ -46,7 +46,7 @@ interface Asked {
 interface OpenRequest {
   readonly request: ControlRequest;
   readonly askedMs: number;
-  /** Null: nobody has the request. */
+  /** Where the request is being executed; null while it waits for a leader. */
   at: Asked | 'here' | null;
   readonly cancel: Cancel;
   readonly settle: (failure: Failure | null) => void;
@@ -77,7 +77,7 @@ export class ControlClient {
     });
   }
 
-  /** A leader has answered. */
+  /** Handles a response from a leader. */
   receive(from: string, message: Exclude<ControlMessage, { kind: 'ask' }>): void {
     const open = [...this.#open].find(({ at }) => isAnswered(at, from, message, this.#options));
     if (open === undefined || open.at === null || open.at === 'here') return;
@@ -85,7 +85,7 @@ export class ControlClient {
     else open.at.heardMs = this.#options.clock.now();
   }
 
-  /** The node has stopped. Requests that this node carries out itself end by themselves. */
+  /** Fails pending requests when the node stops. Requests that execute locally are ended by the replica. */
   stop(): void {
     const { failed } = this.#options;
     for (const open of this.#open) {
@@ -100,7 +100,7 @@ export class ControlClient {
     const nowMs = clock.now();
     if (open.at !== null) {
       if (nowMs - open.at.heardMs < timeoutMs()) return this.#sendIfDue(open.request, open.at);
-      const what = `${open.at.leader} led, was asked to do this, and has not answered since`;
+      const what = `the request was sent to leader ${open.at.leader}, which has stopped responding`;
       return this.#end(open, failed('leadershipLost', true, what));
     }
     const { leader, currentTerm: term } = status();
@@ -128,7 +128,7 @@ export class ControlClient {
   }
 
   #ended(open: OpenRequest, failure: Failure | null): void {
-    // The asked node no longer led, or was elected less than a round trip ago. Nothing has happened, so ask again.
+    // The target was no longer leader, or has not committed an entry in its term yet. Nothing happened, so retry.
     const isPassing = failure?.reason === 'notLeader' || failure?.reason === 'termNotCommitted';
     if (isPassing && !failure.mayHaveHappened) open.at = null;
     else this.#end(open, failure);

@@ -14,24 +14,24 @@ export type ControlRequest =
     }
   | { readonly kind: 'transferLeadership'; readonly target: string | null };
 
-/** Identifies an attempt to have a request carried out by one leader. */
+/** Identifies an attempt to execute a request on one leader. */
 export interface Attempt {
-  /** Identifies this run of the asking node. */
+  /** The incarnation ID of the requesting node, which changes at each start. */
   readonly life: number;
-  /** Counts the attempts of that run. */
+  /** The sequence number of the attempt within that incarnation. */
   readonly number: number;
 }
 
 export type ControlMessage =
   | ({
       readonly kind: 'ask';
-      /** The term in which the asked node leads. In another term, it refuses. */
+      /** The term in which the recipient is expected to be leader. In any other term it rejects the request. */
       readonly term: number;
-      /** The first attempt that still waits for an answer. The outcomes before it can be dropped. */
+      /** The number of the oldest unanswered attempt. The leader can discard the outcomes of earlier ones. */
       readonly oldest: number;
       readonly request: ControlRequest;
     } & Attempt)
-  /** Still at work. It shows that the leader is there and has the request. */
+  /** A keepalive: the leader has received the request and is still executing it. */
   | ({ readonly kind: 'working' } & Attempt)
   | ({ readonly kind: 'ended'; readonly failure: Failure | null } & Attempt);
 
@@ -50,7 +50,7 @@ export function parseControl(bytes: Uint8Array): ControlMessage {
     const { failure } = fields;
     return { kind, ...attempt, failure: failure === null ? null : parseFailure(failure) };
   }
-  check(kind === 'ask', 'a control message of an unknown kind');
+  check(kind === 'ask', 'unknown control message kind');
   const request = parseRequest(object(fields['request'], 'request'));
   return {
     kind,
@@ -63,12 +63,12 @@ export function parseControl(bytes: Uint8Array): ControlMessage {
 
 function parseRequest({ kind, target, voters, learners }: Fields): ControlRequest {
   if (kind === 'transferLeadership') {
-    check(target === null || isName(target), 'target is no name');
+    check(target === null || isName(target), 'target must be a node name');
     return { kind, target };
   }
-  check(kind === 'changeMembership', 'a request of an unknown kind');
-  check(areNames(voters), 'voters are no names');
-  check(areNames(learners), 'learners are no names');
+  check(kind === 'changeMembership', 'unknown control request kind');
+  check(areNames(voters), 'voters must be an array of node names');
+  check(areNames(learners), 'learners must be an array of node names');
   return { kind, voters, learners };
 }
 

@@ -1,6 +1,6 @@
 /**
- * Carries out the requests that other nodes' operators have for the leader. Each attempt is carried
- * out once, however often it arrives, and its outcome is kept until the asking node has it.
+ * Executes the administrative requests that other nodes forward to the leader. Retransmissions are deduplicated, and
+ * each outcome is kept until the requester has received it.
  */
 
 import type { RaftStatus } from '../raft/index.ts';
@@ -17,10 +17,10 @@ export interface ControlServerOptions {
 
 type Ask = Extract<ControlMessage, { kind: 'ask' }>;
 
-/** One run of an asking node. There is one for each run that has ever asked, so they are few. */
+/** Deduplication state for one incarnation of a requesting node. There are few, so they are never evicted. */
 interface Asker {
   oldest: number;
-  /** By the number of the attempt. */
+  /** The outcome of each attempt, by sequence number. */
   readonly outcomes: Map<number, Failure | null | 'working'>;
 }
 
@@ -42,7 +42,7 @@ export class ControlServer {
     for (const known of asker.outcomes.keys()) {
       if (known < asker.oldest) asker.outcomes.delete(known);
     }
-    if (number < asker.oldest) return; // A late copy.
+    if (number < asker.oldest) return; // A delayed duplicate.
     const outcome = asker.outcomes.get(number);
     if (outcome !== undefined) return this.#answer(from, ask, outcome);
     const refusal = this.#refusalIn(ask.term);
@@ -61,13 +61,13 @@ export class ControlServer {
     return asker;
   }
 
-  /** Why an attempt that this node does not know is not carried out; null if it is. */
+  /** Returns the reason to reject a new attempt that is addressed to this term, or null to execute it. */
   #refusalIn(term: number): Failure | null {
     const { status, failed } = this.#options;
     const { role, currentTerm } = status();
     if (role === 'leader' && currentTerm === term) return null;
     if (term > this.#firstTerm) return failed('notLeader', false, refusals.notLeader);
-    const what = 'the leader has restarted, and does not know what came of the request';
+    const what = 'the leader has restarted, so the outcome of the request is unknown';
     return failed('leadershipLost', true, what);
   }
 

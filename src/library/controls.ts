@@ -1,6 +1,6 @@
 /**
- * An operator's requests that only the leader can carry out: membership changes and transfers of
- * leadership. Any node accepts them and passes them on.
+ * Administrative requests that only the leader can execute: membership changes and leadership transfers. Any node
+ * accepts them and forwards them to the leader.
  */
 
 import { asNodeId } from '../raft/index.ts';
@@ -19,10 +19,10 @@ import { timeLimits } from './time-limits.ts';
 
 export interface ControlsOptions extends LeaderControlsOptions {
   readonly clock: Clock;
-  /** Identifies this run of the node: different after each start. */
+  /** The node's incarnation ID, which changes at each start. */
   readonly life: number;
   readonly reaches: (node: string) => boolean;
-  /** Sends bytes to the controls of another node. They may be lost. */
+  /** Sends a control message to another node. Delivery is not guaranteed. */
   readonly tell: (to: string, bytes: Uint8Array) => void;
   /** The failure that stopped this node, or null. */
   readonly haltReason: () => string | null;
@@ -54,13 +54,13 @@ export class Controls {
     this.#server = new ControlServer(shared);
   }
 
-  /** Has the leader carry out a request. Null: it is done. */
+  /** Executes a request on the leader. Resolves to null on success. */
   ask(request: ControlRequest): Promise<Failure | null> {
     return this.#client.ask(request);
   }
 
   /**
-   * Receives what the controls of another node have sent.
+   * Handles a control message from another node.
    *
    * @throws Error when it is not valid
    */
@@ -70,7 +70,7 @@ export class Controls {
     else this.#client.receive(from, message);
   }
 
-  /** Ends all requests that another node has. */
+  /** Fails all pending requests, except those that execute locally. */
   stop(): void {
     this.#client.stop();
   }

@@ -1,6 +1,6 @@
 /**
- * The replica of a node, as its operations see it. A node that heals gets a new replica, and has none for a while.
- * Operations wait for the new one, within their time limits.
+ * Routes a node's operations to its current replica. A self-healing node replaces its replica, and has none for a
+ * while. Operations wait for the new replica until they time out.
  */
 
 import { statusAfter } from '../raft/explaining/status.ts';
@@ -34,7 +34,7 @@ export interface CurrentReplicaOptions {
 export class CurrentReplica<Query> {
   readonly #options: CurrentReplicaOptions;
   #replica: TextReplica<Query> | null = null;
-  /** What `status` returns while there is no replica. It has a reason when the node has stopped. */
+  /** What `status` returns while there is no replica. Its `haltReason` is set when the node has stopped. */
   #lastStatus: RaftStatus;
   /** Callbacks that wake the operations waiting for a replica, in order of arrival. */
   readonly #waiting = new Set<() => void>();
@@ -131,7 +131,7 @@ export class CurrentReplica<Query> {
   explain(): string {
     const { id, haltReason } = this.#lastStatus;
     if (this.#replica !== null) return this.#replica.explain();
-    return haltReason === null ? `${id} heals` : `${id} has stopped: ${haltReason}`;
+    return haltReason === null ? `${id} is healing` : `${id} has stopped: ${haltReason}`;
   }
 
   patienceMs(): number {

@@ -1,4 +1,4 @@
-/** Advice for the programmer of a damaged node. */
+/** The advice that is included in reports of file corruption. */
 
 import { join } from 'node:path';
 import { stateFile } from '../identity/index.ts';
@@ -8,7 +8,7 @@ import type { Prospect } from '../startup/prospect.ts';
 export function remedyOf(prospect: Prospect, directory: string): string {
   switch (prospect) {
     case 'heals':
-      return 'This node heals itself as soon as an intact majority consents. Check its disk';
+      return 'This node heals itself as soon as an intact majority approves. Check its disk';
     case 'noOption':
       return 'Start this node with the option rejoinAs, so that it gets a new copy from the others. Check its disk';
     case 'tooOften':
@@ -17,14 +17,26 @@ export function remedyOf(prospect: Prospect, directory: string): string {
         `To let it heal again sooner, delete ${join(directory, damagedFolder)}`
       );
     case 'alone':
-      return 'No other voter has a copy, so it needs a backup or a repair: see docs/library/damage.md#when-a-node-cannot-heal';
+      return (
+        'No other voter has a copy, so this node needs a backup or a repair: ' +
+        'see docs/library/damage.md#when-a-node-cannot-heal'
+      );
     case 'noMajority':
-      return 'A node heals itself only among three voters or more: see docs/library/damage.md#when-a-node-cannot-heal';
+      return (
+        'A node heals itself only in a cluster of three or more voters: ' +
+        'see docs/library/damage.md#when-a-node-cannot-heal'
+      );
     case 'dispensable':
-      return `Delete ${stateFile}, and start this node again. It loses no command by that, if the other nodes have their data`;
+      return (
+        `Delete ${stateFile}, and start this node again. ` +
+        'No commands are lost, provided that the other nodes have their data'
+      );
     case 'unsupported':
-      return 'Replace this node. It could heal itself only with TcpNetwork, and if the files of its machine support that';
+      return 'Replace this node. Self-healing requires TcpNetwork, and state machine files that support it';
     case 'unknown':
-      return `The files do not show that they are this node's. If they are, move ${directory} away, and start it with the option rejoinAs`;
+      return (
+        `Cannot verify that the files belong to this node. If they do, move ${directory} away, ` +
+        'and start the node with the option rejoinAs'
+      );
   }
 }

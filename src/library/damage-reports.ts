@@ -1,4 +1,4 @@
-/** Reports damage to a node's files. */
+/** Reports corruption of a node's files. */
 
 import { damageText, type FileDamage } from '../persistence/file-damage.ts';
 import type { ReadFailure } from '../persistence/read-failure.ts';
@@ -6,15 +6,15 @@ import type { Damaged } from '../startup/prospect.ts';
 import type { DamageEvent } from './damage-event.ts';
 import { remedyOf } from './damage-remedies.ts';
 
-/** A petition reports why it waits after this time, in milliseconds. */
+/** How long a repair request may be pending before a `waiting` event is reported, in milliseconds. */
 const quietMs = 2000;
 
-/** Reports each step once. */
+/** Emits one event per recovery step, suppressing repeats. */
 export class DamageReports {
   /** The last step; null while the node is intact. */
   current: DamageEvent | null = null;
   readonly #onEvent: (event: DamageEvent) => void;
-  /** The message of the last `found`. A node finds the same damage again whenever it tries to start. */
+  /** The message of the last `found`. A node finds the same corruption again whenever it tries to start. */
   #found: string | null = null;
   readonly #directory: string;
 
@@ -23,7 +23,7 @@ export class DamageReports {
     this.#onEvent = onEvent;
   }
 
-  /** Returns a text that names the file, and says what follows. */
+  /** Reports corruption. Returns a message that names the file and the remedy. */
   damaged({ damage, prospect, petition }: Damaged): string {
     const { where } = damage;
     const found = `${damageText(damage)}. ${remedyOf(prospect, this.#directory)}`;
@@ -31,7 +31,8 @@ export class DamageReports {
     this.#found = found;
     if (prospect === 'heals' && petition !== null && petition.waitedMs >= quietMs) {
       const message =
-        `${damageText(damage)}. This node waits for the consent of an intact majority to heal: ${petition.obstacle}. ` +
+        `${damageText(damage)}. This node is waiting for an intact majority to approve its repair: ` +
+        `${petition.obstacle}. ` +
         'Start the nodes that do not answer. If no majority is intact, keep all files, and see docs/library/damage.md';
       this.#report({ kind: 'waiting', where, message });
     }
@@ -40,13 +41,13 @@ export class DamageReports {
 
   unreadable(failure: ReadFailure): void {
     this.#found = null;
-    const message = `${failure.message}. This node tries again. Check its disk, and keep its files`;
+    const message = `${failure.message}. This node will retry. Check its disk, and keep its files`;
     this.#report({ kind: 'unreadable', where: failure.path, message });
   }
 
   setAside(folder: string): void {
     this.#found = null;
-    const message = `this node has moved its damaged files to ${folder}, and gets a new copy from the others`;
+    const message = `this node has moved its damaged files to ${folder}, and is fetching a new copy from the others`;
     this.#report({ kind: 'setAside', where: folder, message });
   }
 
@@ -61,7 +62,7 @@ export class DamageReports {
   }
 
   repaired(damage: FileDamage): void {
-    const message = `${damageText(damage)}. This node has written it again. Check its disk`;
+    const message = `${damageText(damage)}. This node has rewritten it. Check its disk`;
     this.#onEvent({ kind: 'repaired', where: damage.where, message });
   }
 

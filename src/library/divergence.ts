@@ -73,6 +73,6 @@ function describe(
   if (isConclusive) {
     return `the machines have diverged to ${where}: the values or results of ${nodes} differ from those of a majority`;
   }
-  const others = hasMajority ? ' from those of a majority' : ', and no majority has the same';
+  const others = hasMajority ? ' from those of a majority' : ', and no majority agrees';
   return `the machines may have diverged to ${where}: the snapshot bytes of ${nodes} differ${others}`;
 }

@@ -7,7 +7,7 @@ import type { RefusedReason, UnknownReason } from '../replica/index.ts';
 /** Why the leader refused a membership change or a transfer of leadership. */
 export type ControlReason = Refusal['kind'];
 
-/** Why an operation was not carried out, or why its outcome is unknown. */
+/** Why an operation was not executed, or why its outcome is unknown. */
 export type OperationReason = RefusedReason | UnknownReason | ControlReason;
 
 /**
@@ -29,7 +29,7 @@ export class OperationError extends Error {
   }
 }
 
-/** What an OperationError says, as a value that can be sent to another node. */
+/** The serializable contents of an OperationError, for sending to another node. */
 export interface Failure {
   readonly reason: OperationReason;
   readonly mayHaveHappened: boolean;
@@ -42,7 +42,7 @@ export function failed(reason: OperationReason, mayHaveHappened: boolean, what: 
 }
 
 /**
- * Adds the name of the node where it happened.
+ * Prefixes a failure's message with the name of the node on which it occurred.
  *
  * @param haltReason the failure that has stopped the node, or null
  */
@@ -60,41 +60,44 @@ export function errorOf({ reason, mayHaveHappened, what }: Failure): OperationEr
 export function parseFailure(value: unknown): Failure {
   const fields = object(value, 'a failure');
   const { reason, what } = fields;
-  check(typeof reason === 'string' && typeof what === 'string', 'a failure without a reason');
+  check(
+    typeof reason === 'string' && typeof what === 'string',
+    'a failure must have the string fields "reason" and "what"',
+  );
   return failed(reason as OperationReason, flag(fields, 'mayHaveHappened'), what);
 }
 
 export const recoveryPage = 'docs/library/recovery.md';
 
-export const quorumLossAdvice: string = `If a majority of the voters is lost for good, see ${recoveryPage}`;
+export const quorumLossAdvice: string = `If a majority of the voters is permanently lost, see ${recoveryPage}`;
 
-/** Explains a refusal with what this node knows of the cluster. */
+/** Builds the message for a rejected operation, with advice based on this node's view of the cluster. */
 export function whyRefused(reason: RefusedReason, { id, membership, leader }: RaftStatus): string {
   const { voters, learners }: Record<'voters' | 'learners', readonly string[]> = membership;
   if (reason !== 'noLeader' && reason !== 'timedOut') return refusals[reason];
   if (![...voters, ...learners].includes(id)) {
     return (
-      `no leader has answered in time: as far as this node knows, it is no member of ` +
-      `[${voters.join(', ')}]; changeMembership at a member makes it one`
+      `no leader has answered in time: as far as this node knows, it is not a member of ` +
+      `[${voters.join(', ')}]; call changeMembership on a member to add it`
     );
   }
   if (leader !== null || voters.length === 1) return refusals[reason];
-  return `${refusals[reason]}, or this one was removed while it was away. ${quorumLossAdvice}`;
+  return `${refusals[reason]}, or this node was removed while it was offline. ${quorumLossAdvice}`;
 }
 
 export const refusals: { readonly [R in RefusedReason]: string } = {
   notLeader: 'this node is not the leader',
   noLeader: 'no leader was found in time: fewer than a majority of the nodes reach each other',
-  overloaded: 'too many operations are open already',
+  overloaded: 'too many operations are pending',
   timedOut: 'no leader has answered in time',
   stopped: 'this node has stopped',
 };
 
 export const doubts: { readonly [R in UnknownReason]: string } = {
-  timedOut: 'a leader was given the command, and has not answered in time',
-  stopped: 'this node has stopped while the command was on its way',
-  compacted: 'the log that would have told is gone',
-  forgotten: 'the cluster does not remember any more what came of the command',
+  timedOut: 'the command was sent to a leader, which has not answered in time',
+  stopped: 'this node has stopped while the command was in flight',
+  compacted: 'the log entries that would show the outcome of the command have been compacted',
+  forgotten: 'the cluster no longer stores the outcome of the command',
 };
 
 const maybe = 'The operation may have taken effect, or may still.';

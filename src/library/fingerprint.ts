@@ -6,7 +6,7 @@
  * scalars in a decoded value, each with the name of its property. Different fingerprints show that
  * the values differ. Equal ones do not show the opposite, so a weak, fast hash is enough.
  *
- * Logs contain fingerprints. A change of this algorithm needs new fields in notes.ts.
+ * Logs contain fingerprints. A change of this algorithm needs new fields in internal-commands.ts.
  */
 
 import { isDate, isMap, isObjectPrototype, isSet, isUint8Array } from '../common/realm.ts';

@@ -25,7 +25,7 @@ export function withDefaults<Command, Result, Snapshot>(
   };
 }
 
-/** JSON without a check: the decoded value is what a node has encoded, so it has the type. */
+/** JSON without validation. The cast is safe because the bytes were encoded from a value of the same type. */
 function anyJson<T>(): Format<T> {
   return jsonFormat((value) => value as T);
 }
@@ -38,7 +38,7 @@ function orUndefined<T>(format: Format<T>): Format<T> {
   };
 }
 
-/** Adds the name of the value to errors, and how to avoid them with a format if none is given. */
+/** Wraps a format so that its errors name the kind of value, and suggest a custom format if none was given. */
 function explained<T>(
   option: keyof Formats<T, T, T>,
   given: Format<T> | undefined,
@@ -63,7 +63,7 @@ function explained<T>(
   return {
     encode: explain('written', (value: T) => format.encode(value)),
     decode: explain('read', (data: Uint8Array) => format.decode(data)),
-    // Parts are encoded later, after the machine has continued. Only some formats support that.
+    // Parts are encoded lazily, while the machine applies further commands. Only some formats support that.
     ...(format.encodeParts === undefined
       ? {}
       : { encodeParts: (value: T) => format.encodeParts?.(value) ?? [format.encode(value)] }),

@@ -1,4 +1,4 @@
-/** What a node uses of its process and operating system, besides the clock and the network. The simulator replaces it. */
+/** The operating system services that a node uses, other than clock and network. The simulator replaces them. */
 
 import { randomBytes } from 'node:crypto';
 import { open, stat } from 'node:fs/promises';

@@ -32,14 +32,14 @@ import { createGuard } from './node-guard.ts';
 import { type CommonOptions, clusterOnNetwork, hasLeaseReads } from './node-options.ts';
 import { isNote } from './notes.ts';
 import { reportSnapshotFailure } from './snapshot-failures.ts';
-import { withStartingState } from './starting-state.ts';
+import { type StartingState, withStartingState } from './starting-state.ts';
 import { StateCheck } from './state-check.ts';
 import { type Text, textBytes } from './text.ts';
 import type { AnyTextMachine, Question } from './text-machine.ts';
 import { Upkeep } from './upkeep.ts';
 import type { Warnings } from './warnings.ts';
 
-/** What all incarnations of a node share. */
+/** The components that all incarnations of a node share. */
 export interface Lasting<Query> {
   readonly host: Host;
   readonly node: CommonOptions;
@@ -52,14 +52,14 @@ export interface Lasting<Query> {
   readonly reports: DamageReports;
   readonly instruments: Instruments;
   readonly clock: Clock;
-  /** Receives what the controls of another node have sent. */
+  /** Handles a control message from another node. */
   readonly onTold: (from: string, bytes: Uint8Array) => void;
 }
 
 export interface IncarnationOptions<Query> extends Lasting<Query> {
-  /** Names the replica's session, so it differs between incarnations. */
+  /** Determines the replica's session ID, so it must differ between incarnations. */
   readonly seed: number;
-  /** The backup with which an empty log begins, or null. */
+  /** The path of the backup to restore if the log is empty, or null. */
   readonly backup: string | null;
   readonly observer: Observer;
   /** Called when the replica cannot continue. The callee must stop it. */
@@ -132,7 +132,7 @@ export class Incarnation<Query> {
       mayRejoin: Boolean(node.rejoinAs),
       onConsent: options.onConsent,
       onRepaired: (damage) => options.reports.repaired(damage),
-      // The next pass tries again.
+      // The next scrub tries again.
       onFailure: () => {},
     });
     directory.ofMachine?.watch((damage) => this.watch?.noteDamage(damage));
@@ -156,7 +156,14 @@ export class Incarnation<Query> {
       watch?.noteDamage(damage),
     );
     this.#store = store;
-    const starting = { ...this.#options, id, nodes, machineVersion, compareStates, ledger };
+    const starting: StartingState = {
+      ...this.#options,
+      id,
+      nodes,
+      machineVersion,
+      compareStates,
+      ledger,
+    };
     const replica = await startReplica<Text, Question<Query>, Text>({
       node: id,
       first: nodes,

@@ -14,7 +14,7 @@ import type { Format } from './formats.ts';
 import type { CommonOptions } from './node-options.ts';
 import type { Warnings } from './warnings.ts';
 
-/** A larger initial state is not recorded, because the first command waits for that. */
+/** Larger initial states are not recorded, because recording delays the first command. */
 const maxRecordedBytes = 64 * 1024;
 
 type Machine = Pick<StateMachine<never, never, never, unknown>, 'snapshot' | 'restore' | 'files'>;
@@ -35,7 +35,7 @@ export interface InitialRecord {
 }
 
 export class InitialState {
-  /** What to record in the log of a new cluster, in base64; null for nothing. */
+  /** The initial state to record in the log of a new cluster, in base64; null if none is recorded. */
   readonly record: string | null;
   readonly #options: InitialStateOptions;
 
@@ -49,7 +49,7 @@ export class InitialState {
     this.#options = options;
   }
 
-  /** The record of a majority of the first nodes. A single one is not enough, because its own machine may be stale. */
+  /** Returns the record that a majority of the initial members agree on. Any single node's machine may be stale. */
   majorityOf(records: readonly InitialRecord[]): InitialRecord | undefined {
     const { length } = this.#options.node.nodes;
     return records.find(
@@ -58,7 +58,7 @@ export class InitialState {
   }
 
   /**
-   * Call this before the machine has applied a command.
+   * Resets a stale machine to the recorded initial state. Call this before the machine has applied a command.
    *
    * @throws Error when the machine cannot be reset
    */
@@ -119,7 +119,7 @@ export class InitialState {
   }
 }
 
-/** Whether `current` has the fields and types of `initial`. What was empty or null may have been filled. */
+/** Whether `current` has the fields and types of `initial`. Empty or null fields may have been filled. */
 function hasSameLayout(initial: unknown, current: unknown): boolean {
   if (initial === null) return true;
   if (Array.isArray(initial) && Array.isArray(current)) {

@@ -28,7 +28,7 @@ export interface Instruments {
   readonly end: () => void;
 }
 
-/** The node whose metrics a registry has, and how to remove them. */
+/** The registration of one node's metrics in a registry. */
 interface Shown {
   readonly remove: () => void;
   hasEnded: boolean;
@@ -66,7 +66,7 @@ export function createInstruments(
   const earlier = shownIn.get(registry);
   if (earlier?.hasEnded === false) {
     throw new Error(
-      'metrics.registry is in use by a node that runs: give each node one of its own',
+      'metrics.registry is in use by a running node: give each node its own registry',
     );
   }
   earlier?.remove();
@@ -91,7 +91,7 @@ function register({ registry, version }: NodeMetrics, clock: Clock, health: Heal
   });
   const divergences = registry.counter({
     name: 'raft_divergences_total',
-    help: 'How often nodes were found to have come to different states. Normally 0: their machines do not depend on the commands alone, or are not the same.',
+    help: 'Number of times that nodes were found to have different states. Normally 0. An increase means that their state machines are nondeterministic or run different code.',
   });
   registerReadiness(registry, health, ['consistent']);
   if (health.hasDirectory) registerDamage(registry, health);

@@ -1,4 +1,4 @@
-/** Membership changes and transfers of leadership, carried out by this node while it leads. */
+/** Executes membership changes and leadership transfers on the leader. */
 
 import { asNodeId, type RaftStatus } from '../raft/index.ts';
 import type { Clock, ControlOutcome, Replica } from '../replica/index.ts';
@@ -9,7 +9,7 @@ import { timeLimits } from './time-limits.ts';
 /** How often to check whether a membership change is complete, in milliseconds. */
 const pollMs = 10;
 
-const lostOnTheWay = 'the leader was lost before the change was over';
+const lostOnTheWay = 'leadership was lost before the change completed';
 
 export interface LeaderControlsOptions {
   readonly id: string;
@@ -18,7 +18,7 @@ export interface LeaderControlsOptions {
     'status' | 'measures' | 'patienceMs' | 'changeMembership' | 'transferLeadership'
   >;
   readonly clock: Clock;
-  /** The node's option `timeoutMs`. It limits how long a leader that is cut off waits to lead again. */
+  /** The node's option `timeoutMs`. It limits how long a deposed leader waits to be re-elected. */
   readonly timeoutMs: number | undefined;
   /** Whether the network has an address for a node, running or not. */
   readonly knows: (node: string) => boolean;
@@ -72,7 +72,7 @@ export class LeaderControls {
     return this.#status.leader === this.#options.id;
   }
 
-  /** Refuses unknown names. The leader would wait for such a member, which would stay a learner. */
+  /** Rejects nodes without a known address. They could never catch up, and would remain learners. */
   #unknownOf(names: readonly string[]): Failure | null {
     const { id, knows } = this.#options;
     if (!this.#leads) return null;
@@ -87,8 +87,8 @@ export class LeaderControls {
   }
 
   /**
-   * Waits for a change. A leader that is cut off does not learn the outcome, but it may become
-   * leader again. So it gets as much time as an operation, and then the result is null.
+   * Waits for a membership change. A partitioned leader does not learn the outcome, but may be re-elected. Resolves to
+   * null once this node has not been leader for the duration of the operation timeout.
    */
   #untilDeposed(change: Promise<ControlOutcome>): Promise<ControlOutcome | null> {
     const { clock, replica } = this.#options;
@@ -133,14 +133,14 @@ function describe(refusal: Extract<ControlOutcome, { kind: 'refused' }>['refusal
     case 'invalid':
       return refusal.problem;
     case 'membershipChangeInProgress':
-      return 'another change of membership is not finished yet';
+      return 'another membership change is in progress';
     case 'termNotCommitted':
       return 'the leader has only just been elected; try again soon';
     case 'learnerTooSlow':
-      return `${refusal.learner} is not reached, or does not catch up with the log; it stays a learner`;
+      return `${refusal.learner} is unreachable, or is not catching up with the log; it stays a learner`;
     case 'transferTimedOut':
-      return 'nobody has taken over in time';
+      return 'the leadership transfer timed out';
     default:
-      return `the leader has refused this: ${refusal.kind}`;
+      return `the leader rejected the request: ${refusal.kind}`;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Wraps a machine with sessions, and tracks what the log says about the nodes' machines. It refuses
- * commands and snapshots of a newer machine version, and drives the checks of the machine's state.
+ * Wraps the session machine, and maintains the machine registry from the applied entries. It rejects commands and
+ * snapshots of a newer machine version, and drives the state comparisons.
  */
 
 import type { Assembler, MachineFiles, StateMachine } from '../machine/machine.ts';
@@ -26,7 +26,7 @@ export interface LedgerMachineOptions<Query> {
   readonly version: number;
   readonly initialState: InitialState;
   readonly check: StateCheck;
-  /** Called after a note, to which this node may have to respond. */
+  /** Called after an internal command is applied, because this node may have to respond to it. */
   readonly onNote?: () => void;
 }
 
@@ -97,8 +97,7 @@ export class LedgerMachine<Query>
   /**
    * Checks a command that another node has forwarded.
    *
-   * @throws Error when it must not get into the log, because it would stop every node that applies
-   * it
+   * @throws Error if the command must not be appended, because it would stop every node that applies it
    */
   checkCommand(text: Text, format: Format<unknown>): void {
     if (isNote(text)) return void parseNote(text);
@@ -111,7 +110,7 @@ export class LedgerMachine<Query>
     return this.#position.index;
   }
 
-  /** Sees effects before they are carried out: only they contain the indices of commands. */
+  /** Call this before the effects are executed. They are the only source of the commands' log indices. */
   expect(effects: readonly Effect<unknown>[]): void {
     this.#position.expect(effects);
   }
@@ -202,8 +201,8 @@ export class LedgerMachine<Query>
     if (version <= own) return;
     const runs = own === 0 ? 'a machine without a version' : `version ${own}`;
     throw plainError(
-      `the log has ${what} of version ${version} of the machine, this node (${id}) runs ${runs}: ` +
-        'upgrade it. What it has stored is unharmed',
+      `the log has ${what} of machine version ${version}, but this node (${id}) runs ${runs}: ` +
+        'upgrade it. Its stored data is intact',
     );
   }
 }

@@ -1,12 +1,11 @@
 /**
- * The format of a node's snapshots. They start with the ledger, which is what the log says about
- * the machines: a mark, the length of the ledger's JSON in four bytes, and the JSON. The machine's
- * own snapshot follows. If the ledger is empty, it is left out, as in 0.1.0.
+ * The format of a node's snapshots. They start with the machine registry: a magic string, a four-byte length, and the
+ * registry as JSON. The machine's own snapshot follows. An empty registry is omitted, as in 0.1.0.
  */
 
 import { emptyLedger, type Ledger } from './ledger.ts';
 
-/** Ends with the version of this format. Snapshots without a ledger begin with "sessions". */
+/** Ends with the version of this format. Snapshots without a registry begin with "sessions". */
 const mark = Buffer.from('ledger1');
 
 export interface LedgerSnapshot {
@@ -15,7 +14,7 @@ export interface LedgerSnapshot {
   readonly ledger: Ledger;
 }
 
-/** The bytes before the machine's part. */
+/** Encodes the prefix that precedes the machine's own snapshot. */
 export function encodeLedger({ version, ledger }: LedgerSnapshot): Uint8Array {
   const { versions, usedVersion, isNew, comparison } = ledger;
   if (version === 0 && versions.size === 0 && comparison === null) return new Uint8Array(0);
@@ -27,7 +26,7 @@ export function encodeLedger({ version, ledger }: LedgerSnapshot): Uint8Array {
   return Buffer.concat([mark, length, text]);
 }
 
-/** Whether these first bytes of a snapshot contain the whole ledger, or show that there is none. */
+/** Whether these first bytes of a snapshot contain the whole registry, or show that there is none. */
 export function hasLedger(data: Uint8Array): boolean {
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
   const start = mark.length + 4;
@@ -36,7 +35,7 @@ export function hasLedger(data: Uint8Array): boolean {
   return bytes.length >= start + bytes.readUInt32BE(mark.length);
 }
 
-/** @throws Error when the ledger is incomplete */
+/** @throws Error when the registry is incomplete */
 export function decodeLedger(data: Uint8Array): LedgerSnapshot & { readonly machine: Uint8Array } {
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
   if (!bytes.subarray(0, mark.length).equals(mark)) {

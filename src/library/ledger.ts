@@ -1,6 +1,6 @@
 /**
- * What the log says about the nodes' machines: their versions, and the latest comparison of their
- * states. It depends only on the log, so it is the same on every node. Snapshots contain it.
+ * The machine registry holds each node's machine version, and the latest comparison of the nodes' states. It is derived
+ * only from the log, so it is the same on every node. Snapshots include it.
  */
 
 import { isNote, type Note, parseNote, type StateHash } from './notes.ts';
@@ -31,7 +31,7 @@ export const emptyLedger: Ledger = {
   comparison: null,
 };
 
-/** The ledger after the client's command or the note at `index`. */
+/** Returns the registry after applying the client command or internal command at `index`. */
 export function withCommand(ledger: Ledger, command: Text, index: number): Ledger {
   if (isNote(command)) return withNote(ledger, parseNote(command), index);
   const usedVersion = Math.max(ledger.usedVersion, versionOf(command));
@@ -39,7 +39,7 @@ export function withCommand(ledger: Ledger, command: Text, index: number): Ledge
   return isUnchanged ? ledger : { ...ledger, usedVersion, isNew: false };
 }
 
-/** @param index of the note in the log */
+/** @param index the log index of the internal command */
 export function withNote(ledger: Ledger, note: Note, index: number): Ledger {
   switch (note.kind) {
     case 'version':
@@ -62,7 +62,10 @@ export function withNote(ledger: Ledger, note: Note, index: number): Ledger {
   }
 }
 
-/** A report whose version and `field` a majority of the voters shares, or null when there is none (yet). It prefers one that is not restored. */
+/**
+ * Returns a report whose version and `field` are shared by a majority of the voters, or null if there is none yet.
+ * Prefers a report whose `isRestored` is false.
+ */
 export function majorityState(
   { voters, states }: Comparison,
   field: 'hash' | 'state' | 'results',

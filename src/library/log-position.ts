@@ -1,8 +1,8 @@
 import type { Effect, Entry } from '../raft/index.ts';
 
-/** Follows the log indices of the commands that a machine applies. Only effects contain them. */
+/** Tracks the log index of each command that the machine applies, using the core's `apply` effects. */
 export class LogPosition {
-  /** The entries that are applied next, as the core has handed them out. */
+  /** The batches of entries that the core has emitted and that are not fully applied yet. */
   readonly #batches: (readonly Entry<unknown>[])[] = [];
   /** The position in the first batch. */
   #next = 0;
@@ -13,14 +13,14 @@ export class LogPosition {
     return this.#index;
   }
 
-  /** Sees effects before they are carried out. */
+  /** Queues the entries of `apply` effects. Call this before the effects are executed. */
   expect(effects: readonly Effect<unknown>[]): void {
     for (const effect of effects) {
       if (effect.kind === 'apply') this.#batches.push(effect.entries);
     }
   }
 
-  /** The machine applies the next command. Returns its index. */
+  /** Advances to the next command, and returns its index. */
   advance(): number {
     for (let [batch] = this.#batches; batch !== undefined; [batch] = this.#batches) {
       const entry = batch[this.#next++];

@@ -1,4 +1,4 @@
-/** The store of a node, and what happens when it is loaded. */
+/** Creates a node's log store, and validates its contents on load. */
 
 import { messageOf } from '../common/message-of.ts';
 import { isError } from '../common/realm.ts';
@@ -78,7 +78,7 @@ export function checkedWhenLoaded(
   });
 }
 
-/** Reads the beginning of a snapshot, up to the end of its ledger. */
+/** Reads the beginning of a snapshot, up to the end of its machine registry. */
 async function beginningOf(store: LogStore<LoggedCommand>, index: LogIndex): Promise<Uint8Array> {
   const snapshot = await store.openSnapshot?.(index);
   if (!snapshot) throw new Error(`the store has lost the snapshot at ${index}`);

@@ -44,7 +44,7 @@ export function inSessions<Query>(
   });
 }
 
-/** The note in a command; null for any other command. */
+/** Returns the internal command in a logged command, or null if it contains none. */
 export function noteIn(command: LoggedCommand): Note | null {
   return command.kind === 'command' && isNote(command.command) ? parseNote(command.command) : null;
 }

@@ -2,10 +2,10 @@
 
 import { checkSettings, defaultSettings, type Settings } from '../raft/index.ts';
 
-/** A network with its limit, or undefined for a node that is alone. */
+/** The message size limit of a network, or undefined for a node without a network. */
 type Limit = { readonly maxMessageBytes: number } | undefined;
 
-/** An entry or a part of a snapshot needs at most this many times its size in a message. */
+/** Encoding an entry or snapshot chunk into a message increases its size by at most this factor. */
 const growth = 2;
 
 /** @throws TypeError when a command of that length could be too long for a message */
@@ -13,7 +13,7 @@ export function checkCommandBytes(network: Limit, maxCommandBytes: number): void
   const isCount = Number.isSafeInteger(maxCommandBytes) && maxCommandBytes > 0;
   if (isCount && growth * maxCommandBytes <= (network?.maxMessageBytes ?? Infinity)) return;
   throw new TypeError(
-    `maxCommandBytes must be a positive whole number, and at most half of the network's ` +
+    `maxCommandBytes must be a positive integer, and at most half of the network's ` +
       `maxMessageBytes ${network?.maxMessageBytes}: ${maxCommandBytes}`,
   );
 }

@@ -24,18 +24,20 @@ export function newMachine<Command, Query, Result, Snapshot>(
 } {
   const isClass = typeof create?.prototype?.apply === 'function';
   if (typeof create !== 'function' || isClass) {
-    throw new TypeError('machine must be a function that makes one: () => new Counter()');
+    throw new TypeError(
+      'machine must be a function that creates a state machine: () => new Counter()',
+    );
   }
   if (isAsyncFunction(create)) {
-    throw new TypeError('machine must return a machine at once, and not a promise: it is async');
+    throw new TypeError('machine must not be async: it must return a state machine, not a promise');
   }
   const machine = create();
   checkMethods(machine);
   const other = create();
   if (taken.has(machine) || other === machine) {
     throw new TypeError(
-      'machine must make a new one each time: this one is in use, or was, and is not in its first ' +
-        'state any more',
+      'machine must return a new instance on each call: this one has already been used, ' +
+        'so it is no longer in its initial state',
     );
   }
   const first = formats.snapshot.encode(machine.snapshot());
@@ -46,12 +48,12 @@ export function newMachine<Command, Query, Result, Snapshot>(
     isSame(first, bytes) || fingerprint(first) === fingerprint(bytes);
   if (!isFirst(formats.snapshot.encode(other.snapshot()))) {
     throw new TypeError(
-      "two new machines' snapshots differ: the first state must be the same on every node",
+      "two new machines' snapshots differ: the initial state must be the same on every node",
     );
   }
   other.restore(formats.snapshot.decode(first));
   if (!isFirst(formats.snapshot.encode(other.snapshot()))) {
-    throw new TypeError('restore comes to another state than the one that the snapshot was of');
+    throw new TypeError('restore does not reproduce the state from which the snapshot was taken');
   }
   const encoded = new EncodedSnapshots(other, formats.snapshot);
   const hasStableBytes = isSame(first, encoded.snapshot());
@@ -65,14 +67,14 @@ const methods = ['apply', 'query', 'snapshot', 'restore'] as const;
 /** @throws TypeError when a method is missing or returns a promise */
 function checkMethods(machine: object): void {
   const isObject = typeof machine === 'object' && machine !== null;
-  if (!isObject) throw new TypeError(`machine must return a machine, and not ${shown(machine)}`);
+  if (!isObject) throw new TypeError(`machine must return a state machine, got ${shown(machine)}`);
   const names = memberNames(machine);
   for (const method of methods) {
     const member: unknown = Reflect.get(machine, method);
     if (typeof member !== 'function') {
       const others = names.filter((name) => !methods.some((known) => known === name));
       const meant = others.find((name) => nearest(name, [method]) !== null);
-      const hint = meant === undefined ? 'see StateMachine' : `is it ${meant}?`;
+      const hint = meant === undefined ? 'see StateMachine' : `did you misspell it as ${meant}?`;
       throw new TypeError(`the machine has no method ${method}: ${hint}`);
     }
     if (isAsyncFunction(member)) {
@@ -93,12 +95,14 @@ function checkParts(
 ): void {
   const isWhole = (): boolean => isSame(whole, Buffer.concat([...machine.snapshotParts()]));
   if (!isWhole()) {
-    throw new TypeError('the parts of snapshotParts, put together, are not what snapshot returns');
+    throw new TypeError(
+      'the concatenated output of snapshotParts differs from the output of snapshot',
+    );
   }
   const restoring = machine.restoreParts(whole.length);
   if (whole.length > 0) restoring.add(whole);
   restoring.finish();
-  if (!isWhole()) throw new TypeError('restoreParts comes to another state than restore');
+  if (!isWhole()) throw new TypeError('restoreParts and restore produce different states');
 }
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {

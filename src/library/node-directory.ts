@@ -38,10 +38,10 @@ export class NodeDirectory {
     return [this.#home, ...this.#others].includes(resolve(path, '..'));
   }
 
-  /** The folder with the old files, if an earlier process has set them aside and has not rejoined. Otherwise null. */
+  /** Returns the quarantine folder if an earlier process quarantined its files but did not rejoin; otherwise null. */
   async unfinishedHealing(): Promise<string | null> {
     const folder = join(this.#home, damagedFolder);
-    // Ignore errors here, because the start reports them.
+    // Ignore errors here, because startup reports them.
     const healings = await this.#folders.namesIn(folder).catch(() => []);
     if (healings.length === 0) return null;
     const state = await examineState(this.disk).catch(() => null);
@@ -49,9 +49,9 @@ export class NodeDirectory {
   }
 
   /**
-   * Moves the node's files into a folder, and returns its path. Other files in the directories stay.
+   * Moves the node's files into a quarantine folder, and returns its path. Other files in the directories stay.
    *
-   * @throws Error when the disk fails, or another process has taken a directory
+   * @throws Error when the disk fails, or another process has locked a directory
    */
   async setAside(consent: Consent): Promise<string> {
     const disks = [this.#home, ...this.#others].map((path) => this.#folders.disk(path));
@@ -59,7 +59,7 @@ export class NodeDirectory {
       for (const disk of disks) await disk.acquire();
       return await this.damagedFiles.setAside(await this.#paths(), consent);
     } catch (error) {
-      const what = `${consent.damage}. The files cannot be set aside: ${messageOf(error)}`;
+      const what = `${consent.damage}. The files cannot be quarantined: ${messageOf(error)}`;
       throw new Error(what, { cause: error });
     } finally {
       for (const disk of disks) await disk.release();

@@ -1,4 +1,4 @@
-/** The guard of a node with a directory. */
+/** Creates the identity guard for a node that has a data directory. */
 
 import { messageOf } from '../common/message-of.ts';
 import { Guard, type GuardOptions } from '../identity/index.ts';
@@ -22,7 +22,7 @@ export function createGuard(
     checkFiles,
     clock,
     createId,
-    // A node may keep the option `backup`, and then restores it again after it was wiped.
+    // The option `backup` may be left set, so a wiped member of a running cluster may restore the backup again.
     isRestoreNew: false,
     rejoinsAs: rejoinAs ?? null,
     onChange(standing) {
@@ -34,20 +34,20 @@ export function createGuard(
   return guard;
 }
 
-/** Why a node takes no part in its cluster, and what helps; null if it does. */
+/** Explains why the guard excludes a node from its cluster, and how to fix that. Returns null if it is admitted. */
 export function exclusionOf(guard: Guard | null, { rejoinAs }: CommonOptions): string | null {
   const standing = guard?.isRunning ? guard.standing : null;
   switch (standing?.kind) {
     case 'founding':
-      return 'this node is new, and waits for a majority of the first nodes to found the cluster';
+      return 'this node is new, and is waiting for a majority of the initial nodes to bootstrap the cluster';
     case 'waiting':
       return (
-        'this node waits to be admitted: it must be a member, which changeMembership makes it, and a ' +
-        `majority of the voters must run without it. ${quorumLossAdvice}`
+        'this node is waiting to be admitted: it must be added with changeMembership, and a ' +
+        `majority of the voters must be running, not counting this node. ${quorumLossAdvice}`
       );
     case 'lost': {
       const remedy = rejoinAs
-        ? 'It rejoins as soon as a majority of the voters runs with its data'
+        ? 'It rejoins as soon as a majority of the voters is running with intact data'
         : 'Start it on its up-to-date directory, or with the option rejoinAs, or remove it and add it again';
       return `${standing.reason}. ${remedy}. ${quorumLossAdvice}`;
     }

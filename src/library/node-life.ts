@@ -79,7 +79,7 @@ export class NodeLife<Query> {
   }
 
   /**
-   * Resolves when a replica runs, or the node waits for the consent to heal.
+   * Resolves when a replica runs, or the node waits for approval of its repair request.
    *
    * @throws see `startNode`. Everything is closed by then
    */
@@ -107,7 +107,7 @@ export class NodeLife<Query> {
     this.#cycle.stop();
   }
 
-  /** Why the node takes no part in its cluster, and what helps; null if it does, or has stopped. */
+  /** Why the node is excluded from its cluster, and the remedy; null if it is participating or has stopped. */
   get exclusion(): string | null {
     if (this.ending.hasBegun) return null;
     const damage = this.recovery.hasState ? undefined : this.#options.reports.current?.message;
@@ -121,18 +121,20 @@ export class NodeLife<Query> {
     return this.incarnation?.check.wrongState ?? null;
   }
 
-  /** The readiness checks of the library, besides those of every replica. Each has its reason, or null if it passes. */
+  /** The library's additional readiness checks. Each value is the reason for failure, or null if the check passes. */
   get readiness(): Readiness {
     const guard = this.incarnation?.guard;
     const isNoWorse = this.recovery.hasState && guard?.isTroubleShared;
     return {
       consistent: this.wrongState,
       undamaged: isNoWorse ? null : (this.#options.reports.current?.message ?? null),
-      rejoined: guard?.isRejoining ? 'this node rejoins, and is not back in its role yet' : null,
+      rejoined: guard?.isRejoining
+        ? 'this node is rejoining, and has not regained its role yet'
+        : null,
     };
   }
 
-  /** Includes the report of this node's version, so that an upgrade is in effect when the last node is ready. */
+  /** Also requires this node's version to be in the log, so an upgrade is in effect once the last node is ready. */
   get hasCaughtUp(): boolean {
     return this.incarnation?.upkeep.isRegistered ?? false;
   }
@@ -201,7 +203,7 @@ export class NodeLife<Query> {
       throw error;
     } finally {
       const failure = await incarnation.close();
-      // Damaged files may fail to close.
+      // Corrupt files may fail to close.
       if (this.#next !== null) await directory?.ofMachine?.close();
       else if (failure !== null) this.ending.note(failure);
     }
@@ -224,7 +226,7 @@ export class NodeLife<Query> {
     return {
       ...rest,
       onAnswered: (kind, outcome, durationMs) => {
-        // Notes are internal commands, not operations of the program.
+        // Internal commands are not reported as operations of the application.
         const isNote = outcome.kind === 'done' && outcome.result === noted;
         const goesOn = this.#next !== null && isOfStop(outcome);
         if (!isNote && !goesOn) onAnswered(kind, outcome, durationMs);
@@ -266,7 +268,7 @@ export class NodeLife<Query> {
     this.#next = next;
     this.recovery.begin(this.commandVersion);
     if (this.replica.replica === null) return;
-    instruments.observer.onHalted?.('it heals', null);
+    instruments.observer.onHalted?.('it is healing', null);
     this.replica.retire();
     if (this.#role === null) return;
     const { role: previousRole } = this.#role;

@@ -17,13 +17,13 @@ import type { LoggedCommand } from './logged-command.ts';
 /** Where a node stores its durable data: term, vote, log and snapshots. */
 export type Storage =
   /**
-   * In memory only, so the data is lost when the process ends. The node **must then not come back
-   * under its name**. Give the new node another name, and add it by a membership change.
+   * In memory only, so the data is lost when the process ends. The node **must not be restarted under the same name**.
+   * Give the new node another name, and add it by a membership change.
    */
   | 'memory'
   /** In its own directory, which is created if necessary. */
   | { readonly directory: string; readonly segmentBytes?: number }
-  /** In your own store. `raftwright/storage` has rules to test it. */
+  /** In your own store. `raftwright/storage` has a conformance suite for it. */
   | { readonly store: LogStore<LoggedCommand> };
 
 /** The options of `startNode`. */
@@ -31,24 +31,24 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
   /** This node's name. It must stay the same as long as the node keeps its directory. */
   readonly id: string;
   /**
-   * The names of the cluster's first nodes: the same list on every node and at every start. Later
+   * The names of the cluster's initial members: the same list on every node and at every start. Later
    * membership changes are in the log, so do not change this list.
    */
   readonly nodes: readonly string[];
   /** Set this for a node that is not in `nodes` and waits to become a member. Default: false. */
   readonly isJoining?: boolean;
   /**
-   * Lets a node whose directory was wiped or rolled back replace its previous incarnation, and come back
-   * in this role. A majority must agree, and that incarnation must be silent. It needs a directory and `TcpNetwork`.
-   * Default: such a node takes no part until it is removed and added again.
+   * Lets a node whose directory was wiped or rolled back replace its previous incarnation, and rejoin in this role. A
+   * majority must agree, and the previous incarnation must have stopped responding. Requires a directory and
+   * `TcpNetwork`. By default, such a node is excluded until it is removed and added again.
    *
-   * It also lets a node with damaged files heal itself, at its start or later: see docs/library/damage.md.
+   * It also lets a node with corrupt files heal itself, at startup or later: see docs/library/damage.md.
    */
   readonly rejoinAs?: RejoinRole;
   /**
-   * The path of a file that `RaftNode.backup` has written. The first nodes of a *new* cluster begin
+   * The path of a file that `RaftNode.backup` has written. The initial members of a *new* cluster begin
    * with its state. Give each of them the same file. Ignored when the node already has data,
-   * or heals itself. Default: the machine's first state.
+   * or heals itself. Default: the machine's initial state.
    *
    * After the loss of a quorum, it may be the directory of a stopped node instead, which is only
    * read. The new cluster then needs a new name in `cluster`: see docs/library/recovery.md.
@@ -57,7 +57,7 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
   /** Returns a new machine in its initial state at each call. */
   readonly machine: () => StateMachine<Command, Query, Result, Snapshot>;
   /**
-   * The version of the machine: a whole number from 1 on. Increase it whenever commands have a
+   * The version of the machine: a positive integer. Increase it whenever commands have a
    * different effect, or snapshots a different format. `apply` then gets, as its second argument,
    * the version that a command was written for. A node stops when a command needs a newer machine
    * than its own. Default: no version, and no such checks.
@@ -71,13 +71,13 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
    * Default: only `nodes` identifies the cluster.
    */
   readonly cluster?: string;
-  /** Converts values to bytes. Default: JSON, which refuses values that it would change. */
+  /** Converts values to bytes. Default: JSON, which rejects values that do not survive a round trip. */
   readonly formats?: Partial<Formats<Command, Result, Snapshot>>;
-  /** The time limit for an operation, in milliseconds, unless it has its own. Default: 5000, or more on a slow network. */
+  /** The default operation timeout, in milliseconds. Default: 5000, or more on a slow network. */
   readonly timeoutMs?: number;
-  /** The most operations that may be open at once. More are refused. Default: 10,000. */
+  /** The maximum number of pending operations. Further ones are rejected. Default: 10,000. */
   readonly maxOpenRequests?: number;
-  /** The longest command, in bytes of its format. Longer ones are refused. Default: 1 MiB. */
+  /** The maximum size of an encoded command, in bytes. Larger ones are rejected. Default: 1 MiB. */
   readonly maxCommandBytes?: number;
   /**
    * Whether the leader answers queries without asking the other nodes. It must be the same on all
@@ -86,7 +86,7 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
    */
   readonly leaseReads?: boolean;
   /**
-   * Whether messages travel over other nodes when their own link is broken. It must be the same on
+   * Whether messages are relayed through other nodes when the direct link is broken. It must be the same on
    * all nodes: nodes with different values ignore each other. Default: true.
    */
   readonly relaying?: boolean;
@@ -120,7 +120,7 @@ export type CommonOptions = Omit<NodeOptions<never, never, never, never>, 'machi
 export interface NodeObserver<Command = unknown, Result = unknown> {
   /** The node's role, term or known leader has changed. */
   onRoleChange?(change: RoleChange): void;
-  /** An operation that this node was asked for has ended after `durationMs`. */
+  /** An operation that was submitted to this node has completed after `durationMs`. */
   onAnswered?(kind: 'command' | 'query', outcome: Outcome<unknown>, durationMs: number): void;
   /**
    * This node's machine has applied a command, which is in the log at `index`. Called once for each
@@ -128,7 +128,7 @@ export interface NodeObserver<Command = unknown, Result = unknown> {
    * commands since the last snapshot are applied and reported again. Commands that a node receives
    * as part of a snapshot are not reported.
    *
-   * @param result undefined if the result's format cannot write it
+   * @param result undefined if the result's format cannot encode it
    */
   onCommand?(command: Command, result: Result, index: number): void;
   /** The machine has applied this many log entries in one batch. */
@@ -139,16 +139,16 @@ export interface NodeObserver<Command = unknown, Result = unknown> {
   onTimer?(lateMs: number): void;
   /** A malformed message from a peer was dropped. */
   onMalformedMessage?(from: string, fault: string): void;
-  /** The rest of a write was cut off after a crash. That write was never acknowledged. */
+  /** A torn write was truncated from the log after a crash. That write was never acknowledged. */
   onRepair?(repair: StoreRepair): void;
   /** Nodes that have applied the same commands have different snapshots or results. */
   onDiverged?(divergence: Divergence): void;
   /**
-   * Says whether this node takes part, at its start and after each change. `lost` needs a person, unless
-   * the node has `rejoinAs`. Called only for a node with a directory and `TcpNetwork`.
+   * Reports the node's admission status, at startup and after each change. `lost` requires operator action unless
+   * `rejoinAs` is set. Called only for a node with a directory and `TcpNetwork`.
    */
   onStanding?(standing: Standing): void;
-  /** Called when a file is damaged, and at each step of healing. Log each event: a person should check the disk. */
+  /** Called when a file is corrupt, and at each step of healing. Log each event: an operator should check the disk. */
   onDamage?(event: DamageEvent): void;
   /** The node has stopped because of a failure; see `RaftNode.stopped`. */
   onHalted?(reason: string): void;
@@ -158,12 +158,12 @@ export const defaultTimeoutMs = 5000;
 
 export const defaultMaxCommandBytes: number = 1024 * 1024;
 
-/** The longest list of names in a message for people. */
+/** Longer lists of node names are replaced by a hash in the cluster name, which appears in error messages. */
 const maxShownNames = 1000;
 
 /**
- * The name of the cluster on disk and between nodes. It contains the first nodes, whatever name was
- * given, because two clusters with different first nodes can have separate majorities.
+ * The cluster name that is stored on disk and sent to peers. It always includes the initial members, because nodes with
+ * different initial members could form separate majorities (split brain).
  */
 export function clusterOf({
   cluster,
@@ -184,7 +184,7 @@ function digestOf(text: string): string {
 export const hasLeaseReads = ({ leaseReads, settings }: CommonOptions): boolean =>
   leaseReads ?? settings?.leaseReads ?? false;
 
-/** The name between nodes. It includes the options that must be the same on all nodes. */
+/** The cluster name that is sent to peers. It includes the options that must be the same on all nodes. */
 export function clusterOnNetwork(options: CommonOptions): string {
   const { relaying = true } = options;
   return `${clusterOf(options)}${hasLeaseReads(options) ? ', lease reads' : ''}${relaying ? '' : ', no relaying'}`;

@@ -1,8 +1,8 @@
 /**
- * Notes: log entries that nodes write about their machines, in addition to clients' commands. All
- * nodes see them in the same order, and a node that was down sees them later.
+ * Internal commands are log entries in which nodes report on their state machines. They share the log with client
+ * commands, so all nodes see them in the same order, including nodes that were down.
  *
- * Nodes of 0.5.0 stop at an unknown kind of note, but ignore unknown fields.
+ * Version 0.5.0 stops at an unknown kind of internal command, but ignores unknown fields.
  */
 
 import { check, count, object } from '../raft/parsing/fields.ts';
@@ -44,15 +44,15 @@ export function isNote(text: Text): boolean {
   return text.startsWith('n');
 }
 
-/** @throws Error when the note is not valid */
+/** @throws Error when the command is not valid */
 export function parseNote(text: Text): Note {
-  const fields = object(JSON.parse(text.slice(1)), 'a note');
+  const fields = object(JSON.parse(text.slice(1)), 'an internal command');
   const { kind, node, voters, hash, initialState = null, state = null, results = null } = fields;
   if (kind === 'compare') {
-    check(Array.isArray(voters) && voters.every(isName), 'voters are no names');
+    check(Array.isArray(voters) && voters.every(isName), 'voters must be an array of node names');
     return { kind, voters };
   }
-  check(isName(node), 'node is no name');
+  check(isName(node), 'node must be a node name');
   const version = count(fields, 'version');
   if (kind === 'version') {
     check(
@@ -61,8 +61,8 @@ export function parseNote(text: Text): Note {
     );
     return { kind, node, version, initialState };
   }
-  check(kind === 'state', 'a note of an unknown kind');
-  check(typeof hash === 'string' && /^[0-9a-f]{1,64}$/.test(hash), 'hash is none');
+  check(kind === 'state', 'unknown internal command kind');
+  check(typeof hash === 'string' && /^[0-9a-f]{1,64}$/.test(hash), 'hash must be a hex string');
   check(isFingerprint(state) && isFingerprint(results), 'a fingerprint must be two integers');
   const isRestored = fields['isRestored'] === true;
   return { kind, node, version, index: count(fields, 'index'), hash, state, results, isRestored };

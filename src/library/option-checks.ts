@@ -1,4 +1,4 @@
-/** Checks the options of a node: their names and types on all levels, and their values. */
+/** Validates the names, types and values of a node's options, including nested ones. */
 
 import { checkOptionsOf, kindsLike, type OptionKinds, shown } from '../common/options.ts';
 import { defaultSettings } from '../raft/index.ts';
@@ -88,26 +88,26 @@ export function checkOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void
   checkNamesOfOptions(options);
   const { id, nodes, isJoining = false, network, timeoutMs = defaultTimeoutMs, storage } = options;
   if (!Array.isArray(nodes) || nodes.length === 0) {
-    throw new TypeError('nodes must name the first nodes of the cluster, this one among them');
+    throw new TypeError('nodes must list the initial nodes of the cluster, including this one');
   }
   checkNames('nodes', nodes);
   checkNames('id', [id]);
   if (nodes.includes(id) === isJoining) {
     throw new TypeError(
       isJoining
-        ? `${id} is among nodes, so it is a member from the beginning: leave out isJoining`
-        : `nodes [${nodes.join(', ')}] does not name ${id}, which is this node. If it is to be ` +
-            'added to a cluster that is running, say isJoining: true',
+        ? `${id} is listed in nodes, so it is an initial member: omit isJoining`
+        : `nodes [${nodes.join(', ')}] does not include this node, ${id}. To add it ` +
+            'to a running cluster, set isJoining: true',
     );
   }
   if (network === undefined && (nodes.length > 1 || isJoining)) {
     throw new TypeError('a cluster of several nodes needs a network: TcpNetwork, or LocalNetwork');
   }
   checkTimeout(timeoutMs);
-  if (options.backup === '') throw new TypeError('backup must be the path of a file, and is empty');
+  if (options.backup === '') throw new TypeError('backup must be a non-empty path');
   if (isJoining && (options.backup ?? null) !== null) {
     throw new TypeError(
-      `backup is for the first nodes of a new cluster: ${id} joins, and gets the state from the others`,
+      `backup is only for the initial nodes of a new cluster: ${id} is joining, and gets the state from its peers`,
     );
   }
   const isStorage =
@@ -121,13 +121,13 @@ export function checkOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void
   const clusterLength = (options.cluster ?? clusterOf(options)).length;
   if (clusterLength > maxClusterLength) {
     throw new TypeError(
-      `the cluster's name, which is by default that of all its first nodes, has ${clusterLength} ` +
-        `characters; give it a shorter one by the option cluster, of at most ${maxClusterLength}`,
+      `the cluster name, which defaults to the list of initial nodes, has ${clusterLength} ` +
+        `characters; set the option cluster to a name of at most ${maxClusterLength}`,
     );
   }
   const { machineVersion = 1 } = options;
   if (!Number.isInteger(machineVersion) || machineVersion < 1 || machineVersion > maxVersion) {
-    throw new TypeError(`machineVersion must be a whole number from 1 on: ${machineVersion}`);
+    throw new TypeError(`machineVersion must be a positive integer: ${machineVersion}`);
   }
   checkCommandBytes(network, options.maxCommandBytes ?? defaultMaxCommandBytes);
   settingsWithin(network, options.settings);
@@ -140,10 +140,12 @@ export function checkOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void
 function checkRejoining<C, Q, R, S>({ rejoinAs, storage }: NodeOptions<C, Q, R, S>): void {
   if ((rejoinAs ?? null) === null) return;
   if (rejoinAs !== 'voter' && rejoinAs !== 'learner') {
-    throw new TypeError(`rejoinAs is 'voter' or 'learner', and not ${shown(rejoinAs)}`);
+    throw new TypeError(`rejoinAs must be 'voter' or 'learner', got ${shown(rejoinAs)}`);
   }
   if (storage === 'memory' || !('directory' in storage)) {
-    throw new TypeError('rejoinAs needs storage.directory, by which the others know a node');
+    throw new TypeError(
+      'rejoinAs needs storage.directory, because peers identify a node by its directory',
+    );
   }
 }
 
@@ -154,7 +156,7 @@ function checkNamesOfOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void
   if (typeof storage === 'object' && storage !== null) {
     checkOptionsOf<StorageOptions>('storage', storage, storageOptions);
     const { directory, store }: StorageOptions = storage;
-    if (directory === '') throw new TypeError('storage.directory must be a path, and is empty');
+    if (directory === '') throw new TypeError('storage.directory must be a non-empty path');
     if (store) checkMethod('storage.store', store, 'load', 'a Store');
   }
   const { network } = options;
@@ -174,7 +176,7 @@ function checkNamesOfOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void
 function checkMethod(what: string, value: unknown, method: string, kind: string): void {
   const isObject = typeof value === 'object' && value !== null;
   if (isObject && typeof Reflect.get(value, method) === 'function') return;
-  throw new TypeError(`${what} must be ${kind}, and not ${shown(value)}`);
+  throw new TypeError(`${what} must be ${kind}, got ${shown(value)}`);
 }
 
 /** @throws TypeError when a name is not valid or appears twice */
@@ -182,12 +184,16 @@ export function checkNames(what: string, names: readonly string[]): void {
   if (!Array.isArray(names)) throw new TypeError(`${what} must be an array of names: ${names}`);
   for (const [position, name] of names.entries()) {
     if (typeof name !== 'string' || name === '' || name.length > maxNameLength) {
-      throw new TypeError(`a node's name is a text of 1 to ${maxNameLength} characters: ${name}`);
+      throw new TypeError(
+        `a node name must be a string of 1 to ${maxNameLength} characters: ${name}`,
+      );
     }
     if (/\p{Surrogate}/u.test(name)) {
-      throw new TypeError(`a node's name has half of a character, which no file can keep: ${name}`);
+      throw new TypeError(
+        `a node name must not contain a lone surrogate, which cannot be stored: ${name}`,
+      );
     }
-    if (names.indexOf(name) !== position) throw new TypeError(`${what} names ${name} twice`);
+    if (names.indexOf(name) !== position) throw new TypeError(`${what} lists ${name} twice`);
   }
 }
 

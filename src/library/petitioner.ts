@@ -1,4 +1,4 @@
-/** Collects what a node needs for a petition when it is too damaged to run. */
+/** Collects the inputs of a repair request for a node that is too corrupt to start. */
 
 import { readRemains } from '../identity/index.ts';
 import type { Petitioner } from '../startup/life-cycle.ts';
@@ -6,7 +6,7 @@ import { TcpNetwork } from '../transport/index.ts';
 import type { NodeDirectory } from './node-directory.ts';
 import { type CommonOptions, clusterOf, clusterOnNetwork } from './node-options.ts';
 
-/** @param run a random ID for this petition */
+/** @param run a random ID for this request */
 export async function petitionerOf(
   node: CommonOptions,
   directory: NodeDirectory,

@@ -30,18 +30,18 @@ export interface OperationOptions {
   readonly timeoutMs?: number;
 }
 
-/** The arguments of a query. The query itself is optional if the machine has only one. */
+/** The argument list of `query`. The query may be omitted if its type includes undefined. */
 export type Asking<Query> = undefined extends Query
   ? [query?: Query, options?: OperationOptions]
   : [query: Query, options?: OperationOptions];
 
 /** The state of a node. */
 export interface NodeStatus extends RaftStatus {
-  /** What the node has last reported about damage to its files; null while it is intact. */
+  /** The node's latest file corruption event; null while its files are intact. */
   readonly damage: DamageEvent | null;
 }
 
-/** What a node uses of `NodeLife`. The package has no declarations for the rest. */
+/** The subset of `NodeSupervisor` that `RaftNode` uses. It keeps the rest out of the published declarations. */
 interface Life<Query> {
   readonly replica: CurrentReplica<Query>;
   readonly ending: Ending;
@@ -88,9 +88,9 @@ export class RaftNode<Command, Query, Result> {
   }
 
   /**
-   * Resolves when the next node may be stopped: this one knows a leader, has applied everything
-   * that was committed before it started, and after a loss of its data has its vote again.
-   * `/readyz` makes the same checks.
+   * Resolves when this node knows a leader, has applied everything that was committed before it started, and has
+   * regained its vote after any data loss. In a rolling restart, the next node may then be stopped. `/readyz` makes the
+   * same checks.
    *
    * @throws OperationError when the node stops first
    */
@@ -98,13 +98,13 @@ export class RaftNode<Command, Query, Result> {
     this.#ready ??= this.#parts.life.whenReady().then((isReady) => {
       if (!isReady) throw this.#error('stopped', false, refusals.stopped);
     });
-    // The program need not wait for it.
+    // Avoid an unhandled rejection if the application never awaits the promise.
     this.#ready.catch(() => {});
     return this.#ready;
   }
 
   /**
-   * Carries out a command once on every node, and resolves with its result. You can call this on
+   * Applies a command exactly once on every node, and resolves with its result. You can call this on
    * any node. It waits for a leader if necessary.
    *
    * @throws OperationError which says whether the command may have happened
@@ -127,8 +127,8 @@ export class RaftNode<Command, Query, Result> {
   }
 
   /**
-   * Queries this node's copy of the machine as it is now. The answer may be old if the node is cut
-   * off from the others. After a normal stop, the copy does not change any more.
+   * Queries this node's local copy of the machine. The result may be stale if the node is partitioned from the others.
+   * After a normal stop, the copy no longer changes.
    *
    * @throws OperationError when the node has stopped after a failure, because its state is then
    * unknown; while its state is known to be wrong; and while it heals,
@@ -139,7 +139,7 @@ export class RaftNode<Command, Query, Result> {
     const { answer, formats, life } = this.#parts;
     if (life.ending.reason !== null || life.wrongState !== null || !life.recovery.hasState) {
       if (life.ending.hasBegun) throw this.#error('stopped', false, refusals.stopped);
-      throw this.#error('noLeader', false, life.exclusion ?? 'this node heals');
+      throw this.#error('noLeader', false, life.exclusion ?? 'this node is healing');
     }
     return formats.result.decode(bytesOf(answer(query as Query)));
   }
@@ -179,7 +179,8 @@ export class RaftNode<Command, Query, Result> {
   }
 
   #limitsOf(options: OperationOptions): TimeLimits {
-    if (typeof options !== 'object') throw new TypeError('options are an object: { timeoutMs }');
+    if (typeof options !== 'object')
+      throw new TypeError('options must be an object: { timeoutMs }');
     checkOptionalsOf('an operation', options, { timeoutMs: 'number' });
     const { timeoutMs = this.#parts.timeoutMs } = options;
     if (timeoutMs !== undefined) checkTimeout(timeoutMs);
@@ -206,7 +207,9 @@ export class RaftNode<Command, Query, Result> {
     const encoded = formats.command.encode(command);
     const { length: bytes } = encoded;
     if (bytes > maxCommandBytes) {
-      throw new TypeError(`a command of ${bytes} bytes; maxCommandBytes is ${maxCommandBytes}`);
+      throw new TypeError(
+        `a command of ${bytes} bytes is too large; maxCommandBytes is ${maxCommandBytes}`,
+      );
     }
     const text = asText(encoded);
     formats.command.decode(bytesOf(text));
@@ -222,13 +225,13 @@ export class RaftNode<Command, Query, Result> {
     return this.#parts.life.commandVersion;
   }
 
-  /** The leader, or null when none was heard recently or this node has stopped. */
+  /** The leader, or null if there has been no recent contact with one or this node has stopped. */
   get leader(): string | null {
     return this.#parts.life.replica.status().leader;
   }
 
   /**
-   * The node's role, term, membership and log positions, for people and metrics. A stopped node is
+   * The node's role, term, membership and log positions, for diagnostics and metrics. A stopped node is
    * shown as a follower without a leader, with the reason in `haltReason`.
    */
   status(): NodeStatus {
@@ -260,8 +263,8 @@ export class RaftNode<Command, Query, Result> {
   }
 
   /**
-   * Hands leadership over to a voter, or to the best prepared one. You can call this on any node,
-   * which asks the leader.
+   * Transfers leadership to the given voter, or by default to the most up-to-date one. You can call this on any node,
+   * which forwards the request to the leader.
    *
    * @throws OperationError
    */
@@ -283,24 +286,24 @@ export class RaftNode<Command, Query, Result> {
    *
    * The file replaces one of the same name when it is complete and durable.
    *
-   * @param options `timeoutMs` limits the time until the state is known, not that for the file
+   * @param options `timeoutMs` applies to capturing the state, not to writing the file
    * @throws OperationError when no leader confirms the state in time, or this node stops
    * @throws Error when the file cannot be written
    */
   async backup(path: string, options: OperationOptions = {}): Promise<void> {
     if (typeof path !== 'string' || path === '') {
-      throw new TypeError(`a backup needs the path of a file, and not ${shown(path)}`);
+      throw new TypeError(`a backup needs the path of a file, got ${shown(path)}`);
     }
     this.#resultOf(await this.#parts.backups.write(path, this.#limitsOf(options)));
   }
 
-  /** Stops the node. A leader first hands over, so that clients need not wait for an election. */
+  /** Stops the node. A leader first transfers leadership, so that clients need not wait for an election. */
   async leave(): Promise<void> {
     if (this.leader === this.id) await this.#parts.life.replica.transferLeadership();
     await this.stop();
   }
 
-  /** Stops the node and closes everything. Open operations end as refused or unknown. */
+  /** Stops the node and closes everything. Pending operations end as refused or unknown. */
   async stop(): Promise<void> {
     this.#parts.life.stop();
     await this.stopped;
@@ -329,7 +332,9 @@ export class RaftNode<Command, Query, Result> {
 function checkOperation(operation: Operation<unknown, unknown>): void {
   const { command, query }: { command?: unknown; query?: unknown } = operation ?? {};
   if (operation?.kind === 'query' && query === undefined && command !== undefined) {
-    throw new TypeError("an operation of the kind 'query' has a query, and no command");
+    throw new TypeError(
+      "an operation of kind 'query' must have the field query instead of command",
+    );
   }
   if (operation?.kind === 'command') {
     checkOptionsOf('a command', operation, { kind: 'any', command: 'any' });
@@ -339,7 +344,7 @@ function checkOperation(operation: Operation<unknown, unknown>): void {
     const kind: unknown = (operation as { readonly kind?: unknown } | undefined)?.kind;
     const meant = typeof kind === 'string' ? nearest(kind, ['command', 'query']) : null;
     throw new TypeError(
-      `the kind of an operation is 'command' or 'query', and not ${shown(kind)}` +
+      `operation kind must be 'command' or 'query', got ${shown(kind)}` +
         (meant === null ? '' : `: did you mean ${meant}?`),
     );
   }

@@ -1,4 +1,4 @@
-/** Tracks a node from the stop of a damaged replica until the next replica has caught up. */
+/** Tracks a node from the stop of a corrupt replica until the next replica has caught up. */
 
 import type { Guard } from '../identity/index.ts';
 import type { Cancel, Clock, Replica } from '../replica/index.ts';
@@ -14,9 +14,9 @@ interface Followed {
 }
 
 export class Recovery {
-  /** False while the machine may be empty, or older than what the node has shown before. */
+  /** False while the machine may be empty, or older than a state that the node has already served. */
   hasState = true;
-  /** The command version to use while `hasState` is false, because an empty ledger would give 0. */
+  /** The command version to use while `hasState` is false, because an empty registry would give 0. */
   commandVersion = 0;
   /** False until the node has its state, and has checked its files. */
   #isOver = true;
@@ -44,7 +44,7 @@ export class Recovery {
     replica: Pick<Replica<never, never, never>, 'hasCaughtUp'>,
   ): void {
     if (this.hasState || this.#isStopped || guard === null || watch === null) return;
-    // A start does not read the tables of a machine. So it may have succeeded with damaged files.
+    // Startup does not read the machine's SSTables, so it may have succeeded despite corrupt files.
     let isChecked = false;
     void watch.scrub.checkNow().then(() => {
       isChecked = true;

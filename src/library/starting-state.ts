@@ -1,9 +1,9 @@
 /**
- * Begins the log of a new node with the state of a backup: a snapshot that ends with the first
- * entry. It is the same on every first node of the cluster.
+ * Initializes the log of a new node from a backup, as a snapshot at index 1. The snapshot is identical on all initial
+ * members of the cluster.
  *
- * There are three writes: the entry, the snapshot, and the term. An entry of a later term than the
- * current one is never written otherwise, so it shows a start that was interrupted.
+ * This takes three writes: the entry, the snapshot, and the term. In normal operation no entry has a higher term than
+ * the current term, so such an entry identifies an interrupted restore.
  */
 
 import { finished } from '../common/finished.ts';
@@ -25,16 +25,16 @@ import type { Warnings } from './warnings.ts';
 export interface StartingState extends Omit<Replayer, 'machine' | 'version'> {
   readonly host: Host;
   readonly id: string;
-  /** The path of a backup file or of a survivor's directory; null if the node begins with the machine's first state. */
+  /** The path of a backup file or of a surviving node's directory; null to start from the machine's initial state. */
   readonly backup: string | null;
-  /** The first nodes of the cluster. */
+  /** The initial members of the cluster. */
   readonly nodes: readonly string[];
   /** The version of this node's machine; 0 for none. */
   readonly machineVersion: number;
-  /** Takes the state from the backup. */
+  /** The machine into which the backup is restored. */
   readonly machine: AnyTextMachine<never>;
   readonly warnings: Warnings;
-  /** Wraps the machine, and gives the snapshots of this node. */
+  /** Wraps the machine, and produces the snapshots of this node. */
   readonly ledger: Pick<LedgerMachine<never>, 'beginAtVersion' | 'snapshotParts'>;
 }
 
@@ -114,7 +114,7 @@ async function beginWithFile(
   if (header.machineVersion > machineVersion) {
     const own = machineVersion === 0 ? 'a machine without a version' : `version ${machineVersion}`;
     throw new BackupFault(
-      `is of version ${header.machineVersion} of the machine, this node (${id}) runs ${own}: ` +
+      `has machine version ${header.machineVersion}, but this node (${id}) runs ${own}: ` +
         'upgrade it',
     );
   }
@@ -153,9 +153,8 @@ async function writeFirstSnapshot(
 }
 
 /**
- * The term of the first entry. Entries of the same index and term are taken for the same, so nodes
- * with different backups, or without one, must not have the same. They then accept nothing of each
- * other's log.
+ * Derives the term of the first entry from the backup's hash. Raft treats entries with the same index and term as
+ * identical, so nodes with different backups, or with none, need different terms in order to reject each other's logs.
  */
 function termOf(hash: Buffer): SnapshotMeta['term'] {
   return asTerm(2 + hash.readUInt16BE());

@@ -1,9 +1,9 @@
 /**
- * Follows the comparisons in the log, and decides whether this node's state is wrong.
+ * Evaluates the state comparisons in the log, and decides whether this node's state has diverged.
  *
- * Different bytes only cause a warning. A node is wrong when a majority has other *values*: see
- * fingerprint.ts and verdict.ts. It then serves no requests. With a machine version, it also stops.
- * Without one, it keeps voting, because it may be the first node of a deployment that the others follow.
+ * Different snapshot bytes only cause a warning. The state is considered wrong when a majority has different *values*:
+ * see fingerprint.ts and verdict.ts. The node then serves no requests. With a machine version, it also stops. Without
+ * one, it keeps voting, because it may be the first node of a rolling deployment.
  */
 
 import type { Entry } from '../raft/index.ts';
@@ -17,7 +17,7 @@ import type { Text } from './text.ts';
 import { isCleared, isOutvoted } from './verdict.ts';
 
 const remedy =
-  "This node's state is wrong, so it serves no requests. Its machine was changed without another " +
+  "This node's state is wrong, so it serves no requests. Its machine was changed without a new " +
   'machineVersion, is not deterministic, or loses state in snapshots. Restart it with the program ' +
   'that the others run, or that wrote the log. If that does not help, its snapshot is wrong: ' +
   'replace the node by one with an empty directory and another name';
@@ -39,9 +39,9 @@ export class StateCheck {
   #needsComparison = false;
   /** Whether the comparison before the latest has found different hashes. */
   #isFollowUp = false;
-  /** What the last call of `onDiverged` has reported. */
+  /** The finding last passed to `onDiverged`, used to suppress repeats. */
   #reported = '';
-  /** The last entry, and the last comparison, that were in the log at the start. */
+  /** The indices of the last entry and the last comparison in the log at startup. */
   #stored = { lastIndex: 0, comparisonIndex: 0 };
 
   constructor(options: StateCheckOptions) {
@@ -55,7 +55,7 @@ export class StateCheck {
     return this.#own;
   }
 
-  /** Whether a leader should start a comparison, this long after the last one. */
+  /** Whether the leader should start a comparison, given that the last one was `ms` ago. */
   isDueAfter(ms: number): boolean {
     const { isAffordable, intervalMs } = this.hasher;
     return this.#options.compareStates && this.#needsComparison && isAffordable && ms >= intervalMs;
@@ -76,7 +76,7 @@ export class StateCheck {
     this.hasher.noteResult(result);
   }
 
-  /** Some node has started, and has rebuilt its state. */
+  /** Requests a comparison because some node has restarted and rebuilt its state. */
   noteRestart(): void {
     this.#needsComparison = true;
   }
@@ -101,7 +101,7 @@ export class StateCheck {
   /**
    * Evaluates the latest comparison.
    *
-   * @param index of the note that may have changed the result
+   * @param index the index of the internal command that may have changed the result
    * @param isOver whether another comparison begins now
    * @throws Error after which the node must stop
    */
@@ -115,7 +115,7 @@ export class StateCheck {
     if (own !== null) this.#decide(comparison, own, divergence);
     // Stop only when the report is in the log, so that the others learn of the difference.
     const hasReported = isOver || states.has(id) || !voters.includes(id);
-    // If only an earlier run is known to be wrong, the node waits for the next comparison.
+    // If only the state before the restart is known to be wrong, the node waits for the next comparison.
     const isProven = this.#own !== null && own !== null && isOutvoted(comparison, own);
     if (this.wrongState !== null && version > 0 && isProven && hasReported)
       throw plainError(this.wrongState);
@@ -128,7 +128,7 @@ export class StateCheck {
     }
   }
 
-  /** What is known of this node's state at a comparison. For a stored one, that includes its earlier report. */
+  /** Returns this node's state hash for a comparison. During log replay, its original report is also considered. */
   #evidenceFor(comparison: Comparison): StateHash | null {
     const { id, version } = this.#options;
     const own = this.#own;
@@ -137,7 +137,7 @@ export class StateCheck {
     if (own === null) return before;
     const wasWrong = before?.version === version && isOutvoted(comparison, before);
     if (wasWrong && !isCleared(comparison, own)) return before;
-    // A program without a version may have changed. All nodes would then contradict their logs.
+    // An unversioned program may have changed since the log was written. Every node would then appear to be wrong.
     return version === 0 && isOutvoted(comparison, own)
       ? { ...own, state: null, results: null }
       : own;

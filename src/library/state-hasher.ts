@@ -27,7 +27,7 @@ const hashLength = 16;
 const comparedResults = 8;
 
 export interface StateHasherOptions {
-  /** Its first part contains the sessions, and the others the snapshot of the user's machine. */
+  /** The first snapshot part contains the sessions, and the others the snapshot of the user's machine. */
   readonly machine: { snapshotParts(): Iterable<Uint8Array> };
   readonly formats: Formats<unknown, unknown, unknown>;
   /** The version of the machine; 0 for none. */
@@ -52,7 +52,7 @@ export class StateHasher {
     this.#options = options;
   }
 
-  /** False until the last hashing is within its share of the time. */
+  /** Whether enough time has passed since the last hash to stay within the time budget. */
   get isAffordable(): boolean {
     return this.#options.clock.now() >= this.#mayHashAtMs;
   }
@@ -65,7 +65,7 @@ export class StateHasher {
     return comparisonMs * Math.max(1, this.#stateBytes / maxComparedBytes) ** 2;
   }
 
-  /** Later results replace the present ones, so that a node's results are complete again soon after a restore. */
+  /** Starts a new window of results, so that a node that restored a snapshot soon has a complete window again. */
   noteComparison(): void {
     this.#startsWindow = true;
   }

@@ -37,7 +37,7 @@ export interface Recovered {
   readonly usedVersion: number;
   /** Identifies the recovered state. It is the same for all copies of the directory. */
   readonly hash: Buffer;
-  /** Says which commands may be missing. */
+  /** A message that states which commands may be missing. */
   readonly report: string;
 }
 
@@ -49,8 +49,8 @@ const isWithin = (path: string, folder: string): boolean =>
   join(resolve(path), sep).startsWith(join(resolve(folder), sep));
 
 /**
- * Checks that a recovery leaves the survivor alone, and excludes the old nodes. Call it before the new directory is
- * created, because that records the cluster's name.
+ * Checks that recovery will not modify the surviving directory, and that old nodes cannot connect. Call this before the
+ * new directory is created, because that records the cluster name.
  *
  * @throws TypeError
  */
@@ -60,7 +60,7 @@ export async function checkRecoveryOptions(
   files: MachineFiles | undefined,
 ): Promise<void> {
   const { backup, storage } = node;
-  // If this is not a node's directory, the restore says so.
+  // If this is not a node's directory, the restore reports the error later.
   const identity = backup && (await readIdentity(host.disk(backup)).catch(() => null));
   if (!backup || !identity) return;
   const directory = storage !== 'memory' && 'directory' in storage ? storage.directory : null;
@@ -117,7 +117,7 @@ export async function replaySurvivor(
   }
 }
 
-/** Replaces the advice for damaged files, which assumes that the cluster still works. */
+/** Replaces the advice for corrupt files, which assumes that the cluster still works. */
 function describe(error: unknown): string {
   if (!(error instanceof StoreRefusal) || error.problem === 'newerFormat') return messageOf(error);
   return `${error.where}: ${error.what}. Use another survivor, or run \`raftwright wal repair\` on a copy of this one`;

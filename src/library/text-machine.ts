@@ -1,5 +1,5 @@
 /**
- * Adapts a user's machine for a replica: commands and results are texts, snapshots are bytes. All
+ * Adapts a user's machine for a replica: commands and results are strings, snapshots are bytes. All
  * values are copied on their way in and out, so that the machine shares no objects.
  */
 
@@ -11,7 +11,7 @@ import type { Formats } from './formats.ts';
 import { isNote } from './notes.ts';
 import { asText, bytesOf, faultText, shownText, type Text, versionOf } from './text.ts';
 
-/** A question to the machine of the same node, and the error if the machine threw one. */
+/** A query to the local machine. `failure` receives the error if the machine throws. */
 export type Question<Query> = {
   failure: { readonly error: unknown } | null;
 } & (
@@ -20,12 +20,12 @@ export type Question<Query> = {
   | { readonly take: (parts: Iterable<Uint8Array>) => void }
 );
 
-/** Thrown instead of the next part of a state, because a snapshot has replaced that state. */
+/** Thrown while iterating over snapshot parts if a restore has replaced the state in the meantime. */
 export class StateReplaced extends Error {}
 
 const nothing = asText(new Uint8Array(0));
 
-/** The result of a note, which the machine does not see. */
+/** The result of an internal command. The user's machine never sees such commands. */
 export const noted: Text = 'n' as Text;
 
 /** If the machine has a version, `apply` also gets the version that a command was written for. */
@@ -39,14 +39,14 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
   readonly #formats: Formats<Command, Result, Snapshot>;
   readonly #snapshots: EncodedSnapshots<Command, Query, Result, Snapshot>;
   readonly #hasVersion: boolean;
-  /** Grows whenever a snapshot replaces the state. */
+  /** Incremented whenever a snapshot replaces the state. */
   #life = 0;
   readonly #onApplied: ((command: Text, result: Text) => void) | null;
   readonly prepare?: (commands: readonly Text[]) => Promise<void> | null;
   readonly prepareQuery?: (question: Question<Query>) => Promise<void> | null;
   readonly files?: MachineFiles;
 
-  /** @param onApplied called after each command that has taken effect, except notes */
+  /** @param onApplied called after each command that has taken effect, except internal commands */
   constructor(
     machine: StateMachine<Command, Query, Result, Snapshot>,
     formats: Formats<Command, Result, Snapshot>,
@@ -89,12 +89,12 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
     } catch (error) {
       const failure = new Error(
         `the machine threw while it applied the command ${shownText(text)}: ${messageOf(error)}. ` +
-          'Every node that applies it stops so. The command stays in the log: start the nodes ' +
-          'again with a machine that can carry it out. (A command that cannot succeed is a ' +
-          'result, and no exception.)',
+          'Every node that applies it will stop. The command stays in the log: start the nodes ' +
+          'again with a machine that can apply it. (Report a failed command by returning a ' +
+          'result, not by throwing.)',
         { cause: error },
       );
-      // The place where the machine threw is more useful than the place of the call.
+      // The stack of the machine's own error is more useful than the stack of this wrapper.
       if (isError(error)) failure.stack = `${failure.message}\n${error.stack}`;
       throw failure;
     }
@@ -119,11 +119,13 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
 
   /** A query that throws has changed nothing, so only its caller gets the error. */
   query(question: Question<Query>): Text {
-    if (question.failure !== null) return nothing; // of `prepareQuery`
+    if (question.failure !== null) return nothing; // `prepareQuery` has failed
     try {
       if ('query' in question) return this.answer(question.query);
       if (this.files !== undefined) {
-        throw new Error('a backup cannot have the files of a machine: copy a snapshot of them');
+        throw new Error(
+          'a backup cannot include the files of a machine: copy a snapshot of them instead',
+        );
       }
       question.take(this.#untilReplaced(this.snapshotParts(), this.#life));
       return nothing;

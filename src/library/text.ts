@@ -1,10 +1,10 @@
 /**
- * Commands and results as texts, the form that they have in logs and messages. So no code shares an
- * object with a log, and the size of a command is known.
+ * Encodes commands and results as strings for logs and messages. Strings are immutable, so no code can modify a logged
+ * command, and their size is known.
  *
- * The first letter is the type: `u` is followed by the bytes as UTF-8, `b` by the bytes in base64,
- * `e` by the reason why a result could not be encoded, and `n` by a note of a node (notes.ts). A
- * command may start with the machine version that it was written for: `3u"anna"`.
+ * The first letter is a type tag: `u` is followed by the bytes as UTF-8, `b` by the bytes in base64, `e` by the reason
+ * why a result could not be encoded, and `n` by an internal command (internal-commands.ts). A command may be prefixed
+ * with the machine version that it was written for: `3u"anna"`.
  */
 
 import { isUtf8 } from 'node:buffer';
@@ -12,7 +12,7 @@ import type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
 
 declare const brand: unique symbol;
 
-/** Bytes as a text. Its first letter says how the rest is encoded. */
+/** A command or result, encoded as a string. Its first letter is a tag that identifies the encoding. */
 export type Text = string & { readonly [brand]: 'Text' };
 
 export function asText(bytes: Uint8Array): Text {
@@ -25,7 +25,7 @@ export function bytesOf(text: Text): Uint8Array {
   return Buffer.from(text.slice(start + 1), text[start] === 'u' ? 'utf8' : 'base64');
 }
 
-/** The position of the first letter, after a version. */
+/** The offset of the type tag, which follows the optional version. */
 function letterAt(text: Text): number {
   let at = 0;
   while (text.charCodeAt(at) < 58) at++; // digits, and nothing else
@@ -43,12 +43,12 @@ export function versionOf(command: Text): number {
   return Number(command.slice(0, letterAt(command)));
 }
 
-/** The text for a result that cannot be encoded. */
+/** Creates the error placeholder for a result that cannot be encoded. */
 export function faultText(fault: string): Text {
   return `e${fault}` as Text;
 }
 
-/** Why there is no result; null when there is one. */
+/** Returns the message of an error placeholder, or null for a normal result. */
 export function faultOf(text: Text): string | null {
   return text.startsWith('e') ? text.slice(1) : null;
 }
@@ -61,8 +61,7 @@ export const textFormat: SnapshotFormat<Text> = {
 };
 
 /**
- * The text as bytes for logs and messages: its first part as a text, a zero byte, and the bytes that
- * it stands for.
+ * The binary encoding for logs and messages: the version and type tag in ASCII, a zero byte, and the raw payload.
  */
 export const textBytesFormat: SnapshotFormat<Text> = {
   encode(text) {
@@ -80,17 +79,17 @@ export const textBytesFormat: SnapshotFormat<Text> = {
   },
 };
 
-/** @throws TypeError when a value from outside is not such a text */
+/** @throws TypeError if the value is not an encoded command or result */
 export function parseText(value: unknown): Text {
   if (typeof value === 'string' && /^(\d{0,9}[ub]|[en])/.test(value)) return value as Text;
-  throw new TypeError('this is no text of a command or result');
+  throw new TypeError('invalid encoding of a command or result');
 }
 
 export function textBytes(text: Text): number {
   return Buffer.byteLength(text);
 }
 
-/** The beginning of a text, for an error message. */
+/** Returns the payload, truncated for use in an error message. */
 export function shownText(text: Text): string {
   const start = letterAt(text) + 1;
   return text.length <= 200 ? text.slice(start) : `${text.slice(start, 200)}…`;

@@ -1,4 +1,4 @@
-/** How long an operation waits. */
+/** Computes the timeouts of operations. */
 
 import type { Replica } from '../replica/index.ts';
 import { defaultTimeoutMs } from './node-options.ts';
@@ -12,7 +12,7 @@ export interface TimeLimits {
 /** The part of the default time limit that allows for queues and disks. */
 const workMs = 4000;
 
-/** While long messages move slowly between nodes, the default grows up to this, in milliseconds. */
+/** While large messages are in transit on slow links, the default timeout is extended up to this limit. */
 const slowMs = 60_000;
 
 /** An explicit limit is used as given. The default adapts to the network, and leaves time for two elections. */

@@ -1,7 +1,7 @@
 /**
- * The automatic tasks of a node for its machine. It reports the machine's version and its state at
- * the latest comparison. While it leads, it also starts comparisons, or transfers leadership if its
- * state is wrong. Each task is repeated until the log shows its result.
+ * A node's background tasks for its state machine. The node reports its machine version, and its state hash for the
+ * latest comparison. The leader also starts comparisons, or transfers leadership if its own state is wrong. Each task
+ * is retried until its result appears in the log.
  */
 
 import type { NodeId, RaftStatus } from '../raft/index.ts';
@@ -16,7 +16,7 @@ import { isOutvoted } from './verdict.ts';
 /** How often to check for tasks, in milliseconds. */
 const intervalMs = 1000;
 
-/** The same until the node has registered, because commands may be waiting for that. */
+/** The poll interval until the node has registered its version. It is short because commands may be waiting. */
 const startupIntervalMs = 10;
 
 /** How long a new cluster waits for the versions of absent members, in election timeouts. */
@@ -41,7 +41,7 @@ export class Upkeep<Query> {
   #replica: AnyReplica<Query> | null = null;
   #stopLooking: Cancel = () => {};
   #hasStopped = false;
-  /** The index of this node's last note; infinite while it is under way. Its own ledger may show it much later. */
+  /** The index of this node's last internal command, which may not be applied locally yet. Infinite while in flight. */
   #notedIndex = 0;
   #comparedAtMs: number;
   #graceEndMs: number | null = null;
@@ -51,7 +51,7 @@ export class Upkeep<Query> {
     this.#comparedAtMs = options.clock.now();
   }
 
-  /** The replica has started. The node may have been stopped since. */
+  /** Starts the tasks once the replica is running. Does nothing if the node has already been stopped. */
   begin(replica: AnyReplica<Query>): void {
     if (this.#hasStopped) return;
     this.#replica = replica;
@@ -131,7 +131,7 @@ export class Upkeep<Query> {
     return candidates[0]?.peer ?? null;
   }
 
-  /** The next note that the log lacks, or null. */
+  /** Returns the next internal command that this node must submit, or null. */
   #due(leader: string, voters: readonly string[]): Note | null {
     const { id, machine, version, check, clock } = this.#options;
     const { comparison } = machine.ledger;

@@ -1,4 +1,4 @@
-/** Problems that a program must learn of even without an observer. */
+/** Process warnings, for problems that must be visible even if the application has no observer. */
 
 import { escapeControls } from '../common/escape-controls.ts';
 

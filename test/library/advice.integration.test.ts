@@ -131,10 +131,10 @@ test('a lost node is replaced in one step, and its replacement restarts with isJ
   assert.equal(await site.nodeOf('d').command(1, patient), 6);
 });
 
-test('a corrupt voter of two is replaced while it runs', async (t) => {
+test('a corrupt voter in a two-node cluster can be replaced while it runs', async (t) => {
   const site = await startSite(t, 'ab', rejoining);
   await site.damageLog('b');
-  await site.untilSaid('b', /only among three voters/);
+  await site.untilSaid('b', /only in a cluster of three or more voters/);
   await site.start('d', { isJoining: true });
   await setVoters(site, 'abd');
   await setVoters(site, 'ad');
@@ -142,16 +142,16 @@ test('a corrupt voter of two is replaced while it runs', async (t) => {
   assert.equal(await site.nodeOf('d').command(1, patient), 6);
 });
 
-test('two voters recover from the intact one if the other cannot start', async (t) => {
+test("a two-node cluster recovers from the intact node's directory if the other cannot start", async (t) => {
   const site = await startSite(t, 'ab', rejoining);
   await stop(site, 'ab');
   await site.damageLog('b');
-  await assert.rejects(site.start('b'), /only among three voters/);
+  await assert.rejects(site.start('b'), /only in a cluster of three or more voters/);
   await recover(site, 'ba', 'a');
   await assertSum(site, 'ab', 5);
 });
 
-test('a corrupt majority writes a backup, and is replaced one node at a time', async (t) => {
+test('a cluster with a corrupt majority can write a backup and replace its nodes one at a time', async (t) => {
   const site = await startSite(t, 'abc');
   for (const id of 'bc') await site.damageLog(id);
   for (const id of 'bc') await site.untilSaid(id, /is damaged/);
@@ -186,7 +186,10 @@ test('a node with unidentifiable files rejoins after its directory is moved away
   await stop(site, 'c');
   for (const file of [...allOf(directory, '.json'), ...allOf(directory, '.wal')])
     await changeBit(file, 0);
-  await assert.rejects(site.start('c'), /move .* away, and start it with the option rejoinAs/);
+  await assert.rejects(
+    site.start('c'),
+    /move .* away, and start the node with the option rejoinAs/,
+  );
   renameSync(directory, join(site.root, 'moved'));
   await (await site.start('c')).ready;
   await assertSum(site, 'c', 5);
@@ -216,7 +219,7 @@ test('a single node starts after its corrupt cluster.json is deleted', async (t)
   assert.equal(await (await site.start('a')).command(1, patient), 6);
 });
 
-test('a node starts after a missing segment is put back', async (t) => {
+test('a node starts after a missing log segment is put back', async (t) => {
   const site = await startSite(t, 'a');
   await stop(site, 'a');
   const segment = firstOf(join(site.root, 'a'), '.wal');
@@ -256,7 +259,7 @@ for (const isRecovery of [false, true]) {
   });
 }
 
-test('a recovery without the option backup can be repeated in new directories', async (t) => {
+test('a quorum loss recovery that omitted the backup option can be redone in new directories', async (t) => {
   const site = await startSite(t, 'abc', rejoining);
   await stop(site, 'abc');
   await recover(site, 'bc', null);
@@ -270,7 +273,7 @@ test('a recovery without the option backup can be repeated in new directories', 
   await assertSum(site, 'abc', 5);
 });
 
-test('a survivor with an unencodable state is recovered with a fixed snapshot method', async (t) => {
+test('a cluster with an unencodable state can be recovered after its snapshot method is fixed', async (t) => {
   class Unencodable extends Sum {
     override snapshot(): number {
       return this.total === 0 ? 0 : Number.NaN;
@@ -303,7 +306,7 @@ test('leadership returns to a preferred node until it restarts without its prior
   }
 });
 
-test('nodes that stopped because apply threw lose no data with a fixed machine', async () => {
+test('nodes that stopped because apply threw restart without data loss once apply is fixed', async () => {
   class Fixed extends Sum {
     override apply(amount: number): number {
       return amount === 666 ? this.total : super.apply(amount);
@@ -318,7 +321,7 @@ test('nodes that stopped because apply threw lose no data with a fixed machine',
   for (const id of 'abc') assert.equal(await cluster.query(id), 5);
 });
 
-test('a wrong node with a machine version is repaired by a restart with the right program', async () => {
+test('a diverged node with a machine version is repaired by a restart with the right program', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 1 });
   await cluster.start('ab');
   await cluster.start('c', { machine: doublingFrom(0) });
@@ -330,7 +333,7 @@ test('a wrong node with a machine version is repaired by a restart with the righ
 });
 
 for (const version of [{}, { machineVersion: 1 }]) {
-  test(`a node with a wrong snapshot is replaced, ${'machineVersion' in version ? 'with' : 'without'} a machine version`, async () => {
+  test(`a node with a diverged snapshot can be replaced, ${'machineVersion' in version ? 'with' : 'without'} a machine version`, async () => {
     const cluster = new DurableCluster({ machine, settings, ...version });
     await cluster.start('ab');
     await cluster.ready('ab');
@@ -347,7 +350,7 @@ for (const version of [{}, { machineVersion: 1 }]) {
   });
 }
 
-test('an upgrade that stopped all nodes is rolled back, and succeeds with another version', async () => {
+test('an upgrade that stopped all nodes is rolled back, and succeeds with a new machineVersion', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 1 });
   await cluster.start('abc');
   await cluster.command('a', 5);

@@ -31,7 +31,7 @@ function directoryFor(t: TestContext): string {
   return directory;
 }
 
-/** Lets virtual time pass until a promise is settled that also needs real files. */
+/** Advances virtual time until a promise settles, while also letting real file I/O complete. */
 async function passing<T>(clock: VirtualClock, promise: Promise<T>): Promise<T> {
   let isSettled = false;
   const settle = (): void => {
@@ -63,7 +63,7 @@ function startAlone(changes: Partial<SumOptions>): Promise<SumNode> {
   });
 }
 
-test('a follower writes a backup, and a new cluster goes on from its state', async (t) => {
+test('a new cluster starts from a backup that a follower has written', async (t) => {
   const directory = directoryFor(t);
   const path = join(directory, 'backup');
   writeFileSync(path, 'an older backup');
@@ -71,7 +71,7 @@ test('a follower writes a backup, and a new cluster goes on from its state', asy
   for (const node of old.nodes) await passing(old.clock, node.command(2));
   const leader = leaderOf(old);
   const follower = old.nodes.find((node) => node !== leader);
-  // What was completed elsewhere is in it, although the follower may not have heard of it.
+  // The backup includes commands completed on other nodes, even if the follower had not received them yet.
   await passing(old.clock, leader.command(10));
   await passing(old.clock, follower?.backup(path) ?? Promise.reject());
   assert.deepEqual(readdirSync(directory), ['backup'], 'nothing is left beside it');
@@ -88,7 +88,7 @@ test('a follower writes a backup, and a new cluster goes on from its state', asy
   assert.equal(await passing(clock, d.query('sum')), 17);
 });
 
-test('a directory keeps the state, and the backup is not needed any more', async (t) => {
+test('a node restored into a directory restarts without the backup file', async (t) => {
   const backup = await backupOfSix(t);
   const storage = { directory: join(directoryFor(t), 'a') };
   // Files take real time.
@@ -105,7 +105,7 @@ test('a directory keeps the state, and the backup is not needed any more', async
   });
 });
 
-test('backups stay in the directory of their node, whatever their names', async (t) => {
+test('a node does not delete backups in its data directory, whatever their names', async (t) => {
   const directory = directoryFor(t);
   const options = { storage: { directory }, timeoutMs: 60_000 };
   const names = ['may.snapshot', 'june.tmp'];
@@ -141,7 +141,7 @@ function failingFrom(
   };
 }
 
-test('a start that was interrupted is repeated, at whichever write', async (t) => {
+test('a restore from a backup can be retried after an interruption at any write', async (t) => {
   const backup = await backupOfSix(t);
   for (const operation of [1, 2, 3]) {
     const clock = new VirtualClock();
@@ -163,7 +163,7 @@ test('a start that was interrupted is repeated, at whichever write', async (t) =
   }
 });
 
-test('a node that has begun without a backup does not take one later', async (t) => {
+test('a node that already has data ignores the backup option', async (t) => {
   const backup = await backupOfSix(t);
   const clock = new VirtualClock();
   const storage = { store: new MemoryStore<LoggedCommand>() };
@@ -174,7 +174,7 @@ test('a node that has begun without a backup does not take one later', async (t)
   assert.equal(await passing(clock, second.query('sum')), 0);
 });
 
-test('a file that is not a whole backup is refused, with the cause', async (t) => {
+test('a truncated, corrupt or foreign backup file is rejected with the reason', async (t) => {
   const path = await backupOfSix(t);
   const whole = readFileSync(path);
   const refused = async (content: Uint8Array, message: RegExp): Promise<void> => {
@@ -186,26 +186,26 @@ test('a file that is not a whole backup is refused, with the cause', async (t) =
     });
   };
   for (let bytes = 0; bytes < whole.length; bytes++) {
-    await refused(whole.subarray(0, bytes), /is cut off: its end is missing/);
+    await refused(whole.subarray(0, bytes), /is truncated\. Use another backup/);
   }
   for (let at = 0; at < whole.length; at++) {
     const spoilt = Buffer.from(whole);
     spoilt[at] = (spoilt[at] ?? 0) ^ 1;
-    await refused(spoilt, /is damaged|is cut off|is no backup|has the format/);
+    await refused(spoilt, /is damaged|is truncated|is not a node backup|has format/);
   }
-  await refused(Buffer.from('#!/bin/sh\n'), /is no backup of a node/);
+  await refused(Buffer.from('#!/bin/sh\n'), /is not a node backup/);
   const newer = Buffer.from(whole.toString('latin1').replace('backup 1', 'backup 2'), 'latin1');
-  await refused(newer, /has the format 2, and this version .* up to 1: use a newer one/);
+  await refused(newer, /has format 2, but this version .* up to 1: upgrade raftwright/);
   writeFileSync(path, whole);
   const node = await startAlone({ backup: path });
   await node.stop();
 });
 
-test('a backup of a newer machine is refused, and one of an older machine is not', async (t) => {
+test('a backup of a newer machine version is rejected, and one of an older version is accepted', async (t) => {
   const backup = await backupOfSix(t, { machineVersion: 3 });
   await assert.rejects(
     startAlone({ backup, machineVersion: 2 }),
-    /is of version 3 of the machine, this node \(a\) runs version 2: upgrade it/,
+    /has machine version 3, but this node \(a\) runs version 2: upgrade it/,
   );
   await assert.rejects(startAlone({ backup }), /runs a machine without a version: upgrade it/);
   const clock = new VirtualClock();
@@ -213,11 +213,11 @@ test('a backup of a newer machine is refused, and one of an older machine is not
   assert.equal(await passing(clock, node.query('sum')), 6);
 });
 
-test('wrong use is refused before anything is done', async () => {
+test('invalid backup options and arguments are rejected up front', async () => {
   const joining = { nodes: ['b'], isJoining: true, network: new LocalNetwork() };
   const clock = new VirtualClock();
-  await assert.rejects(startAlone({ ...joining, backup: 'x' }), /a joins, and gets the state/);
-  await assert.rejects(startAlone({ backup: '' }), /backup must be the path of a file/);
+  await assert.rejects(startAlone({ ...joining, backup: 'x' }), /a is joining, and gets the state/);
+  await assert.rejects(startAlone({ backup: '' }), /backup must be a non-empty path/);
   const node = await startAlone({ clock });
   await assert.rejects(node.backup(''), { name: 'TypeError', message: /needs the path of a file/ });
   const missing = join(tmpdir(), 'raftwright-no-such-directory', 'backup');
@@ -226,7 +226,7 @@ test('wrong use is refused before anything is done', async () => {
   await assert.rejects(node.backup('x'), { reason: 'stopped', mayHaveHappened: false });
 });
 
-test('without a leader there is no backup, because nobody knows whether it would be old', async (t) => {
+test('backup fails without a leader, because the local state could be stale', async (t) => {
   const directory = directoryFor(t);
   const { clock, network, nodes } = await startSums({ timeoutMs: 700 });
   await passing(clock, nodes[0]?.command(1) ?? Promise.reject());
@@ -238,7 +238,7 @@ test('without a leader there is no backup, because nobody knows whether it would
   assert.deepEqual(readdirSync(directory), []);
 });
 
-test('nodes with different backups never mix their states', async (t) => {
+test('nodes restored from different backups never mix their states', async (t) => {
   const six = await backupOfSix(t);
   const path = join(directoryFor(t), 'other');
   const clock = new VirtualClock();
@@ -260,7 +260,7 @@ test('nodes with different backups never mix their states', async (t) => {
   assert.ok(a === 6 || b === 5, `${a} and ${b}`);
 });
 
-/** Keeps parts of a megabyte each, and tells when the second one is read. */
+/** A state machine with 1 MB snapshot parts, which reports when the second part is read. */
 class Parts {
   static readonly bytes: number = 1024 * 1024;
   parts: Uint8Array[] = [];
@@ -315,7 +315,7 @@ async function startParts(
   return { node, machine };
 }
 
-test('commands continue while a backup is written, and are not in it', async (t) => {
+test('commands are applied while a backup is written, and are not included in it', async (t) => {
   const path = join(directoryFor(t), 'backup');
   const clock = new VirtualClock();
   const { node, machine } = await startParts({ clock });
@@ -337,7 +337,7 @@ test('commands continue while a backup is written, and are not in it', async (t)
   await next.node.stop();
 });
 
-test('a node that stops while it writes a backup leaves the earlier one as it was', async (t) => {
+test('stopping a node during a backup leaves the previous backup file intact', async (t) => {
   const directory = directoryFor(t);
   const path = join(directory, 'backup');
   writeFileSync(path, 'an older backup');
@@ -352,7 +352,7 @@ test('a node that stops while it writes a backup leaves the earlier one as it wa
   await backup;
 });
 
-test('a backup begins again when a snapshot from the leader replaces the state', async (t) => {
+test('a backup restarts when a snapshot from the leader replaces the state', async (t) => {
   const path = join(directoryFor(t), 'backup');
   const parts = new Parts();
   for (const byte of [1, 2, 3]) parts.apply(byte);

@@ -67,7 +67,7 @@ export async function startSums(
   return { clock, network, nodes, start };
 }
 
-/** Lets time pass until a promise is settled. */
+/** Advances virtual time until a promise settles. */
 export async function passing<T>(clock: VirtualClock, promise: Promise<T>): Promise<T> {
   let isSettled = false;
   const settle = (): void => {

@@ -11,7 +11,7 @@ type Event = readonly [command: number, result: number, index: number];
 
 const reject = (): Promise<never> => Promise.reject(new Error('there is no such node'));
 
-test('every node reports every command once, in the order of the log', async () => {
+test('onCommand reports every command once, in log order, on every node', async () => {
   const events = new Map<string, Event[]>();
   const cluster = await startSums({}, (id) => {
     const own: Event[] = [];
@@ -57,7 +57,7 @@ test('every node reports every command once, in the order of the log', async () 
   assert.deepEqual(c, a);
 });
 
-test('after a restart, the commands since the last snapshot are reported again', async () => {
+test('after a restart, onCommand reports the commands since the last snapshot again', async () => {
   const clock = new VirtualClock();
   const store = new MemoryStore<LoggedCommand>();
   const start = (events: Event[]): Promise<SumNode> =>
@@ -84,7 +84,7 @@ test('after a restart, the commands since the last snapshot are reported again',
   assert.deepEqual(after.at(-1)?.slice(0, 2), [21, 231]);
 });
 
-test('an observer gets copies, and no result if there is none that can be written', async () => {
+test('onCommand receives copies, and undefined for a result that cannot be encoded', async () => {
   class Shelf {
     books: { title: string }[] = [];
     apply(book: { title: string }): { title: string }[] | Set<string> {

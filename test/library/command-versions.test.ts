@@ -19,7 +19,7 @@ class Echo extends Sum {
 const machine = (): Echo => new Echo();
 
 for (const ids of ['abc', 'ab']) {
-  test(`the first command of a new cluster gets its version if ${ids.length} of 3 nodes run`, async () => {
+  test(`the first command of a new cluster gets the machine version if ${ids.length} of 3 nodes run`, async () => {
     const cluster = new DurableCluster({ machine, machineVersion: 2 });
     await cluster.start(ids);
     assert.equal(await cluster.command('b'), 2);
@@ -27,7 +27,7 @@ for (const ids of ['abc', 'ab']) {
 }
 
 for (const [version, options] of [{}, { machineVersion: 1 }].entries()) {
-  test(`a new cluster uses version ${version} if one of its nodes runs it`, async () => {
+  test(`a new cluster uses machine version ${version} if one of its nodes runs it`, async () => {
     const cluster = new DurableCluster({ machine });
     await cluster.start('ab', { machineVersion: 2 });
     await cluster.start('c', options);
@@ -35,7 +35,7 @@ for (const [version, options] of [{}, { machineVersion: 1 }].entries()) {
     assert.equal(await cluster.command('c'), version);
   });
 
-  test(`an unfinished upgrade keeps version ${version}, and can be rolled back`, async () => {
+  test(`an unfinished upgrade keeps machine version ${version}, and can be rolled back`, async () => {
     const cluster = new DurableCluster({ machine, ...options });
     await cluster.start('abc');
     await cluster.command('c');
@@ -52,7 +52,7 @@ for (const [version, options] of [{}, { machineVersion: 1 }].entries()) {
   });
 }
 
-test('a command that is sent right after a restart keeps the version', async () => {
+test('a command that is sent right after a restart gets the current machine version', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 2 });
   await cluster.start('abc');
   await cluster.command('a');
@@ -62,7 +62,7 @@ test('a command that is sent right after a restart keeps the version', async () 
   }
 });
 
-test('a command that is sent before its node has joined gets the version', async () => {
+test('a command that is sent before its node has joined gets the current machine version', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 2 });
   await cluster.start('abc');
   await cluster.start('d', { isJoining: true });
@@ -71,7 +71,7 @@ test('a command that is sent before its node has joined gets the version', async
   assert.equal(await passing(cluster.clock, early), 2);
 });
 
-test('the leader raises the version of a command from a follower that missed the upgrade', async () => {
+test('the leader raises the machine version of a command from a follower that missed the upgrade', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 2, relaying: false });
   await cluster.start('ab');
   await cluster.start('c', { machineVersion: 1 });
@@ -84,7 +84,7 @@ test('the leader raises the version of a command from a follower that missed the
   assert.equal(await passing(cluster.clock, delayed), 2);
 });
 
-test('a restored cluster keeps the version while one of its nodes is absent', async () => {
+test('a restored cluster keeps its machine version while one of its nodes is absent', async () => {
   const backup = join(temporaryDirectory(), 'backup');
   const options = { machine, machineVersion: 2 };
   const old = await startNode({ ...options, id: 'a', nodes: ['a'], storage: 'memory' });
@@ -95,7 +95,7 @@ test('a restored cluster keeps the version while one of its nodes is absent', as
   assert.equal(await cluster.command('a'), 2);
 });
 
-test('commands that wait for their version keep their order', async () => {
+test('commands keep their order while they wait for the machine version to be known', async () => {
   const cluster = new DurableCluster({ machine: () => new Sum(), machineVersion: 2 });
   await cluster.start('abc');
   const sums: Promise<unknown>[] = [];
@@ -107,7 +107,7 @@ test('commands that wait for their version keep their order', async () => {
   assert.deepEqual(await passing(cluster.clock, Promise.all(sums)), expected);
 });
 
-test('nodes report their versions although waiting commands fill maxOpenRequests', async () => {
+test('nodes report their machine versions even if waiting commands fill maxOpenRequests', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 2, maxOpenRequests: 1 });
   await cluster.start('abc');
   const sent = [...'abc'].map((id) => cluster.node(id).command(1));

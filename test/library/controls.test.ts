@@ -24,7 +24,7 @@ async function elected(changes: Parameters<typeof startSums>[0] = {}): Promise<E
 
 const votersOf = (node: SumNode): string[] => [...node.status().membership.voters].sort();
 
-test('a follower has the leader change the members', async () => {
+test('a follower forwards changeMembership to the leader', async () => {
   const { clock, leader, follower, start } = await elected();
   const d = await start('d', { isJoining: true });
   await passing(clock, follower.changeMembership(['a', 'b', 'c', 'd']));
@@ -34,7 +34,7 @@ test('a follower has the leader change the members', async () => {
   assert.deepEqual(leader.status().membership.learners, ['d']);
 });
 
-test('a follower has the leader hand over, also to itself', async () => {
+test('a follower forwards transferLeadership to the leader, and can be the target itself', async () => {
   const { clock, leader, follower, other } = await elected();
   await passing(clock, follower.transferLeadership(follower.id));
   await clock.advance(100);
@@ -46,7 +46,7 @@ test('a follower has the leader hand over, also to itself', async () => {
   assert.notEqual(other.status().role, 'leader');
 });
 
-test("the leader's refusals arrive as they are", async () => {
+test("the leader's rejection of a forwarded admin request reaches the caller unchanged", async () => {
   const { clock, leader, follower } = await elected();
   for (const node of [leader, follower]) {
     await assert.rejects(passing(clock, node.changeMembership(['a', 'b', 'dd'])), {
@@ -66,10 +66,10 @@ test("the leader's refusals arrive as they are", async () => {
   assert.deepEqual(votersOf(leader), ['a', 'b', 'c']);
 });
 
-test('a request whose answers are lost is repeated, and carried out once', async () => {
+test('a forwarded admin request is retransmitted if responses are lost, and executed only once', async () => {
   const { clock, network, leader, follower, other } = await elected();
   const asked = follower.transferLeadership(other.id);
-  // Its request is on its way, and no answer will arrive.
+  // Its request is in flight, and no answer will arrive.
   await clock.advance(1);
   network.isolate(follower.id);
   await clock.advance(1000);
@@ -85,7 +85,7 @@ test('a request whose answers are lost is repeated, and carried out once', async
   assert.deepEqual([role, later], ['leader', currentTerm], 'and was not asked to hand over again');
 });
 
-test('a request for a leader that does not lead any more goes to the next one', async () => {
+test('an admin request sent to a deposed leader is retried on the next leader', async () => {
   const { clock, network, leader, follower, other } = await elected();
   network.isolate(follower.id);
   await passing(clock, leader.transferLeadership(other.id));
@@ -95,7 +95,7 @@ test('a request for a leader that does not lead any more goes to the next one', 
   assert.deepEqual(votersOf(other), [other.id, follower.id].sort());
 });
 
-test('when the leader is lost on the way, the request may have been carried out', async () => {
+test('a forwarded admin request has an unknown outcome if the leader stops responding', async () => {
   const { clock, leader, follower } = await elected({ timeoutMs: 1000 });
   const asked = follower.changeMembership(['a', 'b']);
   await clock.advance(0);
@@ -104,13 +104,13 @@ test('when the leader is lost on the way, the request may have been carried out'
     reason: 'leadershipLost',
     mayHaveHappened: true,
     message: new RegExp(
-      `node ${follower.id}: ${leader.id} led, was asked to do this, and has not answered since`,
+      `node ${follower.id}: the request was sent to leader ${leader.id}, which has stopped responding`,
     ),
   });
   await stopping;
 });
 
-test('without a leader, nothing has happened', async () => {
+test('an admin request fails with mayHaveHappened false if there is no leader', async () => {
   const { clock, leader, follower, other } = await elected({ timeoutMs: 1000 });
   await passing(clock, Promise.all([leader.stop(), other.stop()]));
   await clock.advance(2000);
@@ -120,7 +120,7 @@ test('without a leader, nothing has happened', async () => {
   });
 });
 
-test('a node that stops says what it knows of the requests it has passed on', async () => {
+test('a stopping node fails its forwarded admin requests, and reports whether they may have run', async () => {
   const { clock, network, leader, follower } = await elected();
   const asked = follower.changeMembership(['a', 'b', 'c']);
   network.isolate(leader.id);
@@ -133,7 +133,7 @@ test('a node that stops says what it knows of the requests it has passed on', as
   });
 });
 
-test('a node can have itself removed', async () => {
+test('a node can request its own removal from the cluster', async () => {
   const { clock, leader, follower, other } = await elected();
   await passing(clock, follower.changeMembership([leader.id, other.id]));
   assert.deepEqual(votersOf(leader), [leader.id, other.id].sort());
@@ -141,7 +141,7 @@ test('a node can have itself removed', async () => {
   assert.equal(await passing(clock, other.command(1)), 4);
 });
 
-test('a malformed request from another node is refused before anything is done', () => {
+test('a malformed control message from a peer is rejected', () => {
   const attempt = { life: 1, number: 2 };
   const valid = {
     ...attempt,
@@ -170,7 +170,7 @@ test('a malformed request from another node is refused before anything is done',
   assert.throws(() => parseControl(Buffer.from('{')));
 });
 
-test('on a far network, the members can be changed right after a transfer', async () => {
+test('on a high-latency network, changeMembership succeeds right after a leadership transfer', async () => {
   const { clock, nodes } = await startSums({ network: new LocalNetwork({ delayMs: 300 }) });
   await clock.advance(30_000);
   const [next, other] = nodes.filter(({ id, leader }) => id !== leader) as [SumNode, SumNode];
@@ -178,7 +178,7 @@ test('on a far network, the members can be changed right after a transfer', asyn
   await passing(clock, next.changeMembership([next.id, other.id]));
 });
 
-test('the default time limit follows the election timeout, and a given one is exact', async () => {
+test('the default operation timeout scales with the election timeout, but an explicit one does not', async () => {
   const settings = { electionTimeoutTicks: { min: 500, max: 1000 } };
   const { clock, network, nodes } = await startSums({ settings });
   await clock.advance(30_000);

@@ -1,4 +1,4 @@
-/** Nodes with directories over TCP, and ways to damage their files. */
+/** TCP clusters with data directories, and helpers that corrupt their files. */
 
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
@@ -109,7 +109,7 @@ export class Site<C, Q, R, S> {
     return changeBit(firstOf(join(this.root, id), '.wal'), 250);
   }
 
-  /** The folders that a node has set aside. */
+  /** The quarantine folders of a node. */
   foldersOf(id: string): string[] {
     const folder = join(this.root, id, 'damaged');
     return existsSync(folder) ? allOf(folder, '') : [];

@@ -1,4 +1,4 @@
-/** Nodes over TCP are known by their directories. */
+/** Nodes over TCP are identified by their data directories. */
 
 import assert from 'node:assert/strict';
 import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -44,7 +44,7 @@ async function site(t: TestContext, nodes = ['a', 'b', 'c']) {
     await running.get(id)?.stop();
     await rm(join(root, id), { recursive: true });
   };
-  /** The network of an earlier version, which knows no greetings. */
+  /** The network of an earlier version, which sends no identity handshakes. */
   const earlier = (): Network => {
     const network = new TcpNetwork({ addresses });
     const { maxMessageBytes } = network;
@@ -53,7 +53,7 @@ async function site(t: TestContext, nodes = ['a', 'b', 'c']) {
   return { root, running, start, untilStanding, wipe, earlier };
 }
 
-test('a wiped node takes no part, says why, and comes back with rejoinAs', async (t) => {
+test('a wiped node is excluded from the cluster, reports why, and rejoins with rejoinAs', async (t) => {
   const { start, untilStanding, wipe, running } = await site(t);
   const [a] = await Promise.all([start('a'), start('b'), start('c')]);
   await untilStanding('admitted', 'a', 'b', 'c');
@@ -78,7 +78,7 @@ test('a wiped node takes no part, says why, and comes back with rejoinAs', async
   assert.equal(await running.get('b')?.query('sum', patient), 5);
 });
 
-test('nodes of an earlier version get an identity when all are upgraded, and lose no command', async (t) => {
+test('a cluster from an earlier release gets its ID once all nodes are upgraded, and loses no command', async (t) => {
   const { start, untilStanding, wipe, earlier } = await site(t);
   const ids = ['a', 'b', 'c'];
   const [a] = await Promise.all(ids.map((id) => start(id, { network: earlier() })));
@@ -94,7 +94,7 @@ test('nodes of an earlier version get an identity when all are upgraded, and los
   await untilStanding('lost', 'a');
 });
 
-test('a node opens the first format of its cluster file, and names the cause if it is not usable', async (t) => {
+test('a node reads format 1 of cluster.json, and reports the cause if the file is invalid', async (t) => {
   const { root, start } = await site(t, ['a']);
   const directory = join(root, 'a');
   const file = join(directory, 'cluster.json');
@@ -103,8 +103,8 @@ test('a node opens the first format of its cluster file, and names the cause if 
   for (const [spoilt, cause] of [
     ['', /cluster\.json is damaged.*wal verify/],
     [text.replace('true', 'false'), /its checksum is wrong/],
-    [text.replace(/"format": ?1/, '"format":3'), /is damaged: the number of its format/],
-    ['{"format":2,"state":{},"checksum":0}', /is of format 2/],
+    [text.replace(/"format": ?1/, '"format":3'), /is damaged: its format version is corrupt/],
+    ['{"format":2,"state":{},"checksum":0}', /has format 2/],
   ] as const) {
     await writeFile(file, spoilt);
     await assert.rejects(start('a'), cause);
@@ -123,12 +123,12 @@ test('a node opens the first format of its cluster file, and names the cause if 
   assert.equal(idIn(await readFile(file, 'utf8')), idIn(text));
 });
 
-test('rejoinAs needs a role and a directory', async () => {
+test('rejoinAs requires a valid role and storage.directory', async () => {
   const options = { id: 'a', nodes: ['a'], machine: () => new Sum(), storage: 'memory' } as const;
   await assert.rejects(startNode({ ...options, rejoinAs: 'voter' }), /needs storage\.directory/);
   const rejoinAs = 'Voter' as 'voter';
   await assert.rejects(
     startNode({ ...options, rejoinAs }),
-    /is 'voter' or 'learner', and not "Voter"/,
+    /must be 'voter' or 'learner', got "Voter"/,
   );
 });

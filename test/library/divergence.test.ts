@@ -14,7 +14,7 @@ import {
   startSums,
 } from './cluster.ts';
 
-/** Its state depends on more than its commands. */
+/** A faulty state machine whose state does not depend only on its commands. */
 class Wrong extends Sum {
   readonly #error: () => number;
 
@@ -32,11 +32,11 @@ class Wrong extends Sum {
 
 interface Told {
   readonly cluster: SumCluster;
-  /** What each node was told. */
+  /** The divergences reported to each node. */
   readonly told: { readonly [id: string]: Divergence[] };
 }
 
-/** Three nodes, of which those that `errors` names are wrong by so much with each command. */
+/** Starts three nodes. `errors` gives the amount by which a node miscounts each command. */
 async function startWrong(
   errors: { readonly [id: string]: () => number },
   changes: Partial<SumOptions> = {},
@@ -55,7 +55,7 @@ async function startWrong(
 
 const haltOf = (node: SumNode | undefined): string | null => node?.status().haltReason ?? null;
 
-test('nodes with the same state are told nothing, and an idle log does not grow', async () => {
+test('nodes with equal states report no divergence, and the log of an idle cluster does not grow', async () => {
   const { cluster, told } = await startWrong({}, { machineVersion: 1 });
   assert.deepEqual(told, { a: [], b: [], c: [] });
   const [a] = cluster.nodes;
@@ -81,7 +81,7 @@ test('a node whose state differs from a majority stops, and says what differs', 
   }
 });
 
-test('a wrong node without a version is reported to all observers, and keeps running', async () => {
+test('a diverged node without machineVersion is reported to all observers, and keeps running', async () => {
   const { cluster, told } = await startWrong({ b: () => 1 });
   for (const node of cluster.nodes) {
     assert.equal(haltOf(node), null);
@@ -92,7 +92,7 @@ test('a wrong node without a version is reported to all observers, and keeps run
   }
 });
 
-test('where no majority has the same state all are told, and nobody stops', async () => {
+test('if no majority has the same state, all nodes report the divergence and none stops', async () => {
   let chance = 1;
   const error = (): number => chance++;
   const { cluster, told } = await startWrong(
@@ -104,17 +104,17 @@ test('where no majority has the same state all are told, and nobody stops', asyn
     const [divergence] = told[node.id] ?? [];
     assert.deepEqual([...(divergence?.nodes ?? [])].sort(), ['a', 'b', 'c']);
     assert.equal(divergence?.majority, null);
-    assert.match(divergence?.message ?? '', /no majority has the same/);
+    assert.match(divergence?.message ?? '', /no majority agrees/);
   }
 });
 
-test('states are not compared where that is not wanted', async () => {
+test('states are not compared with compareStates: false', async () => {
   const { cluster, told } = await startWrong({ b: () => 1 }, { compareStates: false });
   assert.deepEqual(told, { a: [], b: [], c: [] });
   assert.equal(haltOf(cluster.nodes[1]), null);
 });
 
-/** One node that has compared its state, and is started again with a machine that does otherwise. */
+/** Starts one node, lets it record a state hash, and restarts it with a machine that behaves differently. */
 async function startChanged(version: Partial<SumOptions>): Promise<{
   readonly node: SumNode;
   readonly told: readonly Divergence[];
@@ -142,12 +142,12 @@ async function startChanged(version: Partial<SumOptions>): Promise<{
   return { node, told };
 }
 
-test('a machine that was changed, and kept its version, does not rewrite what was done', async () => {
+test('a node halts on log replay if its state machine changed without a new machineVersion', async () => {
   const { node } = await startChanged({ machineVersion: 1 });
-  assert.match(haltOf(node) ?? '', /of a differ .*changed without another machineV/);
+  assert.match(haltOf(node) ?? '', /of a differ .*changed without a new machineV/);
 });
 
-test('a machine without a version may be changed, and what that does is reported', async () => {
+test('a changed state machine without machineVersion keeps running, and reports the divergence', async () => {
   const { node, told } = await startChanged({});
   assert.equal(haltOf(node), null);
   assert.deepEqual(

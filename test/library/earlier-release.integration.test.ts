@@ -58,7 +58,7 @@ test('nodes of 0.5.0 can be upgraded one at a time, and downgraded again', async
   assert.deepEqual(divergences, []);
 });
 
-test('a cluster that 0.5.0 has stopped for an undefined field starts again', async (t) => {
+test('a cluster that halted under 0.5.0 on an undefined snapshot field starts after an upgrade', async (t) => {
   const site = new Site(t, options, ['a']);
   site.library = earlier;
   await site.found({});
@@ -76,7 +76,7 @@ test('a cluster that 0.5.0 has stopped for an undefined field starts again', asy
   assert.deepEqual(versions, [0, 2], 'the logged command keeps the version that 0.5.0 gave it');
 });
 
-test('a node that 0.5.0 has stopped for the order of its snapshot starts again', async (t) => {
+test('a node that halted under 0.5.0 on a differently ordered snapshot starts after an upgrade', async (t) => {
   class Reversed extends Notes {
     override snapshot(): Notes['notes'] {
       return this.notes.toReversed();

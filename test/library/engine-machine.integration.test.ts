@@ -19,7 +19,7 @@ function clusterFor(t: TestContext, network: Network) {
       nodes: ['a', 'b', 'c'],
       machine: () => {
         const machine = new Words(join(directory, `${id}-words`));
-        // Another one is made to compare their first states.
+        // startNode creates a second machine, to compare the initial states.
         if (!machines.has(id)) machines.set(id, machine);
         return machine;
       },
@@ -39,7 +39,7 @@ function clusterFor(t: TestContext, network: Network) {
   return { directory, machines, start, stop };
 }
 
-test('its files are the snapshots, after a restart and for a node that was away', async (t) => {
+test("MachineEngine's SSTables serve as the snapshot for restarts and for lagging followers", async (t) => {
   const { directory, machines, start, stop } = clusterFor(t, new LocalNetwork({ delayMs: 0 }));
   const [a, b, c] = [await start('a'), await start('b'), await start('c')];
   const write = async (node: typeof a, from: number, to: number): Promise<void> => {
@@ -89,7 +89,7 @@ test('a node that needs a second snapshot gets only the files that are new', asy
   let [a, , c] = [await start('a'), await start('b'), await start('c')];
   // A leader changes no membership before it has committed an entry.
   await a.command(['first', '']);
-  // Each leader has other files.
+  // Each leader has different SSTables.
   await a.changeMembership(['a'], ['b', 'c']);
   const catchUp = async (prefix: string, value: string): Promise<number> => {
     await stop('c', c);

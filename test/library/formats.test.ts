@@ -6,14 +6,14 @@ import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { bytesFormat, jsonFormat, startNode } from '../../src/library/index.ts';
 import { leaderOf, passing, Sum, startSums } from './cluster.ts';
 
-/** What this version takes for a command. */
+/** A command format that accepts only numbers up to a limit. */
 const upTo = (most: number) =>
   jsonFormat((value) => {
     if (typeof value === 'number' && value <= most) return value;
     throw new TypeError(`a command is a number up to ${most}`);
   });
 
-test('a command that the leader cannot read does not get into its log, from whomever it comes', async () => {
+test('a command that the leader cannot decode is not appended, whichever node submits it', async () => {
   const faults: string[] = [];
   const observer = {
     onMalformedMessage: (from: string, fault: string) => faults.push(`${from}: ${fault}`),
@@ -35,7 +35,7 @@ test('a command that the leader cannot read does not get into its log, from whom
   assert.deepEqual([...(await passing(clock, Promise.all(sums)))].sort(), [2, 3, 4]);
 });
 
-test('a result that cannot be read is told as one of a command that has taken effect', async () => {
+test('the error for an undecodable result says that the command has taken effect', async () => {
   const clock = new VirtualClock();
   const machine = () => new Sum();
   const formats = { result: upTo(10) };
@@ -55,7 +55,7 @@ test('a result that cannot be read is told as one of a command that has taken ef
   assert.equal(await passing(clock, node.command(-1)), 10);
 });
 
-test('a command may have as many bytes in its format as the limit says, text or not', async () => {
+test('maxCommandBytes limits the encoded size of both text and binary commands', async () => {
   const clock = new VirtualClock();
   const machine = () => ({
     apply: (command: Uint8Array) => command.length,

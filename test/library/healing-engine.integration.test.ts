@@ -1,4 +1,4 @@
-/** A damaged table of a machine's engine is damage of its node. */
+/** A node handles a corrupt SSTable of its MachineEngine like any other corrupt file. */
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -58,7 +58,7 @@ async function words(t: TestContext, rejoinAs?: 'voter') {
   return { site, engine, tables, damageTables };
 }
 
-test('the scrub finds a damaged table, and the node heals with the same machine', async (t) => {
+test('a node heals itself when a scrub finds a corrupt SSTable, and keeps its state machine object', async (t) => {
   const { site, engine, tables, damageTables } = await words(t, 'voter');
   await damageTables();
   await site.untilSaid('c', /intact again/);
@@ -70,7 +70,7 @@ test('the scrub finds a damaged table, and the node heals with the same machine'
   assert.notDeepEqual(allOf(folder, '.table'), []);
 });
 
-test('a command reads a damaged table, and the node heals', async (t) => {
+test('a node heals itself when a command reads a corrupt SSTable', async (t) => {
   const { site, damageTables } = await words(t, 'voter');
   await damageTables();
   await site.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, patient);
@@ -78,7 +78,7 @@ test('a command reads a damaged table, and the node heals', async (t) => {
   assert.equal(await site.nodeOf('c').query('first', patient), 'new');
 });
 
-test('without rejoinAs the node halts and names the file and the option; with it, it heals', async (t) => {
+test('a corrupt SSTable halts a node with advice to set rejoinAs, and the node heals once it is set', async (t) => {
   const { site, engine, damageTables } = await words(t);
   await damageTables();
   await site.nodeOf('a').command(['first', 'new'], patient);
@@ -92,7 +92,7 @@ test('without rejoinAs the node halts and names the file and the option; with it
   assert.equal(await c.query('first', patient), 'new');
 });
 
-test('a node that cannot read a table waits for it, and goes on with the same files', async (t) => {
+test('a node retries an unreadable SSTable, and continues with the same files', async (t) => {
   const { site, tables } = await words(t, 'voter');
   failing.add(tables);
   await site.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, patient);

@@ -1,4 +1,4 @@
-/** A node with damaged files says so, and with `rejoinAs` heals itself. */
+/** A node reports corrupt files, and heals itself if `rejoinAs` is set. */
 
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
@@ -25,7 +25,7 @@ const refusalWith = (message: RegExp) => (error: unknown) => {
   return true;
 };
 
-test('a running leader heals itself, and its handle keeps its guarantees', async (t) => {
+test('a running leader heals itself from corruption, and its RaftNode keeps its API guarantees', async (t) => {
   const site = await sums(t, { ...rejoining, machineVersion: 2 });
   const indices: number[] = [];
   const roles: string[] = [];
@@ -93,7 +93,7 @@ test('a running leader heals itself, and its handle keeps its guarantees', async
   assert.equal(await a.stopped, null);
 });
 
-test('a damaged start names the file and the option, and heals with it, whatever the file', async (t) => {
+test('startNode names any corrupt file and suggests rejoinAs, and heals the node once that is set', async (t) => {
   const site = await sums(t, { settings: { snapshotEntries: 2 } });
   const directory = join(site.root, 'c');
   await writeFile(join(directory, 'notes.txt'), 'of the program');
@@ -126,7 +126,7 @@ test('a damaged start names the file and the option, and heals with it, whatever
   assert.equal(await (await site.start('c', rejoining)).query('sum', patient), 7);
 });
 
-test('without rejoinAs a damaged node is not ready, gives up leadership permanently, and still votes', async (t) => {
+test('without rejoinAs a corrupt node is not ready, gives up leadership permanently, and still votes', async (t) => {
   const site = await sums(t);
   const roles: string[] = [];
   const a = await site.start('a', {
@@ -148,7 +148,7 @@ test('without rejoinAs a damaged node is not ready, gives up leadership permanen
   assert.deepEqual([site.stepsOf('a'), site.foldersOf('a')], [['found'], []]);
 });
 
-test('two of three damaged nodes move nothing, create no cluster, and can be stopped', async (t) => {
+test('if two of three nodes are corrupt, they keep their files, form no new cluster, and can stop', async (t) => {
   const site = await sums(t, rejoining);
   const cluster = site.clusterOf('a');
   for (const id of ['b', 'c']) {
@@ -156,10 +156,13 @@ test('two of three damaged nodes move nothing, create no cluster, and can be sto
     await site.damageLog(id);
   }
   const [b, c] = [await site.start('b', rejoining), await site.start('c', rejoining)];
-  await site.untilSaid('b', /waits for the consent.*a is intact, c is damaged too/);
+  await site.untilSaid(
+    'b',
+    /is waiting for an intact majority to approve.*a is intact, c is damaged too/,
+  );
   assert.match(b.explain(), /c is damaged too/);
   assert.deepEqual([site.probe('b', 'livez'), b.leader], ['', null]);
-  assert.throws(() => b.queryStale('sum'), /waits for the consent/);
+  assert.throws(() => b.queryStale('sum'), /is waiting for an intact majority to approve/);
   const refusal = { reason: 'noLeader', mayHaveHappened: false };
   await assert.rejects(b.command(1, { timeoutMs: 100 }), { ...refusal, message: /is damaged/ });
   await assert.rejects(b.transferLeadership(), refusal);
@@ -173,14 +176,14 @@ test('two of three damaged nodes move nothing, create no cluster, and can be sto
   for (const id of ['a', 'b', 'c'])
     assert.deepEqual([site.foldersOf(id), site.clusterOf(id)], [[], cluster]);
 
-  // The disk has failed only for a while.
+  // The disk failure turns out to be transient.
   await site.damageLog('c');
   assert.equal(await c.query('sum', patient), 3);
   await site.untilSaid('c', /intact again.*can be read again/);
   assert.deepEqual(site.foldersOf('c'), []);
 });
 
-test('a node gets no consent from one that does not know of its own damage yet', async (t) => {
+test('a repair is not approved if a peer has corruption that it had not yet detected', async (t) => {
   const site = await sums(t, rejoining);
   await site.nodeOf('c').stop();
   await site.damageLog('c');
@@ -192,7 +195,7 @@ test('a node gets no consent from one that does not know of its own damage yet',
   assert.deepEqual([site.foldersOf('b'), site.foldersOf('c')], [[], []]);
 });
 
-test('a node that is alone keeps its files, and a backup from its memory saves its state', async (t) => {
+test('a corrupt single node keeps its files, and can write a backup from memory', async (t) => {
   const site = await sums(t, rejoining, ['a']);
   await site.damageLog('a');
   await site.untilSaid('a', /0000000001\.wal.*No other voter has a copy/);
@@ -204,20 +207,20 @@ test('a node that is alone keeps its files, and a backup from its memory saves i
   assert.equal(await a.query('sum', patient), 1);
 });
 
-test('a start does not wait for a consent that cannot come', async (t) => {
+test('startNode rejects a corrupt directory immediately if its repair can never be approved', async (t) => {
   const pair = await sums(t, rejoining, ['a', 'b']);
   await pair.nodeOf('a').stop();
   await pair.damageLog('a');
-  await assert.rejects(pair.start('a', rejoining), refusalWith(/three voters/));
+  await assert.rejects(pair.start('a', rejoining), refusalWith(/three or more voters/));
 
   const local = { ...rejoining, network: new LocalNetwork({ delayMs: 0 }) };
   const site = await sums(t, local);
   await site.nodeOf('a').stop();
   await site.damageLog('a');
-  await assert.rejects(site.start('a', local), refusalWith(/only with TcpNetwork/));
+  await assert.rejects(site.start('a', local), refusalWith(/requires TcpNetwork/));
 });
 
-test('one of two nodes goes on without its damaged cluster.json, as the error advises', async (t) => {
+test('a node of a two-node cluster starts after its corrupt cluster.json is deleted, as advised', async (t) => {
   const site = await sums(t, rejoining, ['a', 'b']);
   const file = join(site.root, 'a', 'cluster.json');
   await site.nodeOf('a').stop();
@@ -227,19 +230,19 @@ test('one of two nodes goes on without its damaged cluster.json, as the error ad
   assert.equal(await (await site.start('a', rejoining)).command(1, patient), 3);
 });
 
-test('the damaged directory of another node is left alone', async (t) => {
+test('a node does not quarantine a corrupt directory that belongs to another node', async (t) => {
   const site = await sums(t);
   const directory = join(site.root, 'b');
   await site.nodeOf('b').stop();
   await changeBit(join(directory, 'store.json'), 30);
   await assert.rejects(
     site.start('c', { ...rejoining, storage: { directory } }),
-    refusalWith(/do not show/),
+    refusalWith(/Cannot verify that the files belong/),
   );
   assert.deepEqual(site.foldersOf('b'), []);
 });
 
-test('a healing survives a restart, keeps added addresses, and restores no backup', async (t) => {
+test('self-healing resumes after a restart, keeps added peer addresses, and ignores the backup option', async (t) => {
   const old = await sums(t, {}, ['a']);
   const backup = join(old.root, 'backup');
   await old.nodeOf('a').backup(backup, patient);
@@ -252,24 +255,24 @@ test('a healing survives a restart, keeps added addresses, and restores no backu
   await site.damageLog('c');
   await site.untilSaid('c', /has moved its damaged files/);
   const c = await site.start('c', { ...rejoining, backup, network });
-  assert.throws(() => c.queryStale('sum'), /gets a new copy/);
+  assert.throws(() => c.queryStale('sum'), /is fetching a new copy/);
   await site.untilSaid('c', /intact again/);
   assert.equal(c.queryStale('sum'), 4);
 });
 
-test('a small file is written again, and the node stays ready', async (t) => {
+test('a corrupt metadata file is rewritten from memory, and the node stays ready', async (t) => {
   const site = await sums(t, {}, ['a']);
   // While the log grows, cluster.json is replaced anyway.
   await passed(1000);
   for (const name of ['store.json', 'cluster.json'])
     await changeBit(join(site.root, 'a', name), 30);
-  await site.untilSaid('a', /store\.json.* is damaged.*written it again/);
+  await site.untilSaid('a', /store\.json.* is damaged.*rewritten it/);
   await site.nodeOf('a').command(1, patient);
   assert.deepEqual([site.probe('a', 'readyz'), site.nodeOf('a').status().damage], ['', null]);
   assert.equal(await (await site.start('a')).query('sum', patient), 2);
 });
 
-test('all nodes can be replaced by empty ones, each as soon as the last one is ready', async (t) => {
+test('all nodes can be wiped and rejoined in turn, each as soon as the previous one is ready', async (t) => {
   const site = await sums(t, rejoining);
   for (const id of ['a', 'b', 'c', 'a']) {
     await site.nodeOf(id).stop();
@@ -286,12 +289,14 @@ test('all nodes can be replaced by empty ones, each as soon as the last one is r
   await Promise.all([assert.rejects(c.ready, { reason: 'stopped' }), c.stop()]);
 });
 
-test('a learner does not count as the third voter of a node that cannot read its log', async (t) => {
+test('a node with a corrupt log does not count a learner towards the three voters needed to heal', async (t) => {
   const site = await sums(t, rejoining);
   await site.nodeOf('a').changeMembership(['a', 'b'], ['c']);
   await site.nodeOf('a').stop();
   await site.damageLog('a');
   const a = await site.start('a', rejoining);
-  await until('a has heard who votes', () => /only among three voters/.test(a.explain()));
+  await until('a has heard who votes', () =>
+    /only in a cluster of three or more voters/.test(a.explain()),
+  );
   assert.deepEqual(site.foldersOf('a'), []);
 });

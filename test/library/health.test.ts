@@ -9,7 +9,7 @@ import { type LogStore, MemoryStore } from '../../src/persistence/index.ts';
 import { leaderOf, passing, Sum, type SumCluster, type SumNode, startSums } from './cluster.ts';
 
 interface Watched extends SumCluster {
-  /** What `/livez` and `/readyz` say of a node: `ok`, or the checks that fail. */
+  /** The response of a node's `/livez` or `/readyz`: `ok`, or the failing checks. */
   readonly probe: (node: SumNode, name: 'livez' | 'readyz') => Promise<string>;
   /** The value of a metric without labels, or of one role. */
   readonly metric: (node: SumNode, name: string) => Promise<string | undefined>;
@@ -75,14 +75,14 @@ test('nodes of a healthy cluster are alive and ready', async (t) => {
   }
 });
 
-test('a leader that was stopped leads nobody', async (t) => {
+test('a stopped leader reports itself as neither leader nor healthy', async (t) => {
   const cluster = await startWatched(t);
   const { leader } = await elected(cluster);
   await passing(cluster.clock, leader.stop());
   await assertStopped(cluster, leader, /it was asked to/);
 });
 
-test('a leader whose machine has thrown leads nobody', async (t) => {
+test('a leader whose state machine has thrown reports itself as neither leader nor healthy', async (t) => {
   const cluster = await startWatched(t);
   const { leader } = await elected(cluster);
   await assert.rejects(passing(cluster.clock, leader.command(666, { timeoutMs: 300 })));
@@ -94,7 +94,7 @@ test('a leader whose machine has thrown leads nobody', async (t) => {
   );
 });
 
-test('a leader whose store has failed leads nobody', async (t) => {
+test('a leader whose log store has failed reports itself as neither leader nor healthy', async (t) => {
   const cluster = await startWatched(t);
   let isFull = false;
   class Filling extends MemoryStore<never> {
@@ -114,7 +114,7 @@ test('a leader whose store has failed leads nobody', async (t) => {
   assert.match(await cluster.probe(node, 'livez'), /ENOSPC/);
 });
 
-test('without a majority nobody leads, and nobody is ready; all are alive', async (t) => {
+test('without a quorum, all nodes pass /livez, fail /readyz, and report no leader', async (t) => {
   const cluster = await startWatched(t);
   await elected(cluster);
   for (const node of cluster.nodes) cluster.network.isolate(node.id);
@@ -127,7 +127,7 @@ test('without a majority nobody leads, and nobody is ready; all are alive', asyn
   }
 });
 
-test('a node that was removed is not ready, and says so in each answer', async (t) => {
+test('a removed node fails /readyz, and its errors say that it is not a member', async (t) => {
   const cluster = await startWatched(t);
   const { leader, others } = await elected(cluster);
   const [removed, kept] = others;
@@ -137,13 +137,13 @@ test('a node that was removed is not ready, and says so in each answer', async (
   assert.equal(removed.leader, null);
   assert.match(await cluster.probe(removed, 'readyz'), /member failed: . is no member of/);
   assert.equal(await cluster.probe(removed, 'livez'), 'ok');
-  // Once it lacks something, it cannot catch up any more.
+  // Once it has missed an entry, it can no longer catch up.
   await passing(cluster.clock, leader.command(1));
-  await assert.rejects(passing(cluster.clock, removed.query('sum')), /it is no member of \[/);
+  await assert.rejects(passing(cluster.clock, removed.query('sum')), /it is not a member of \[/);
   assert.equal(await cluster.probe(kept, 'readyz'), 'ok');
 });
 
-test('a learner that is cut off does not go on to know a leader', async (t) => {
+test('a partitioned learner stops reporting a leader', async (t) => {
   const cluster = await startWatched(t);
   const { leader } = await elected(cluster);
   const learner = await cluster.start('d', { isJoining: true });
@@ -160,7 +160,7 @@ test('a learner that is cut off does not go on to know a leader', async (t) => {
   assert.equal(await cluster.probe(learner, 'readyz'), 'leader failed: no leader is known');
 });
 
-test('what is asked of a node that has stopped has surely not happened', async () => {
+test('operations on a stopped node fail with mayHaveHappened false', async () => {
   const cluster = await startSums();
   const { leader } = await elected(cluster);
   await passing(cluster.clock, leader.stop());
@@ -176,7 +176,7 @@ test('what is asked of a node that has stopped has surely not happened', async (
   await leader.leave();
 });
 
-test('a node that starts again takes its own place in the registry, also after a refusal', async (t) => {
+test('a restarted node can reuse its metrics registry, even after a failed start', async (t) => {
   const registry = new Registry();
   const server = await serveMetrics({ registry, basePort: 0, position: 0, log: () => {} });
   assert.ok(server !== null);
@@ -195,7 +195,7 @@ test('a node that starts again takes its own place in the registry, also after a
   assert.equal(await passing(clock, first.command(1)), 1);
   await assert.rejects(
     startNode({ ...options, storage: 'memory' }),
-    /registry is in use by a node that runs/,
+    /registry is in use by a running node/,
   );
   assert.equal(await probe('readyz'), 'ok\n');
   await first.stop();
@@ -207,7 +207,7 @@ test('a node that starts again takes its own place in the registry, also after a
   await second.stop();
 });
 
-test('a node whose state is wrong is alive but not ready, and emits a process warning', async (t) => {
+test('a node whose state has diverged is alive but not ready, and emits a process warning', async (t) => {
   const cluster = await startWatched(t);
   const warn = t.mock.method(process, 'emitWarning', () => {});
   const { leader } = await elected(cluster);

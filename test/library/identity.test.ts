@@ -1,4 +1,4 @@
-/** Nodes with other first members or other lease settings ignore each other. */
+/** Nodes with different initial members or different lease settings ignore each other. */
 
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -41,16 +41,16 @@ async function assertTogether({ clock, nodes: [a, b] }: Pair): Promise<void> {
   assert.deepEqual([...(await passing(clock, answers))].sort(), [1, 2]);
 }
 
-test('nodes of one cluster hear each other, whatever the order of the names', async () => {
+test('nodes form one cluster regardless of the order of the names in the nodes option', async () => {
   await assertTogether(await startPair({}, { nodes: ['b', 'a'] }));
   await assertTogether(await startPair({ cluster: 'x' }, { cluster: 'x' }));
   await assertApart(await startPair({ cluster: 'x' }, { cluster: 'y' }));
 });
 
-test('a node that begins with other members is in another cluster, even under the same name', async () => {
+test('nodes with different initial members ignore each other, even with the same cluster name', async () => {
   const nodes = ['a', 'b', 'c'];
   await assertApart(await startPair({ cluster: 'x' }, { cluster: 'x', nodes }));
-  // The list of these names would be too long as a text.
+  // This list of names is too long to be included in the cluster name, so it is hashed.
   const [many, others] = [1, 2].map((last) => [
     'a',
     'b',
@@ -62,12 +62,12 @@ test('a node that begins with other members is in another cluster, even under th
   );
 });
 
-test('leases are for all nodes or none: who grants none is not heard by who relies on them', async () => {
+test('nodes with different leaseReads settings ignore each other', async () => {
   await assertApart(await startPair({ leaseReads: true }, {}));
   await assertTogether(await startPair({ leaseReads: true }, { settings: { leaseReads: true } }));
 });
 
-test('a node is not started again with other first members, also by the same name', async (t) => {
+test('a node refuses to restart with different initial members, even with the same cluster name', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'raftwright-test-'));
   t.after(() => rm(directory, { recursive: true }));
   const base = { id: 'a', machine: () => new Sum(), storage: { directory }, cluster: 'x' };

@@ -1,4 +1,4 @@
-/** The entries of the package refuse arguments that would have no effect, or a wrong one. */
+/** The package's entry points reject arguments that would otherwise be silently ignored or misread. */
 
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
@@ -14,7 +14,7 @@ import { Registry } from '../../src/observe/metrics/index.ts';
 import { temporaryDirectory } from '../system/package/packed.ts';
 import { Sum } from './cluster.ts';
 
-/** As plain JavaScript passes it. */
+/** Bypasses the type checker, to pass a value as plain JavaScript could. */
 const js = (value: unknown): never => value as never;
 
 async function assertRefused(calls: readonly [() => unknown, RegExp][]): Promise<void> {
@@ -23,7 +23,7 @@ async function assertRefused(calls: readonly [() => unknown, RegExp][]): Promise
   }
 }
 
-test('nodes, machines and disks', async () => {
+test('the node, state machine and disk APIs reject invalid arguments', async () => {
   const clock = new VirtualClock();
   const node = await startNode({
     id: 'a',
@@ -51,7 +51,7 @@ test('nodes, machines and disks', async () => {
   await node.stop();
 });
 
-test('the engine', async () => {
+test('the storage engine rejects invalid arguments', async () => {
   const disk = nodeDisk(temporaryDirectory());
   await assertRefused([
     [() => Engine.open(js('a/path')), /nodeDisk\(path\)/],
@@ -64,19 +64,19 @@ test('the engine', async () => {
   await assertRefused([
     [() => engine.write(js([['k', key]])), /a key must be a Uint8Array/],
     [() => engine.write(js([[key, 'v']])), /a value must be a Uint8Array/],
-    [() => engine.write([js(key), js(key)]), /a change is \[key, value\]/],
+    [() => engine.write([js(key), js(key)]), /a change must be \[key, value\]/],
     [() => engine.write([], js({ index: 1 })), /metadata/],
     [() => engine.get(js('k')), /a key must be/],
-    [() => engine.read(js({ from: 'a', to: null }), 1), /from of a range/],
+    [() => engine.read(js({ from: 'a', to: null }), 1), /range\.from must be/],
     [() => engine.read(all, js(undefined)), /read\(range, limit, isReverse\)/],
-    [() => engine.read(all, 1, js({ reverse: false })), /true or false/],
+    [() => engine.read(all, 1, js({ reverse: false })), /a number and a boolean/],
   ]);
   engine.write(js(new Map([[key, key]]).entries()));
   assert.deepEqual([...((await engine.get(key)) ?? [])], [...key]);
   await engine.close();
 });
 
-test('the simulator and the checkers', async () => {
+test('the simulator and the checkers reject invalid arguments', async () => {
   const plan = simulator.drawPlan(1);
   await assertRefused([
     [() => simulator.drawPlan(js({ seed: 1 })), /needs a number first/],
@@ -91,7 +91,7 @@ test('the simulator and the checkers', async () => {
   ]);
 });
 
-test('metrics', async () => {
+test('the metrics API rejects invalid arguments', async () => {
   const registry = new Registry();
   const definition = { name: 'size', help: 'A size.' };
   const gauge = registry.gauge({ name: 'level', help: 'A level.' });

@@ -51,7 +51,7 @@ const restarts = [
 ];
 
 for (const { name, Machine, before, after } of restarts) {
-  test(`a machine that kept its state is reset before the replay: ${name}`, async () => {
+  test(`a state machine with data from an earlier run is reset before log replay: ${name}`, async () => {
     const { file } = new Account();
     const cluster = new DurableCluster({
       nodes: ['a'],
@@ -77,7 +77,7 @@ test('a joining node is reset if its machine has the file of an earlier node', a
   assert.deepEqual(await cluster.query('d'), { balance: 100 });
 });
 
-test('a new field in a machine without a version causes no reset and no outage', async () => {
+test('adding a field to an unversioned state machine causes no reset and no outage', async () => {
   const cluster = new DurableCluster({ machine: () => new Account() });
   await cluster.start('abc');
   await cluster.command('a', 100);
@@ -115,7 +115,7 @@ test('a node stops if restore does not remove the state that its machine has kep
   await assert.rejects(cluster.query('a'), /restore does not reset it/);
 });
 
-test('a second start on a directory in use creates no machine, which could clear its file', async (t) => {
+test('starting on a locked directory fails before a state machine is created that could clear files', async (t) => {
   const options = { id: 'a', nodes: ['a'], storage: { directory: temporaryDirectory() } };
   const running = await startNode({ ...options, machine: () => new Account() });
   const machine = t.mock.fn(() => new Account());

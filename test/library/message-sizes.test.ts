@@ -6,7 +6,7 @@ import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { type Settings, startNode, TcpNetwork } from '../../src/library/index.ts';
 import { freeAddresses, turningClock, until } from '../transport/tcp-world.ts';
 
-/** Texts with many characters that JSON escapes. */
+/** A state machine that stores strings with many characters that JSON escapes. */
 class Texts {
   texts: string[] = [];
   apply(text: string): number {
@@ -57,13 +57,13 @@ async function startAfterOthers(t: TestContext, settings: Partial<Settings>) {
   );
 }
 
-test('with a small message limit, a lagging follower is sent entries that fit', (t) =>
+test('appends to a lagging follower stay within a small maxMessageBytes', (t) =>
   startAfterOthers(t, {}));
 
-test('a follower that is far behind is sent a snapshot in parts that fit', (t) =>
+test('snapshot chunks for a lagging follower stay within a small maxMessageBytes', (t) =>
   startAfterOthers(t, { snapshotEntries: 20, trailingEntries: 1 }));
 
-test('settings that the network cannot carry are refused, with the limit', async () => {
+test('settings that would exceed maxMessageBytes are rejected with an error that names the limit', async () => {
   const network = new TcpNetwork({ addresses: { a: '127.0.0.1:1' }, ...limits });
   const base = { id: 'a', nodes: ['a'], machine: () => new Texts(), storage: 'memory' } as const;
   const start = (settings: { [name: string]: number }) =>

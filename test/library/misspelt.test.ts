@@ -41,32 +41,35 @@ const inStart: readonly [more: object, message: RegExp][] = [
   [{ formats: { commands: jsonFormat((value) => value) } }, /did you mean command/],
   [{ formats: { command: {} } }, /formats.command must have the functions encode and decode/],
   [{ metrics: { registery: new Registry(), version: '1' } }, /did you mean registry/],
-  [{ metrics: {} }, /metrics.registry must be a Registry of raftwright.metrics, and not undefined/],
-  [{ storage: { directory: '' } }, /storage.directory must be a path, and is empty/],
-  [{ storage: { store: {} } }, /storage.store must be a Store, and not an object with nothing/],
+  [{ metrics: {} }, /metrics.registry must be a Registry of raftwright.metrics, got undefined/],
+  [{ storage: { directory: '' } }, /storage.directory must be a non-empty path/],
+  [{ storage: { store: {} } }, /storage.store must be a Store, got an object with nothing/],
   [{ network: { addresses: {} } }, /network must be a Network, such as new TcpNetwork/],
-  [{ machine: async () => new Sum() }, /machine must return a machine at once/],
+  [{ machine: async () => new Sum() }, /machine must not be async/],
 ];
 
 for (const [more, message] of inStart) {
-  test(`refused: ${JSON.stringify(more)}`, async () => {
+  test(`startNode rejects the invalid options ${JSON.stringify(more)}`, async () => {
     await assert.rejects(startNode(alone(more)), { name: 'TypeError', message });
   });
 }
 
-test('a program that hands on all of its configuration goes on to work', async () => {
+test('startNode ignores unrelated properties in its options', async () => {
   const settings = { snapshotEntries: undefined };
   const others = { port: 80, name: 'x', server: {}, logLevel: 3, node: 'a' };
   const node = await startNode(alone({ ...others, settings }));
   await node.stop();
 });
 
-test('machines that lack a method, or answer later, are refused at the start', async () => {
+test('startNode rejects a state machine with a missing or async method', async () => {
   const { apply, query, snapshot, restore } = Sum.prototype;
   const machineOf = (methods: object): object => ({ machine: () => ({ ...methods }) });
   const cases: readonly [methods: object, message: RegExp][] = [
-    [{ apply, query, snapShot: snapshot, restore }, /no method snapshot: is it snapShot\?/],
-    [{ aply: apply, query, snapshot, restore }, /no method apply: is it aply\?/],
+    [
+      { apply, query, snapShot: snapshot, restore },
+      /no method snapshot: did you misspell it as snapShot\?/,
+    ],
+    [{ aply: apply, query, snapshot, restore }, /no method apply: did you misspell it as aply\?/],
     [{ apply, query, snapshot }, /no method restore: see StateMachine/],
     [{ apply: async () => 1, query, snapshot, restore }, /apply of the machine is async/],
     [{ apply, query: async () => 1, snapshot, restore }, /query of the machine is async/],
@@ -74,28 +77,34 @@ test('machines that lack a method, or answer later, are refused at the start', a
   for (const [methods, message] of cases) {
     await assert.rejects(startNode(alone(machineOf(methods))), { name: 'TypeError', message });
   }
-  await assert.rejects(startNode(alone({ machine: () => undefined })), /must return a machine/);
+  await assert.rejects(
+    startNode(alone({ machine: () => undefined })),
+    /must return a state machine/,
+  );
 });
 
-test('an operation of a misspelt kind is not taken for a query', async () => {
+test('submit rejects a misspelt operation kind instead of treating it as a query', async () => {
   const options = alone();
   const node: SumNode = await startNode(options);
   const submit = (operation: unknown): Promise<unknown> => node.submit(operation as never);
   await assert.rejects(
     submit({ kind: 'comand', command: 5 }),
-    /kind of an operation is 'command' or 'query', and not "comand": did you mean command\?/,
+    /operation kind must be 'command' or 'query', got "comand": did you mean command\?/,
   );
-  await assert.rejects(submit({ kind: 'write', command: 5 }), /and not "write"$/);
-  await assert.rejects(submit({ command: 5 }), /and not undefined/);
+  await assert.rejects(submit({ kind: 'write', command: 5 }), /got "write"$/);
+  await assert.rejects(submit({ command: 5 }), /got undefined/);
   await assert.rejects(submit(undefined), TypeError);
   await assert.rejects(submit({ kind: 'query', qeury: 'sum' }), /did you mean query/);
-  await assert.rejects(submit({ kind: 'query', command: 5 }), /has a query, and no command/);
+  await assert.rejects(
+    submit({ kind: 'query', command: 5 }),
+    /must have the field query instead of command/,
+  );
   await assert.rejects(node.command(5, { timeout: 5 } as never), /did you mean timeoutMs/);
   const { clock } = options as { readonly clock: VirtualClock };
   assert.equal(await passing(clock, node.query('sum')), 0);
 });
 
-test('what else takes options finds misspelt ones, too', async () => {
+test('public APIs other than startNode also report misspelt options', async () => {
   const addresses = { a: '127.0.0.1:7001' };
   const endpoints = [addresses.a];
   const made: readonly [make: () => unknown, message: RegExp][] = [

@@ -21,52 +21,60 @@ function alone(changes: Partial<SumOptions> = {}): SumOptions {
 }
 
 const cases: readonly [rule: string, changes: Partial<SumOptions>, message: RegExp][] = [
-  ['a node that is not among the first', { id: 'x' }, /does not name x.*isJoining: true/],
-  ['one that joins, and is among them', { isJoining: true }, /leave out isJoining/],
-  ['a name twice', { nodes: ['a', 'b', 'a'] }, /names a twice/],
-  ['no names', { nodes: [] }, /nodes must name the first nodes/],
+  ['an id that is not in nodes', { id: 'x' }, /does not include this node, x.*isJoining: true/],
+  ['isJoining for an initial member', { isJoining: true }, /omit isJoining/],
+  ['a duplicate node name', { nodes: ['a', 'b', 'a'] }, /lists a twice/],
+  ['an empty list of nodes', { nodes: [] }, /nodes must list the initial nodes/],
   ['an empty name', { id: '', nodes: [''] }, /1 to 200 characters/],
   ['several nodes without a network', { nodes: ['a', 'b'] }, /needs a network/],
-  ['half of a character for a name', { id: '\ud800', nodes: ['\ud800'] }, /half of a character/],
-  ['no operation at once', { maxOpenRequests: 0 }, /maxOpenRequests must be a number above 0: 0/],
-  ['a limit that is none', { maxOpenRequests: Number.NaN }, /maxOpenRequests must be/],
-  ['a timeout of nothing', { timeoutMs: 0 }, /timeoutMs must be/],
-  ['a store that is none', { storage: {} as 'memory' }, /storage must be/],
+  ['a name with a lone surrogate', { id: '\ud800', nodes: ['\ud800'] }, /lone surrogate/],
+  ['maxOpenRequests: 0', { maxOpenRequests: 0 }, /maxOpenRequests must be a number above 0: 0/],
+  ['maxOpenRequests: NaN', { maxOpenRequests: Number.NaN }, /maxOpenRequests must be/],
+  ['timeoutMs: 0', { timeoutMs: 0 }, /timeoutMs must be/],
+  ['an invalid storage option', { storage: {} as 'memory' }, /storage must be/],
   [
-    'commands that the network cannot carry',
+    'a maxCommandBytes that exceeds the message size limit',
     { network: new LocalNetwork(), maxCommandBytes: 2 ** 30 },
     /at most half of the network's maxMessageBytes/,
   ],
-  ['no function for a machine', { machine: new Sum() as never }, /a function that makes one/],
   [
-    'a name of the cluster that is too long',
+    'a machine instance instead of a factory',
+    { machine: new Sum() as never },
+    /a function that creates a state machine/,
+  ],
+  [
+    'a cluster name that is too long',
     {
       network: new LocalNetwork(),
       nodes: ['a', ...Array.from({ length: 999 }, (_, n) => `node-${n}`)],
     },
-    /a shorter one by the option cluster/,
+    /set the option cluster to a name of at most/,
   ],
-  ['a class for a machine', { machine: Sum as never }, /a function that makes one/],
+  [
+    'a machine class instead of a factory',
+    { machine: Sum as never },
+    /a function that creates a state machine/,
+  ],
 ];
 
 for (const [rule, changes, message] of cases) {
-  test(`refused: ${rule}`, async () => {
+  test(`startNode rejects ${rule}`, async () => {
     await assert.rejects(startNode(alone(changes)), { name: 'TypeError', message });
   });
 }
 
-test('refused: no options, and options that are none', async () => {
+test('startNode, command and changeMembership reject missing or invalid arguments', async () => {
   await assert.rejects(startNode(undefined as never), /startNode needs options: { id, nodes/);
   const node = await startNode(alone());
-  await assert.rejects(node.command(1, 100 as never), /options are an object: { timeoutMs }/);
+  await assert.rejects(node.command(1, 100 as never), /options must be an object: { timeoutMs }/);
   await assert.rejects(
     node.changeMembership('ab' as never),
     /voters must be an array of names: ab/,
   );
-  await assert.rejects(node.changeMembership(['a', 'a']), /voters names a twice/);
+  await assert.rejects(node.changeMembership(['a', 'a']), /voters lists a twice/);
 });
 
-test("a node whose directory is refused takes nobody's place in the network", async () => {
+test('a node whose data directory is rejected does not register with the network', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'raftwright-'));
   let opened = 0;
   class Watched extends LocalNetwork {
@@ -85,7 +93,7 @@ test("a node whose directory is refused takes nobody's place in the network", as
   await rm(directory, { recursive: true });
 });
 
-test('a directory that cannot be used is named', async () => {
+test('the error for an unusable data directory names the directory', async () => {
   const parent = await mkdtemp(join(tmpdir(), 'raftwright-'));
   const file = join(parent, 'file');
   await writeFile(file, '');
@@ -96,10 +104,10 @@ test('a directory that cannot be used is named', async () => {
   await rm(parent, { recursive: true });
 });
 
-test('a machine belongs to one life of one node', async () => {
+test('startNode rejects a state machine instance that has already been used', async () => {
   const machine = new Sum();
   let next: Sum | null = machine;
-  // A new one for the trial, the same for the node.
+  // Returns the reused instance for the node, and a new one for the startup checks.
   const create = (): Sum => {
     const made = next ?? new Sum();
     next = null;
@@ -108,31 +116,37 @@ test('a machine belongs to one life of one node', async () => {
   const node = await startNode(alone({ machine: create }));
   await node.stop();
   next = machine;
-  await assert.rejects(startNode(alone({ machine: create })), /must make a new one each time/);
-  await assert.rejects(startNode(alone({ machine: () => machine })), /must make a new one/);
+  await assert.rejects(
+    startNode(alone({ machine: create })),
+    /must return a new instance on each call/,
+  );
+  await assert.rejects(startNode(alone({ machine: () => machine })), /must return a new instance/);
 });
 
-test('a machine that begins differently each time is found at the start', async () => {
+test('startNode rejects a state machine whose initial state is not deterministic', async () => {
   let count = 0;
   const machine = (): Sum => {
     const sum = new Sum();
     sum.total = count++;
     return sum;
   };
-  await assert.rejects(startNode(alone({ machine })), /first state must be the same/);
+  await assert.rejects(startNode(alone({ machine })), /initial state must be the same/);
 });
 
-test('a machine whose restore adds to what is there is found at the start', async () => {
+test('startNode rejects a state machine whose restore merges instead of replacing', async () => {
   class Adding extends Sum {
     override total = 1;
     override restore(total: number): void {
       this.total += total;
     }
   }
-  await assert.rejects(startNode(alone({ machine: () => new Adding() })), /another state/);
+  await assert.rejects(
+    startNode(alone({ machine: () => new Adding() })),
+    /does not reproduce the state/,
+  );
 });
 
-test('a snapshot that JSON would empty is refused at the start, with what to do', async () => {
+test('startNode rejects a snapshot whose contents JSON would drop, and suggests a fix', async () => {
   class Names {
     names = new Map<string, number>();
     apply(name: string): number {
@@ -157,7 +171,7 @@ test('a snapshot that JSON would empty is refused at the start, with what to do'
   });
 });
 
-test('a command that JSON would change is refused, and nothing is done', async () => {
+test('a command that would not survive a JSON round trip is rejected without effect', async () => {
   const options = alone();
   const node = await startNode(options);
   const asked = { command: (command: unknown) => node.command(command as number) };
@@ -168,7 +182,7 @@ test('a command that JSON would change is refused, and nothing is done', async (
   assert.equal(await passing(options.clock as VirtualClock, node.query('sum')), 0);
 });
 
-test('a format that refuses keeps a command out of the log', async () => {
+test('a command that its format rejects is never appended to the log', async () => {
   const options = alone();
   const { jsonFormat } = await import('../../src/library/index.ts');
   const command = jsonFormat((value) => {
@@ -180,7 +194,7 @@ test('a format that refuses keeps a command out of the log', async () => {
   assert.equal(await passing(options.clock as VirtualClock, node.command(5)), 5);
 });
 
-test('a machine of bytes says so by its formats, and shares none of them', async () => {
+test('bytesFormat supports a binary state machine, and copies the bytes', async () => {
   class Bytes {
     bytes: Uint8Array = new Uint8Array(2);
     apply(command: Uint8Array): Uint8Array {
@@ -212,7 +226,7 @@ test('a machine of bytes says so by its formats, and shares none of them', async
   assert.deepEqual([...node.queryStale()], [255, 0, 128]);
 });
 
-test('a machine whose apply returns nothing is no fault', async () => {
+test("a state machine's apply may return undefined", async () => {
   class Silent {
     said: string[] = [];
     apply(word: string): void {
@@ -232,19 +246,19 @@ test('a machine whose apply returns nothing is no fault', async () => {
   assert.equal(await passing(clock, node.command('x')), undefined);
 });
 
-test('two nodes of one name cannot be in one network', async () => {
+test('LocalNetwork rejects a second node with the same name', async () => {
   const { start } = await startSums();
   await assert.rejects(start('a'), /there is a node a in this network already/);
 });
 
-test('a node that was in memory does not come back under its name', async () => {
+test('an in-memory node cannot restart under the same name', async () => {
   const { clock, nodes, start } = await startSums();
   await passing(clock, nodes[1]?.command(1) ?? Promise.reject());
   await passing(clock, nodes[1]?.stop() ?? Promise.resolve());
-  await assert.rejects(start('b'), /must not come back under its name/);
+  await assert.rejects(start('b'), /must not restart under the same name/);
 });
 
-test("a start that failed takes nobody's place: it can be tried again", async () => {
+test('a failed startNode can be retried under the same name', async () => {
   const network = new LocalNetwork();
   const options = alone({ network, nodes: ['a', 'b'] });
   await assert.rejects(
@@ -255,7 +269,7 @@ test("a start that failed takes nobody's place: it can be tried again", async ()
   await node.stop();
 });
 
-test('a directory is for one node, and one process at a time', async (t) => {
+test('a data directory can be used only by its own node, and by one process at a time', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'raftwright-test-'));
   t.after(() => rm(directory, { recursive: true }));
   const storage = { directory, segmentBytes: 4096 };

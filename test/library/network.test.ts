@@ -17,7 +17,7 @@ import { decodePacket } from '../../src/transport/packets.ts';
 import { freeAddresses, turningClock, until } from '../transport/tcp-world.ts';
 import { leaderOf, passing, Sum, startSums } from './cluster.ts';
 
-test('a new node whose entries are gone from the log receives a snapshot, in parts', async () => {
+test('a new node receives a snapshot in chunks if the entries it needs have been compacted', async () => {
   const settings = { snapshotEntries: 5, trailingEntries: 1, maxSnapshotChunkBytes: 7 };
   const cluster = await startSums({ settings });
   const { clock, nodes, start } = cluster;
@@ -30,7 +30,7 @@ test('a new node whose entries are gone from the log receives a snapshot, in par
   assert.equal(d.queryStale('sum'), 210);
 });
 
-/** A network of one's own, in which a test says what arrives. */
+/** A custom network into which a test injects messages. */
 function scriptedNetwork(): Network & { place: NetworkPlace | null; readonly sent: string[] } {
   const sent: string[] = [];
   return {
@@ -52,7 +52,7 @@ function scriptedNetwork(): Network & { place: NetworkPlace | null; readonly sen
   };
 }
 
-test('what makes no sense is dropped, and said to the observer', async () => {
+test('malformed peer messages are dropped and reported to the observer', async () => {
   const network = scriptedNetwork();
   const clock = new VirtualClock();
   const faults: string[] = [];
@@ -82,7 +82,7 @@ test('what makes no sense is dropped, and said to the observer', async () => {
   await clock.advance(1000);
   assert.ok(
     network.sent.some((line) => line.includes('preVoteRequest')),
-    'it goes on',
+    'the node keeps running',
   );
   await node.stop();
 });
@@ -149,7 +149,7 @@ async function startOverTcp(t: TestContext): Promise<{
   return { nodes, networks, addresses };
 }
 
-test('over TCP, a cluster works, takes in a new node, and lets an old one go', async (t) => {
+test('a TCP cluster serves requests, adds a node, and removes a node', async (t) => {
   const { nodes, networks, addresses } = await startOverTcp(t);
   const sums = await Promise.all(nodes.map((node) => node.command(1)));
   assert.deepEqual([...sums].sort(), [1, 2, 3]);
@@ -172,12 +172,12 @@ test('over TCP, a cluster works, takes in a new node, and lets an old one go', a
   await leader?.changeMembership([...rest, 'd']);
   await gone?.stop();
   await leader?.stop();
-  // One of the first and the new one are a majority of three.
+  // One initial member and the new node are a majority of three.
   assert.equal(await d.command(1), 4);
   await until('it knows the leader', () => d.leader !== null && d.leader !== leader?.id);
 });
 
-test('over TCP, the metrics of each node have its round trips', async (t) => {
+test("over TCP, each node's metrics include the round-trip times to its peers", async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const nodes = Object.keys(addresses);
   const registries = await Promise.all(
@@ -197,7 +197,7 @@ test('over TCP, the metrics of each node have its round trips', async (t) => {
   await until('both have measured their link', () => registries.every(hasRoundTrip));
 });
 
-test('what may be lost is given to the leader again as soon as the network says so', async () => {
+test('a follower resends a forwarded command as soon as the network reports possible message loss', async () => {
   const network = scriptedNetwork();
   const clock = new VirtualClock();
   const node = await startNode({
@@ -229,7 +229,7 @@ test('what may be lost is given to the leader again as soon as the network says 
   await node.stop();
 });
 
-/** A network in which `id` was not told of `unknown`, so that neither can call the other. */
+/** A view of the network that lacks the address of `unknown`, so there is no direct link to it. */
 function withoutAddress(network: LocalNetwork, unknown: string): Network {
   return {
     maxMessageBytes: network.maxMessageBytes,
@@ -250,7 +250,7 @@ function withoutAddress(network: LocalNetwork, unknown: string): Network {
   };
 }
 
-test('a member whose address a node lacks is reached over a third', async () => {
+test('messages to a member with an unknown address are relayed through a third node', async () => {
   const network = new LocalNetwork({ delayMs: 1 });
   const cluster = await startSums({}, (id) => ({
     network: id === 'b' ? withoutAddress(network, 'a') : network,
@@ -266,7 +266,7 @@ test('a member whose address a node lacks is reached over a third', async () => 
   await Promise.all(nodes.map((node) => passing(clock, node.stop())));
 });
 
-test('a change of members ends, also when its leader is cut off', async () => {
+test('changeMembership settles even if the leader is partitioned', async () => {
   const cluster = await startSums();
   const { clock, network, nodes } = cluster;
   await passing(clock, nodes[0]?.command(1) ?? Promise.reject());

@@ -6,7 +6,7 @@ import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { OperationError, startNode } from '../../src/library/index.ts';
 import { leaderOf, passing, startSums } from './cluster.ts';
 
-test('any node carries out commands and answers queries', async () => {
+test('commands and queries can be submitted to any node', async () => {
   const { clock, nodes } = await startSums();
   const [a, b, c] = nodes;
   assert.equal(await passing(clock, a?.command(5) ?? Promise.reject()), 5);
@@ -19,7 +19,7 @@ test('any node carries out commands and answers queries', async () => {
   ]);
 });
 
-test('submit says how it ended instead of throwing, and at which index', async () => {
+test('submit returns the outcome and log index instead of throwing', async () => {
   const cluster = await startSums();
   const [a] = cluster.nodes;
   const done = await passing(
@@ -34,7 +34,7 @@ test('submit says how it ended instead of throwing, and at which index', async (
   });
 });
 
-test('a query that a majority cannot confirm has surely not happened', async () => {
+test('a query without a quorum fails with mayHaveHappened false', async () => {
   const cluster = await startSums();
   const { clock, network } = cluster;
   await passing(clock, cluster.nodes[0]?.command(1) ?? Promise.reject());
@@ -48,7 +48,7 @@ test('a query that a majority cannot confirm has surely not happened', async () 
   });
 });
 
-test('a command that a leader has, and whose fate nobody knows, may have happened', async () => {
+test('a command that reached a leader but timed out fails with mayHaveHappened true', async () => {
   const cluster = await startSums();
   const { clock, network } = cluster;
   await passing(clock, cluster.nodes[0]?.command(1) ?? Promise.reject());
@@ -65,7 +65,7 @@ test('a command that a leader has, and whose fate nobody knows, may have happene
   network.heal();
 });
 
-test('the error of a query goes to its caller, and harms no node', async () => {
+test('an exception in query reaches only the caller, and stops no node', async () => {
   const { clock, nodes } = await startSums();
   const [a] = nodes;
   await passing(clock, a?.command(1) ?? Promise.reject());
@@ -78,7 +78,7 @@ test('the error of a query goes to its caller, and harms no node', async () => {
   assert.equal(await passing(clock, a?.query('sum') ?? Promise.reject()), 1);
 });
 
-test('a machine that throws at a command stops each node that applies it, which says why', async () => {
+test('an exception in apply stops each node that applies the command, with the reason', async () => {
   const { clock, nodes } = await startSums();
   const [a] = nodes;
   await passing(clock, a?.command(1) ?? Promise.reject());
@@ -97,7 +97,7 @@ test('a machine that throws at a command stops each node that applies it, which 
   await assert.rejects(first?.query('sum') ?? Promise.resolve(), /has stopped.*no such number/);
 });
 
-test('a result that cannot be carried harms nobody: the command has taken effect', async () => {
+test('an unencodable result stops no node, and the error says that the command has taken effect', async () => {
   class Visitors {
     names: string[] = [];
     apply(name: string): Set<string> {
@@ -124,7 +124,7 @@ test('a result that cannot be carried harms nobody: the command has taken effect
   assert.equal(await passing(clock, node.query()), 1);
 });
 
-test('a leader that leaves hands over first, and no command is lost meanwhile', async () => {
+test('leave() transfers leadership before stopping, and loses no command', async () => {
   const cluster = await startSums();
   const { clock, nodes } = cluster;
   await passing(clock, nodes[0]?.command(1) ?? Promise.reject());
@@ -139,7 +139,7 @@ test('a leader that leaves hands over first, and no command is lost meanwhile', 
   assert.equal(await passing(clock, others[0]?.command(1) ?? Promise.reject()), 2);
 });
 
-test('a new node is started as one that joins, and then made a member', async () => {
+test('a node started with isJoining becomes a member through changeMembership', async () => {
   const cluster = await startSums();
   const { clock, nodes, start } = cluster;
   await passing(clock, nodes[0]?.command(3) ?? Promise.reject());
@@ -149,7 +149,7 @@ test('a new node is started as one that joins, and then made a member', async ()
   assert.equal(await passing(clock, d.query('sum')), 3);
 });
 
-test('a new member that the network does not know is refused before anything is changed', async () => {
+test('changeMembership rejects a new member with an unknown address, and changes nothing', async () => {
   const cluster = await startSums();
   const { clock, nodes } = cluster;
   await passing(clock, nodes[0]?.command(3) ?? Promise.reject());
@@ -165,29 +165,29 @@ test('a new member that the network does not know is refused before anything is 
     });
   }
   assert.deepEqual(leader.status().membership.learners, []);
-  // One that is a member already may be away.
+  // An existing member may be offline.
   const away = nodes.find((node) => node !== leader);
   await away?.stop();
   await passing(clock, leader.changeMembership(['a', 'b', 'c']));
 });
 
-test('a node that nobody has made a member says so', async () => {
+test('the errors of a joining node say that it is not a member yet', async () => {
   const { clock, start } = await startSums();
   const d = await start('d', { isJoining: true });
   await assert.rejects(passing(clock, d.query('sum')), {
     reason: 'noLeader',
-    message: /node d: .*it is no member of \[a, b, c\]; changeMembership at a member/,
+    message: /node d: .*it is not a member of \[a, b, c\]; call changeMembership on a member/,
   });
 });
 
-test('when a change of members is over, those who were removed may stop at once', async () => {
+test('removed nodes can be stopped as soon as changeMembership resolves', async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const cluster = await startSums();
     const { clock, nodes, start } = cluster;
     await passing(clock, nodes[0]?.command(3) ?? Promise.reject());
     const [d, e] = await Promise.all(['d', 'e'].map((id) => start(id, { isJoining: true, seed })));
     const leader = leaderOf(cluster);
-    // At once, and the leader with them: what only it knows is gone.
+    // Stop them immediately, including the leader, so that anything it has not replicated is lost.
     const change = leader.changeMembership([leader.id, 'd', 'e']).then(async () => {
       assert.deepEqual(leader.status().membership.outgoing, []);
       await Promise.all(nodes.map((node) => node.stop()));
@@ -198,7 +198,7 @@ test('when a change of members is over, those who were removed may stop at once'
   }
 });
 
-test('commands, results and answers are copies: who changes one changes nothing else', async () => {
+test('commands and results are copied, so mutating them does not affect the state machine', async () => {
   class Shelf {
     books: { readonly title: string }[] = [];
     apply(book: { title: string }): readonly { title: string }[] {

@@ -73,7 +73,7 @@ for (const operation of operations) {
   });
 }
 
-test('queued commands are refused as noLeader without a quorum, and as stopped by a stop', async () => {
+test('queued commands fail with noLeader without a quorum, and with stopped when the node stops', async () => {
   const cluster = await startSums();
   const { clock, nodes } = cluster;
   const [last, ...others] = nodes as [SumNode, ...SumNode[]];

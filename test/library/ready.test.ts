@@ -6,7 +6,7 @@ import { Sum } from './cluster.ts';
 import { DurableCluster } from './durable-cluster.ts';
 
 for (const ids of ['a', 'abc']) {
-  test(`nodes with slow disks are ready only with their whole state: restart of ${ids}`, async () => {
+  test(`restarted nodes with slow disks become ready only after applying all committed entries: ${ids}`, async () => {
     const cluster = new DurableCluster({ machine: () => new Sum(), nodes: [...ids] });
     await cluster.start(ids);
     await cluster.command('a', 7);

@@ -30,7 +30,7 @@ const recovering = (root: string, id: string) => ({
 });
 
 for (const order of ['abc', 'cba']) {
-  test(`a cluster recovers from one directory, with starts in the order ${order}`, async (t) => {
+  test(`a cluster recovers from one surviving directory when its nodes start in the order ${order}`, async (t) => {
     const site = new Site(t, sums);
     await site.found(5);
     await site.nodeOf('a').query('sum', patient);
@@ -59,7 +59,7 @@ for (const order of ['abc', 'cba']) {
   });
 }
 
-test('each mistake in a recovery is rejected with advice that works', async (t) => {
+test('each misconfigured quorum loss recovery is rejected with advice that fixes it', async (t) => {
   const site = new Site(t, sums);
   await site.found(5, { machineVersion: 2 });
   await site.nodeOf('a').query('sum', patient);
@@ -71,7 +71,7 @@ test('each mistake in a recovery is rejected with advice that works', async (t) 
   await site.nodeOf('a').stop();
   await rejects({ storage: { directory: right.backup } }, /must be a new directory/);
   await rejects({ backup: site.root }, /it has no store\.json/);
-  await rejects({ machineVersion: 1 }, /version 2 of the machine.*upgrade it/);
+  await rejects({ machineVersion: 1 }, /machine version 2.*upgrade it/);
   const empty = join(site.root, 'empty');
   await (await site.start('c', { storage: { directory: empty } })).stop();
   await rejects({ backup: empty }, /its log is empty/);
@@ -80,7 +80,7 @@ test('each mistake in a recovery is rejected with advice that works', async (t) 
   assert.equal(await node.query('sum', patient), 15);
 });
 
-test('a corrupt survivor is rejected, and a repaired copy of it is accepted', async (t) => {
+test('recovery rejects a corrupt surviving directory, and accepts a repaired copy', async (t) => {
   const site = new Site(t, sums, ['a']);
   await site.found(5);
   await site.nodeOf('a').stop();
@@ -93,7 +93,7 @@ test('a corrupt survivor is rejected, and a repaired copy of it is accepted', as
   assert.equal(await (await site.start('a', { ...options, backup })).query('sum', patient), 5);
 });
 
-test('a machine in the storage engine recovers from a copy of its tables', async (t) => {
+test("a cluster that uses MachineEngine recovers from a copy of a surviving node's SSTables", async (t) => {
   const machines: Words[] = [];
   const wordsIn = (directory: string) => ({
     settings: { snapshotEntries: 40 },
@@ -128,7 +128,7 @@ test('a machine in the storage engine recovers from a copy of its tables', async
   assert.deepEqual(modificationTimes(options.backup), before);
 });
 
-test('raftwright restore points to startNode for its directories and backups', async (t) => {
+test('raftwright restore refers the user to startNode when given a library directory or backup', async (t) => {
   const site = new Site(t, sums, ['a']);
   await site.found(5);
   await site.nodeOf('a').backup(join(site.root, 'backup'), patient);
@@ -147,7 +147,7 @@ test('raftwright restore points to startNode for its directories and backups', a
   assert.deepEqual(modificationTimes(join(site.root, 'a')), before);
 });
 
-test('a recovery that contradicts the comparisons in the log needs compareStates: false', async (t) => {
+test('recovery to a state that contradicts the logged state hashes requires compareStates: false', async (t) => {
   const site = new Site(t, sums, ['a']);
   await site.found(5);
   const changed = {

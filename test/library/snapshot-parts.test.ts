@@ -8,12 +8,12 @@ import { test } from 'node:test';
 import { bytesFormat, type RaftNode, startNode } from '../../src/library/index.ts';
 import type { Assembler, StateMachine } from '../../src/machine/machine.ts';
 
-/** Keeps what it is given in parts, and never puts them together. */
+/** A state machine that stores its state in parts, and never concatenates them. */
 class Parts implements StateMachine<number, null, number, Uint8Array> {
   parts: Uint8Array[] = [];
 
   apply(bytes: number): number {
-    // How the state is cut into parts is no part of it.
+    // The boundaries between parts are not part of the state.
     const before = this.parts.reduce((sum, part) => sum + part.length, 0);
     this.parts.push(new Uint8Array(bytes).fill(before / bytes + 1));
     return before + bytes;
@@ -32,7 +32,7 @@ class Parts implements StateMachine<number, null, number, Uint8Array> {
     return [...this.parts];
   }
 
-  /** Of the first state. */
+  /** Only ever called with the initial state. */
   restore(): void {}
 
   restoreParts(): Assembler<Uint8Array, void> {
@@ -43,7 +43,7 @@ class Parts implements StateMachine<number, null, number, Uint8Array> {
 
 for (const machineVersion of [undefined, 1]) {
   const title = machineVersion === undefined ? 'without a version' : 'with a version';
-  test(`a machine ${title} is restored in parts when its node starts again`, async (t) => {
+  test(`a state machine ${title} is restored with restoreParts when its node restarts`, async (t) => {
     const directory = mkdtempSync(join(tmpdir(), 'raftwright-parts-'));
     t.after(() => rmSync(directory, { recursive: true, force: true }));
     let onTaken = (): void => {};

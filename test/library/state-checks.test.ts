@@ -1,4 +1,4 @@
-/** Checks of a machine's state never stop a correct cluster, and never let a wrong node serve. */
+/** Checks of a machine's state never stop a correct cluster, and never let a diverged node serve. */
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
@@ -48,7 +48,7 @@ async function book(cluster: DurableCluster, count: number): Promise<void> {
   }
 }
 
-test('fingerprints ignore order and nesting, but not values', () => {
+test('state fingerprints ignore order and nesting, but not values', () => {
   const tree = { key: 1, left: null, right: { key: 2, left: null, right: null } };
   const rotated = { right: null, left: { key: 1, left: null, right: null }, key: 2 };
   assert.deepEqual(fingerprintOf(tree), fingerprintOf(rotated));
@@ -98,7 +98,7 @@ for (const [name, format] of Object.entries(formats)) {
   });
 }
 
-test('a state that cannot be encoded is reported once with its path, and is served', async () => {
+test('a node with an unencodable state warns once with the property path, and keeps serving', async () => {
   const cluster = new DurableCluster({ machine, settings });
   await cluster.start('abc');
   await cluster.command('a', { seat: 'x\u001b' });
@@ -121,7 +121,7 @@ test('a state that cannot be encoded is reported once with its path, and is serv
   assert.doesNotMatch(cluster.node('b').explain(), /undefined/);
 });
 
-test('a node whose snapshots fail stops at the limit, and starts with a fixed machine', async () => {
+test('a node whose snapshots fail stops at the log size limit, and restarts once they are fixed', async () => {
   const minSnapshotInterval = { snapshotEntries: 10, snapshotBytes: 0 };
   const cluster = new DurableCluster({ machine, settings, nodes: ['a'] }, { minSnapshotInterval });
   await cluster.start('a');
@@ -138,7 +138,7 @@ test('a node whose snapshots fail stops at the limit, and starts with a fixed ma
   assert.equal(await cluster.query('a'), 61);
 });
 
-test('comparisons resume when a state shrinks below the size limit', async () => {
+test('state comparisons resume when a state shrinks below the size limit', async () => {
   const cluster = new DurableCluster({ machine });
   await cluster.start('abc');
   await cluster.command('a', { seat: 'x', note: 'n', repeat: 5 * 2 ** 20 });
@@ -149,7 +149,7 @@ test('comparisons resume when a state shrinks below the size limit', async () =>
   assert.doesNotMatch(cluster.node('b').explain(), /not compared/);
 });
 
-test('a wrong node without a version refuses requests and leadership, but still votes', async () => {
+test('a diverged node without machineVersion refuses requests and leadership, but still votes', async () => {
   const cluster = new DurableCluster({ machine: () => new Sum() });
   const wrong = { machine: () => new Doubling(), settings: { priority: 1 } };
   await cluster.start('ab');
@@ -177,7 +177,7 @@ test('a wrong node without a version refuses requests and leadership, but still 
   assert.equal(await cluster.query('c'), 6, 'the right program repairs it');
 });
 
-test('different results expose a wrong node whose snapshots are binary', async () => {
+test('a diverged node with binary snapshots is detected by its command results', async () => {
   const binary = (sum: Sum) => ({
     apply: (amount: number) => sum.apply(amount),
     query: () => sum.total,
@@ -192,7 +192,7 @@ test('different results expose a wrong node whose snapshots are binary', async (
   assert.match(`${await passing(cluster.clock, cluster.node('c').stopped)}`, /state is wrong/);
 });
 
-test('a node that is outvoted during a deployment serves again when a majority follows', async () => {
+test('a node that diverges during a rolling deployment serves again once a majority is upgraded', async () => {
   const cluster = new DurableCluster({ machine: () => new Sum() });
   await cluster.start('abc');
   await cluster.command('a', 5);
@@ -204,7 +204,7 @@ test('a node that is outvoted during a deployment serves again when a majority f
   assert.equal(await cluster.query('a'), 10);
 });
 
-test('a node with compareStates: false serves although it is outvoted', async () => {
+test('a node with compareStates: false keeps serving although its state differs from the majority', async () => {
   const cluster = new DurableCluster({ machine: () => new Sum(), settings: { priority: 1 } });
   await cluster.start('ab');
   await cluster.start('c', { machine: () => new Doubling(), compareStates: false, settings: {} });
@@ -232,7 +232,7 @@ test('a log of 0.6.0 opens, and its initial state and fingerprints are understoo
   );
 });
 
-test('a wrong state above 512 KiB is found by a follow-up comparison, without more commands', async () => {
+test('a diverged state above 512 KiB is found by a follow-up comparison, without more commands', async () => {
   const cluster = new DurableCluster({ machine });
   const instances: Bookings[] = [];
   await cluster.start('ab');
@@ -267,7 +267,7 @@ test('values that depend on the order of a restored state only cause a warning',
   assert.deepEqual(new Set(cluster.warningsOf('c')), new Set(['RAFTWRIGHT_STATES_DIFFER']));
 });
 
-test('a wrong node does not serve after a restart from its wrong snapshot, wherever that lies', async () => {
+test('a diverged node does not serve after restarting from its diverged snapshot, at any index', async () => {
   for (let commands = 10; commands < 20; commands++) {
     const cluster = new DurableCluster({ machine: () => new Sum(), settings });
     await cluster.start('ab');

@@ -5,7 +5,7 @@ import { LocalNetwork, realClock, startNode } from '../../src/library/index.ts';
 import { stepClock, suspend } from '../support/suspend.ts';
 import { passing, Sum } from './cluster.ts';
 
-test('a leader serves no lease read after its machine was suspended', async () => {
+test('a leader serves no lease read after its host was suspended', async () => {
   const clock = Object.assign(new VirtualClock(), {
     suspendedMs: () => realClock.suspendedMs?.() ?? 0,
   });

@@ -20,7 +20,7 @@ import { passing } from './cluster.ts';
 /** Counts names. From version 3 on, a command may count by more than one: `anna*5`. */
 class Tally {
   counts = new Map<string, number>();
-  /** For which versions commands were written, as this copy was told. */
+  /** The command versions that were passed to `apply`. */
   readonly told: (number | undefined)[] = [];
 
   apply(command: string, version?: number): number {
@@ -49,7 +49,7 @@ type TallyOptions = NodeOptions<string, string, number, [string, number][]>;
 
 interface Nodes {
   readonly clock: VirtualClock;
-  /** Starts a node on its store; at first, or again. */
+  /** Starts or restarts a node on its store. */
   readonly start: (
     id: string,
     machineVersion: number | null,
@@ -73,7 +73,7 @@ function storedNodes(): Nodes {
       nodes: ['a', 'b', 'c'],
       machine: () => {
         const machine = new Tally();
-        // A second one is made to try whether it can be restored.
+        // startNode creates a second machine, to test `restore`.
         if (!machines.has(id)) machines.set(id, machine);
         return machine;
       },
@@ -90,7 +90,7 @@ function storedNodes(): Nodes {
 
 const reject = (): Promise<never> => Promise.reject(new Error('there is no such node'));
 
-test('a new version is used when every member runs it, and machines are told', async () => {
+test('apply receives a new machine version only once every member runs it', async () => {
   const { clock, start, machines } = storedNodes();
   const nodes = await Promise.all(['a', 'b', 'c'].map((id) => start(id, 2)));
   await passing(clock, nodes[0]?.command('anna') ?? reject());
@@ -100,7 +100,7 @@ test('a new version is used when every member runs it, and machines are told', a
     [2, 2, 2],
   );
   await passing(clock, nodes[0]?.command('ben') ?? reject());
-  // One after the other is upgraded, and the others go on.
+  // Upgrade one node at a time, while the others keep serving.
   for (const [position, id] of ['a', 'b', 'c'].entries()) {
     assert.equal(nodes[0]?.commandVersion, 2);
     await passing(clock, nodes[position]?.stop() ?? reject());
@@ -115,7 +115,7 @@ test('a new version is used when every member runs it, and machines are told', a
   assert.ok(machines.get('c')?.told.includes(2), 'commands of old are told apart');
 });
 
-test('a node of an older version refuses to start, by name, and its store is unharmed', async () => {
+test('a node with an outdated machine version refuses to start, and leaves its log intact', async () => {
   const { clock, start } = storedNodes();
   const nodes = await Promise.all(['a', 'b', 'c'].map((id) => start(id, 3)));
   await clock.advance(4000);
@@ -123,14 +123,14 @@ test('a node of an older version refuses to start, by name, and its store is unh
   await clock.advance(1000);
   await passing(clock, nodes[2]?.stop() ?? reject());
   const message =
-    /the log has commands of version 3 of the machine, this node \(c\) runs version 2: upgrade it/;
+    /the log has commands of machine version 3, but this node \(c\) runs version 2: upgrade it/;
   await assert.rejects(start('c', 2), message);
   await assert.rejects(start('c', null), /runs a machine without a version: upgrade it/);
   const upgraded = await start('c', 3);
   assert.equal(await passing(clock, upgraded.query('anna')), 5);
 });
 
-test('a node of an older version that is up refuses what it cannot carry out', async () => {
+test('a running node with an outdated machine version refuses commands of a newer version', async () => {
   const { clock, start } = storedNodes();
   const nodes = await Promise.all(['a', 'b', 'c'].map((id) => start(id, 3)));
   await clock.advance(4000);
@@ -138,11 +138,14 @@ test('a node of an older version that is up refuses what it cannot carry out', a
   const older = await start('c', 2);
   await passing(clock, nodes[0]?.command('anna*5') ?? reject());
   await clock.advance(1000);
-  assert.match((await older.stopped) ?? '', /the log has commands of version 3 .* runs version 2/);
+  assert.match(
+    (await older.stopped) ?? '',
+    /the log has commands of machine version 3, .* runs version 2/,
+  );
   assert.equal(await passing(clock, nodes[1]?.query('anna') ?? reject()), 5, 'the others go on');
 });
 
-test('a snapshot says which version has written it', async () => {
+test('a snapshot records the machine version that wrote it', async () => {
   const { clock, start } = storedNodes();
   const settings = { snapshotEntries: 5, trailingEntries: 1 };
   const options = { nodes: ['a'], settings };
@@ -151,7 +154,10 @@ test('a snapshot says which version has written it', async () => {
   await clock.advance(1000);
   assert.ok(node.status().snapshotIndex > 0);
   await node.stop();
-  await assert.rejects(start('a', 1, options), /has a snapshot of version 2 .* runs version 1/);
+  await assert.rejects(
+    start('a', 1, options),
+    /has a snapshot of machine version 2, .* runs version 1/,
+  );
   const again = await start('a', 2, options);
   assert.equal(await passing(clock, again.query('anna')), 20);
 });
@@ -181,9 +187,9 @@ test('data of 0.1.0 opens, with or without a machine version', async (t) => {
   }
 });
 
-test('refused: a version that is none', async () => {
+test('startNode rejects an invalid machineVersion', async () => {
   const { start } = storedNodes();
   for (const version of [0, 1.5, -1, Number.NaN, '2' as never]) {
-    await assert.rejects(start('a', version), /machineVersion must be a whole number from 1 on/);
+    await assert.rejects(start('a', version), /machineVersion must be a positive integer/);
   }
 });

@@ -10,7 +10,7 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const textOf = (value: Uint8Array | undefined): string | null =>
   value === undefined ? null : new TextDecoder().decode(value);
 
-/** Answers a write with the value before it. The number of writes is not in the engine. */
+/** A write returns the previous value. The write count is kept outside the engine. */
 export class Words implements StateMachine<Write, string, string | null, number> {
   readonly files: MachineEngine;
   #loaded: Loaded | null = null;

@@ -1,7 +1,7 @@
 /**
- * A Maelstrom node of a workload of your own, an auction, served by the library: it starts the
- * replica, carries its messages, and answers each request in time. What is left to say is the machine,
- * what a request asks of it, and what its answer means to a client.
+ * A Maelstrom node for a custom workload, an auction. The library starts the replica, transports its messages, and
+ * enforces request deadlines. This file defines only the state machine, and how requests map to operations and results
+ * to replies.
  */
 
 import { randomInt } from 'node:crypto';
@@ -20,7 +20,7 @@ interface Bid {
   readonly amount: number;
 }
 
-/** The highest bid; of equal ones the first. */
+/** Tracks the highest bid. The earlier bid wins a tie. */
 class Auction implements StateMachine<Bid, null, Bid, Bid> {
   #highest: Bid = { bidder: '', amount: 0 };
 
@@ -42,11 +42,11 @@ class Auction implements StateMachine<Bid, null, Bid, Bid> {
   }
 }
 
-/** What other nodes send, and files hold, is looked at. */
+/** Validates a bid that was received from a peer or read from disk. */
 function parseBid(value: unknown): Bid {
   const { bidder, amount } = (value ?? {}) as Partial<Bid>;
   if (typeof bidder === 'string' && typeof amount === 'number') return { bidder, amount };
-  throw new TypeError('this is no bid');
+  throw new TypeError('invalid bid');
 }
 
 const auction: Workload<Bid, null, Bid, Bid, Auction> = {

@@ -1,4 +1,4 @@
-/** A counter of your own, on three nodes. */
+/** A replicated counter on three nodes. */
 
 import { LocalNetwork, startNode } from 'raftwright';
 

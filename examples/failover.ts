@@ -8,7 +8,7 @@ import {
   startNode,
 } from 'raftwright';
 
-/** The actions of all nodes, in order. */
+/** An append-only list of lines. */
 class Journal implements StateMachine<string, void, readonly string[], readonly string[]> {
   #lines: string[] = [];
 
@@ -41,7 +41,7 @@ const cluster: JournalNode[] = await Promise.all(
 );
 const [first] = cluster as [JournalNode, ...JournalNode[]];
 
-// Any node may be asked; it waits until there is a leader.
+// Any node accepts commands, and waits for a leader if necessary.
 await first.command('written under the first leader');
 const leader = cluster.find((node) => node.leader === node.id) ?? first;
 const others = cluster.filter((node) => node !== leader);
@@ -50,18 +50,20 @@ const [survivor] = others as [JournalNode, ...JournalNode[]];
 await leader.stop();
 console.log('The leader has stopped.');
 
-// Sent while nobody leads: it waits for the election.
+// There is no leader yet, so this command waits for the election.
 await survivor.command('written under the second leader');
 const isAnother = survivor.leader !== null && survivor.leader !== leader.id;
 console.log(`${isAnother ? 'Another' : 'No other'} node leads.`);
 for (const line of await survivor.query()) console.log(`- ${line}`);
 
-// One of three is no majority, so the survivor carries out nothing, and its caller gets an error.
+// One node of three is not a quorum, so the query fails.
 for (const node of others) if (node !== survivor) await node.stop();
 try {
   await survivor.query(undefined, { timeoutMs: 500 });
 } catch (error) {
   if (!(error instanceof OperationError)) throw error;
-  console.log(`One node alone: ${error.mayHaveHappened ? 'may have' : 'has not'} answered.`);
+  console.log(
+    `Without a quorum, the query ${error.mayHaveHappened ? 'may have run' : 'was rejected'}.`,
+  );
 }
 await survivor.stop();

@@ -1,6 +1,6 @@
 /**
- * A machine with a bug that no test on one node would show, found by simulation: a cluster on virtual
- * time, under faults that a seed draws, in which every step is checked.
+ * Uses deterministic simulation to find a state machine bug that an ordinary unit test would miss. The simulator runs a
+ * cluster on virtual time, injects faults that are derived from a seed, and checks invariants after every step.
  */
 
 import {
@@ -41,7 +41,7 @@ class TicketOffice implements StateMachine<'buy', 'left', number | null, Partial
   }
 }
 
-/** The bug: how many were sold is not in the snapshot, so that a number is sold twice. */
+/** The bug: the snapshot omits `sold`, so a ticket number is sold twice after a restore. */
 class ForgetfulOffice extends TicketOffice {
   override snapshot(): Partial<Stock> {
     return { left: this.stock.left };
@@ -54,11 +54,11 @@ const optionsOf = (machine: () => TicketOffice): Omit<Options, 'seed'> => ({
   machine,
   workload: (random) =>
     random() < 0.3 ? { kind: 'query', query: 'left' } : { kind: 'command', command: 'buy' },
-  // Snapshots are taken often, so that what they lack is missed soon.
+  // Take snapshots often, so that an incomplete snapshot is detected early.
   plan: { faultyMs: 2000, settings: { snapshotEntries: 4 } },
 });
 
-/** The first seed whose run breaks a rule. */
+/** Returns the first seed whose run violates an invariant, or null. */
 async function search(machine: () => TicketOffice, seeds: number): Promise<number | null> {
   for (let seed = 1; seed <= seeds; seed++) {
     const { violation } = await simulate({ ...optionsOf(machine), seed });
@@ -79,7 +79,7 @@ const run: RunPlan = (plan, others) =>
 const { plan, result, trace } = await explainFailure(drawPlan(seed, options.plan), run);
 console.log(`the smallest run that breaks it has ${plan.nodes} node${plan.nodes === 1 ? '' : 's'}`);
 console.log(result.violation?.detail);
-console.log('the end of its story:');
+console.log('the end of its trace:');
 console.log(trace.trimEnd().split('\n').slice(-8).join('\n'));
 
 const fixed = await search(() => new TicketOffice(), 20);

@@ -1,5 +1,5 @@
 /**
- * A lock that is held for a time, and tokens that make it safe.
+ * A lease-based lock with fencing tokens.
  *
  * A machine must not read a clock, because two nodes would then reach different states. So the client
  * puts its time into each command, and the machine's time is the latest of those. It never goes back,
@@ -39,7 +39,7 @@ interface State {
 }
 
 class LockMachine implements StateMachine<Command, void, Answer, State> {
-  /** Replaced, never changed: so a snapshot shares nothing that changes. */
+  /** The state is immutable, so `snapshot` can return it without copying. */
   #state: State = { nowMs: 0, lastToken: 0, hold: null };
 
   apply(command: Command): Answer {
@@ -73,7 +73,7 @@ class LockMachine implements StateMachine<Command, void, Answer, State> {
   }
 }
 
-/** What the lock protects. It knows nothing of the cluster, and remembers one number. */
+/** The resource that the lock protects. It is outside the cluster, and remembers the highest token seen. */
 class Resource {
   #highestToken = 0;
   #content = '';
@@ -87,7 +87,7 @@ class Resource {
   }
 }
 
-/** What all clients' clocks say. Outside of an example, Date.now(). */
+/** The simulated clock of all clients. A real program would use Date.now(). */
 let nowMs = 1000;
 
 async function acquire(
@@ -117,7 +117,7 @@ console.log('anna is paused');
 nowMs += 800;
 const bens = await acquire(b, 'ben');
 if (bens !== null) console.log(`ben: ${resource.write('by ben', bens)}`);
-// Anna goes on where she was, and believes that she has the lock.
+// Anna resumes, unaware that her lease has expired.
 if (annas !== null) console.log(`anna: ${resource.write('by anna', annas)}`);
 
 if (bens !== null) await b.command({ kind: 'release', token: bens });

@@ -1,6 +1,6 @@
 /**
- * A node for Maelstrom's lin-kv workload: a machine of your own, and a network of your own, since
- * Maelstrom carries the messages between nodes, and loses some of them.
+ * A node for Maelstrom's lin-kv workload, with a custom state machine and a custom network. The network is needed
+ * because Maelstrom transports the messages between nodes, and drops some of them.
  */
 
 import {
@@ -56,7 +56,7 @@ class Registers implements StateMachine<Command, string, Result, Items> {
   }
 }
 
-/** Carries what nodes say to each other in Maelstrom's messages. */
+/** Transports peer messages inside Maelstrom messages. */
 class MaelstromNetwork implements Network {
   readonly maxMessageBytes: number = 8 * 1024 * 1024;
   readonly #node: MaelstromNode;
@@ -101,7 +101,7 @@ node.onInit(async () => {
 });
 node.onEnd(() => void replica?.stop());
 
-/** What came of an operation, or the error that Maelstrom has for it. */
+/** Runs an operation, and translates failures into Maelstrom errors. */
 async function ask(
   operation: (node: RaftNode<Command, string, Result>) => Promise<Result>,
 ): Promise<Result> {
@@ -110,7 +110,7 @@ async function ask(
     const result = await operation(replica);
     if (result.kind === 'absent') throw new RpcError(errorCodes.keyDoesNotExist, 'no such key');
     if (result.kind === 'mismatch')
-      throw new RpcError(errorCodes.preconditionFailed, 'another value');
+      throw new RpcError(errorCodes.preconditionFailed, 'value mismatch');
     return result;
   } catch (error) {
     if (!(error instanceof OperationError)) throw error;

@@ -1,6 +1,6 @@
 /**
- * Three processes that speak TCP and keep what they promise on disk. One of them is killed, misses
- * something, and comes back.
+ * Three processes that communicate over TCP and persist their state on disk. One of them is killed, misses a command,
+ * and catches up after a restart.
  *
  * Run without arguments this is the parent, which starts the others: `processes.js NODE DIRECTORY
  * PORT PORT PORT`.
@@ -39,7 +39,7 @@ class Sum implements StateMachine<number, void, number, number> {
   }
 }
 
-/** A node: adds each number that is a line of its input, and says what the sum is. */
+/** Runs one node. It adds each number that it reads from stdin, and prints the new sum. */
 async function serve(id: string, directory: string, ports: readonly string[]): Promise<void> {
   const addresses = Object.fromEntries(
     nodes.map((node, position) => [node, `127.0.0.1:${ports[position]}`]),
@@ -56,7 +56,7 @@ async function serve(id: string, directory: string, ports: readonly string[]): P
   for await (const line of createInterface({ input: process.stdin })) {
     console.log(line === 'read' ? await node.query() : await node.command(Number(line)));
   }
-  // The parent has closed our input: stop in good order.
+  // The parent has closed stdin, so shut down gracefully.
   await node.stop();
 }
 
@@ -83,7 +83,7 @@ class Child {
     return this.answer();
   }
 
-  /** Ends it, in good order or not, and resolves with its status when it is gone. */
+  /** Stops the process gracefully or with SIGKILL, and resolves with its exit status. */
   end(how: 'closeInput' | 'kill'): Promise<number | null> {
     return new Promise((resolve) => {
       this.#process.on('exit', resolve);
@@ -93,7 +93,7 @@ class Child {
   }
 }
 
-/** Ports that nobody has now. */
+/** Finds ports that are currently unused. */
 async function freePorts(count: number): Promise<string[]> {
   const servers = Array.from({ length: count }, () => createServer());
   const ports: string[] = [];
@@ -125,13 +125,13 @@ async function lead(): Promise<void> {
   const again = await start('c');
   console.log(`c is back, and reads: ${await again.ask('read')}`);
 
-  // All at once, and all come back: what was acknowledged is on disk.
+  // Kill and restart all nodes at once. Acknowledged commands survive, because they are on disk.
   await Promise.all([a, b, again].map((child) => child.end('kill')));
   const revived = await Promise.all([start('a'), start('b'), start('c')]);
   console.log(`all were killed, and read: ${await revived[0].ask('read')}`);
 
   const statuses = await Promise.all(revived.map((child) => child.end('closeInput')));
-  console.log(`they ended with ${statuses.join(', ')}`);
+  console.log(`exit statuses: ${statuses.join(', ')}`);
   await rm(directory, { recursive: true });
 }
 

@@ -19,7 +19,7 @@ const replicas = new Map<string, ChildProcess>();
 /** Emits `billed` with the name of a replica. */
 const events = new EventEmitter();
 
-// A new replica has no vote until it is ready, so it could not stand in for one that fails earlier.
+// Wait until all replicas are ready. Until then a replica cannot vote, so the cluster may not survive a failure.
 await Promise.all(names.map(start));
 let biller = await nextBiller(null);
 
@@ -35,7 +35,7 @@ biller = await nextBiller(paused);
 replicas.get(paused)?.kill('SIGCONT');
 console.log(`${paused} was paused, and ${biller} has taken over.`);
 
-// The replica that was paused goes on, and still believes that it leads.
+// The paused replica resumes, unaware that it has lost its leadership.
 for (let round = 0; round < 8; round++) await nextBiller(null);
 await Promise.all(names.map((name) => end(name, 'SIGTERM')));
 await checkInvoices();

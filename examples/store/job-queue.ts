@@ -10,8 +10,8 @@ const addJob = (job: string): Promise<number> =>
   store.put(`jobs/${new Date().toISOString()}-${randomUUID()}`, job);
 
 /**
- * Does jobs until it is stopped. When it throws, its job is free again, so call it again then. A job may
- * be done twice: when a worker dies before it could say that it is done.
+ * Processes jobs until it is stopped. If it throws, its job is released and you can call it again. Delivery is at least
+ * once: a job runs again if its worker dies before recording that it is done.
  */
 async function work(
   name: string,

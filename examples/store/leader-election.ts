@@ -1,10 +1,10 @@
-/** Of several workers, one leads. When it stops or dies, another takes over. */
+/** Elects one leader among several workers. When it stops or dies, another takes over. */
 
 import { connect, type Hold } from 'raftwright/client';
 
 const store = connect({ endpoints: [process.argv[2] ?? '127.0.0.1:2379'] });
 
-/** A real worker would go on until its signal is aborted. This one stops after one report, so the next one leads. */
+/** A real worker would continue until its signal is aborted. This one stops after one report, so the next one leads. */
 async function work(name: string): Promise<void> {
   const stopping = new AbortController();
   const lead = async (_signal: AbortSignal, leadership: Hold): Promise<void> => {
@@ -16,7 +16,7 @@ async function work(name: string): Promise<void> {
 
 async function writeReport(name: string, leadership: Hold): Promise<void> {
   const number = Number((await store.get('reports/last')) ?? 0) + 1;
-  // Somebody else may lead by now, if this process stood still for too long. Then nothing is written.
+  // If this process was paused for too long, another may be leader by now. The condition then prevents the write.
   const { succeeded } = await store.commit({
     if: [{ key: leadership.key, exists: true }],
     do: [{ put: 'reports/last', value: `${number}` }],

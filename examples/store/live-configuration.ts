@@ -16,7 +16,7 @@ for await (const values of store.follow({ prefix })) {
   const config: typeof defaults = { ...defaults, ...Object.fromEntries(changed) };
   console.log(config);
 
-  // What an operator does meanwhile, at any machine.
+  // Simulates an operator who changes the configuration from another host.
   if (config.color === 'blue') await store.put('config/color', 'green');
   else if (config.pageSize === 20) await store.put('config/pageSize', 50);
   else break;

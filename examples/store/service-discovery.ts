@@ -1,12 +1,12 @@
-/** Servers register themselves, and their clients always know which are there. */
+/** Servers register themselves, and clients watch the list of live servers. */
 
 import { connect } from 'raftwright/client';
 
 const store = connect({ endpoints: [process.argv[2] ?? '127.0.0.1:2379'] });
 
 /**
- * Keeps a server registered until it stops. If its process dies, the entry ends after 10 seconds. The server is the only
- * candidate for its name, so it always leads, and registers again if it has lost its lease.
+ * Keeps a server registered until it stops. If its process dies, the key expires after 10 seconds. The server is the
+ * only candidate for its name, so it always leads, and registers again if it has lost its lease.
  */
 const register = (service: string, address: string, signal: AbortSignal): Promise<void> =>
   store.whileLeading(`services/${service}/${address}`, () => {}, {

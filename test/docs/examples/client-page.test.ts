@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { hangMs } from '../../support/process.ts';
 import { codeOf, compile } from './page-code.ts';
 
-/** What the reader of the page has already. */
+/** Declarations that the snippets of the page assume. */
 const context = `import { readFileSync } from 'node:fs';
 import type { Hold } from 'raftwright/client';
 declare const lock: Hold;
@@ -15,7 +15,9 @@ declare function apply(config: ReadonlyMap<string, string>): void;
 declare function report(signal: AbortSignal): Promise<void>;
 `;
 
-test('the code of the page compiles under the strictest options', { timeout: hangMs }, async () => {
+test('the code in docs/store/client.md compiles with strict options', {
+  timeout: hangMs,
+}, async () => {
   const [first = '', ...others] = codeOf('client');
   assert.ok(others.length > 4);
   await compile('client', [context, first, ...others.map((code) => `{\n${code}}\n`)].join('\n'));

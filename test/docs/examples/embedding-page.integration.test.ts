@@ -20,16 +20,16 @@ const blocks = [...page.matchAll(/```ts(?: (\S+))?\n([\s\S]*?)```/g)].map(
   }),
 );
 
-// Inside of the package, so that its own name leads to it; for each run of this test its own.
+// The directory is inside the package, so that imports of 'raftwright' resolve by self-reference.
 const directory = repositoryFile('dist/embedding-page');
 
-test('every program of the page names its file, and no two the same', () => {
+test('every program in docs/library has a unique file name', () => {
   const names = blocks.map(({ name }) => name);
   assert.ok(names.length > 8 && !names.includes(undefined), names.join());
   assert.equal(new Set(names).size, names.length);
 });
 
-test('the programs of the page compile under the strictest options', {
+test('the programs in docs/library compile with strict options', {
   timeout: hangMs,
 }, async () => {
   rmSync(directory, { recursive: true, force: true });
@@ -61,7 +61,7 @@ test('the programs of the page compile under the strictest options', {
 const ended = blocks.map(({ name = '' }) => name).filter((name) => name !== 'node.ts');
 
 for (const name of ended) {
-  test(`${name} of the page runs to its end`, { timeout: hangMs }, async () => {
+  test(`${name} from docs/library runs to completion`, { timeout: hangMs }, async () => {
     const { status, stderr } = await run(process.execPath, [
       join(directory, name.replace('.ts', '.js')),
     ]);
@@ -70,12 +70,12 @@ for (const name of ended) {
   });
 }
 
-test('node.ts of the page is a cluster: any node counts, and one that was killed comes back', {
+test('three processes of node.ts from docs/library accept votes on any node and survive a kill', {
   timeout: hangMs,
 }, async (t) => {
   const data = mkdtempSync(join(tmpdir(), 'raftwright-page-'));
   const program = join(directory, 'node.js');
-  // Its directory is below the current one, as the page has it.
+  // The program keeps its data below the working directory.
   const begin = (id: string): Child =>
     new Child('/bin/sh', ['-c', `cd ${data} && exec ${process.execPath} ${program} ${id}`]);
   const nodes = new Map(['a', 'b', 'c'].map((id) => [id, begin(id)]));
@@ -102,7 +102,7 @@ test('node.ts of the page is a cluster: any node counts, and one that was killed
   };
   let name = 'anna';
   let said = await count(name);
-  // On a busy machine an answer may not come in time; nobody knows then what is counted.
+  // On a busy host a command may time out, and the count is then unknown.
   while (!said.every((line) => line.startsWith(`${name}: `))) {
     name += 'a';
     said = await count(name);

@@ -15,7 +15,7 @@ const examples = readdirSync(repositoryFile('examples'))
   .filter((name) => name.endsWith('.ts'))
   .map((name) => name.slice(0, -'.ts'.length));
 
-test('the page shows every example and no other', () => {
+test('examples/README.md lists exactly the existing examples', () => {
   assert.deepEqual(shown.map(({ name }) => name).sort(), [...examples].sort());
 });
 
@@ -23,7 +23,7 @@ for (const { name, command, output } of shown) {
   // This one runs until it has found the bug.
   const register = deepUnless(name !== 'find-the-bug');
   register(
-    `${name} ends with status 0, and prints what its page shows`,
+    `example ${name} exits with status 0 and prints the documented output`,
     {
       timeout: hangMs,
     },
@@ -38,7 +38,7 @@ for (const { name, command, output } of shown) {
         run('/bin/sh', ['-c', [...words, ...more].join(' ')]);
       const playLonger = async (seconds: number): Promise<Ended> => {
         const ended = await play('--store', store, '--time-limit', `${seconds}`);
-        // On a busy machine there may be too little to judge by, or nodes that start too slowly.
+        // On a busy host, too few operations may complete for a verdict, or nodes may start too slowly.
         const isTooShort = ended.status === 2 || ended.stdout.includes('did not answer init');
         return isTooShort && seconds < 100 ? playLonger(2 * seconds) : ended;
       };
@@ -50,7 +50,7 @@ for (const { name, command, output } of shown) {
   );
 }
 
-test('examples import nothing but what the package exports', () => {
+test('examples import only the public exports of the package', () => {
   const files = readdirSync(repositoryFile('examples'), { recursive: true, encoding: 'utf8' });
   for (const file of files.filter((name) => name.endsWith('.ts'))) {
     const text = readFileSync(repositoryFile(`examples/${file}`), 'utf8');
@@ -60,7 +60,7 @@ test('examples import nothing but what the package exports', () => {
   }
 });
 
-test('a replicated counter with a machine of its own takes twenty lines', () => {
+test('the replicated counter example fits into twenty lines', () => {
   const text = readFileSync(repositoryFile('examples/counter.ts'), 'utf8');
   const code = text.split('\n').filter((line) => !/^\s*(\/\/.*|\/?\*.*)?$/.test(line));
   assert.ok(code.length <= 20, `${code.length} lines`);

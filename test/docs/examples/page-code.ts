@@ -21,7 +21,7 @@ export async function compileAll<Name extends string>(
   name: string,
   programs: Record<Name, string>,
 ): Promise<Record<Name, string>> {
-  // Inside of the package, so that its own name leads to it.
+  // The directory is inside the package, so that imports of 'raftwright' resolve by self-reference.
   const directory = repositoryFile(`dist/${name}-page`);
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });

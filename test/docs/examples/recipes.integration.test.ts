@@ -71,7 +71,10 @@ async function ticksOf(replicas: readonly Child[], count: number): Promise<numbe
 type Recipe = (t: TestContext, endpoint: string, client: StoreClient<string>) => Promise<void>;
 
 const recipes: Readonly<Record<string, Recipe>> = {
-  async 'node-cron and croner run each tick once, also together'(t, endpoint) {
+  async 'the node-cron and croner recipes run each tick once, even when both are running'(
+    t,
+    endpoint,
+  ) {
     const replicas = [start(t, 'nodeCron', endpoint), start(t, 'croner', endpoint)];
     await ticksOf(replicas, 2);
     // Each replica also runs the job while the other is paused.
@@ -86,7 +89,7 @@ const recipes: Readonly<Record<string, Recipe>> = {
     assert.deepEqual(ticks, [...new Set(ticks)]);
   },
 
-  async 'at least once repeats an unfinished tick, and misses none'(t, endpoint) {
+  async 'the at-least-once recipe repeats an unfinished tick and misses none'(t, endpoint) {
     const stuck = start(t, 'atLeastOnce', endpoint, 'stuck');
     const [first = 0] = await ticksOf([stuck], 1);
     stuck.process.kill('SIGKILL');
@@ -99,7 +102,7 @@ const recipes: Readonly<Record<string, Recipe>> = {
     ]);
   },
 
-  async 'a flag follows the store'(t, endpoint, client) {
+  async 'the feature flag recipe picks up changes from the store'(t, endpoint, client) {
     const replica = start(t, 'flags', endpoint);
     await client.put('flags/new', 'on');
     await replica.until(({ lines }) => /true/.test(lines.at(-1) ?? ''));
@@ -107,17 +110,20 @@ const recipes: Readonly<Record<string, Recipe>> = {
     await replica.until(({ lines }) => /false/.test(lines.at(-1) ?? ''));
   },
 
-  async 'an idempotency key does the work once'(t, endpoint) {
+  async 'the idempotency key recipe does its work only once'(t, endpoint) {
     const { stdout, stderr } = await start(t, 'idempotency', endpoint).ended;
     assert.equal(stdout, 'null, paid\nnull, paid\n', stderr);
   },
 
-  async 'a rate limit holds over two replicas'(t, endpoint) {
+  async 'the rate limit recipe enforces one limit across two replicas'(t, endpoint) {
     const [a, b] = await Promise.all([1, 2].map(() => start(t, 'rate', endpoint).ended));
     assert.equal(Number(a?.stdout) + Number(b?.stdout), 100);
   },
 
-  async 'a replica is ready while the store answers, and stops without it'(t, endpoint) {
+  async 'the readiness recipe is ready only while the store responds, and can shut down without it'(
+    t,
+    endpoint,
+  ) {
     const relay = await Relay.start(Number(new URL(endpoint).port));
     const [port] = await freePorts(1);
     const replica = start(t, 'readiness', relay.endpoint, `${port}`);
@@ -131,20 +137,24 @@ const recipes: Readonly<Record<string, Recipe>> = {
   },
 };
 
-test('the page has no other recipe', () => assert.deepEqual(others, []));
+test('every recipe in docs/store/recipes.md has a test', () => assert.deepEqual(others, []));
 
-testWithEach('the recipes of a client', async (startStore, t) => {
+testWithEach('the client recipes in docs/store/recipes.md work', async (startStore, t) => {
   const endpoint = await startStore();
   using client = connect({ endpoints: [endpoint], timeoutMs: hangMs });
   // The recipes mostly wait, so they run concurrently.
-  await t.test('side by side', { concurrency: true, timeout: hangMs }, async (all) => {
-    const run = ([name, recipe]: [string, Recipe]) =>
-      all.test(name, (one) => recipe(one, endpoint, client));
-    await Promise.all(Object.entries(recipes).map(run));
-  });
+  await t.test(
+    'the recipes run concurrently against one store',
+    { concurrency: true, timeout: hangMs },
+    async (all) => {
+      const run = ([name, recipe]: [string, Recipe]) =>
+        all.test(name, (one) => recipe(one, endpoint, client));
+      await Promise.all(Object.entries(recipes).map(run));
+    },
+  );
 });
 
-test('workers share the member of their primary, and stop with it', {
+test('worker processes share the store member of their primary process, and stop with it', {
   timeout: hangMs,
 }, async (t) => {
   const primary = start(t, 'workers');

@@ -8,7 +8,7 @@ import { shownIn } from './shown.ts';
 /** Two replicas can create the cluster and bill before the third one has started. */
 const lateStart = `if (process.argv[2] === 'b') await new Promise((go) => setTimeout(go, 3000));`;
 
-test('each period is billed exactly once, although a replica starts late', {
+test('the replicas example bills each period exactly once, even if a replica starts late', {
   timeout: hangMs,
 }, async () => {
   const [shown] = shownIn('examples/replicas/README.md');

@@ -1,4 +1,4 @@
-/** Programs with their output, as a page shows them. */
+/** Extracts commands and their expected output from a docs page. */
 
 import { readFileSync } from 'node:fs';
 import { repositoryFile } from '../../support/process.ts';
@@ -10,7 +10,7 @@ export interface Shown {
   readonly output: RegExp;
 }
 
-/** Each block of a page that begins with a command. An ellipsis stands for anything, also for lines. */
+/** Returns each code block that starts with a command. An ellipsis matches any text, including line breaks. */
 export function shownIn(page: string): readonly Shown[] {
   const text = readFileSync(repositoryFile(page), 'utf8');
   return [...text.matchAll(/```\n\$ (.*)\n([^`]*)```/g)].map(([, command = '', output = '']) => ({

@@ -35,14 +35,16 @@ const programs = await compileAll('store', {
   replica: `${given}${replica.replace('ttlSeconds: 10', 'ttlSeconds: 2')}`,
 });
 
-test('the two tests of the page pass', { timeout: hangMs }, async () => {
+test('the two example tests in docs/store/in-your-program.md pass', {
+  timeout: hangMs,
+}, async () => {
   const args = ['--test-reporter=tap', programs.tests];
   const { status, stdout } = await run(process.execPath, args, { NODE_TEST_CONTEXT: '' });
   assert.match(stdout, /^# pass 2$/m);
   assert.equal(status, 0);
 });
 
-test('replicas survive pauses, and stop without a majority', {
+test('the replicas in docs/store/in-your-program.md survive pauses, and shut down without a quorum', {
   timeout: hangMs,
 }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-page-'));

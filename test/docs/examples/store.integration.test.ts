@@ -10,7 +10,7 @@ import { shownIn } from './shown.ts';
 
 const shown = shownIn('examples/store/README.md');
 
-test('the page shows every program and no other', () => {
+test('examples/store/README.md lists exactly the existing programs', () => {
   const files = readdirSync(repositoryFile('examples/store')).filter((name) => /\.ts$/.test(name));
   assert.deepEqual(shown.map(({ name }) => `${name}.ts`).sort(), files.sort());
 });
@@ -24,9 +24,13 @@ async function runAll(endpoint: string): Promise<void> {
   }
 }
 
-test('each program prints what its page shows', async () => {
+test('each program in examples/store prints the documented output', async () => {
   const { ports } = await Members.start(3);
   await runAll(`127.0.0.1:${ports[0]}`);
 });
 
-test('each program prints the same with etcd', needsEtcd, async () => runAll(await startEtcd()));
+test(
+  'each program in examples/store prints the documented output against etcd',
+  needsEtcd,
+  async () => runAll(await startEtcd()),
+);

@@ -1,4 +1,4 @@
-/** The messages with which the store's page looks at keys. etcd has no such methods. */
+/** The messages of the key browser on the store's web page. etcd has no such methods. */
 
 import { bool, bytes, int, long, message, repeated } from '../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../rpc/protobuf/message-type.ts';
@@ -37,7 +37,7 @@ const excerpt: MessageType<Excerpt> = new MessageType({
   lease: long(5),
 });
 
-/** A key, or a folder: all keys that are the same up to the next slash. */
+/** A key, or a folder: all keys that share a prefix up to the next slash. */
 export interface ListRow {
   /** The whole key, or the prefix of the folder with its slash. */
   readonly name: string;
@@ -74,7 +74,7 @@ export interface HistoryResponse {
   readonly header: ResponseHeader | undefined;
   /** The newest first, without compacted ones. */
   readonly versions: readonly Excerpt[];
-  /** Whether there are earlier ones. */
+  /** Whether older versions exist. */
   readonly more: boolean;
 }
 
@@ -99,7 +99,7 @@ export interface Usage {
   readonly isKey: boolean;
   /** The number of keys that exist. */
   readonly keys: number;
-  /** Of all their versions. */
+  /** The total size of all versions of these keys. */
   readonly bytes: number;
   /** The part of `bytes` that replaced and deleted versions take. */
   readonly historyBytes: number;
@@ -113,14 +113,14 @@ const usage: MessageType<Usage> = new MessageType({
   historyBytes: int(5),
 });
 
-/** The last message of a call has `total`. Those before it only have `readBytes`. */
+/** The last message of the stream has `total`. Earlier ones only report progress, in `readBytes`. */
 export interface SpaceResponse {
   /** The header's revision is the one that is measured. */
   readonly header: ResponseHeader | undefined;
   readonly readBytes: number;
-  /** Of all keys that the user may read. */
+  /** The usage of all keys that the user may read. */
   readonly total: Usage | undefined;
-  /** In the order of their names, so each follows the prefixes that contain it. */
+  /** The largest prefixes and keys, sorted by name, so each follows the prefixes that contain it. */
   readonly largest: readonly Usage[];
 }
 

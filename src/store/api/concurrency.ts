@@ -6,7 +6,7 @@ import { type KeyValue, keyValue, type ResponseHeader, responseHeader } from './
 
 export interface LockRequest {
   readonly name: string;
-  /** 0: the server grants one, and keeps it alive during the call. */
+  /** With 0, the server grants a lease and keeps it alive during the call. */
   readonly lease: bigint;
 }
 
@@ -31,11 +31,11 @@ export interface UnlockRequest {
 
 export const unlockRequest: MessageType<UnlockRequest> = new MessageType({ key: bytes(1) });
 
-/** The key that its holder leads with. */
+/** The key that represents leadership of an election. */
 export interface LeaderKey {
   readonly name: string;
   readonly key: string;
-  /** The revision that has created the key. */
+  /** The key's create revision. */
   readonly rev: number;
   readonly lease: bigint;
 }

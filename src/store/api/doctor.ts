@@ -1,5 +1,5 @@
 /**
- * The doctor's answer: whether a cluster is healthy, and if not, what to do. etcd has no such call.
+ * The response of the doctor API: whether a cluster is healthy, and if not, what to do. etcd has no such call.
  *
  * The gateway serves it at `POST /v3/maintenance/doctor`, with the body `{}`. As everywhere there, numbers are strings,
  * and a field with 0, false, an empty string or an empty list is left out: see `AsJson`. The member answers within one
@@ -15,7 +15,7 @@ import { type Member, member } from './maintenance.ts';
 /** The method in gRPC. Its request has no fields. */
 export const doctorMethod = '/raftwright.Member/Doctor';
 
-/** A message as the gateway writes it. */
+/** The JSON form of a message, as the gateway encodes it. */
 export type AsJson<T> = T extends number | bigint
   ? string
   : T extends readonly (infer Item)[]
@@ -24,7 +24,7 @@ export type AsJson<T> = T extends number | bigint
       ? { readonly [Name in keyof T]?: AsJson<T[Name]> }
       : T;
 
-/** `attention`: the cluster works, and needs a person. `broken`: it refuses writes, or does not answer them. */
+/** `attention`: the cluster works, but an operator should act. `broken`: writes are rejected or time out. */
 export type Verdict = 'well' | 'attention' | 'broken';
 
 export interface Finding {
@@ -48,15 +48,15 @@ export interface MemberHealth {
   /** The member's name, or its id in hexadecimal digits until it has started. */
   readonly name: string;
   readonly clientURLs: readonly string[];
-  /** `up`: it runs. `unreachable`: no member that has answered hears it. */
+  /** `up`: the member is running. `unreachable`: none of the members that responded can reach it. */
   readonly state: 'up' | 'unreachable' | 'not started';
-  /** `voter`: it follows no leader, or that is not known. */
+  /** `voter`: a voting member that has no leader, or whose Raft role is unknown. */
   readonly role: 'leader' | 'follower' | 'voter' | 'learner';
-  /** Of raftwright. Empty if it is not known. */
+  /** The member's raftwright version. Empty if unknown. */
   readonly version: string;
-  /** How many committed entries of the log it has not applied; -1 if that is not known. */
+  /** The number of committed entries that the member has not applied; -1 if unknown. */
   readonly lag: number;
-  /** The 99th percentile of its recent syncs, in microseconds; 0 if none is known. */
+  /** The 99th percentile of the member's recent fsync latency, in microseconds; 0 if unknown. */
   readonly syncMicros: number;
   /** The size of its state, which the quota limits; 0 if it is not known. */
   readonly stateBytes: number;
@@ -77,25 +77,25 @@ const memberHealth: MessageType<MemberHealth> = new MessageType(
   'as here',
 );
 
-/** A member, as the author of a report knows it. */
+/** A cluster member, as seen by the reporting member. */
 export interface KnownMember {
-  /** The member's name among Raft's nodes. Unlike the id, it is the same before and after a member has joined. */
+  /** The member's Raft node ID. Unlike the etcd member ID, it does not change when the member joins. */
   readonly node: string;
   readonly listed: Member | undefined;
-  /** Whether it votes in the newest membership, and in the one that a joint configuration leaves. */
+  /** Whether the member votes in the latest configuration, and in the outgoing half of a joint configuration. */
   readonly isVoter: boolean;
   readonly isOutgoing: boolean;
-  /** Whether it has the alarm CORRUPT. */
+  /** Whether the member has a CORRUPT alarm. */
   readonly isCorrupt: boolean;
-  /** The damage that the member has reported, with the file's name. Empty if there is none. */
+  /** The corruption that the member has reported, with the file's name. Empty if there is none. */
   readonly damage?: string;
-  /** Whether the author's connection to it is open. */
+  /** Whether the reporting member has an open connection to this member. */
   readonly isConnected: boolean;
-  /** Of raftwright. Empty if it has not connected to the author. */
+  /** The member's raftwright version. Empty if it has not connected to the reporting member. */
   readonly version: string;
-  /** The level of commands that its version understands. */
+  /** The feature level that the member's version supports. */
   readonly level: number;
-  /** From a leader: whether it answers, and up to where it has the log on disk. */
+  /** Only in a leader's report: whether this member responds to replication, and its match index. */
   readonly isFollowing: boolean;
   readonly matchIndex: number;
 }
@@ -124,7 +124,7 @@ export interface Link {
   readonly to: string;
   /** The usual round trip, in microseconds. */
   readonly roundTripMicros: number;
-  /** The entries, snapshots and requests that are sent, and not known to have arrived. */
+  /** The bytes of entries, snapshots and requests that are sent but not yet acknowledged. */
   readonly waitingBytes: number;
   /** How long the oldest waiting bytes have waited, beyond a round trip. */
   readonly backlogMs: number;
@@ -147,7 +147,7 @@ const link: MessageType<Link> = new MessageType(
   'as here',
 );
 
-/** A state that a member has logged as a warning, and that has not ended. */
+/** An ongoing problem that a member has logged as a warning. */
 export interface ReportedProblem {
   /** The kind of problem, such as `peer`, `certificate` or `disk`. */
   readonly kind: string;
@@ -178,39 +178,39 @@ const backups: MessageType<Backups> = new MessageType(
   'as here',
 );
 
-/** What a member says about itself. */
+/** A member's report of its own state. */
 export interface Report {
   readonly node: string;
   /** The identity of its cluster. Empty while it has none. */
   readonly cluster: string;
-  /** Whether it was made from etcd's `Status`, which tells nothing of links, disks, history and problems. */
+  /** Whether the report was built from etcd's `Status`, which has no data on links, disks, history or problems. */
   readonly isBrief: boolean;
-  /** False while its cluster has not admitted it, or it has lost data. */
+  /** False while the member has not been admitted to its cluster, or has lost data. */
   readonly takesPart: boolean;
   readonly isDrained: boolean;
   readonly hasUsers: boolean;
   readonly term: number;
-  /** The node that leads in this term; empty if it hears none. */
+  /** The leader of this term; empty if the member is not in contact with one. */
   readonly leader: string;
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** The commit index some seconds ago. A member that has not come so far lags, however busy the cluster is. */
+  /** The commit index a few seconds ago. A member that has not reached it is lagging, however busy the cluster is. */
   readonly earlierCommitIndex: number;
-  /** Whether an entry has waited for its commit for some seconds, in one term. */
+  /** Whether an entry has remained uncommitted for several seconds within one term. */
   readonly isStuck: boolean;
-  /** The number of its recent syncs. */
+  /** The number of recent fsyncs. */
   readonly syncCount: number;
-  /** The syncs' median and 99th percentile, in microseconds; 0 without any. */
+  /** The median and 99th percentile of fsync latency, in microseconds; 0 without samples. */
   readonly usualSyncMicros: number;
   readonly slowSyncMicros: number;
-  /** Whether it has the alarm NOSPACE. */
+  /** Whether the member has a NOSPACE alarm. */
   readonly isFull: boolean;
   readonly stateBytes: number;
   /** 0 if it is not known. */
   readonly quotaBytes: number;
   readonly revision: number;
   readonly compactRevision: number;
-  /** Whether its flags let it compact the history while it leads. */
+  /** Whether the member is configured to auto-compact the history while it is the leader. */
   readonly compactsRegularly: boolean;
   /** The time since the last compaction, or since its start, in seconds. */
   readonly uncompactedSeconds: number;
@@ -218,7 +218,7 @@ export interface Report {
   readonly certificateEnd: number;
   /** Undefined if the member takes no backups by schedule. */
   readonly backups: Backups | undefined;
-  /** All members, also the author. */
+  /** All members, including the reporting one. */
   readonly members: readonly KnownMember[];
   readonly problems: readonly ReportedProblem[];
   /** The links to the connected members. Version 0.3.0 reports none, and drops those of others. */
@@ -266,13 +266,13 @@ export interface Diagnosis {
   /** How many more voters may fail before the quorum is lost; -1 if it is lost. */
   readonly spareVoters: number;
   readonly members: readonly MemberHealth[];
-  /** Each direction between two members that run, if it is measured. */
+  /** The measured links between running members, one for each direction. */
   readonly links: readonly Link[];
   /** The most severe first. */
   readonly findings: readonly Finding[];
   /** Whole sentences on the quota, the history, backups and certificates, also if all is well. */
   readonly facts: readonly string[];
-  /** What all this is concluded from. A client can join the reports that members on both sides of a partition have. */
+  /** The reports behind this diagnosis. A client can merge the reports from both sides of a partition. */
   readonly reports: readonly Report[];
 }
 

@@ -1,4 +1,4 @@
-/** The errors of etcd's API, by their codes. Clients compare the texts letter by letter. */
+/** The errors of etcd's API, grouped by gRPC code. Clients compare the messages exactly. */
 
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 
@@ -83,8 +83,8 @@ export function apiError(name: ApiErrorName): GrpcError {
 }
 
 /**
- * Whether a server has sent one of these errors. Only its text tells which one it is, because errors share their codes,
- * and versions of etcd differ in them. The reason for the end of a watch has the code before the text.
+ * Whether a server has sent one of the named errors. Compares messages, because errors share codes and the codes differ
+ * between etcd versions. Matches the suffix, because a watch's cancel reason is prefixed with the code.
  */
 export const isApiError = (
   { message }: { readonly message: string },

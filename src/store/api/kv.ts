@@ -179,7 +179,7 @@ export const compare: MessageType<Compare> = new MessageType({
   rangeEnd: bytes(64),
 });
 
-/** One of these. */
+/** A protobuf oneof: only one field is set. */
 export interface RequestOp {
   readonly requestRange: RangeRequest | undefined;
   readonly requestPut: PutRequest | undefined;
@@ -206,7 +206,7 @@ export const txnRequest: MessageType<TxnRequest> = new MessageType({
   failure: repeated(message(3, () => requestOp)),
 });
 
-/** One of these. */
+/** A protobuf oneof: only one field is set. */
 export interface ResponseOp {
   readonly responseRange: RangeResponse | undefined;
   readonly responsePut: PutResponse | undefined;

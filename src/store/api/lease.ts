@@ -7,7 +7,7 @@ import { type ResponseHeader, responseHeader } from './kv.ts';
 export interface LeaseGrantRequest {
   /** In seconds. */
   readonly TTL: number;
-  /** 0: the server chooses one. */
+  /** With 0, the server chooses the ID. */
   readonly ID: bigint;
 }
 
@@ -60,7 +60,7 @@ export const leaseTimeToLiveRequest: MessageType<LeaseTimeToLiveRequest> = new M
 export interface LeaseTimeToLiveResponse {
   readonly header: ResponseHeader | undefined;
   readonly ID: bigint;
-  /** What is left; -1 if there is no such lease. */
+  /** The remaining TTL in seconds; -1 if there is no such lease. */
   readonly TTL: number;
   readonly grantedTTL: number;
   readonly keys: readonly string[];

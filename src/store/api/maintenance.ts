@@ -14,7 +14,7 @@ import {
 import { MessageType } from '../../rpc/protobuf/message-type.ts';
 import { type ResponseHeader, responseHeader } from './kv.ts';
 
-/** A request without fields that matter. */
+/** A request whose fields, if any, are ignored. */
 export const emptyMessage: MessageType<Record<never, never>> = new MessageType({});
 
 export interface StatusResponse {
@@ -133,7 +133,7 @@ export const hashResponse: MessageType<HashResponse> = new MessageType({
 export interface SnapshotResponse {
   readonly remainingBytes: bigint;
   readonly blob: string;
-  /** The version of etcd whose format it has. */
+  /** The etcd version of the snapshot's format. */
   readonly version: string;
 }
 
@@ -219,7 +219,7 @@ export const memberUpdateRequest: MessageType<MemberUpdateRequest> = new Message
 
 export const snapshotMethod = '/etcdserverpb.Maintenance/Snapshot';
 
-/** Of this store alone: moves leadership and clients away from a member. */
+/** Not in etcd: moves leadership and clients away from a member. */
 export const drainMethod = '/raftwright.Member/Drain';
 
 export interface MoveLeaderRequest {

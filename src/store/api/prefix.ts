@@ -1,4 +1,4 @@
-/** The first key behind all that begin with a prefix; null if there is none. */
+/** The smallest key that sorts after all keys with this prefix; null if there is none. */
 export function afterPrefix(prefix: string): string | null {
   for (let end = prefix.length; end > 0; end--) {
     const last = prefix.charCodeAt(end - 1);

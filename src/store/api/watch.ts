@@ -63,7 +63,7 @@ export const watchCancelRequest: MessageType<WatchCancelRequest> = new MessageTy
   watchId: exact(1),
 });
 
-/** One of these. */
+/** A protobuf oneof: only one field is set. */
 export interface WatchRequest {
   readonly createRequest: WatchCreateRequest | undefined;
   readonly cancelRequest: WatchCancelRequest | undefined;

@@ -51,7 +51,7 @@ export class ChangingReader implements BoltContents {
     }
   }
 
-  /** @throws what `read` throws while the file does not change */
+  /** @throws any error of `read`, unless the file changed during the read */
   #betweenCommits<Result>(read: (reader: BoltReader, attempt: number) => Result): Result {
     for (let attempt = 0; attempt < mostAttempts; attempt++) {
       const before = this.transaction;
@@ -68,7 +68,7 @@ export class ChangingReader implements BoltContents {
 
 /**
  * Takes the first entries, at least one if there is any.
- * @param share the fraction of `part` to take
+ * @param share the fraction of `batchLimits` to take
  */
 function firstOf(entries: Iterable<PlacedEntry>, share: number): PlacedEntry[] {
   const taken: PlacedEntry[] = [];

@@ -1,8 +1,8 @@
 /**
- * Decides where everything stands in a bbolt file, before it is written. The first pages refer to
- * all others, so a file that is written from its beginning to its end needs this.
+ * Computes the page layout of a bbolt file in advance. The first pages refer to all others, so the layout must be known
+ * before the file can be written sequentially.
  *
- * A branch page stands among the leaves, where it became full. So only one open page of each level is in
+ * A branch page is placed between the leaves as soon as it is full. Only one open page per tree level is therefore in
  * memory, however large the file is.
  */
 
@@ -29,7 +29,7 @@ export interface FilePlan {
   readonly pages: number;
 }
 
-/** Is told of each page when it is complete, in the order of the file. */
+/** Receives each page when it is complete, in file order. */
 export interface PageObserver {
   /** The leaf has the entries since the last leaf, without the one that is being added. */
   onLeaf(page: number): void;
@@ -45,7 +45,7 @@ export function branchBytes(children: readonly Child[]): number {
   return children.reduce((sum, { key }) => sum + entryBytes(key, 0), pageHeaderBytes);
 }
 
-/** bbolt needs this many children in each branch. */
+/** bbolt needs at least this many children in each branch. */
 const leastChildren = 2;
 
 /** Call `bucket` for each bucket, and then `entry` for each of its entries, all in order. */
@@ -93,7 +93,7 @@ export class Planner {
     this.#levels[level] = children;
     children.push(child);
     if (children.length < 2 * leastChildren || branchBytes(children) <= pageBytes) return;
-    // The next branch may get no more children than those that stay.
+    // Keep the minimum number of children for the next branch, in case no more are added.
     this.#endBranch(level, children.splice(0, children.length - leastChildren));
   }
 

@@ -1,4 +1,4 @@
-/** Reads a bbolt file, and refuses a damaged one with the place of the damage. */
+/** Reads a bbolt file. If the file is corrupt, the error gives the location. */
 
 import {
   bucketBytes,
@@ -20,7 +20,7 @@ export interface BoltSource {
   read(offset: number, bytes: number): Buffer;
 }
 
-/** Why a file cannot be read. The message names the place. */
+/** A bbolt file cannot be read. The message gives the location of the problem. */
 export class BoltFault extends Error {
   override readonly name: string = 'BoltFault';
 }
@@ -33,7 +33,7 @@ interface Meta {
 }
 
 interface Page {
-  /** For messages. */
+  /** The page's name in error messages. */
   readonly name: string;
   readonly data: Buffer;
   /** Where the data begins in the file. */
@@ -42,7 +42,7 @@ interface Page {
   readonly elements: number;
 }
 
-/** An entry, and its place. */
+/** An entry with its offset in the file. */
 export interface PlacedEntry {
   readonly key: string;
   readonly value: Buffer;
@@ -52,7 +52,7 @@ export interface PlacedEntry {
 
 interface Element extends PlacedEntry {
   readonly flags: number;
-  /** Of a branch. */
+  /** The child page. Only set in branch elements. */
   readonly page: number;
 }
 
@@ -72,23 +72,23 @@ export class BoltReader {
   readonly #source: BoltSource;
   readonly #meta: Meta;
   readonly #buckets: ReadonlyMap<string, PlacedEntry>;
-  /** The pages that were read, because none belongs to two places. */
+  /** The pages already visited, to detect a page that is referenced twice. */
   readonly #seen: Uint8Array;
 
-  /** @throws BoltFault when this is no bbolt file, or a part of one */
+  /** @throws BoltFault if the source is not a bbolt file, or is truncated */
   constructor(source: BoltSource) {
     this.#source = source;
     this.#meta = newestMeta(source);
     const { pageSize, pagesInUse, rootPage } = this.#meta;
     const bytes = pageSize * pagesInUse;
     if (source.bytes < bytes) {
-      throw new BoltFault(`it is cut off: it has ${source.bytes} bytes, and ${bytes} belong to it`);
+      throw new BoltFault(`it is truncated: it has ${source.bytes} of ${bytes} bytes`);
     }
     this.#seen = new Uint8Array(pagesInUse);
     const buckets = new Map<string, PlacedEntry>();
     for (const { flags, key, value, offset } of this.#walk(this.#page(rootPage))) {
       if (flags !== bucketFlag || value.length < bucketBytes) {
-        throw new BoltFault(`page ${rootPage} has something else than buckets`);
+        throw new BoltFault(`page ${rootPage} contains an entry that is not a bucket`);
       }
       buckets.set(key, { key, value, offset });
     }
@@ -117,7 +117,7 @@ export class BoltReader {
   /**
    * Like `entries`, for a caller that will read values again from the file.
    *
-   * @param after only higher keys are wanted
+   * @param after returns only keys greater than this one
    */
   placedEntries(bucket: string, after = ''): Iterable<PlacedEntry> {
     const root = this.#rootOf(bucket);
@@ -140,7 +140,7 @@ export class BoltReader {
     const { value, offset } = header;
     const rootPage = pageNumber(value, 0);
     if (rootPage !== 0) return this.#page(rootPage);
-    const name = `the page in the bucket ${bucket}`;
+    const name = `the inline page of bucket ${bucket}`;
     return parsed(value.subarray(bucketBytes), offset + bucketBytes, name);
   }
 
@@ -174,14 +174,14 @@ export class BoltReader {
     const { pageSize, pagesInUse } = this.#meta;
     const name = `page ${number}`;
     if (number < 2 || number >= pagesInUse) {
-      throw new BoltFault(`something refers to ${name}, and the file has ${pagesInUse}`);
+      throw new BoltFault(`invalid reference to ${name}: the file has ${pagesInUse} pages`);
     }
     if (this.#seen[number] === 1) throw new BoltFault(`${name} is used twice`);
     this.#seen[number] = 1;
     const first = this.#source.read(number * pageSize, pageSize);
     const further = first.readUInt32LE(12);
     if (pageNumber(first, 0) !== number || number + further >= pagesInUse) {
-      throw new BoltFault(`${name} is damaged: its header is wrong`);
+      throw new BoltFault(`${name} is damaged: invalid header`);
     }
     const offset = number * pageSize;
     const data = further === 0 ? first : this.#source.read(offset, (1 + further) * pageSize);
@@ -199,7 +199,7 @@ function newestMeta(source: BoltSource): Meta {
   }
   const [newest] = found.sort((a, b) => (a.transaction < b.transaction ? 1 : -1));
   if (newest === undefined) {
-    throw new BoltFault('it is no bbolt file, or its first two pages are damaged');
+    throw new BoltFault('it is not a bbolt file, or its first two pages are damaged');
   }
   return newest;
 }
@@ -248,7 +248,7 @@ function* elementsOf({ name, data, offset: pageOffset, kind, elements }: Page): 
     const keyEnd = offset + data.readUInt32LE(isLeaf ? start + 8 : start + 4);
     const end = keyEnd + (isLeaf ? data.readUInt32LE(start + 12) : 0);
     if (end > data.length || keyEnd === offset) {
-      throw new BoltFault(`${name} is damaged: its element ${at} is not within it`);
+      throw new BoltFault(`${name} is damaged: element ${at} is out of bounds`);
     }
     yield {
       flags: isLeaf ? data.readUInt32LE(start) : 0,

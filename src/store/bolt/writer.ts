@@ -1,4 +1,4 @@
-/** Writes a bbolt file from its beginning to its end, as planned, and keeps only the current page. */
+/** Writes a bbolt file sequentially according to a plan, keeping only the current page in memory. */
 
 import {
   bucketBytes,
@@ -21,7 +21,7 @@ import {
   pagesOf,
 } from './plan.ts';
 
-/** A key and its value. Keys are byte strings: texts with one character for each byte. */
+/** A key and its value. Keys are byte strings: one character per byte. */
 export interface Entry {
   readonly key: string;
   readonly value: Uint8Array;

@@ -1,4 +1,4 @@
-/** bbolt files: what was written is read again, by this reader and by bbolt, and damage is found. */
+/** Written bbolt files can be read back, by this reader and by bbolt, and corruption is detected. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -32,7 +32,7 @@ const examples: { readonly [name: string]: Buckets } = {
   'a page that is exactly full': [['key', [['a', 'x'.repeat(4096 - 16 - 16 - 1)]]]],
 };
 
-test('what was written is read again', () => {
+test('BoltReader reads back the buckets that BoltWriter wrote', () => {
   for (const [name, buckets] of Object.entries(examples)) {
     assert.deepEqual(contentsOf(written(buckets)), buckets, name);
   }
@@ -40,7 +40,7 @@ test('what was written is read again', () => {
 
 const hasBbolt = spawnSync('bbolt', ['version']).status === 0;
 
-test('bbolt finds no fault', {
+test('the bbolt tool finds no errors in files written by BoltWriter', {
   skip: hasBbolt ? false : 'bbolt is not installed: make integration',
 }, () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-bolt-'));
@@ -53,7 +53,7 @@ test('bbolt finds no fault', {
   rmSync(directory, { recursive: true });
 });
 
-test('a damaged file is refused, or the damage is in a value or unused', () => {
+test('a corrupt bbolt file is rejected, unless the corruption is in a value or in unused bytes', () => {
   const buckets: Buckets = [
     ['a', numbered(80, () => 100)],
     ['b', [['one', 'two']]],
@@ -73,19 +73,16 @@ test('a damaged file is refused, or the damage is in a value or unused', () => {
   assert.ok(found > 100);
 });
 
-test('a file that is no bbolt file, or a part of one, is refused with the reason', () => {
+test('BoltReader rejects a truncated or non-bbolt file, and gives the reason', () => {
   const file = written([['a', numbered(400, () => 100)]]);
   assert.throws(() => contentsOf(Buffer.alloc(0)), /it is empty/);
-  assert.throws(() => contentsOf(Buffer.from('hello')), /no bbolt file/);
-  assert.throws(() => contentsOf(Buffer.alloc(100_000, 1)), /no bbolt file/);
-  assert.throws(
-    () => contentsOf(file.subarray(0, 8192)),
-    /cut off: it has 8192 bytes, and \d+ belong/,
-  );
-  assert.throws(() => contentsOf(file.subarray(0, file.length - 1)), /cut off/);
+  assert.throws(() => contentsOf(Buffer.from('hello')), /not a bbolt file/);
+  assert.throws(() => contentsOf(Buffer.alloc(100_000, 1)), /not a bbolt file/);
+  assert.throws(() => contentsOf(file.subarray(0, 8192)), /truncated: it has 8192 of \d+ bytes/);
+  assert.throws(() => contentsOf(file.subarray(0, file.length - 1)), /truncated/);
 });
 
-test('one of the two first pages is enough', () => {
+test('a bbolt file is readable with only one valid meta page', () => {
   const buckets: Buckets = [['a', [['b', 'c']]]];
   for (const at of [20, 4096 + 20]) {
     const file = written(buckets);
@@ -94,7 +91,7 @@ test('one of the two first pages is enough', () => {
   }
 });
 
-test('contents that differ from the plan are a mistake of the program', () => {
+test('BoltWriter throws if the entries differ from its plan', () => {
   const planner = new Planner();
   planner.bucket('a');
   planner.entry('b', 1);

@@ -41,7 +41,7 @@ function changingAfter(reads: number): ChangingReader {
   });
 }
 
-test('each entry is read once, although the pages move', () => {
+test('ChangingReader returns each entry once while concurrent commits move the pages', () => {
   for (const reads of [Number.POSITIVE_INFINITY, 50, 23]) {
     const found = [...changingAfter(reads).entries('key')];
     assert.deepEqual(
@@ -51,7 +51,7 @@ test('each entry is read once, although the pages move', () => {
   }
 });
 
-test('the reader gives up on a file that changes with each read, and reports damage in one that does not', () => {
+test('ChangingReader gives up on a file that changes on every read, and reports corruption in a static one', () => {
   assert.throws(() => changingAfter(1).buckets, /changes faster/);
   const damaged = written([['key', entries]]).fill(0, 5 * 4096, 6 * 4096);
   const read = (offset: number, bytes: number) => damaged.subarray(offset, offset + bytes);

@@ -4,20 +4,23 @@ import { isUint8Array } from 'node:util/types';
 import { isPromise, nearest, shown } from '../../common/options.ts';
 import { isMap, isSet } from '../../common/realm.ts';
 
-/** What to write instead of a name. With the option `unless`, the name is meant for another call. */
+/**
+ * Advice for option names that a call does not support. If the option `unless` is also set, the names are assumed to be
+ * meant for another call, and are ignored.
+ */
 export type Hint = readonly [names: readonly string[], advice: string, unless?: string];
 
-/** The right form of a call, or of an object in it. */
+/** The expected signature of a call, or the expected shape of one of its object arguments. */
 export interface Form {
-  /** For messages: `get(key, { revision })`. */
+  /** Shown in error messages, such as `get(key, { revision })`. */
   readonly usage: string;
-  /** The names that its object may have. */
+  /** The allowed option names. */
   readonly names: readonly string[];
-  /** Names that people know from elsewhere. */
+  /** Advice for option names that other client libraries use. */
   readonly hints?: readonly Hint[];
   /**
-   * If set, the object may be shared with other calls, or be a program's whole configuration. It may then have these
-   * names, which mean nothing here. Beside a known name, it may have any name that is neither misspelt nor a hint.
+   * If set, the options object may be shared with other calls, or be a program's whole configuration, and these names
+   * are ignored. If the object has a known name, other names are ignored too, unless they look misspelt or have a hint.
    */
   readonly shared?: readonly string[];
 }
@@ -31,9 +34,9 @@ export const misuse = ({ usage }: Pick<Form, 'usage'>, what: string): TypeError 
 
 /** The error for a value of the wrong type. */
 export const notA = (form: Form, name: string, wanted: string, value: unknown): TypeError =>
-  misuse(form, `${name} must be ${wanted}, and not ${described(value)}`);
+  misuse(form, `${name} must be ${wanted}, got ${described(value)}`);
 
-/** A value as text for a message. */
+/** Describes a value for an error message. */
 export function described(value: unknown): string {
   if (typeof value !== 'object' || value === null || Array.isArray(value) || isPromise(value))
     return shown(value);
@@ -49,7 +52,7 @@ export function lastArgument(form: Form, given: ArrayLike<unknown>, at: number):
   for (let extra = at + 1; extra < given.length; extra++) {
     if (given[extra] === undefined || given[extra] === null) continue;
     if (isFromLoop(given)) return at === 0 ? given[0] : undefined;
-    throw misuse(form, `argument ${extra + 1} is one too many: ${described(given[extra])}`);
+    throw misuse(form, `unexpected argument ${extra + 1}: ${described(given[extra])}`);
   }
   return given[at];
 }
@@ -64,11 +67,11 @@ function isFromLoop({ length, 0: item, 1: at, 2: all }: ArrayLike<unknown>): boo
 export function optionsAt(form: Form, given: ArrayLike<unknown>, at: number): Fields {
   const options = lastArgument(form, given, at) ?? false;
   if (options === false) return none;
-  if (isSignal(options)) throw misuse(form, 'a signal belongs into the options: { signal }');
+  if (isSignal(options)) throw misuse(form, 'pass the signal in the options: { signal }');
   return fieldsOf(form, 'the options', options);
 }
 
-/** An object without names that would be ignored. Undefined and null count as missing. */
+/** Checks that a value is an object without unknown options. Options that are undefined or null count as missing. */
 export function fieldsOf(form: Form, what: string, value: unknown): Fields {
   const tag = Object.prototype.toString.call(value);
   if ((tag !== '[object Object]' && tag !== '[object Module]') || isPromise(value)) {
@@ -84,13 +87,13 @@ export function fieldsOf(form: Form, what: string, value: unknown): Fields {
 export const has = (fields: Fields, name: string): boolean =>
   fields[name] !== undefined && fields[name] !== null;
 
-/** Refuses only the names that have a hint. Returns those of them that are meant for another call. */
+/** Throws for option names that have a hint, unless they are meant for another call. Returns the latter. */
 export function checkHints(form: Form, value: object): readonly string[] {
   const fields = value as Fields;
   return (form.hints ?? []).flatMap(([names, advice, unless]) => {
     const found = names.filter((name) => has(fields, name));
     if (found.length === 0 || (unless !== undefined && has(fields, unless))) return found;
-    throw misuse(form, `there is no ${found[0]}: ${advice}`);
+    throw misuse(form, `unknown option ${found[0]}: ${advice}`);
   });
 }
 
@@ -100,9 +103,9 @@ function checkUnknown(form: Form, fields: Fields, name: string): void {
   if (shared?.includes(name)) return;
   const open = names.filter((known) => !has(fields, known));
   const meant = nearest(name, open);
-  if (meant !== null) throw misuse(form, `there is no ${name}: did you mean ${meant}?`);
+  if (meant !== null) throw misuse(form, `unknown option ${name}: did you mean ${meant}?`);
   if (shared && [...names, ...shared].some((known) => known in fields)) return;
-  throw misuse(form, `there is no ${name}`);
+  throw misuse(form, `unknown option ${name}`);
 }
 
 /** A key as a byte string. Bytes are taken as they are. */
@@ -112,21 +115,21 @@ export function keyOf(form: Form, key: unknown, name = 'the key'): string {
   return bytes;
 }
 
-/** The same for a prefix or the end of a range, which may be empty. */
+/** Like `keyOf`, for a prefix or a range bound, which may be empty. */
 export function boundOf(form: Form, key: unknown, name: string): string {
   if (typeof key !== 'string') {
     if (isUint8Array(key)) return Buffer.from(key).toString('latin1');
     throw notA(form, name, 'a string', key);
   }
   if (Buffer.byteLength(key) === key.length) return key;
-  if (hasLoneSurrogate(key)) throw misuse(form, `${name} ${shown(key)} has half a character`);
+  if (hasLoneSurrogate(key)) throw misuse(form, `${name} ${shown(key)} contains a lone surrogate`);
   return Buffer.from(key).toString('latin1');
 }
 
-/** UTF-8 cannot hold these. Different texts would become the same bytes. */
+/** UTF-8 cannot encode lone surrogates: different strings would map to the same bytes. */
 export const hasLoneSurrogate = (text: string): boolean => /\p{Surrogate}/u.test(text);
 
-/** A number, also from a bigint or from digits, as an environment variable has them. Otherwise NaN. */
+/** Converts a number, a bigint or a numeric string, such as an environment variable. Returns NaN otherwise. */
 export function numberOf(value: unknown): number {
   if (typeof value === 'number') return value;
   const isDigits = typeof value === 'string' && /^\s*\d+(\.\d+)?\s*$/.test(value);
@@ -155,7 +158,7 @@ export function signalOf(form: Form, { signal }: Fields): AbortSignal | undefine
   throw notA(form, 'signal', 'an AbortSignal, such as controller.signal', signal);
 }
 
-/** Refuses a loop without `await`. `Array.from` would otherwise return an empty array. */
+/** Makes synchronous iteration throw. `Array.from` would otherwise return an empty array. */
 export function onlyAsync<Items extends object>(form: Form, items: Items): Items {
   const value = (): never => {
     throw misuse(form, 'read the result with for await (const item of …)');

@@ -1,4 +1,4 @@
-/** One attempt at a transaction: what it has read, and what it wants to write. */
+/** One attempt at an optimistic transaction: its read set and its buffered writes. */
 
 import {
   compare,
@@ -28,7 +28,7 @@ export class Attempt<Value> {
   readonly #channel: Channel;
   readonly #codec: Codec<Value>;
   readonly #timeoutMs: number | undefined;
-  /** The revision of all reads; 0 before the first answer. */
+  /** The revision of all reads; 0 before the first response. */
   revision = 0;
   /** Whether the program's function has ended. Later writes would be lost. */
   isOver = false;
@@ -37,7 +37,7 @@ export class Attempt<Value> {
   /** The number of read requests in flight. */
   #reading = 0;
   #store: AbortSignal | undefined;
-  /** The read that finds out the revision. Those that begin meanwhile wait for it. */
+  /** The first read, which determines the revision. Concurrent reads wait for it. */
   #first: Promise<void> | null = null;
   /** The `modRevision` of each key that was read. */
   readonly #seen = new Map<string, number>();
@@ -62,7 +62,7 @@ export class Attempt<Value> {
     return this.#see(key, (await this.#read({ key })).kvs[0]);
   }
 
-  /** Has the puts from before its start. Only the part that the caller takes must stay unchanged. */
+  /** Includes the puts buffered before the scan began. Only the part that the caller consumes joins the read set. */
   async *range(
     span: Span,
     expected: number,
@@ -103,7 +103,7 @@ export class Attempt<Value> {
     return this.#reading > 0 || this.reads.some(({ isTaken }) => !isTaken);
   }
 
-  /** Writes, if nothing that was read has changed. Returns whether it has. */
+  /** Commits the writes if the read set is unchanged. Returns false on a conflict. */
   async commit(expiry: Expiry): Promise<boolean> {
     const deletions = [
       ...[...this.#deletedKeys].map((key) => ({ key, rangeEnd: '' })),
@@ -120,7 +120,7 @@ export class Attempt<Value> {
     if (writes.length === 0) return true;
     const target = targets.modRevision;
     const unchanged = [
-      // A comparison of a range finds new and changed keys. Only one of the key itself finds its deletion.
+      // A range comparison detects new and changed keys. Detecting a deletion needs a comparison on the key itself.
       ...[...this.#scanned].map((span) =>
         compare.create({ target, result: results.less, modRevision: this.revision + 1, ...span }),
       ),
@@ -166,9 +166,9 @@ export class Attempt<Value> {
 }
 
 /**
- * Stored keys and others in their order, each once.
+ * Merges stored keys with other keys in ascending order, without duplicates.
  *
- * @param others in descending order. It is emptied
+ * @param others sorted in descending order; the array is consumed
  */
 async function* merged(
   pages: AsyncIterable<readonly KeyValue[]>,

@@ -1,9 +1,9 @@
 /**
  * One request with all its attempts.
  *
- * When an attempt fails, the next one follows after a pause. When it is only late, a repeatable request also goes to the
- * next server, but the late attempt stays open: the link or the cluster may just be slow. The first answer that begins to
- * arrive cancels the other attempts, so a long answer is sent once.
+ * A failed attempt is retried after a backoff. If an attempt is merely slow, an idempotent request is hedged: it is
+ * also sent to the next server, while the slow attempt stays open. The first response that starts to arrive cancels the
+ * other attempts, so a large response is transferred only once.
  */
 
 import { onAbort } from '../../common/on-abort.ts';
@@ -26,31 +26,31 @@ import { pause } from './pause.ts';
 import type { SameStore } from './same-store.ts';
 
 export interface CallOptions {
-  /** Whether the request may be carried out twice. If not, it is repeated only if it never began. */
+  /** Whether the request is safe to execute twice. If not, it is retried only if no server started processing it. */
   readonly isRepeatable: boolean;
-  /** Whether a repeatable request is also repeated after an internal or unknown error of a server. */
+  /** Whether an idempotent request is also retried after an internal or unknown server error. */
   readonly isInsistent?: boolean;
-  /** Whether the request changes the store, for `mayHaveHappened`. Default: if it is not repeatable. */
+  /** Whether the request changes the store, for `mayHaveHappened`. Default: true unless it is idempotent. */
   readonly isChange?: boolean;
   /** Whether the call uses the connection for leases, where no long message delays it. */
   readonly isUrgent?: boolean;
-  /** A strict limit. Default: the limit of the channel. */
+  /** A strict timeout. Default: the channel's timeout. */
   readonly timeoutMs?: number | undefined;
   /**
-   * A repeatable request also goes to another server after this time without progress, in milliseconds. Each further
-   * attempt has twice the time. Default: 3000.
+   * An idempotent request is also sent to another server after this many milliseconds without progress. The delay
+   * doubles with each attempt. Default: 3000.
    */
   readonly firstAttemptMs?: number;
   /**
-   * The `SameStore.signal` of the store whose revisions are in the request. If another store answers by
-   * now, the call fails, and a write is not sent.
+   * The `ClusterIdentity.signal` of the store that the request's revisions came from. If that store has since been
+   * restored or replaced, the call fails, and a write is not sent.
    */
   readonly store?: AbortSignal | undefined;
-  /** Ends the call. */
+  /** Cancels the call. */
   readonly signal?: AbortSignal;
 }
 
-/** What a call gets from its channel. */
+/** The connection, login and timeout that a channel provides to a call. */
 export interface Route {
   readonly lane: Lane;
   readonly login: Login | null;
@@ -70,7 +70,7 @@ export interface Answer {
   readonly sentMs: number;
 }
 
-/** An attempt. */
+/** One attempt to send the request. */
 interface Sending {
   client: GrpcClient | null;
   metadata: Headers;
@@ -81,10 +81,10 @@ interface Sending {
 
 const firstAttemptMs = 3000;
 
-/** The wait after a failure: it doubles, up to the second value. */
+/** The retry backoff, which doubles from `first` up to `longest`. */
 const waitsMs = { first: 20, longest: 1000 };
 
-/** A cheap question that every user may ask. Its request has no fields. */
+/** A cheap RPC that needs no permission, used to learn the cluster ID. Its request has no fields. */
 const memberListPath = '/etcdserverpb.Cluster/MemberList';
 
 const nothing = (): void => {};
@@ -147,7 +147,7 @@ export class Call {
     this.#open.add(sending);
     this.#newest = sending;
     try {
-      // Others may have taken all that the server allows on a new connection.
+      // Loop, because other calls may have used up the new connection's stream limit.
       while (!sending.client?.isOpen) {
         sending.client = await lane.connected(doubted);
         if (!this.#open.has(sending)) return;
@@ -179,7 +179,11 @@ export class Call {
         },
         onEnd: (error) => {
           if (error === null && bytes !== null) this.#answered(sending, client, bytes);
-          else this.#failed(sending, error ?? new GrpcError(codes.internal, 'there is no answer'));
+          else
+            this.#failed(
+              sending,
+              error ?? new GrpcError(codes.internal, 'the call ended without a response'),
+            );
         },
       },
     );
@@ -197,7 +201,7 @@ export class Call {
     });
   }
 
-  /** Cancels the other attempts, because the answer to this one has begun to arrive. */
+  /** Cancels the other attempts, because the response to this one has begun to arrive. */
   #prefer(sending: Sending): void {
     if (this.#newest === sending && this.#open.size === 1) return;
     if (!this.#open.delete(sending)) return;
@@ -226,7 +230,7 @@ export class Call {
     const { isRepeatable, isInsistent } = this.#options;
     const error = lane.interpret(cause);
     const isPatient = timeoutMs >= (this.#options.firstAttemptMs ?? firstAttemptMs);
-    // Another server may have a leader, or may just answer.
+    // Switch to another server, which may have a leader or be more responsive.
     if (error.code === codes.deadlineExceeded ? isPatient : isFaultOfServer(error))
       sending.client?.retire();
     const isRefused = isNotBegun(error) || login?.isOutdated(sending.metadata, error);
@@ -266,12 +270,12 @@ export class Call {
       const leftMs = this.#leftMs + Math.max(0, ...sent.map((one) => this.#freeMsOf(one)));
       if (leftMs > 0) return this.#failIfLate(leftMs);
       this.#newest = null;
-      const late = new GrpcError(codes.deadlineExceeded, 'no answer in time');
+      const late = new GrpcError(codes.deadlineExceeded, 'no response in time');
       for (const sending of sent) {
         this.#failed(sending, late);
         sending.stream?.cancel();
       }
-      // The reason why there is no connection says more than that there was no time for another one.
+      // Prefer the last connection error, which is more informative than a timeout.
       const unreached = new GrpcError(codes.deadlineExceeded, 'no server could be reached in time');
       this.#fail(this.#lastFailure ?? unreached);
     });
@@ -299,6 +303,6 @@ export class Call {
   }
 }
 
-/** For how long long messages have moved since an attempt was sent. */
+/** The time from sending an attempt until the transfer of a large message last made progress. */
 const movingMsOf = ({ stream, sentMs }: Sending): number =>
   Math.max(0, (stream?.movedMs() ?? 0) - sentMs);

@@ -1,6 +1,6 @@
 /**
- * Calls to any of several servers. Leases have a connection of their own, so that a renewal never waits behind a long
- * request or answer, not even in the kernel's buffers. All other calls share one.
+ * Sends RPCs to any of several servers. Leases use a dedicated connection, so that a renewal never waits behind a large
+ * request or response, not even in the kernel's buffers. All other calls share one connection.
  */
 
 import { randomInt } from 'node:crypto';
@@ -19,19 +19,16 @@ const defaultTimeoutMs = 10_000;
 /** The round trips of a first call: three to connect with TLS, and up to three each for the login and the request. */
 const firstCallRoundTrips = 9;
 
-/**
- * How long it may take to log in, in milliseconds. Servers compute long for this, so it is repeated only
- * when the connection is lost.
- */
+/** The login timeout. Password hashing is expensive for the server, so a slow login is not hedged. */
 const loginMs = 30_000;
 
 export class Channel {
   readonly sameStore: SameStore = new SameStore();
-  /** How long a call may take, with all its repetitions. */
+  /** The timeout of a call, including all retries. */
   readonly timeoutMs: number;
-  /** Whether the time limit is fixed. If not, `distanceMs` and the time in which long messages move are added. */
+  /** Whether the timeout is fixed. If not, `distanceMs` and the transfer time of large messages are added. */
   readonly isStrict: boolean;
-  /** A release of a lease that has no answer yet. Later releases wait no longer than it does. */
+  /** The oldest pending lease release. Later releases share its deadline. */
   oldestRelease: { readonly askedMs: number } | null = null;
   readonly #main: Lane;
   readonly #urgent: Lane;
@@ -78,7 +75,7 @@ export class Channel {
     return this.#main.connected();
   }
 
-  /** What the error of a stream means: see `Lane`. */
+  /** Maps a stream's error: see `FailoverConnection.interpret`. */
   interpret(error: GrpcError): GrpcError {
     return this.#main.interpret(error);
   }
@@ -108,7 +105,7 @@ export class Channel {
     return (await this.ask(path, request, options)).bytes;
   }
 
-  /** Like `call`, and tells when the request was sent. */
+  /** Like `call`, but also returns the time at which the request was sent. */
   ask(path: string, request: Uint8Array, options: CallOptions): Promise<Answer> {
     return this.#ask(path, request, options, this.#login);
   }

@@ -1,4 +1,4 @@
-/** How values become bytes. Keys are always texts. */
+/** Codecs convert values to and from bytes. Keys are always strings. */
 
 import { isMap, isSet, isUint8Array } from 'node:util/types';
 import { isPromise } from '../../common/options.ts';
@@ -9,21 +9,23 @@ import { forms } from './forms.ts';
 export interface Codec<Value> {
   /** The bytes to store. */
   encode(value: Value): Uint8Array;
-  /** @throws Error when the bytes are no such value */
+  /** @throws Error if the bytes are not a valid encoding */
   decode(bytes: Uint8Array): Value;
 }
 
-/** Values are texts. */
+/** Stores strings as UTF-8. */
 export const text: Codec<string> = {
   encode(value) {
     if (typeof value !== 'string') {
       if (isUint8Array(value)) return value;
       const advice = isPromise(value) ? '' : '. For other values, use the codec json()';
-      throw new TypeError(`the codec text takes a string, and not ${described(value)}${advice}`);
+      throw new TypeError(`the text codec expects a string, got ${described(value)}${advice}`);
     }
     const encoded = Buffer.from(value);
     if (encoded.length !== value.length && hasLoneSurrogate(value)) {
-      throw new TypeError('the string has half a character, which only the codec json() can store');
+      throw new TypeError(
+        'the string contains a lone surrogate, which only the json() codec can store',
+      );
     }
     return encoded;
   },
@@ -34,14 +36,14 @@ export const text: Codec<string> = {
 export const bytes: Codec<Uint8Array> = { encode: (value) => value, decode: (value) => value };
 
 /**
- * Values are stored as JSON. It is not checked whether what was stored has the type.
+ * Stores values as JSON. Decoded values are not validated against `Value`.
  *
  * @throws TypeError when it gets an argument
  */
 export function json<Value>(): Codec<Value> {
-  // biome-ignore lint/complexity/noArguments: it shows an extra argument, which the type does not allow
+  // biome-ignore lint/complexity/noArguments: detects an extra argument, which the type does not allow
   if (arguments[0] !== undefined) {
-    throw misuse(forms.json, 'it takes no argument. Your own codec is { encode, decode }');
+    throw misuse(forms.json, 'it takes no argument. A custom codec is { encode, decode }');
   }
   return {
     encode: (value) => Buffer.from(toJson(value)),
@@ -61,19 +63,20 @@ function toJson(value: unknown): string {
   });
 }
 
-/** Whether JSON sees nothing of its content, as with an Error, a RegExp or a generator. */
+/** Whether `JSON.stringify` would drop all of the value's content, as for an Error, a RegExp or a generator. */
 const isOpaque = (part: unknown): boolean =>
   /Error|RegExp|ArrayBuffer|Generator|Iterator/.test(Object.prototype.toString.call(part)) &&
   Object.keys(part as object).length === 0;
 
-const noJson = (value: unknown): TypeError => new TypeError(`JSON cannot hold ${described(value)}`);
+const noJson = (value: unknown): TypeError =>
+  new TypeError(`JSON cannot represent ${described(value)}`);
 
-/** @throws TypeError when it is no codec */
+/** @throws TypeError if `codec` lacks `encode` or `decode` */
 export function checkCodec<Value>(form: Form, codec: Codec<Value>): void {
   if (typeof codec?.encode === 'function' && typeof codec.decode === 'function') return;
   throw notA(form, 'the codec', 'text, json(), bytes or { encode, decode }', codec);
 }
 
-/** Texts as byte strings, which have one character for each byte. */
+/** Converts a string to its UTF-8 byte string, which has one character per byte. */
 export const toByteString = (value: string): string => Buffer.from(value).toString('latin1');
 export const fromByteString = (value: string): string => Buffer.from(value, 'latin1').toString();

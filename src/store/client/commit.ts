@@ -28,24 +28,24 @@ import { forms } from './forms.ts';
 import { type Keys, keysOf } from './keys.ts';
 import { type Lease, type Lifetime, leaseIdOf, lifetimeOf } from './lease.ts';
 
-/** A number, or its bounds. */
+/** An exact number, or an exclusive lower or upper bound. */
 export type NumberTest = number | { readonly above: number } | { readonly below: number };
 
 /**
- * A condition on a key. All that it names must hold. An `Entry` is a condition, too: that the key was not
- * changed since.
+ * A condition on a key (etcd's `Compare`). All given fields must match. An `Entry` also works as a condition: it holds
+ * if the key has not changed since the entry was read.
  */
 export interface Condition<Value> {
   readonly key: string;
   readonly exists?: boolean;
   readonly value?: Value;
-  /** The number of puts since the key was created; 0 if there is none. */
+  /** The number of puts since the key was created; 0 if the key does not exist. */
   readonly version?: NumberTest;
-  /** The revision that has created the key; 0 if there is none. */
+  /** The revision that created the key; 0 if the key does not exist. */
   readonly createRevision?: NumberTest;
-  /** The revision of the last put; 0 if there is none. */
+  /** The revision of the last put; 0 if the key does not exist. */
   readonly modRevision?: NumberTest;
-  /** The lease with which the key ends. */
+  /** The lease that the key is attached to. */
   readonly lease?: Lease;
 }
 
@@ -76,24 +76,24 @@ export interface Commit<
   Do extends readonly Operation<Value>[],
   Else extends readonly Operation<Value>[],
 > {
-  /** The conditions. Without any, `do` is done. */
+  /** The conditions. If there are none, `do` is executed. */
   readonly if?: readonly Condition<Value>[];
-  /** What to do if all conditions hold. */
+  /** The operations to execute if all conditions hold. */
   readonly do?: Do;
-  /** What to do if one does not hold. */
+  /** The operations to execute if any condition fails. */
   readonly else?: Else;
 }
 
-/** What a transaction has done, with a result for each operation. */
+/** The outcome of a transaction, with a result for each executed operation. */
 export type CommitResult<Value, Do, Else> =
   | {
-      /** All conditions were true, and `do` was done. */
+      /** All conditions were true, and `do` was executed. */
       readonly succeeded: true;
       readonly revision: number;
       readonly results: { readonly [at in keyof Do]: OperationResult<Value, Do[at]> };
     }
   | {
-      /** A condition was not true, and `else` was done. */
+      /** A condition was not true, and `else` was executed. */
       readonly succeeded: false;
       readonly revision: number;
       readonly results: { readonly [at in keyof Else]: OperationResult<Value, Else[at]> };
@@ -150,7 +150,10 @@ export const results = { equal: 0, greater: 1, less: 2 } as const;
 
 const numbers = ['version', 'createRevision', 'modRevision'] as const;
 
-/** An entry may have more fields. Its `modRevision` has made its other numbers and its value, so it stands for them. */
+/**
+ * Validates a condition. An `Entry` may have extra fields, and is reduced to its `modRevision`, which determines its
+ * version, create revision and value.
+ */
 function conditionOf(condition: unknown): Fields {
   const given = (condition ?? {}) as Fields;
   if (!numbers.every((name) => typeof given[name] === 'number')) {
@@ -192,7 +195,7 @@ function comparisonsOf<Value>(codec: Codec<Value>, condition: unknown): Compare[
   }
   if (all.length > 0) return all;
   throw new TypeError(
-    `if: the condition on ${fromByteString(key)} says nothing: write ${form.usage}`,
+    `if: the condition on ${fromByteString(key)} has nothing to compare: write ${form.usage}`,
   );
 }
 
@@ -209,7 +212,7 @@ function toRequest<Value>(codec: Codec<Value>, operation: unknown): Planned {
     return putOperation(codec, keyOf(form, keys), value as Value, lifetimeOf(form, fields));
   }
   if (['value', 'lease', 'ttlSeconds'].some((name) => has(fields, name))) {
-    throw misuse(form, `${kind} takes no value, lease or ttlSeconds. Conditions belong into if`);
+    throw misuse(form, `${kind} takes no value, lease or ttlSeconds. Conditions belong in "if"`);
   }
   const span = kind === 'get' ? { key: keyOf(form, keys) } : keysOf(form, keys);
   return kind === 'delete'

@@ -1,4 +1,4 @@
-/** Opens connections to servers, and says why one cannot be opened. */
+/** Opens connections to servers, and explains connection failures. */
 
 import { connect as connectTcp } from 'node:net';
 import { addAbortSignal } from 'node:stream';
@@ -20,7 +20,10 @@ const answerMs = 5000;
 /** When a server has not answered after this time, the next one is tried, too, in milliseconds. */
 const leastHeadStartMs = 300;
 
-/** How long the last connection to each server took. Without this head start, a near but failing server always wins. */
+/**
+ * How long the last connection to each server took to open. It sets the server's head start, without which a nearby but
+ * failing server would always win the race.
+ */
 const connectedAfterMs = new WeakMap<Endpoint, number>();
 
 const headStartMsOf = (endpoint: Endpoint): number =>
@@ -33,7 +36,7 @@ export class ClosedByServer extends GrpcError {}
  * Connects to the server that answers first. Earlier ones have a head start.
  *
  * @param closed closes the connection
- * @throws GrpcError when there is none. With the code `failedPrecondition`, it is no use to try again
+ * @throws GrpcError if no server can be reached. The code `failedPrecondition` means that a retry will not help
  */
 export function connectToAny(
   endpoints: readonly Endpoint[],
@@ -103,7 +106,7 @@ async function connectTo(endpoint: Endpoint, closed: AbortSignal): Promise<GrpcC
     });
     // Servers often do not say why.
     const reason = tls
-      ? 'It may want another client certificate'
+      ? 'It may require a different client certificate'
       : 'If it uses TLS, write https://';
     const text = `the server has closed the connection. ${reason}`;
     socket.once('close', () => fail(codes.unavailable, text, ClosedByServer));
@@ -114,7 +117,7 @@ async function connectTo(endpoint: Endpoint, closed: AbortSignal): Promise<GrpcC
         if (first[3] !== frames.settings) {
           return fail(codes.failedPrecondition, 'the server does not speak gRPC');
         }
-        if (!client.isOpen) return fail(codes.unavailable, 'the server takes no calls now');
+        if (!client.isOpen) return fail(codes.unavailable, 'the server is not accepting calls');
         cancelTimer();
         keepAlive(socket, client);
         resolve(client);
@@ -125,7 +128,7 @@ async function connectTo(endpoint: Endpoint, closed: AbortSignal): Promise<GrpcC
 
 const isUnknownIssuer = /^(UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_)/;
 
-/** Why a connection cannot be encrypted; null if this is not the reason. */
+/** Explains a permanent TLS error. Returns null for any other error. */
 function lastingCauseOf(error: Error & { readonly code?: string }, tls: Tls): string | null {
   const { code = '', message } = error;
   if (error instanceof Distrust) return message;
@@ -133,7 +136,7 @@ function lastingCauseOf(error: Error & { readonly code?: string }, tls: Tls): st
   if (code === 'CERT_HAS_EXPIRED') return 'the certificate of the server has expired';
   if (isUnknownIssuer.test(code)) return unknownIssuer(tls);
   if (/^ERR_SSL_.*(CERT|UNKNOWN_CA)/.test(code)) {
-    return `the server wants another client certificate in ${tls.names.cert} (${code})`;
+    return `the server requires a different client certificate in ${tls.names.cert} (${code})`;
   }
   if (/^(ERR_SSL|ERR_OSSL)_/.test(code)) return `TLS has failed (${code})`;
   return /^(ERR_TLS|CERT)_/.test(code) ? message : null;

@@ -33,7 +33,7 @@ interface Caller {
 /** A counter as it was read. */
 interface Seen {
   readonly kv: KeyValue | undefined;
-  /** The `SameStore.signal` of the store that has answered. */
+  /** The `ClusterIdentity.signal` of the store that served the read. */
   readonly store: AbortSignal;
 }
 
@@ -41,7 +41,7 @@ interface Seen {
 export class Counters {
   readonly #channel: Channel;
   readonly #expiry: Expiry;
-  /** The callers without an answer, for each key in use. */
+  /** The pending callers of each key. */
   readonly #callers = new Map<string, Set<Caller>>();
 
   constructor(channel: Channel, expiry: Expiry) {
@@ -71,7 +71,7 @@ export class Counters {
         },
       };
       const cancel = after(this.#channel.timeoutMs + this.#channel.distanceMs, () =>
-        caller.reject(new StoreError(codes.deadlineExceeded, 'no answer in time', caller.isSent)),
+        caller.reject(new StoreError(codes.deadlineExceeded, 'no response in time', caller.isSent)),
       );
       callers.add(caller);
       if (!this.#callers.has(key)) void this.#serve(key, callers);
@@ -115,7 +115,7 @@ export class Counters {
         sum += caller.by;
         values.set(caller, sum);
       } else {
-        caller.reject(new RangeError(`increment: ${sum} + ${caller.by} is no safe integer`));
+        caller.reject(new RangeError(`increment: ${sum} + ${caller.by} is not a safe integer`));
       }
     }
     if (values.size === 0) return null;
@@ -144,5 +144,5 @@ function integerIn(kv: KeyValue | undefined): number {
   if (kv === undefined) return 0;
   if (/^-?\d+$/.test(kv.value) && Number.isSafeInteger(Number(kv.value))) return Number(kv.value);
   const [key, value] = [kv.key, kv.value].map((text) => shown(fromByteString(text)));
-  throw new TypeError(`increment: the value of ${key} must be a safe integer, and not ${value}`);
+  throw new TypeError(`increment: the value of ${key} must be a safe integer, got ${value}`);
 }

@@ -14,7 +14,7 @@ export function parseEndpoints(
   tls: ConnectionOptions | undefined,
   names?: TlsNames,
 ): readonly Endpoint[] {
-  if (!endpoints?.length) throw new TypeError('endpoints: name at least one server');
+  if (!endpoints?.length) throw new TypeError('endpoints: specify at least one server');
   const options = tls && dialerOf(readTls(tls, names));
   return endpoints.map((endpoint) => parse(endpoint, options, names));
 }
@@ -24,24 +24,26 @@ function parse(endpoint: string, tls: TlsDialer | undefined, names?: TlsNames): 
     throw notA(forms.connect, 'each endpoint', 'a string', endpoint);
   // `unix:2379` is a host and its port.
   const unix = /^unixs?:\d+$/.test(endpoint) ? null : unixAddress(endpoint);
-  // As in etcd's clients, the option tls also counts for unix://.
+  // As in etcd's clients, the option tls also applies to unix://.
   if (unix !== null)
     return {
       ...unix,
       tls: tls ?? (/^unixs/i.test(endpoint) ? dialerOf(readTls({}, names)) : null),
     };
   if (endpoint.includes('@')) {
-    throw new TypeError('endpoints: names and passwords belong to the option auth');
+    throw new TypeError('endpoints: pass the user name and password in the auth option');
   }
   if (endpoint.includes(',')) {
-    throw new TypeError(`endpoints: each address is an item of its own, and not ${endpoint}`);
+    throw new TypeError(
+      `endpoints: each address must be a separate array element, got ${endpoint}`,
+    );
   }
   const [, scheme = tls ? 'https' : 'http', rest] = /^(?:(\w+):\/\/)?(.*)$/.exec(endpoint) ?? [];
-  // With the scheme of HTTP, the usual port would be left out.
+  // Use a dummy scheme, because the URL parser drops the default port of http and https.
   const address = urlAddress(`store://${rest}`);
   if (!/^https?$/.test(scheme) || address === null) {
     throw new TypeError(
-      `endpoints: an address is like 127.0.0.1:2379, and not ${endpoint}${zoneHint(endpoint)}`,
+      `endpoints: expected an address such as 127.0.0.1:2379, got ${endpoint}${zoneHint(endpoint)}`,
     );
   }
   if (tls !== undefined && scheme === 'http') {

@@ -6,7 +6,7 @@ import type { KeyValue } from '../api/kv.ts';
 import { described } from './arguments.ts';
 import { type Codec, fromByteString, text } from './codecs.ts';
 
-/** A key with its value, and the revisions that have made it. */
+/** A key with its value and revisions (etcd's `KeyValue`). */
 export interface Entry<Value> {
   readonly key: string;
   readonly value: Value;
@@ -34,7 +34,7 @@ export function fromStored<Value>(codec: Codec<Value>, { key, value }: KeyValue)
 }
 
 /**
- * A value in the form that requests have.
+ * Encodes a value as a byte string for a request.
  *
  * @param key a byte string
  * @throws whatever the codec throws, with the key in its message
@@ -47,19 +47,19 @@ export function toStored<Value>(codec: Codec<Value>, key: string, value: Value):
   }
 }
 
-/** A codec may also return other things that plainly are bytes. */
+/** Converts a codec's output to bytes. Strings, ArrayBuffers and arrays of bytes are accepted too. */
 function bytesOf(encoded: unknown): Uint8Array {
   if (isUint8Array(encoded)) return encoded;
   if (typeof encoded === 'string') return text.encode(encoded);
   if (isAnyArrayBuffer(encoded)) return new Uint8Array(encoded);
   const isByte = (item: number): boolean => item === (item & 0xff);
   if (Array.isArray(encoded) && encoded.every(isByte)) return Uint8Array.from(encoded);
-  throw new TypeError(`the codec must give a Uint8Array, and not ${described(encoded)}`);
+  throw new TypeError(`the codec must return a Uint8Array, got ${described(encoded)}`);
 }
 
 const quoted = (key: string): string => JSON.stringify(fromByteString(key));
 
-/** Puts a text before the message. It stays the same error, because programs catch those of their codecs by class. */
+/** Prefixes the error's message in place. It is not wrapped, because programs catch codec errors by class. */
 export function withContext(error: unknown, context: string): unknown {
   const reason = messageOf(error);
   const message = `${context}: ${reason}`;

@@ -1,20 +1,20 @@
-/** What the client throws. */
+/** The client's errors, and their classification for retries. */
 
 import { CallNotBegun } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import { apiError, isApiError } from '../api/errors.ts';
 
-/** A request that has no answer, or a refusal. */
+/** A request was rejected, or got no response. */
 export class StoreError extends Error {
   override readonly name: string = 'StoreError';
   /**
-   * The code of gRPC: 3 for a wrong request, 4 when there was no answer in time, 7 when the user has no
-   * permission, 14 when no server can be reached, and others.
+   * The gRPC status code, such as 3 (invalid argument), 4 (deadline exceeded), 7 (permission denied) or 14
+   * (unavailable).
    */
   readonly code: number;
   /**
-   * Whether a change may have taken effect, or may still do so. When this is false, it surely has not
-   * and will not.
+   * True if the outcome of a write is unknown: it may have taken effect, or may still do so. If false, it definitely
+   * has not and will not.
    */
   readonly mayHaveHappened: boolean;
 
@@ -29,11 +29,11 @@ export class StoreError extends Error {
 export class UserMissing extends StoreError {
   constructor(mayHaveHappened: boolean) {
     const { code, message } = apiError('userEmpty');
-    super(code, `${message}: name a user in the option auth of connect`, mayHaveHappened);
+    super(code, `${message}: specify a user in the auth option of connect`, mayHaveHappened);
   }
 }
 
-/** With these codes, a server has refused a request, and would do so again. */
+/** The status codes of permanent rejections. */
 const refusals: readonly number[] = [
   codes.invalidArgument,
   codes.notFound,
@@ -46,12 +46,12 @@ const refusals: readonly number[] = [
   codes.unimplemented,
 ];
 
-/** The server has not begun with a request, and another one, or the same one later, may take it. */
+/** Whether the server did not start processing the request, so that it is safe to retry on any server. */
 export const isNotBegun = (error: Error): boolean =>
   error instanceof CallNotBegun ||
   isApiError(error, 'noLeader', 'tooManyRequests', 'unhealthy', 'proposalDropped');
 
-/** Whether a request fails as often as it is sent. */
+/** Whether an error is permanent, so that a retry would fail too. */
 export const isLasting = (error: GrpcError | StoreError): boolean =>
   refusals.includes(error.code) && !isNotBegun(error);
 
@@ -60,24 +60,25 @@ export const isPassing = ({ code }: GrpcError): boolean =>
   code === codes.unavailable || code === codes.deadlineExceeded || code === codes.cancelled;
 
 /**
- * Whether the next request should go to another server. etcd's client sends each one to another. Under overload, new
- * connections would only add to the load.
+ * Whether the next request should go to another server, as it always does with etcd's round-robin client. False under
+ * overload, where new connections would only add load.
  */
 export const isFaultOfServer = (error: GrpcError): boolean =>
   !isLasting(error) && !isApiError(error, 'tooManyRequests');
 
-/** Whether the store has compacted the revision that was asked for, or is another store by now. */
+/** Whether the requested revision was compacted, or the store was restored or replaced. */
 export const isCompacted = (error: unknown): boolean =>
   error instanceof StoreError && error.code === codes.outOfRange;
 
-/** Whether no server or no majority has answered. */
+/** Whether the request timed out, or the cluster was unavailable. */
 export const isUnanswered = (error: unknown): boolean =>
   error instanceof StoreError &&
   (error.code === codes.deadlineExceeded || error.code === codes.unavailable);
 
 /**
- * The limits that are checked before a change. Others are not: etcd applies a write that exceeds its quota before it
- * reports "database space exceeded", and an answer is found too large when the change is made.
+ * Matches the limits that are checked before a write is applied. Other limits are checked afterwards: etcd applies a
+ * write that exceeds its quota before it reports "database space exceeded", and an oversized response is only detected
+ * after the write.
  */
 const earlyLimits = /^grpc: received message |^too many leases|^the answer needs more than/;
 
@@ -89,7 +90,7 @@ export const isRefusal = (error: GrpcError): boolean =>
     ? earlyLimits.test(error.message)
     : refusals.includes(error.code));
 
-/** The error for a caller. */
+/** Converts any error to the `StoreError` that the caller sees. */
 export function storeErrorOf(error: unknown, mayHaveHappened: boolean): StoreError {
   if (error instanceof StoreError && !mayHaveHappened) return error;
   if (!(error instanceof StoreError || error instanceof GrpcError)) {

@@ -12,7 +12,7 @@ import type { Subscription, Watching } from './watching.ts';
 /** A change of a key. `value` is the new value. */
 export type WatchEvent<Value> = {
   readonly key: string;
-  /** The value before; undefined if there was none, or if it is compacted. */
+  /** The previous value; undefined if there was none, or if it is compacted. */
   readonly before: Value | undefined;
   readonly revision: number;
 } & (
@@ -32,7 +32,7 @@ export function toEvent<Value>(codec: Codec<Value>, event: Event): WatchEvent<Va
   };
 }
 
-/** When more events or bytes wait for their reader, the watch ends until they were read. */
+/** Backpressure: above this many unread events or bytes, the watch is suspended until the reader has caught up. */
 const maxWaiting = 10_000;
 const maxWaitingBytes = 64 * 1024 * 1024;
 
@@ -55,8 +55,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
   #isRefused: (error: StoreError) => void = () => {};
   readonly #forget: () => void;
   /**
-   * Resolves to the first revision that the watch sees, when it is in place. Rejects if the watch ends
-   * before that.
+   * Resolves to the watch's start revision once the server has created it. Rejects if the watch ends before that.
    */
   readonly ready: Promise<number>;
 
@@ -95,7 +94,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
     if (signal?.aborted) end();
   }
 
-  /** How many changes have come and were not read yet. */
+  /** The number of events that were received but not yet read. */
   get unread(): number {
     return this.#waiting.length - this.#at;
   }
@@ -125,7 +124,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
       if (event !== undefined && !this.#hasEnded) {
         this.#waiting[this.#at++] = undefined;
         this.#waitingBytes -= bytesOf(event);
-        // A reader that is always a little late never reads the last one.
+        // Also trim a long queue, because a reader that always lags slightly never empties it.
         if (this.unread === 0 || this.#at > maxWaiting) {
           this.#waiting = this.#waiting.slice(this.#at);
           this.#at = 0;
@@ -135,7 +134,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
         try {
           return { done: false, value: this.#toEvent(event) };
         } catch (error) {
-          // A loop ends here, and does not call `return`.
+          // `for await` does not call `return` when `next` throws.
           await this.return();
           throw error;
         }

@@ -1,13 +1,13 @@
 /**
- * Keys that expire. Keys with about the same time to live share a lease, which nobody renews.
+ * Keys with a TTL. Keys with about the same TTL share a lease, which is never renewed.
  *
- * A time to live is rounded up to a multiple of its step, and the lease lasts one step more. It takes keys for half a
- * step, so the other half is left for the write to arrive. For 60 s, the step is 1 s:
+ * A TTL is rounded up to a multiple of a step size, and the lease lasts one step longer. New keys are attached to it
+ * for half a step, which leaves the other half for the write to arrive. For a TTL of 60 s, the step is 1 s:
  *
  * ```
  * 0     0.5                          60.5    61
  * |-----|-----------------------------|------|
- * takes keys                     the last key's 60 s are over; the lease ends
+ * accepts keys                   the last key's 60 s are over; the lease ends
  * ```
  */
 
@@ -30,10 +30,10 @@ export interface Plan {
   readonly failure?: readonly Planned[];
 }
 
-/** A server deletes all keys of a lease in one step. With users, etcd also checks them all at each put. */
+/** A server deletes all keys of a lease in one step. With authentication, etcd also checks them all at each put. */
 const maxKeysPerLease = 2000;
 
-/** 31 years. A larger number is probably a point in time. */
+/** 31 years. A larger number is probably a timestamp. */
 const maxTtlSeconds = 1e9;
 
 /** The option `ttlSeconds` of a key; undefined without one. */
@@ -61,7 +61,7 @@ export class Expiry {
     this.#channel = channel;
   }
 
-  /** Sends a transaction, and returns its answer. */
+  /** Sends a transaction, and returns its response. */
   async send(plan: Plan, options: CallOptions): Promise<Buffer> {
     const { compare = [], success = [], failure = [] } = plan;
     const call = (request: Plan): Promise<Buffer> =>

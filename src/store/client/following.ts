@@ -5,7 +5,7 @@ import { isCompacted, isUnanswered } from './errors.ts';
 import type { Watch } from './events.ts';
 
 /**
- * The current entries of some keys, again after each change.
+ * Yields the current entries of some keys, initially and after each change.
  *
  * @param read reads all entries as of a revision
  */
@@ -27,7 +27,7 @@ export async function* follow<Value>(
         if (watch.unread === 0) yield entries;
       }
     } catch (error) {
-      // The entries are read again after a compaction of unseen changes, a restore, or a read without an answer.
+      // The entries are read again after a compaction of unseen changes, a restore, or a read timeout.
       if (!isCompacted(error) && !isUnanswered(error) && !signal?.aborted) throw error;
     } finally {
       await watch.return();

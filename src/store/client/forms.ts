@@ -1,4 +1,4 @@
-/** The right form of each call, and advice for what people bring from etcd's other clients. */
+/** The signature of each call, with hints for option names from other client libraries. */
 
 import type { Form, Hint } from './arguments.ts';
 
@@ -28,11 +28,11 @@ const order: Hint = [
     'startAfter',
     'cursor',
   ],
-  'entries come in the order of their keys, and { from, to } chooses where they begin',
+  'entries are sorted by key; use { from, to } to choose where they begin',
 ];
 const filter: Hint = [
   ['keysOnly', 'countOnly', 'filter', 'filters', 'only', 'noPut', 'noDelete', 'minModRevision'],
-  'choose in your loop, or call count(keys)',
+  'filter in your loop, or call count(keys)',
 ];
 const expiry: Hint = [
   ['ttl', 'TTL', 'ttlMs', 'expires', 'expiresIn', 'EX', 'PX'],
@@ -52,7 +52,7 @@ const read = (usage: string, names: readonly string[], ...hints: readonly Hint[]
     order,
     filter,
     ...hints,
-    [['from', 'rev', 'at', 'version'], 'an earlier state is { revision }', 'revision'],
+    [['from', 'rev', 'at', 'version'], 'to read an earlier state, pass { revision }', 'revision'],
     [['serializable', 'consistency', 'stale'], 'write mayBeOld: true', 'mayBeOld'],
   ],
 });
@@ -61,7 +61,7 @@ const hold = (usage: string, ...names: readonly string[]): Form => ({
   usage,
   names: ['ttlSeconds', 'signal', ...names],
   shared: ['revision', 'mayBeOld', 'from'],
-  hints: [timeout, [['lease', 'session'], 'it has a lease of its own, of ttlSeconds']],
+  hints: [timeout, [['lease', 'session'], 'this call creates its own lease; set ttlSeconds']],
 });
 
 const starts = ['revision', 'rev', 'startRevision', 'start_revision', 'fromRevision', 'since'];
@@ -130,7 +130,7 @@ export const forms: { readonly [name in Name]: Form } = {
   watch: {
     usage: 'for await (const change of watch(keys, { from, signal }))',
     names: ['from', 'signal'],
-    // A watch always has the values before.
+    // `prevKv` is ignored, because events always include the previous value.
     shared: ['ttlSeconds', 'mayBeOld', 'prevKv'],
     hints: [
       keys,
@@ -175,7 +175,7 @@ export const forms: { readonly [name in Name]: Form } = {
   txPut: {
     usage: 'tx.put(key, value, lease) or tx.put(key, value, { ttlSeconds })',
     names: ['lease', 'ttlSeconds'],
-    hints: [expiry, [['ifAbsent', ...absent], 'look with await tx.get(key) first']],
+    hints: [expiry, [['ifAbsent', ...absent], 'check with await tx.get(key) first']],
   },
   txDelete: call('tx.delete(keys)'),
   lease: call('lease(ttlSeconds)'),

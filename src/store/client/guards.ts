@@ -1,9 +1,10 @@
 /**
  * Fits more than 128 comparisons into one transaction of etcd's API.
  *
- * The limit counts along each path through nested transactions, so siblings do not add up. But a sibling cannot choose
- * the branch of the writes. So each one reads a future revision when its comparisons fail. A server checks all
- * reads of the chosen branches before it writes, and refuses the whole request with the code of a compaction.
+ * The limit applies to each path through nested transactions, so siblings do not add up. A nested transaction cannot
+ * select its parent's branch, so it aborts the request instead: if its comparisons fail, it reads a future revision.
+ * The server validates all reads of the selected branches before it writes, and rejects the whole request with
+ * `outOfRange`, the same code as for a compacted revision.
  */
 
 import {
@@ -31,7 +32,7 @@ export function guarded(compare: Compare[], writes: RequestOp[]): Partial<TxnReq
   return { success: [...guards, ...writes] };
 }
 
-/** The width of the flattest tree with `count` leaves whose levels add up to at most `room`. Null if there is none. */
+/** The width of the flattest tree with `count` leaves whose levels add up to at most `budget`. Null if none fits. */
 function widthFor(count: number, room: number): number | null {
   for (let levels = 2; 2 * levels <= room; levels++) {
     const width = Math.floor(room / levels);

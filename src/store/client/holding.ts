@@ -1,4 +1,4 @@
-/** Takes a lock or a leadership with a lease of its own, and leaves nothing behind if it fails. */
+/** Acquires a lock or wins an election under a dedicated lease, and revokes the lease on failure. */
 
 import { onAbort, withAnySignal } from '../../common/on-abort.ts';
 import { after } from '../../common/timers.ts';
@@ -6,15 +6,15 @@ import { type Fields, type Form, keyOf, signalOf } from './arguments.ts';
 import { grantHold, type Hold, releaseMs, secondsOf } from './lease.ts';
 import type { OwnershipOptions } from './ownership.ts';
 
-/** How to hold a lock or to lead. */
+/** Options for acquiring a lock or campaigning in an election. */
 export interface HoldOptions {
-  /** How long it lasts when this client is gone, in seconds. Default: 15. */
+  /** The lease's TTL: how long the lock or leadership outlives a client that has crashed. Default: 15. */
   readonly ttlSeconds?: number;
-  /** Stops the wait. */
+  /** Cancels the acquisition. */
   readonly signal?: AbortSignal;
 }
 
-/** `HoldOptions`, checked and with their defaults. */
+/** `HoldOptions` after validation, with defaults applied. */
 export interface Holding {
   readonly ttlSeconds: number;
   readonly signal: AbortSignal | undefined;
@@ -25,18 +25,18 @@ export const holdingOf = (form: Form, options: Fields): Holding => ({
   signal: signalOf(form, options),
 });
 
-/** The name of a lock or an election as a byte string. It may be a number, such as that of an order. */
+/** Converts a lock or election name to a byte string. Numbers are accepted, such as an order ID. */
 export const nameOf = (form: Form, name: unknown): string =>
   keyOf(form, Number.isFinite(name) || typeof name === 'bigint' ? `${name}` : name, 'the name');
 
 type Wish = Holding & Omit<OwnershipOptions, 'hold' | 'signal'>;
 
-/** Makes the hold the owner of its name, and returns its fencing token. */
+/** Takes ownership of the lock or election, either waiting or failing if it is taken. Returns the fencing token. */
 export type Own = (options: OwnershipOptions) => Promise<number>;
 
 /**
- * When the signal is aborted, what was asked for is given back first. But if no server answers, this
- * goes on in the background.
+ * Acquires a lock or leadership. If the signal is aborted, the lease is revoked before the promise rejects. If that
+ * takes longer than `releaseMs`, the promise rejects anyway, and the cleanup continues in the background.
  */
 export async function acquire(wish: Wish, own: Own): Promise<Hold> {
   const { signal } = wish;
@@ -70,7 +70,7 @@ async function take(wish: Wish, own: Own): Promise<Hold> {
     return Object.assign(hold, { fencingToken });
   } catch (error) {
     await hold.release();
-    // Closing also ends the lease, which is not the cause.
+    // If the lease ended because the client was closed, report the close as the cause.
     if (error === hold.signal.reason) channel.closed.throwIfAborted();
     throw error;
   }

@@ -10,9 +10,9 @@
  * store.close();
  * ```
  *
- * Requests go to any of the servers. When one is lost, reads are repeated at another, and watches and
- * leases go on there. A change is sent once, because it could take effect twice: if its answer is lost,
- * the error says that it may have happened.
+ * Requests go to any of the servers. When one fails, reads are retried on another, and watches and leases resume there.
+ * A write is sent only once, because a retry could apply it twice: if its response is lost, the error has
+ * `mayHaveHappened` set.
  *
  * @module
  */
@@ -59,17 +59,17 @@ export interface ConnectOptions<Value> {
    */
   readonly endpoints: readonly string[];
   /**
-   * Options of `node:tls`, such as `ca` for the authority that has issued the certificates of the servers, and `cert`
-   * and `key` for a certificate of this client. Servers are verified by etcd's rules.
+   * Options of `node:tls`, such as `ca` for the CA that issued the server certificates, and `cert` and `key` for a
+   * client certificate. Servers are verified by etcd's rules.
    */
   readonly tls?: ConnectionOptions;
-  /** The user, if the store wants one. */
+  /** The user name and password, if authentication is enabled. */
   readonly auth?: Credentials;
-  /** How values become bytes. Default: `text`. See also `json` and `bytes`. */
+  /** Encodes and decodes values. Default: `text`. See also `json` and `bytes`. */
   readonly codec?: Codec<Value>;
   /**
-   * How long a request may take, with all its retries. Default: 10,000, plus nine round trips to the server, and the
-   * time in which a long request or answer is moving.
+   * The timeout of a request, including all retries. Default: 10,000, extended by nine round trips to the server and by
+   * the transfer time of a large request or response.
    */
   readonly timeoutMs?: number;
 }
@@ -83,13 +83,13 @@ const optionKinds: OptionKinds<ConnectOptions<never>> = {
 };
 
 /**
- * Creates a client. It connects when it is used. Values are texts.
+ * Creates a client for string values. It connects on first use.
  *
  * @throws TypeError when an option cannot be used, or is misspelt
  */
 export function connect(options: Omit<ConnectOptions<string>, 'codec'>): StoreClient<string>;
 /**
- * Creates a client. It connects when it is used.
+ * Creates a client with a codec for its values. It connects on first use.
  *
  * @throws TypeError when an option cannot be used, or is misspelt
  */

@@ -10,18 +10,18 @@ import type { GrpcClient } from '../../rpc/grpc/client.ts';
  */
 const tickMs = 1000;
 
-/** After this silence, the server is asked whether it is there. */
+/** The server is pinged after this many ticks without input. */
 const silentTicks = 2;
 
-/** The server has this time to answer. */
+/** The ping timeout. */
 const answerTicks = 5;
 
-/** etcd closes the connection of a client that asks more often than each 5 s. */
+/** etcd disconnects a client that pings more often than every 5 s. */
 const pauseTicks = 6;
 
 /**
- * Closes the connection when its server does not answer. Any bytes count as an answer, because on a thin link the ping
- * may wait behind a long message. During a long request, these bytes are the server's flow-control credit.
+ * Closes the connection if the server stops responding. Any received bytes count as a response, because on a slow link
+ * the ping may be queued behind a large message. During a large upload, these are the server's window updates.
  */
 export function keepAlive(socket: Socket, client: GrpcClient): void {
   let bytes = 0;
@@ -32,7 +32,7 @@ export function keepAlive(socket: Socket, client: GrpcClient): void {
     cancelTimer = after(tickMs, tick);
     silence++;
     sincePing++;
-    // etcd does not want to be asked by clients without calls. They have nothing to lose, too.
+    // etcd forbids pings from clients without open calls, and an idle client does not need them.
     if (socket.bytesRead !== bytes || client.openCalls === 0) {
       bytes = socket.bytesRead;
       silence = 0;

@@ -1,11 +1,11 @@
-/** Which keys a request means. */
+/** Parses the key or key range of a request. */
 
 import { isUint8Array } from 'node:util/types';
 import { isPromise } from '../../common/options.ts';
 import { afterPrefix } from '../api/prefix.ts';
 import { boundOf, type Fields, type Form, has, keyOf, misuse, notA } from './arguments.ts';
 
-/** One key, all keys that begin with a text, or those from one on and before another. */
+/** A single key, all keys with a prefix, or the range from `from` (inclusive) to `to` (exclusive). */
 export type Keys =
   | string
   | { readonly prefix: string }
@@ -14,7 +14,7 @@ export type Keys =
 /** Keys in a request of etcd's API, as byte strings. */
 export interface Span {
   readonly key: string;
-  /** Empty for one key, and `endless` for all keys from the first one on. */
+  /** Empty for a single key; `unboundedEnd` for all keys from `key` on. */
   readonly rangeEnd: string;
 }
 
@@ -52,7 +52,7 @@ export function keysOf(form: Form, keys: unknown): Span {
   return { key: key || '\0', rangeEnd };
 }
 
-/** The prefix of a read may be part of a larger object, but an option does not belong there. */
+/** Whether a property next to `prefix` can be ignored. Reads allow extra properties, but not misplaced options. */
 const isUnrelated = ({ names, hints = [], shared }: Form, name: string): boolean =>
   shared !== undefined && ![names, shared, ...hints.map(([known]) => known)].flat().includes(name);
 

@@ -12,7 +12,7 @@ export interface LaneOptions {
   readonly first: number;
   /** Closes the connections. */
   readonly closed: AbortSignal;
-  /** A lane that takes the calls while this one reconnects. A server at its limit may allow only one connection. */
+  /** Carries the calls while this connection reconnects. A server at its limit may allow only one connection. */
   readonly spare?: Lane;
 }
 
@@ -47,7 +47,7 @@ export class Lane {
   }
 
   /**
-   * @param doubted a connection to replace. It takes other calls until the new one is open, and finishes them
+   * @param suspect a connection to replace. It accepts calls until the new one is open, and then drains
    * @throws GrpcError when no server can be reached
    */
   async connected(doubted: GrpcClient | null = null): Promise<GrpcClient> {
@@ -62,8 +62,8 @@ export class Lane {
   }
 
   /**
-   * A learner of etcd refuses nearly every call before it begins. As in etcd's client, that only ends the call if
-   * there is no other server.
+   * Makes an etcd learner's rejection retryable if there is another server, as etcd's client does. A learner rejects
+   * nearly every call without processing it.
    */
   interpret(error: GrpcError): GrpcError {
     const hasChoice = this.#options.endpoints.length > 1;

@@ -9,13 +9,13 @@ import type { HoldOptions } from './holding.ts';
 import type { Hold } from './lease.ts';
 import { pause } from './pause.ts';
 
-/** How to lead again and again. */
+/** The options of `whileLeading`. */
 export interface LeadingOptions<Value> extends HoldOptions {
   /** Stops the loop, and aborts the signal of the work. */
   readonly signal?: AbortSignal;
-  /** What `leader(name)` returns while this client leads. Default: no bytes. */
+  /** What `leader(name)` returns while this client leads. Default: an empty value. */
   readonly value?: Value;
-  /** Gets each error after which the loop goes on. If it throws, the loop ends. Default: prints the error. */
+  /** Called with each recoverable error. If it throws, the loop ends. Default: prints the error. */
   readonly onError?: (error: unknown) => unknown;
 }
 
@@ -43,7 +43,7 @@ const lastingCodes: readonly number[] = [
 const mayPass = (error: StoreError): boolean =>
   !lastingCodes.includes(error.code) || isApiError(error, 'atLearner');
 
-/** The default of `onError`. The stack of a `StoreError` would say nothing. */
+/** The default `onError`. It omits the stack of a `StoreError`, which is not informative. */
 export const printerFor =
   (name: string) =>
   (error: unknown): void =>

@@ -17,7 +17,7 @@ import { ttlOf } from './expiry.ts';
 
 const urgent = { isRepeatable: true, isUrgent: true } as const;
 
-/** How long a program waits for the store to confirm a release, in milliseconds, plus the time for the distance. */
+/** How long `release` waits for the store's confirmation, not counting the allowance for network latency. */
 export const releaseMs = 1000;
 
 const notRenewed = 'the lease was not renewed in time';
@@ -25,7 +25,7 @@ const notRenewed = 'the lease was not renewed in time';
 /** The clock of leases. Unlike timers, it keeps running while the machine is suspended. */
 const leaseTimeMs = (): number => monotonicMs() + suspendedMs();
 
-/** `channel.ask`, with `sentMs` on the clock of leases. A suspend during the call counts against the lease. */
+/** `channel.timedCall`, with `sentMs` on the clock of leases. A suspend during the call counts against the lease. */
 async function ask(
   channel: Channel,
   ...request: Parameters<Channel['ask']>
@@ -43,14 +43,14 @@ async function ask(
 export class Lease {
   readonly #channel: Channel;
   readonly #controller = new AbortController();
-  /** For requests to the store. */
+  /** The lease ID. */
   readonly id: bigint;
-  /** How long it lasts without a renewal, in seconds. */
+  /** How long the lease lasts without a renewal, in seconds. */
   readonly ttlSeconds: number;
   #lostAtMs = Number.NEGATIVE_INFINITY;
   /** When the grant or the latest renewal was sent. */
   #lastSentMs = 0;
-  /** The shortest time that an answer has taken. */
+  /** The lowest response time so far. */
   #quickestMs = Number.POSITIVE_INFINITY;
   #cancelLoss: () => void = () => {};
   #cancelRenewal: () => void = () => {};
@@ -78,7 +78,7 @@ export class Lease {
     return this.#controller.signal;
   }
 
-  /** A lease counts from the time at which the request was sent. */
+  /** Extends the local deadline. The TTL is counted from when the request was sent. */
   #extend(sentMs: number, ttlSeconds: number): void {
     const nowMs = leaseTimeMs();
     this.#quickestMs = Math.min(this.#quickestMs, nowMs - sentMs);
@@ -99,7 +99,7 @@ export class Lease {
     this.#renewAfter(this.#lastSentMs);
   }
 
-  /** A renewal does not wait for the answer to the one before. So an answer may take two thirds of the time to live. */
+  /** Schedules the next renewal without waiting for the previous response, which may thus take 2/3 of the TTL. */
   #renewAfter(sentMs: number): void {
     this.#lastSentMs = sentMs;
     const waitMs = sentMs + (1000 * this.ttlSeconds) / 3 - leaseTimeMs();
@@ -111,7 +111,7 @@ export class Lease {
     if (nowMs >= this.#lostAtMs) return this.#end(notRenewed);
     this.#renewAfter(nowMs);
     const path = '/etcdserverpb.Lease/LeaseKeepAlive';
-    // If a server does not answer, there must be time for another one.
+    // Leave time to try another server before the lease expires.
     const dueMs = Math.min(3000, (this.#lostAtMs - nowMs) / 2);
     try {
       const { bytes, sentMs } = await ask(
@@ -143,8 +143,8 @@ export class Lease {
   }
 
   /**
-   * Ends the lease now. The store deletes its keys. If it does not answer within a second, this returns, and the request
-   * goes on until the client is closed. At worst, the lease ends by itself.
+   * Revokes the lease, which deletes its keys. If the store does not respond within a second, this returns, and the
+   * request continues in the background until the client is closed. At worst, the lease expires.
    */
   async release(): Promise<void> {
     if (this.signal.aborted) return;
@@ -175,16 +175,16 @@ export class Lease {
   }
 }
 
-/** A lock that this client holds, or its leadership. Release it to give it back. */
+/** A handle to an acquired lock or leadership. Call `release` to unlock or resign. */
 export class Hold extends Lease {
   /**
-   * The key that stands for it. It exists as long as nobody else can have what this client holds, so
-   * that it can be a condition of a write.
+   * The key that represents ownership. While it exists, no other client can become the owner, so a write can be made
+   * conditional on it.
    */
   readonly key: string;
   /**
-   * A number that is higher than that of every earlier holder of this name: the revision that has created `key`.
-   * Send it with each write to a resource outside the store. The resource must refuse a lower one than it has seen.
+   * The create revision of `key`, which is higher than that of every earlier holder. Send it with each write to a
+   * resource outside the store. The resource must reject a token lower than the highest that it has seen.
    */
   readonly fencingToken: number = 0;
 
@@ -210,11 +210,11 @@ export function leaseIdOf(form: Form, lease: unknown): bigint {
 export interface PutOptions {
   /** The key expires after this time, counted from the call. It may stay 7 % or 2 s longer, and more after an election. */
   readonly ttlSeconds?: number;
-  /** The key ends with this lease. `ttlSeconds` is then ignored. */
+  /** Attaches the key to this lease. `ttlSeconds` is then ignored. */
   readonly lease?: Lease;
 }
 
-/** `PutOptions`, checked. */
+/** `PutOptions` after validation. */
 export interface Lifetime {
   /** The lease's id, or 0 for none. */
   readonly lease: bigint;
@@ -248,7 +248,7 @@ export async function grantLease(channel: Channel, ttlSeconds: number): Promise<
   return new Lease(...(await grant(channel, ttlSeconds)));
 }
 
-/** Grants a lease for a key below the name. */
+/** Grants a lease, and derives the lock key `NAME/LEASE_ID` from it. */
 export async function grantHold(channel: Channel, ttlSeconds: number, name: string): Promise<Hold> {
   const lease = await grant(channel, ttlSeconds);
   return new Hold(`${name}/${BigInt.asUintN(64, lease[1]).toString(16)}`, ...lease);
@@ -259,7 +259,7 @@ async function grant(
   ttlSeconds: number,
 ): Promise<ConstructorParameters<typeof Lease>> {
   const request = leaseGrantRequest.encode({ TTL: ttlSeconds });
-  // If it is granted twice, the other one ends by itself.
+  // Safe to retry: a duplicate lease simply expires.
   const path = '/etcdserverpb.Lease/LeaseGrant';
   const { bytes, sentMs } = await ask(channel, path, request, { ...urgent, isChange: true });
   const { ID, TTL } = leaseGrantResponse.decode(bytes);

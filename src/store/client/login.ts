@@ -1,4 +1,4 @@
-/** Logs in with a name and a password, again whenever the server wants it. */
+/** Logs in with a user name and password, and logs in again when the server rejects the token. */
 
 import type { Headers } from '../../rpc/http2/header-table.ts';
 import { authenticateRequest, authenticateResponse } from '../api/auth.ts';
@@ -16,7 +16,7 @@ export class Login {
   #answer: Promise<Headers> | null = null;
   #metadata: Headers | null = null;
 
-  /** @param ask sends a request to log in */
+  /** @param authenticate sends an Authenticate request */
   constructor(credentials: Credentials, ask: (request: Buffer) => Promise<Buffer>) {
     this.#request = authenticateRequest.encode(credentials);
     this.#ask = ask;
@@ -39,7 +39,7 @@ export class Login {
     this.#metadata = await this.#ask(this.#request).then(
       (answer) => ['token', authenticateResponse.decode(answer).token],
       (error: Error) => {
-        // The same program also runs where everybody may do everything.
+        // A client with credentials also works when authentication is disabled.
         if (isApiError(error, 'authNotEnabled')) return [];
         throw error;
       },

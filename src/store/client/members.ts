@@ -33,7 +33,7 @@ export interface Member {
   readonly isLearner: boolean;
 }
 
-/** The state of a store, as this client finds it now. */
+/** The current health of a store, as seen by this client. */
 export interface Health {
   /** Whether a majority of the members has answered during this call. */
   readonly hasMajority: boolean;
@@ -47,10 +47,10 @@ export interface Health {
   readonly error: StoreError | null;
 }
 
-/** The default limit of `health`. Kubernetes gives a probe one second, and the answer needs a part of it. */
+/** The default timeout of `health`. It leaves time to respond within the one second of a Kubernetes probe. */
 const healthMs = 800;
 
-/** @param given the arguments of `health` */
+/** @param args the arguments of `health` */
 export async function healthOf(channel: Channel, given: ArrayLike<unknown>): Promise<Health> {
   const stated = optionsAt(forms.health, given, 0)['timeoutMs'] ?? healthMs;
   const timeoutMs = numberOf(stated);
@@ -111,7 +111,7 @@ const toMember = ({ ID, name, peerURLs, clientURLs, isLearner }: MemberMessage):
   isLearner,
 });
 
-/** The changes that each client has sent: the ids and names that it has removed, and URLs whose addition is in doubt. */
+/** For each client, the IDs and names of members that it removed, and peer URLs that it may or may not have added. */
 const sent = new WeakMap<Channel, Set<string>>();
 
 function sentBy(channel: Channel): Set<string> {
@@ -123,7 +123,7 @@ function sentBy(channel: Channel): Set<string> {
 export async function addMember(channel: Channel, address: unknown): Promise<Member> {
   checkAddress(forms.addMember, address);
   const known = await listMembers(channel, false);
-  // etcd has no majority until its second member starts, so its first one has the latest list.
+  // A two-member etcd has no quorum until the second member starts, but the first one's local list is current.
   const isAlone = known.length === 2 && known.some((it) => it.name === '' && !it.isLearner);
   const members = isAlone ? known : await listMembers(channel, true);
   const url = peerUrlOf(address, members);
@@ -144,7 +144,8 @@ export async function addMember(channel: Channel, address: unknown): Promise<Mem
       member = (await listMembers(channel, true)).find(isAdded);
     if (member === undefined) throw error;
   }
-  if (member === undefined) throw new StoreError(codes.internal, 'the answer has no member', true);
+  if (member === undefined)
+    throw new StoreError(codes.internal, 'the MemberAdd response contains no member', true);
   doubts.delete(url);
   return { ...toMember(member), isLearner: false };
 }
@@ -210,7 +211,7 @@ function peerUrlOf(address: string, members: readonly MemberMessage[]): string {
 const isCalled = (nameOrId: string) => (member: MemberMessage) =>
   [member.ID.toString(16), member.name].includes(nameOrId);
 
-/** @throws StoreError unless there is exactly one */
+/** @throws StoreError unless exactly one member matches */
 function memberCalled(nameOrId: string, members: readonly MemberMessage[]): MemberMessage {
   const [member, namesake] = members.filter(isCalled(nameOrId));
   const all = members.map(({ ID, name }) => `${name} (${ID.toString(16)})`.trim()).join(', ');

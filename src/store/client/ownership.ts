@@ -1,6 +1,6 @@
 /**
- * Locks and elections, as all client libraries for etcd make them: the owner of a name is the one whose
- * key below it was created first. Each of the others waits until the key before its own is deleted.
+ * Locks and elections, with the recipe of all etcd clients: the owner is the client whose key under `NAME/` has the
+ * lowest create revision. Every other client waits for the deletion of its predecessor's key.
  */
 
 import { onAbort } from '../../common/on-abort.ts';
@@ -38,7 +38,7 @@ export interface OwnershipOptions {
 const newestFirst = { sortOrder: 2, sortTarget: 2 } as const;
 
 /**
- * Creates a key below the name, and resolves when it is the first, to the revision that has created it.
+ * Creates a key under `NAME/`, and waits until it is the oldest one there. Returns its create revision.
  *
  * @throws StoreError when the lease has ended, or the reason of the signal
  */
@@ -69,8 +69,8 @@ export async function waitForOwnership(options: OwnershipOptions): Promise<numbe
 export class NameTaken extends Error {}
 
 /**
- * Creates a key below the name only if there is no other, so a caller that fails blocks no others. Returns the revision
- * that has created it.
+ * Creates a key under `NAME/` only if there is no other, so a failed attempt blocks nobody. Returns its create
+ * revision.
  *
  * @throws NameTaken
  */
@@ -81,9 +81,9 @@ export async function tryOwnership(options: OwnershipOptions): Promise<number> {
 }
 
 /**
- * Returns the revision that has created the key; 0 if there is none. A retry leaves the key unchanged.
+ * Creates the lock key. Returns its create revision, or 0 if it does not exist. A retry leaves it unchanged.
  *
- * @param empty the key is created only if none of these exists
+ * @param empty the key is created only if this range is empty
  */
 async function enter({ channel, hold, value }: OwnershipOptions, empty: Span): Promise<number> {
   const key = toByteString(hold.key);
@@ -128,7 +128,7 @@ function untilDeleted(
       deliver(events) {
         if (events.some(({ type }) => type === eventTypes.delete)) end(resolve);
       },
-      // If the events are compacted, the caller looks again.
+      // If the events are compacted, the caller reads the keys again.
       fail: () => end(resolve),
     });
     if (signal.aborted) end(() => reject(signal.reason));

@@ -13,8 +13,8 @@ import { type Reading, read } from './reading.ts';
 /** The entries of some keys, for `for await`. */
 export interface Range<Value> extends AsyncGenerator<Entry<Value>, void> {
   /**
-   * The revision of the store that the entries are of, also if there are none. A watch from the next revision on
-   * misses no change, and repeats none.
+   * The store revision at which the range was read, even if it is empty. A watch that starts at the next revision
+   * neither misses nor repeats a change.
    *
    * @throws TypeError before the loop has begun
    */
@@ -30,7 +30,7 @@ const pageBytes = 2 * 1024 * 1024;
 /**
  * Each page costs a round trip, so pages grow while they are small and come well within the time limit.
  *
- * @param expected how many entries the caller probably takes. No page is larger
+ * @param expected how many entries the caller probably needs. No page is larger
  * @param read must read all pages as of one revision
  */
 export async function* pagesOf(
@@ -80,7 +80,9 @@ export function readRange<Value>(
   }
   const get = (): number => {
     if (revision > 0) return revision;
-    throw new TypeError('range.revision is known in and after for await (const entry of range)');
+    throw new TypeError(
+      'range.revision is only available during and after for await (const entry of range)',
+    );
   };
   const range = Object.defineProperty(entries(), 'revision', { get }) as Range<Value>;
   return onlyAsync(forms.range, range);

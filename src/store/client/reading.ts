@@ -6,23 +6,23 @@ import { booleanOf, type Fields, type Form, integerOf, optionsAt, signalOf } fro
 import type { Channel } from './channel.ts';
 import { forms } from './forms.ts';
 
-/** How to read. */
+/** The options of a read. */
 export interface ReadOptions {
-  /** An earlier state. Default: the newest. */
+  /** Reads at this revision. Default: the latest. */
   readonly revision?: number;
-  /** Whether an old state is good enough. It comes sooner, and also from a server without a leader. */
+  /** Allows a stale result (etcd's serializable read). This is faster, and works on a server without a leader. */
   readonly mayBeOld?: boolean;
-  /** Stops the wait. The call then throws its reason. */
+  /** Cancels the read, which then throws the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
-/** How to read a range. */
+/** The options of a range read. */
 export interface RangeOptions extends ReadOptions {
-  /** The most entries. Default: all. */
+  /** The maximum number of entries. Default: no limit. */
   readonly limit?: number;
 }
 
-/** `RangeOptions`, checked and with their defaults. */
+/** `RangeOptions` after validation, with defaults applied. */
 export interface Reading {
   readonly revision: number;
   readonly serializable: boolean;
@@ -37,7 +37,7 @@ export const newest: Reading = {
   signal: undefined,
 };
 
-/** @param given the arguments of a read */
+/** @param args the arguments of a read */
 export function readingOf(form: Form, given: ArrayLike<unknown>): Reading {
   if (given.length === 1) return newest;
   const options = optionsAt(form, given, 1);
@@ -55,7 +55,7 @@ export function limitOf(form: Form, { limit }: Fields): number {
   return (limit ?? all) === all ? all : integerOf(form, 'limit', limit, 1);
 }
 
-/** @param store aborted when the store is no longer that of an earlier page */
+/** @param store aborted if the store was restored or replaced since an earlier page was read */
 export async function read(
   channel: Channel,
   request: Partial<RangeRequest>,

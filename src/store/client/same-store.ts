@@ -1,6 +1,6 @@
 /**
- * Notices that another store answers: a restored one, or a new one at the same addresses. Revisions and
- * leases of the earlier store mean nothing there.
+ * Detects that the store was restored from a backup, or replaced by a new one at the same addresses. Revisions and
+ * leases from before are then invalid.
  */
 
 import { codes } from '../../rpc/grpc/status.ts';
@@ -12,18 +12,18 @@ export const replacedError = (): StoreError =>
   new StoreError(codes.outOfRange, 'the store was restored or replaced', false);
 
 export class SameStore {
-  /** 0 before the first answer. */
+  /** The ID of the current cluster; 0 before the first response. */
   #clusterId = 0n;
   #controller = new AbortController();
   /** The connections on which the current store has answered. */
   #connections = new WeakSet<object>();
 
-  /** Belongs to the store that has answered last. It is aborted when another one answers. */
+  /** Aborted when the store that responded last turns out to have been restored or replaced. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
 
-  /** Takes any answer of etcd's API. */
+  /** Records the cluster ID in the header of any etcd API response. */
   note(answer: Uint8Array, connection?: object): void {
     const clusterId = clusterIdIn(answer) || this.#clusterId;
     if (this.#clusterId !== 0n && clusterId !== this.#clusterId) this.noteReplaced();
@@ -43,10 +43,10 @@ export class SameStore {
   }
 }
 
-/** The tags of the first field of an answer, and of the first field of that header. */
+/** The protobuf tags of a response's header and of the cluster ID in it. Each is the first field of its message. */
 const tags = { header: 0x0a, clusterId: 0x08 } as const;
 
-/** Reads only the first bytes, because an answer may be long. 0 if it has no ID. */
+/** Decodes only the first bytes, because a response may be large. Returns 0 if it has no cluster ID. */
 function clusterIdIn(answer: Uint8Array): bigint {
   if (answer[0] !== tags.header) return 0n;
   const reader = new Reader(answer);

@@ -1,4 +1,4 @@
-/** What a client needs besides its servers. */
+/** Validates the client settings other than endpoints and TLS. */
 
 import { type Form, fieldsOf, misuse } from './arguments.ts';
 import { type Codec, checkCodec, text } from './codecs.ts';

@@ -1,6 +1,6 @@
-/** The methods of a client. They check their arguments, and leave longer work to the files beside this one. */
+/** The client's public methods. They validate their arguments, and delegate to the other modules in this folder. */
 
-// biome-ignore-all lint/complexity/noArguments: it shows extra arguments, which the types do not allow
+// biome-ignore-all lint/complexity/noArguments: detects extra arguments, which the types do not allow
 
 import { isApiError } from '../api/errors.ts';
 import {
@@ -91,7 +91,7 @@ export class StoreClient<Value> {
     this.#counters = counters;
   }
 
-  /** The same client for keys with values of another type. Closing one of them closes both. */
+  /** Returns a client with another codec that shares this client's connections. Closing either closes both. */
   withCodec<Other>(codec: Codec<Other>): StoreClient<Other> {
     lastArgument(forms.withCodec, arguments, 0);
     checkCodec(forms.withCodec, codec);
@@ -114,7 +114,7 @@ export class StoreClient<Value> {
     return kv && toEntry(this.#codec, kv);
   }
 
-  /** The entries of some keys, in the order of the keys. They are of one revision, which the range tells. */
+  /** Iterates over entries in key order. All are read at the same revision, available as `range.revision`. */
   range(keys: Keys, options?: RangeOptions): Range<Value>;
   range(keys: Keys): Range<Value> {
     return readRange(
@@ -132,16 +132,16 @@ export class StoreClient<Value> {
     return (await read(this.#channel, request, readingOf(forms.count, arguments))).count;
   }
 
-  /** Stores a value only if the key does not exist. Returns whether it has. */
+  /** Stores a value only if the key does not exist. Returns whether it was stored. */
   put(
     key: string,
     value: Value,
     options: PutOptions & { readonly ifAbsent: true },
   ): Promise<boolean>;
   /**
-   * Stores a value. Returns the revision that this has made.
+   * Stores a value. Returns the revision of the write.
    *
-   * @param options when the key ends, or its lease
+   * @param options the key's TTL or lease
    */
   put(key: string, value: Value, options?: PutOptions | Lease): Promise<number>;
   async put(key: string, value: Value): Promise<number | boolean> {
@@ -174,8 +174,8 @@ export class StoreClient<Value> {
    * digits, whatever the codec.
    *
    * @param by default: 1
-   * @param options.ttlSeconds the counter expires after this time, unless it has an end already
-   * @throws TypeError when `by` is no integer
+   * @param options.ttlSeconds the counter expires after this time, unless it already has a TTL or lease
+   * @throws TypeError when `by` is not an integer
    */
   increment(key: string, by?: number, options?: { readonly ttlSeconds?: number }): Promise<number>;
   async increment(key: string, by = 1): Promise<number> {
@@ -213,10 +213,10 @@ export class StoreClient<Value> {
   }
 
   /**
-   * Reads, decides and writes as if nobody else did anything meanwhile. If somebody has changed a key
-   * that `work` has read, `work` is called again, so it should change nothing else.
+   * Runs `work` as an optimistic, serializable transaction. If another client changes a key that `work` has read,
+   * `work` is called again, so it should have no other side effects.
    *
-   * @throws TypeError when `work` is no function
+   * @throws TypeError when `work` is not a function
    */
   async transaction<Result>(
     work: (transaction: Transaction<Value>) => Promise<Result> | Result,
@@ -228,8 +228,8 @@ export class StoreClient<Value> {
   }
 
   /**
-   * A transaction in one request: if all conditions hold, it does what `do` says, and otherwise what
-   * `else` says. The results have the types of the operations.
+   * Executes a transaction in one request (etcd's `Txn`): the operations in `do` if all conditions hold, otherwise
+   * those in `else`. Each result is typed according to its operation.
    *
    * ```ts
    * const taken = await store.commit({
@@ -251,7 +251,7 @@ export class StoreClient<Value> {
   }
 
   /**
-   * The changes of some keys, from now on or from a revision on.
+   * Watches keys for changes, starting now or at the revision `from`.
    *
    * @param options.signal ends the watch
    */
@@ -271,8 +271,8 @@ export class StoreClient<Value> {
   }
 
   /**
-   * All values of some keys, now and again after each change, as one map that is always up to date. It
-   * changes only between two rounds of the loop. A slow loop skips states.
+   * Mirrors keys into a map, and yields that map initially and after each change. The map changes only between
+   * iterations. A slow loop skips intermediate states.
    *
    * ```ts
    * for await (const config of store.follow({ prefix: 'config/' })) apply(config);
@@ -302,8 +302,8 @@ export class StoreClient<Value> {
   }
 
   /**
-   * Waits until this client holds a lock. Release the lease that is returned to give it back. Its
-   * `signal` is aborted if the lock is lost.
+   * Waits until this client acquires a lock. Call `release` on the result to unlock. Its `signal` is aborted if the
+   * lock is lost.
    */
   lock(name: string, options?: HoldOptions): Promise<Hold>;
   async lock(name: string): Promise<Hold> {
@@ -318,7 +318,7 @@ export class StoreClient<Value> {
     const form = forms.tryLock;
     const options = holdingOf(form, optionsAt(form, arguments, 1));
     const key = nameOf(form, name);
-    // A lock that is taken then costs no write.
+    // Read first, so that trying a held lock costs no write.
     const others = { countOnly: true, ...spanBelow(`${key}/`) };
     if ((await read(this.#channel, others, { ...newest, signal: options.signal })).count > 0)
       return null;
@@ -332,7 +332,7 @@ export class StoreClient<Value> {
    * Waits until this client wins the election of this name. To resign, release the lease that is
    * returned.
    *
-   * @param value what others see of the leader
+   * @param value the value that `leader(name)` returns while this client leads
    */
   campaign(name: string, value: Value, options?: HoldOptions): Promise<Hold>;
   async campaign(name: string, value: Value): Promise<Hold> {
@@ -346,9 +346,9 @@ export class StoreClient<Value> {
    * Calls `work` each time this client wins the election of this name. Resolves when it is stopped by `options.signal`
    * or `close`, and the work has returned.
    *
-   * @param work must end when its signal is aborted. If it returns earlier, this client goes on leading. If it throws,
+   * @param work must end when its signal is aborted. If it returns earlier, this client keeps leading. If it throws,
    * this client resigns and campaigns again
-   * @throws StoreError when no campaign can succeed, as without permission
+   * @throws StoreError on a permanent error, such as a missing permission
    */
   whileLeading(
     name: string,
@@ -382,7 +382,7 @@ export class StoreClient<Value> {
    * @param tick the time for which the job is scheduled: a whole second, and the same at each replica
    */
   shouldRun(name: string, tick: Date): Promise<boolean>;
-  /** The same for node-cron, which takes this client as its `runCoordinator`. Its key has the name and the tick. */
+  /** The overload for node-cron, which takes this client as its `runCoordinator`. `key` has the job name and tick. */
   shouldRun(key: string, ttlMs: number): Promise<boolean>;
   async shouldRun(name: string): Promise<boolean> {
     return claimTick(this.#channel, ...tickOf(name, lastArgument(forms.shouldRun, arguments, 1)));
@@ -404,7 +404,7 @@ export class StoreClient<Value> {
   }
 
   /**
-   * Whether the store has a majority now, who leads, and who the members are. A fault does not make it throw.
+   * Reports whether the store has a quorum, and its leader and members. Does not throw if the store is unavailable.
    *
    * @param options.timeoutMs how long a majority has to answer. Default: 800
    */
@@ -416,14 +416,14 @@ export class StoreClient<Value> {
   /**
    * Adds a member. Start it afterwards, with an empty directory. The call can be repeated after a timeout.
    *
-   * @param address where it will listen to the other members, such as `10.0.0.4:2380`
+   * @param address the new member's peer address, such as `10.0.0.4:2380`
    */
   async addMember(address: string): Promise<Member> {
     lastArgument(forms.addMember, arguments, 0);
     return addMember(this.#channel, address);
   }
 
-  /** Removes a member for good. If it runs, it ends. The call can be repeated after a timeout. */
+  /** Removes a member permanently. If it is running, it stops. The call can be retried after a timeout. */
   async removeMember(nameOrId: string): Promise<void> {
     lastArgument(forms.removeMember, arguments, 0);
     return removeMember(this.#channel, nameOrId);

@@ -43,7 +43,7 @@ export function tickOf(name: unknown, tick: unknown): readonly [name: string, ti
 /** Returns whether this call has claimed the tick. */
 export async function claimTick(channel: Channel, name: string, tick: Date): Promise<boolean> {
   const key = `${name}:last-tick`;
-  // The ID shows whose write it was, so a write without an answer can be repeated.
+  // The UUID identifies this call's write, so that it can be retried safely after a lost response.
   const value = `${tick.toISOString()} ${randomUUID()}`;
   for (let modRevision = 0; ; ) {
     const request = txnRequest.encode({

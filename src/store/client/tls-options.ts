@@ -1,4 +1,4 @@
-/** Reads the option `tls` once, by the rules that members have for their files. */
+/** Parses the `tls` option once, by the same rules that members apply to their certificate files. */
 
 import { type ConnectionOptions, createSecureContext, DEFAULT_CIPHERS } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
@@ -32,7 +32,7 @@ export interface TlsNames {
 export interface Tls {
   /** For node:tls. */
   readonly options: ConnectionOptions;
-  /** The trusted authorities. Null without `ca`: Node.js then uses its own. */
+  /** The trusted CAs. Null without `ca`: Node.js then uses its own. */
   readonly authorities: Authorities | null;
   /** Whether the program has passed its own `secureContext`. */
   readonly hasCustomContext: boolean;
@@ -45,7 +45,7 @@ interface Authorities {
   readonly usable: readonly Certificate[];
   /** The CAs whose trust settings exclude servers. No path may lead through them. */
   readonly distrusted: readonly Certificate[];
-  /** Why authorities were skipped. A bundle of public authorities may have some that Go cannot read. */
+  /** Why CA certificates were skipped. A public CA bundle may contain some that Go cannot parse. */
   readonly faults: readonly string[];
 }
 
@@ -103,7 +103,7 @@ function read<Result>(name: string, take: () => Result): Result {
   }
 }
 
-/** As in node:tls, a single certificate is sent with its intermediate authorities from `ca`. */
+/** As in node:tls, a single certificate is sent with its intermediate CAs from `ca`. */
 function shown(file: File, authorities: readonly Certificate[]): string {
   const [own, ...rest] = certificatesIn(textOf(file));
   if (rest.length > 0) return exactCertOption([own, ...rest], authorities);

@@ -1,6 +1,6 @@
-/** Transactions that read, decide, and write, and begin again if somebody else was quicker. */
+/** Optimistic read-modify-write transactions, which are retried on a conflict. */
 
-// biome-ignore-all lint/complexity/noArguments: it shows extra arguments, which the types do not allow
+// biome-ignore-all lint/complexity/noArguments: detects extra arguments, which the types do not allow
 
 import { monotonicMs } from '../../common/timers.ts';
 import { codes } from '../../rpc/grpc/status.ts';
@@ -18,8 +18,8 @@ import { Read } from './read.ts';
 import { limitOf } from './reading.ts';
 
 /**
- * What a transaction can do. All reads are of one revision, and see the transaction's own writes. The writes happen
- * together.
+ * The operations of a transaction. All reads use one revision, and see the transaction's own writes. The writes are
+ * committed atomically.
  */
 export class Transaction<Value> {
   readonly #attempt: Attempt<Value>;
@@ -42,10 +42,10 @@ export class Transaction<Value> {
   }
 
   /**
-   * Keys with their values, in the order of the keys. The transaction begins again if another client adds, changes or
+   * Keys with their values, in the order of the keys. The transaction is retried if another client adds, changes or
    * deletes a key in the part that the loop has read.
    *
-   * @param options.limit the most entries
+   * @param options.limit the maximum number of entries
    */
   range(
     keys: Keys,
@@ -76,7 +76,7 @@ export class Transaction<Value> {
     this.#open(form).put(keyOf(form, key), value, lifetimeOf(form, putOptionsOf(form, options)));
   }
 
-  /** Deletes keys, if the transaction is carried out. */
+  /** Deletes keys, if the transaction commits. */
   delete(keys: Keys): void {
     lastArgument(forms.txDelete, arguments, 0);
     this.#open(forms.txDelete).delete(keysOf(forms.txDelete, keys));
@@ -84,7 +84,7 @@ export class Transaction<Value> {
 
   #open(form: Form): Attempt<Value> {
     if (!this.#attempt.isOver) return this.#attempt;
-    throw misuse(form, 'the function of the transaction has ended: is an await missing in it?');
+    throw misuse(form, 'the transaction callback has already returned: is an await missing in it?');
   }
 }
 
@@ -98,7 +98,11 @@ export async function transact<Value, Result>(
   for (let waitMs = 2; ; waitMs = Math.min(2 * waitMs, 200)) {
     const leftMs = untilMs - monotonicMs();
     if (leftMs <= 0) {
-      throw new StoreError(codes.aborted, 'others have changed the same keys each time', false);
+      throw new StoreError(
+        codes.aborted,
+        'the transaction timed out after repeated conflicts',
+        false,
+      );
     }
     const attempt = new Attempt(channel, codec, channel.isStrict ? leftMs : undefined);
     try {

@@ -26,7 +26,7 @@ import {
 } from '../x509/index.ts';
 import type { Tls } from './tls-options.ts';
 
-/** The error of a socket whose server the client does not trust. */
+/** The server's certificate failed verification. */
 export class Distrust extends Error {}
 
 /** Connects with TLS. If the server is refused, the socket is destroyed before other listeners get `secureConnect`. */
@@ -83,7 +83,7 @@ function againstCa(
   return tls.options.checkServerIdentity?.(host, linked(path));
 }
 
-/** Verifies a server that Node.js has accepted. Without `ca`, only Node.js can find the authority. */
+/** Verifies a server that Node.js has accepted. Without `ca`, only Node.js can find the CA. */
 function afterNode(own: DetailedPeerCertificate, host: string, tls: Tls): Error | undefined {
   const fault = judged(pathOf(own), (path) => judge(path, path.slice(-1), host, tls).fault);
   if (fault !== null) return distrustOf(fault, tls);

@@ -1,6 +1,6 @@
 /**
- * The watches of a client, all on one stream. When the stream ends, they go on at another server from
- * behind the last event that each has seen. If that server belongs to another store, they fail.
+ * Multiplexes all watches of a client on one stream. If the stream ends, each watch resumes on another server, after
+ * the last event that it received. If the store was restored or replaced, the watches fail.
  */
 
 import { after } from '../../common/timers.ts';
@@ -18,15 +18,15 @@ import { replacedError } from './same-store.ts';
 export interface Subscription {
   readonly key: string;
   readonly rangeEnd: string;
-  /** The next revision of interest; 0: from now on. */
+  /** The next revision to deliver; 0 to start from the current one. */
   next: number;
-  /** The `SameStore.signal` of the store that `next` belongs to. `Watching` sets it. */
+  /** The `ClusterIdentity.signal` of the store that `next` belongs to. Set by `WatchMultiplexer`. */
   store?: AbortSignal;
-  /** A revision known to exist in `store`. `Watching` sets it. */
+  /** A revision known to exist in `store`. Set by `WatchMultiplexer`. */
   seen?: number;
-  /** Whether the watch was denied permission since it was last established. `Watching` sets it. */
+  /** Whether the watch was denied permission since it was last established. Set by `WatchMultiplexer`. */
   wasDenied?: boolean;
-  /** The watch is in place: it sees everything from this revision on. */
+  /** Called when the server has created the watch, with its start revision. */
   ready(revision: number): void;
   deliver(events: readonly Event[]): void;
   fail(error: StoreError): void;
@@ -35,12 +35,12 @@ export interface Subscription {
 const path = '/etcdserverpb.Watch/Watch';
 const rangePath = '/etcdserverpb.KV/Range';
 
-/** A server that has lost its leader ends the stream. */
+/** etcd's require-leader metadata: the server ends the stream if it loses its leader. */
 const needsLeader = ['hasleader', 'true'];
 
 /**
- * How often the client asks what its watches have seen, in milliseconds. Otherwise, a watch of keys that
- * nobody changes could not go on at another server after a compaction.
+ * The interval between progress requests. Without them, a watch on idle keys would keep an old revision, and could not
+ * resume on another server after a compaction.
  */
 const progressMs = 30_000;
 
@@ -50,12 +50,12 @@ export class Watching {
   readonly #subscriptions = new Map<number, Subscription>();
   #nextId = 1;
   #stream: ClientStream | null = null;
-  /** The last stream whose server was behind a watch. */
+  /** The last stream for which `#checkRevision` ran. */
   #checked: ClientStream | null = null;
   #isOpening = false;
-  /** How many streams in a row have ended before they were of use. */
+  /** The number of consecutive failures since a watch was last created. It determines the backoff. */
   #failures = 0;
-  /** The watches whose creation is not answered yet. Answers come in this order. */
+  /** The IDs of the watches with a pending create request. Responses arrive in this order. */
   #asked: number[] = [];
   #cancelTimer: () => void = () => {};
 
@@ -66,7 +66,7 @@ export class Watching {
 
   add(subscription: Subscription): number {
     const id = this.#nextId++;
-    // The revision comes from an earlier answer.
+    // Assume that an explicit start revision came from the current store.
     if (subscription.next > 0) subscription.store ??= this.#channel.sameStore.signal;
     this.#subscriptions.set(id, subscription);
     if (this.#stream !== null) this.#create(this.#stream, id, subscription);
@@ -159,7 +159,7 @@ export class Watching {
     const { created, canceled, compactRevision, cancelReason, events } = response;
     const revision = response.header?.revision ?? 0;
     if (!created && response.watchId === -1) return this.#sawAllUntil(revision);
-    // A refusal does not name the watch.
+    // Match create responses by order, because a rejection does not include the watch ID.
     const watchId = created ? (this.#asked.shift() ?? -1) : Number(response.watchId);
     const subscription = this.#subscriptions.get(watchId);
     if (subscription === undefined) return;
@@ -202,8 +202,8 @@ export class Watching {
   }
 
   /**
-   * A server is behind a watch. It may only be slow. But if a linearizable read is behind, too, the store
-   * was restored and has kept its ID, as etcd does.
+   * Called when a server's revision is lower than one that a watch has seen. The server may just be lagging. If a
+   * linearizable read is also lower, the store was restored and has kept its cluster ID, as etcd does.
    */
   async #checkRevision({ key, seen = 0, store }: Subscription): Promise<void> {
     if (this.#checked === this.#stream) return;
@@ -215,7 +215,7 @@ export class Watching {
       if ((rangeResponse.decode(answer).header?.revision ?? 0) >= seen) return;
       if (!store?.aborted) this.#channel.sameStore.noteReplaced();
     } catch {
-      // The next stream asks again.
+      // The check is repeated on the next stream.
     }
     if (this.#stream !== stream) return;
     this.#leave();
@@ -223,7 +223,7 @@ export class Watching {
     void this.#open();
   }
 
-  /** All watches that are in place have seen everything up to this revision. */
+  /** Handles a progress notification: all established watches have received every event up to this revision. */
   #sawAllUntil(revision: number): void {
     const asked = new Set(this.#asked);
     for (const [id, subscription] of this.#subscriptions) {
@@ -234,10 +234,11 @@ export class Watching {
   }
 }
 
-/** Why a server has ended a watch. It gives no code. */
+/** Converts a watch's cancel reason to an error. The code is inferred, because the server sends none. */
 function refusalOf(message: string, compactRevision: number): GrpcError {
   if (compactRevision > 0 || isApiError({ message }, 'compacted')) {
-    const text = message || `the store has compacted what was before revision ${compactRevision}`;
+    const text =
+      message || `the store has compacted the history before revision ${compactRevision}`;
     return new GrpcError(codes.outOfRange, text);
   }
   const isForbidden = isApiError({ message }, 'permissionDenied');

@@ -1,4 +1,4 @@
-/** Calls as plain JavaScript can make them: each does what was meant, or names the right form. */
+/** Untyped calls from plain JavaScript either do what was intended, or throw an error that shows the correct usage. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -20,7 +20,7 @@ async function assertRefused(calls: readonly [() => unknown, RegExp][]): Promise
 
 const promise = Promise.resolve('x');
 
-test('a wrong argument is a TypeError that names the right form, and nothing is written', async () => {
+test('an invalid client argument throws a TypeError that shows the usage, and writes nothing', async () => {
   await using client = open();
   const before = await client.put('first', '');
   const store = loose(client);
@@ -46,26 +46,26 @@ test('a wrong argument is a TypeError that names the right form, and nothing is 
     [() => store.tryLock('k', { timeoutMs: 5 }), /^tryLock/],
     [() => store.whileLeading('k', promise), /work must be a function/],
     [() => store.whileLeading('k', () => {}, { onError: 1 }), /onError must be a function/],
-    [() => store.put('k', 'v', 10), /result of await store.lease\(ttlSeconds\), and not 10/],
+    [() => store.put('k', 'v', 10), /result of await store.lease\(ttlSeconds\), got 10/],
     [() => store.put('k', 'v', promise), /is an await missing/],
     [() => store.put('k', 'v', { lease: promise }), /is an await missing/],
     [() => store.put('k', 'v', { leas: 1n }), /did you mean lease/],
-    [() => store.put('k', 'v', new Date()), /not an instance of Date/],
-    [() => store.put('k', 'v', undefined, { ttl: 1 }), /argument 4 is one too many/],
-    [() => store.put('n', 5), /value for "n" cannot be stored.*not 5.*json\(\)/],
-    [() => store.put('n'), /"n".*not undefined/],
-    [() => store.put('n', [1]), /"n".*not an array/],
-    [() => store.put('n', '\ud83d'), /"n".*half a character/],
-    [() => store.put('\ud83d', 'v'), /half a character/],
+    [() => store.put('k', 'v', new Date()), /got an instance of Date/],
+    [() => store.put('k', 'v', undefined, { ttl: 1 }), /unexpected argument 4/],
+    [() => store.put('n', 5), /value for "n" cannot be stored.*got 5.*json\(\)/],
+    [() => store.put('n'), /"n".*got undefined/],
+    [() => store.put('n', [1]), /"n".*got an array/],
+    [() => store.put('n', '\ud83d'), /"n".*lone surrogate/],
+    [() => store.put('\ud83d', 'v'), /lone surrogate/],
     [() => store.put('', 'v'), /the key is empty/],
     [() => store.put(['k'], 'v'), /the key must be a string/],
-    [() => numbers.put('n', undefined), /"n".*JSON cannot hold undefined/],
-    [() => numbers.put('n', Number.NaN), /"n".*JSON cannot hold NaN/],
+    [() => numbers.put('n', undefined), /"n".*JSON cannot represent undefined/],
+    [() => numbers.put('n', Number.NaN), /"n".*JSON cannot represent NaN/],
     [() => numbers.put('n', { old: promise }), /"n".*is an await missing/],
     [() => numbers.put('n', new Map([[1, 2]])), /"n".*instance of Map/],
     [() => numbers.put('n', { error: new Error('lost') }), /"n".*instance of Error/],
     [() => numbers.put('n', [/lost/]), /"n".*instance of RegExp/],
-    [() => numbers.put('n', client.range('k')), /"n".*JSON cannot hold/],
+    [() => numbers.put('n', client.range('k')), /"n".*JSON cannot represent/],
     [() => Array.from(store.range('k')), /with for await/],
     [() => Array.from(store.watch('k')), /with for await/],
     [() => Array.from(store.follow('k')), /with for await/],
@@ -76,7 +76,7 @@ test('a wrong argument is a TypeError that names the right form, and nothing is 
     [() => store.get('k', 5), /the options must be an object/],
     [() => store.get('k', { prefix: true }), /can be \{ prefix \}/],
     [() => store.get('k', { revison: 5 }), /did you mean revision/],
-    [() => store.get('k', { unheardOf: 5 }), /there is no unheardOf/],
+    [() => store.get('k', { unheardOf: 5 }), /unknown option unheardOf/],
     [() => store.get('k', { mayBeOld: 'false' }), /true or false/],
     ...[Number.NaN, -1, 1.5, 'x', promise].map((revision): [() => unknown, RegExp] => [
       () => store.entry('k', { revision }),
@@ -86,19 +86,16 @@ test('a wrong argument is a TypeError that names the right form, and nothing is 
     [() => store.range('a', 'z'), /the options must be an object/],
     [() => store.range({ prefix: 'k', limit: 1 }), /without limit beside prefix/],
     [() => store.range('k', { limit: 0 }), /limit must be an integer of at least 1/],
-    [() => store.range('k', { limit: 1, reverse: true }), /order of their keys/],
+    [() => store.range('k', { limit: 1, reverse: true }), /sorted by key/],
     [() => client.range('k').revision, /for await/],
     [() => store.count('k', { limit: 1 }), /counts all keys/],
     [() => store.delete({ from: 'a', end: 'b' }), /without end beside from/],
     [() => store.delete({ prefix: 'f', except: 'first' }), /without except beside prefix/],
-    [() => store.delete({ prefix: undefined }), /: prefix must be a string, and not undefined$/],
-    [() => store.delete({ prefix: null }), /: prefix must be a string, and not null$/],
-    [
-      () => store.delete({ from: undefined, to: 'z' }),
-      /: from must be a string, and not undefined$/,
-    ],
-    [() => store.delete(['a', 'b']), /not an array/],
-    [() => store.delete('f', { prefix: true }), /delete\(\{ prefix \}\).*one too many/],
+    [() => store.delete({ prefix: undefined }), /: prefix must be a string, got undefined$/],
+    [() => store.delete({ prefix: null }), /: prefix must be a string, got null$/],
+    [() => store.delete({ from: undefined, to: 'z' }), /: from must be a string, got undefined$/],
+    [() => store.delete(['a', 'b']), /got an array/],
+    [() => store.delete('f', { prefix: true }), /delete\(\{ prefix \}\).*unexpected argument/],
     [() => store.watch('k', { revision: 5 }), /from is the first revision/],
     [() => store.watch('k', () => {}), /^for await/],
     [() => store.watch(''), /the key is empty/],
@@ -106,26 +103,26 @@ test('a wrong argument is a TypeError that names the right form, and nothing is 
     [() => store.watch('k', { signal: new AbortController() }), /controller.signal/],
     [() => store.watch('k', AbortSignal.abort()), /\{ signal \}/],
     [() => store.follow('k', { from: 5 }), /all current values/],
-    // biome-ignore lint/suspicious/noThenProperty: the habit of etcd3
-    [() => store.commit({ if: [], then: [put] }), /there is no then: write do/],
-    [() => store.commit([put]), /not an array/],
-    [() => store.commit(put), /there is no put/],
+    // biome-ignore lint/suspicious/noThenProperty: imitates the API of etcd3
+    [() => store.commit({ if: [], then: [put] }), /unknown option then: write do/],
+    [() => store.commit([put]), /got an array/],
+    [() => store.commit(put), /unknown option put/],
     [() => store.commit({ do: put }), /do must be an array/],
     [() => store.commit({ do: [promise] }), /is an await missing/],
     [() => store.commit({ do: [{ ...put, delete: 'j' }] }), /two operations/],
     [() => store.commit({ do: [{ ...put, ttl: 5 }] }), /write ttlSeconds/],
     [() => store.commit({ do: [{ ...put, ifAbsent: true }] }), /exists: false/],
     [() => store.commit({ do: [{ get: 'k', ttlSeconds: 5 }] }), /get takes no/],
-    [() => store.commit({ do: [{ delete: 'first', value: 'v' }] }), /belong into if/],
+    [() => store.commit({ do: [{ delete: 'first', value: 'v' }] }), /belong in "if"/],
     [() => store.commit({ do: [{ get: { prefix: 'k' } }] }), /must be a string/],
     [() => store.commit({ if: [undefined] }), /a condition must be an object/],
     [() => store.commit({ if: [{ key: 'k', version: 1, valeu: 'v' }] }), /did you mean value/],
     [() => store.commit({ if: [{ key: 'k', exists: 'false' }] }), /true or false/],
     [() => store.commit({ if: [{ key: 'k', version: { gt: 1 } }] }), /\{ above \}/],
     [() => store.commit({ if: [{ key: 'k', version: { above: undefined } }] }), /\{ above \}/],
-    [() => store.commit({ if: [{ key: 'k', version: null }] }), /not null/],
+    [() => store.commit({ if: [{ key: 'k', version: null }] }), /got null/],
     [() => store.transaction({ do: [put] }), /must be a function/],
-    [() => store.transaction(() => {}, { retries: 1 }), /one too many/],
+    [() => store.transaction(() => {}, { retries: 1 }), /unexpected argument/],
     [inTransaction((tx) => tx.put('k', 'v', { ifAbsent: true })), /^tx.put.*await tx.get/],
     [inTransaction((tx) => tx.put('n', tx.get('n') + 1)), /a read was not awaited/],
     [inTransaction((tx) => tx.put('n', `${tx.get('')}`)), /a read was not awaited/],
@@ -150,31 +147,34 @@ test('a wrong argument is a TypeError that names the right form, and nothing is 
     ],
     [inTransaction((tx) => Array.from(tx.range('k'))), /with for await/],
     [inTransaction((tx) => tx.put('n', promise)), /"n".*is an await missing/],
-    [inTransaction((tx) => tx.get('k', { revision: 1 })), /one too many/],
-    [inTransaction((tx) => tx.range('k', { revision: 1 })), /there is no revision/],
-    [async () => (await client.transaction((tx) => tx)).put('k', 'v'), /has ended: is an await/],
+    [inTransaction((tx) => tx.get('k', { revision: 1 })), /unexpected argument/],
+    [inTransaction((tx) => tx.range('k', { revision: 1 })), /unknown option revision/],
+    [
+      async () => (await client.transaction((tx) => tx)).put('k', 'v'),
+      /has already returned: is an await/,
+    ],
     ...[undefined, { ttlSeconds: 5 }, -1, 1 / 0, true].map((ttl): [() => unknown, RegExp] => [
       () => store.lease(ttl),
       /^lease\(ttlSeconds\)/,
     ]),
-    [() => store.lease(5, { autoKeepAlive: false }), /one too many/],
+    [() => store.lease(5, { autoKeepAlive: false }), /unexpected argument/],
     [() => store.lock(), /the name must be a string/],
     [() => store.lock('k', async () => {}), /the options must be an object/],
     [() => store.lock('k', { ttl: 5 }), /did you mean ttlSeconds/],
     [() => store.lock('k', { ttlSeconds: 5, timeoutMs: 5 }), /AbortSignal.timeout/],
     [() => store.campaign('k', { ttlSeconds: 5 }), /value for "k"/],
     [() => store.leader({ name: 'k' }), /the name must be a string/],
-    [() => store.withCodec(json), /json\(\).*not the function json/],
+    [() => store.withCodec(json), /json\(\).*got the function json/],
     [() => loose({ json }).json(() => {}), /takes no argument/],
   ]);
   assert.equal((await client.commit({})).revision, before);
 });
 
-test('a wrong option of connect is a TypeError that names the right form', async () => {
+test('an invalid connect option throws a TypeError that shows the usage', async () => {
   const connecting = (more: object) => () => connect({ endpoints: [endpoints], ...more });
   await assertRefused([
-    [connecting({ codec: json }), /json\(\).*not the function json/],
-    [connecting({ endpoints: ['a,b'] }), /an item of its own/],
+    [connecting({ codec: json }), /json\(\).*got the function json/],
+    [connecting({ endpoints: ['a,b'] }), /a separate array element/],
     [connecting({ endpoints: [2379] }), /each endpoint must be a string/],
     [connecting({ credentials: {} }), /write tls/],
     [connecting({ username: 'a', password: 'b' }), /write auth/],
@@ -185,7 +185,7 @@ test('a wrong option of connect is a TypeError that names the right form', async
   ]);
 });
 
-test('a lease counts in each form that plainly means it', async () => {
+test('the client accepts a lease in every unambiguous argument form', async () => {
   using client = open();
   const store = loose(client);
   const lease = await client.lease('60' as never);
@@ -203,7 +203,7 @@ test('a lease counts in each form that plainly means it', async () => {
   assert.equal(await client.count({ prefix: 'leased/' }), 5);
 });
 
-test('harmless habits work', async () => {
+test('the client tolerates harmless deviations from its call signatures', async () => {
   using client = open();
   const store = loose(client);
   const revision = await store.put(Buffer.from('habit/ä'), Buffer.from('1'));
@@ -222,7 +222,7 @@ test('harmless habits work', async () => {
   assert.equal(await client.get('habit/ä'), undefined);
 });
 
-test('all that a condition names must hold', async () => {
+test('a commit condition holds only if all of its fields match', async () => {
   using store = open();
   const modRevision = await store.put('all', 'a');
   const holds = async (condition: object): Promise<boolean> =>
@@ -233,7 +233,7 @@ test('all that a condition names must hold', async () => {
   assert.equal(await holds({ version: { above: 0, below: 1 } }), false);
 });
 
-test('a value that the codec cannot read names its key, in the error of the codec', async () => {
+test("a decoding failure throws the codec's own error, with the key in its message", async () => {
   using store = open();
   const from = await store.put('broken/ä', '{');
   const objects = store.withCodec(json());
@@ -252,7 +252,7 @@ test('a value that the codec cannot read names its key, in the error of the code
   await assert.rejects(both, /operations in do were carried out: the value of "broken/);
 });
 
-test('a signal stops a read', async () => {
+test('aborting the signal cancels a client read', async () => {
   using store = open();
   const controller = new AbortController();
   const reading = store.get('k', { signal: controller.signal });
@@ -261,13 +261,13 @@ test('a signal stops a read', async () => {
   await assert.rejects(store.range('k', { signal: controller.signal }).next(), /enough/);
 });
 
-test('a lock that waits when its client is closed fails with the code for that', async () => {
+test('a pending lock call fails with CANCELLED when its client is closed', async () => {
   using holder = open();
   await using _held = await holder.lock('closing');
   const store = open();
   const refused = assert.rejects(store.lock('closing'), { code: 1 });
   while ((await holder.count({ prefix: 'closing/' })) < 2);
-  // Each answer comes behind one for the lock, which then waits for its turn.
+  // Each response follows one for the lock call, so afterwards that call is waiting for the lock.
   for (let call = 0; call < 3; call++) await store.get('closing');
   store.close();
   await refused;

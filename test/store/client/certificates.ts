@@ -16,20 +16,20 @@ export interface Certificate {
 
 export interface CertificateOptions {
   readonly days?: number;
-  /** Whom it is for: `IP:127.0.0.1` or `DNS:example.org`. */
+  /** The subject alternative names: `IP:127.0.0.1` or `DNS:example.org`. */
   readonly names?: string;
-  /** What it may be used for, such as `serverAuth`. Default: everything. */
+  /** The extended key usage, such as `serverAuth`. Default: everything. */
   readonly usage?: string;
 }
 
-/** An authority that issues certificates. Its files are deleted after the tests. */
+/** A CA that issues certificates. Its files are deleted after the tests. */
 export class Authority {
   readonly #directory = mkdtempSync(join(tmpdir(), 'raftwright-certificates-'));
   readonly certFile: string = join(this.#directory, 'ca.pem');
   readonly cert: Buffer;
   readonly #keyFile = join(this.#directory, 'ca.key');
 
-  /** @param issuer another authority, which signs the certificate of this one. Default: itself */
+  /** @param issuer the parent CA. Default: self-signed */
   constructor(issuer?: Authority) {
     after(() => rmSync(this.#directory, { recursive: true }));
     this.#newKey(this.#keyFile);

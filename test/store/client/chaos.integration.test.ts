@@ -1,4 +1,4 @@
-/** Programs that go on while servers and connections fail. */
+/** Programs that keep running while servers and connections fail. */
 
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
@@ -7,7 +7,7 @@ import { isDeep } from '../../support/tiers.ts';
 import { Members } from '../server/members.ts';
 import { Relay } from './relays.ts';
 
-/** With twelve rounds, each kind of fault meets each member once. */
+/** With twelve rounds, each kind of fault hits each member once. */
 const rounds = Number(process.env['CHAOS_ROUNDS'] ?? (isDeep ? 24 : 12));
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -22,7 +22,7 @@ const isDone = (write: Promise<unknown>): Promise<boolean> =>
     },
   );
 
-test('nothing is lost, done twice, or held by two, whatever fails', async () => {
+test('under server and connection failures, no write is lost or duplicated, and no lock has two holders', async () => {
   const members = await Members.start(3);
   const relays = await Promise.all(members.ports.map((port) => Relay.start(port)));
   const endpoints = relays.map(({ endpoint }) => endpoint);

@@ -160,14 +160,16 @@ async function commits(store: StoreClient<string>): Promise<void> {
   assert.deepEqual(results, [1]);
 }
 
-test('a program that uses everything, with three members', async () => {
+test('a program that uses the whole client API works against three members', async () => {
   const { ports } = await Members.start(3);
   await use(ports.map((port) => `127.0.0.1:${port}`));
 });
 
-test('the same program with etcd', needsEtcd, async () => use([await startEtcd()]));
+test('a program that uses the whole client API works against etcd', needsEtcd, async () =>
+  use([await startEtcd()]),
+);
 
-test('a client may have many leases, and a signal many watches', async () => {
+test('a client can hold many leases, and many watches can share one signal', async () => {
   const { endpoints } = await Members.start(1);
   const warnings: string[] = [];
   process.on('warning', ({ message }) => warnings.push(message));
@@ -181,18 +183,18 @@ test('a client may have many leases, and a signal many watches', async () => {
   assert.deepEqual(warnings, []);
 });
 
-test('addresses that make no sense are refused with the reason', () => {
+test('connect rejects invalid endpoints, and gives the reason', () => {
   for (const [endpoints, reason] of [
-    [[], /name at least one server/],
-    [['https://name:password@127.0.0.1'], /^TypeError: [^@]*option auth$/],
-    [['ftp://127.0.0.1'], /an address is like/],
-    [[':'], /an address is like/],
+    [[], /specify at least one server/],
+    [['https://name:password@127.0.0.1'], /^TypeError: [^@]*auth option$/],
+    [['ftp://127.0.0.1'], /expected an address such as/],
+    [[':'], /expected an address such as/],
   ] as const) {
     assert.throws(() => connect({ endpoints }), reason);
   }
 });
 
-test('a caller that waits for a lock can give up although no server answers', async (t) => {
+test('a pending lock call can be aborted even if no server responds', async (t) => {
   const silent = createServer().listen(0, '127.0.0.1');
   const sockets: Socket[] = [];
   silent.on('connection', (socket) => sockets.push(socket.on('error', () => {})));

@@ -1,4 +1,4 @@
-/** What replicas of a service do together: counters, locks that do not wait, ticks, and elections. */
+/** Coordination between replicas of a service: `increment`, `tryLock`, `shouldRun` and `whileLeading`. */
 
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
@@ -42,7 +42,7 @@ async function testIncrement(a: Client, b: Client): Promise<void> {
   await assert.rejects(large, RangeError);
   assert.equal(await small, 0);
   await a.put('n', '1.5');
-  await assert.rejects(a.increment('n'), /"n" must be a safe integer, and not "1.5"/);
+  await assert.rejects(a.increment('n'), /"n" must be a safe integer, got "1.5"/);
 }
 
 async function testTryLock(a: Client, b: Client): Promise<void> {
@@ -113,23 +113,27 @@ async function testWhileLeading(a: Client, b: Client): Promise<void> {
   assert.deepEqual(errors.map(String), ['Error: a bug']);
 }
 
-testWithEach('two clients coordinate', async (start, t) => {
-  const endpoint = await start();
-  for (const [name, run] of Object.entries({
-    'increment gives each caller its own value': testIncrement,
-    'tryLock takes only a free lock, and excludes lock': testTryLock,
-    'shouldRun gives a tick to one caller': testShouldRun,
-    'whileLeading goes on after an error and a loss, until it is stopped': testWhileLeading,
-  })) {
-    await t.test(name, (part) => run(open(part, endpoint), open(part, endpoint)));
-  }
-});
+testWithEach(
+  'two clients coordinate through increment, tryLock, shouldRun and whileLeading',
+  async (start, t) => {
+    const endpoint = await start();
+    for (const [name, run] of Object.entries({
+      'concurrent increments each return a distinct value': testIncrement,
+      'tryLock acquires only a free lock, and then blocks lock()': testTryLock,
+      'shouldRun returns true to only one caller per tick': testShouldRun,
+      'whileLeading campaigns again after an error or lost leadership, until it is stopped':
+        testWhileLeading,
+    })) {
+      await t.test(name, (part) => run(open(part, endpoint), open(part, endpoint)));
+    }
+  },
+);
 
 const {
   ports: [port = 0],
 } = await Members.start(1);
 
-test('after a lost answer, increment reports the doubt, and shouldRun and tryLock resolve it', async (t) => {
+test('after a lost response, increment reports an unknown outcome, while shouldRun and tryLock retry safely', async (t) => {
   const relay = await Relay.start(port);
   const [store, other] = [open(t, relay.endpoint), open(t, `127.0.0.1:${port}`)];
   relay.loseAnswerTo(/count..41/s);
@@ -140,13 +144,13 @@ test('after a lost answer, increment reports the doubt, and shouldRun and tryLoc
   assert.equal(await store.shouldRun('job', second(1)), true);
   assert.equal((await other.entry('job:last-tick'))?.version, 1);
 
-  // Only the request that writes has an ID behind the name.
+  // Only the request that writes has an ID after the name.
   relay.loseAnswerTo(/lock\/[\da-f]{4}/);
   assert.ok(await store.tryLock('lock', long));
   assert.equal(await other.count({ prefix: 'lock/' }), 1);
 });
 
-test('without an answer, a release and a campaign end long before the time limit', async (t) => {
+test('with an unresponsive server, a release and a campaign end long before the request timeout', async (t) => {
   const relay = await Relay.start(port);
   const store = open(t, relay.endpoint);
   const leases = [await store.lease(3600), await store.lock('silent', long)];
@@ -161,7 +165,7 @@ test('without an answer, a release and a campaign end long before the time limit
   await assert.rejects(counting, (error) => error instanceof StoreError && !error.mayHaveHappened);
 });
 
-test('after a pause, a lock is lost before any timer fires', async (t) => {
+test('after a process pause beyond its TTL, a lock is reported as lost before any timer fires', async (t) => {
   const lock = await open(t, `127.0.0.1:${port}`).lock('paused', long);
   const laterMs = performance.now() + 1000 * long.ttlSeconds;
   const now = t.mock.method(performance, 'now', () => laterMs);

@@ -35,37 +35,40 @@ function open(endpoint: string) {
   };
 }
 
-testWithEach('a key expires, and never early, however it was written', async (start) => {
-  using store = open(await start()).store;
-  const watch = store.watch({ prefix: '' });
-  await watch.ready;
-  const options = { ttlSeconds: 1 };
-  const writes: Record<string, (key: string) => Promise<unknown>> = {
-    put: (key) => store.put(key, '', options),
-    absent: (key) => store.put(key, '', { ...options, ifAbsent: true }),
-    do: (key) => store.commit({ do: [{ put: key, value: '', ...options }] }),
-    else: (key) =>
-      store.commit({ if: [{ key, exists: true }], else: [{ put: key, value: '', ...options }] }),
-    transaction: (key) => store.transaction((tx) => tx.put(key, '', options)),
-    increment: (key) => store.increment(key, 1, options),
-  };
-  await store.put('stays', '', { ttlSeconds: 3600 });
-  const calledMs = new Map<string, number>();
-  for (const [key, write] of Object.entries(writes)) {
-    calledMs.set(key, performance.now());
-    await write(key);
-  }
-  for await (const { kind, key } of watch) {
-    if (kind === 'put') continue;
-    assert.ok(performance.now() - (calledMs.get(key) ?? Number.NaN) >= 1000, key);
-    calledMs.delete(key);
-    if (calledMs.size === 0) break;
-  }
-  assert.equal(await store.count({ prefix: '' }), 1);
-});
+testWithEach(
+  'a key with ttlSeconds expires, and never early, whichever call wrote it',
+  async (start) => {
+    using store = open(await start()).store;
+    const watch = store.watch({ prefix: '' });
+    await watch.ready;
+    const options = { ttlSeconds: 1 };
+    const writes: Record<string, (key: string) => Promise<unknown>> = {
+      put: (key) => store.put(key, '', options),
+      absent: (key) => store.put(key, '', { ...options, ifAbsent: true }),
+      do: (key) => store.commit({ do: [{ put: key, value: '', ...options }] }),
+      else: (key) =>
+        store.commit({ if: [{ key, exists: true }], else: [{ put: key, value: '', ...options }] }),
+      transaction: (key) => store.transaction((tx) => tx.put(key, '', options)),
+      increment: (key) => store.increment(key, 1, options),
+    };
+    await store.put('stays', '', { ttlSeconds: 3600 });
+    const calledMs = new Map<string, number>();
+    for (const [key, write] of Object.entries(writes)) {
+      calledMs.set(key, performance.now());
+      await write(key);
+    }
+    for await (const { kind, key } of watch) {
+      if (kind === 'put') continue;
+      assert.ok(performance.now() - (calledMs.get(key) ?? Number.NaN) >= 1000, key);
+      calledMs.delete(key);
+      if (calledMs.size === 0) break;
+    }
+    assert.equal(await store.count({ prefix: '' }), 1);
+  },
+);
 
 testWithEach(
-  'keys share leases, which last a little longer than was asked for',
+  'keys with ttlSeconds share leases, which last slightly longer than requested',
   async (start, t) => {
     using client = open(await start());
     const { store, leasesOf, secondsOf, revoke } = client;
@@ -94,7 +97,7 @@ testWithEach(
 );
 
 testWithEach(
-  'of several puts with ifAbsent, one writes; a counter keeps its end',
+  'only one of several ifAbsent puts writes, and increment keeps the expiry of a counter',
   async (start) => {
     using client = open(await start());
     const { store, leasesOf } = client;

@@ -1,4 +1,4 @@
-/** What a program notices when servers and connections fail. */
+/** The client's behaviour when servers and connections fail. */
 
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
@@ -27,7 +27,7 @@ async function start(): Promise<{ members: Members; relays: readonly Relay[] }> 
 
 const endpointsOf = (relays: readonly Relay[]): string[] => relays.map(({ endpoint }) => endpoint);
 
-test('watches, locks and reads go on when a server falls silent', async () => {
+test('client watches, locks and reads continue when a server stops responding', async () => {
   const { relays } = await start();
   const store = connectTo(endpointsOf(relays));
   const lock = await store.lock('work', { ttlSeconds: 600 });
@@ -43,7 +43,7 @@ test('watches, locks and reads go on when a server falls silent', async () => {
   assert.equal(lock.signal.aborted, false);
 });
 
-test('a write to a silent server says that it may have happened, and the next one succeeds', async () => {
+test('a write to an unresponsive server fails with mayHaveHappened, and the next write succeeds', async () => {
   const { relays } = await start();
   const store = connectTo(endpointsOf(relays));
   await store.put('a', '1');
@@ -53,7 +53,7 @@ test('a write to a silent server says that it may have happened, and the next on
   assert.equal(await store.get('a'), '3');
 });
 
-test('reads do not notice that connections are cut', async () => {
+test('client reads are retried transparently when connections are cut', async () => {
   const { relays } = await start();
   const store = connectTo(endpointsOf(relays));
   await store.put('a', 'x');
@@ -70,7 +70,7 @@ test('reads do not notice that connections are cut', async () => {
   await Promise.all(reading);
 });
 
-test('no write fails when all servers are restarted in turn', async () => {
+test('no client write fails during a rolling restart', async () => {
   const { members } = await start();
   const endpoints = members.ports.map((port) => `127.0.0.1:${port}`);
   const store = connectTo(endpoints);
@@ -101,7 +101,7 @@ test('a server that does not answer delays the first request only a little', asy
   assert.equal(await Promise.race(late), 1);
 });
 
-test('a server that is about to stop is no reason to give up', async () => {
+test('the client keeps retrying when a server is shutting down', async () => {
   const settings = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
   const goAway = Buffer.from([0, 0, 8, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
   let visits = 0;
@@ -118,7 +118,7 @@ test('a server that is about to stop is no reason to give up', async () => {
   assert.ok(visits > 1);
 });
 
-test('a watch of quiet keys goes on at another server after a compaction', async () => {
+test('a watch on idle keys resumes on another server after a compaction', async () => {
   const { members, relays } = await start();
   const endpoints = endpointsOf(relays);
   const channel = new Channel(parseEndpoints(endpoints, undefined));

@@ -1,4 +1,4 @@
-/** A map that follows the store, while the store does not answer. */
+/** `follow` with an unresponsive store. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -6,7 +6,7 @@ import { codes } from '../../../src/rpc/grpc/status.ts';
 import { follow } from '../../../src/store/client/following.ts';
 import { type Entry, StoreError, type Watch } from '../../../src/store/client/index.ts';
 
-test('follow reads again if it gets no answer, and throws if it is refused', async () => {
+test('follow retries a read that gets no response, and throws if the read is rejected', async () => {
   const failures = [codes.deadlineExceeded, codes.unavailable, codes.permissionDenied];
   const watch = { ready: Promise.resolve(1), return() {} } as unknown as Watch<string>;
   const read = (): AsyncIterable<Entry<string>> => {

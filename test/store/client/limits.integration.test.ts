@@ -1,4 +1,4 @@
-/** What a program relies on when servers allow little, or answer late. */
+/** The client with servers that have low limits or respond slowly. */
 
 import assert from 'node:assert/strict';
 import { createServer, type Http2Server } from 'node:http2';
@@ -39,7 +39,7 @@ async function connectTo(
   return store;
 }
 
-test('a thousand writes at once to a server that takes a hundred', async (t) => {
+test('1,000 concurrent client writes succeed on a server that allows 100 streams', async (t) => {
   const server = createServer({ settings: { maxConcurrentStreams: 100 } });
   let calls = 0;
   const store = await connectTo(t, server, () => {
@@ -50,7 +50,7 @@ test('a thousand writes at once to a server that takes a hundred', async (t) => 
   assert.equal(calls, 1000);
 });
 
-test('a lease begins when the server that grants it was asked, and not an earlier one', async (t) => {
+test("the client counts a lease's TTL from the successful grant attempt, not from an earlier attempt", async (t) => {
   const ttlSeconds = 20;
   // Time passes only during the first attempt, and that takes longer than the lease lasts.
   let nowMs = performance.now();
@@ -66,7 +66,7 @@ test('a lease begins when the server that grants it was asked, and not an earlie
   assert.equal(lease.signal.aborted, false);
 });
 
-test('a reader that is a little late keeps no old changes in memory, and a slow one not too many', async () => {
+test('a watch frees the events that a lagging reader has consumed, and bounds its buffer for a slow reader', async () => {
   const added: Subscription[] = [];
   let isPaused = false;
   const pause = (): void => {

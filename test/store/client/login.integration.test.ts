@@ -13,7 +13,7 @@ const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
 const portOf = (url: string): number => Number(new URL(url).port);
 
-/** Creates the users root, and anna, who may use what begins with `anna/`. */
+/** Creates the users root, and anna, who may access keys with the prefix `anna/`. */
 async function addUsers(port: number): Promise<void> {
   const perm = { permType: 'READWRITE', key: base64('anna/'), range_end: base64('anna0') };
   for (const [path, body] of [
@@ -38,7 +38,7 @@ const errorOf = async (promise: Promise<unknown>): Promise<StoreError> => {
   return error;
 };
 
-testWithEach('a user can do what they may, and nothing else', async (start) => {
+testWithEach('an authenticated client can do only what its user is permitted to', async (start) => {
   const url = await start();
   await addUsers(portOf(url));
   const endpoints = [url];
@@ -71,7 +71,7 @@ testWithEach('a user can do what they may, and nothing else', async (start) => {
 });
 
 testWithEach(
-  'a program does not notice that its login ends, or that users count',
+  'the client logs in transparently when authentication is enabled or its token is invalidated',
   async (start, t) => {
     const url = await start();
     const port = portOf(url);
@@ -86,7 +86,7 @@ testWithEach(
     const auth = { name: 'anna', password: 'anna-secret' };
     const store = connect({ endpoints: [url], auth, timeoutMs });
     t.after(() => store.close());
-    // Setting a password ends the user's token, as its expiry would.
+    // Setting a password invalidates the user's token, as its expiry would.
     const endLogin = () => asRoot('auth/user/changepw', auth);
     const use = async (value: string): Promise<void> => {
       const watch = store.watch('anna/a');

@@ -1,4 +1,4 @@
-/** `health` and the changes of members, with this store and with etcd. */
+/** `health` and membership changes, with this store and with etcd. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -18,7 +18,7 @@ const patient = { timeoutMs: hangMs };
 const namesOf = async (client: StoreClient<string>): Promise<string[]> =>
   (await client.health(patient)).members.map(({ name }) => name).sort();
 
-test('health names the leader, and a leader that is cut off has no majority', async () => {
+test('health() reports the leader, and reports no majority on a partitioned leader', async () => {
   await using cluster = await startCluster(3, patient);
   const leader = await cluster.leader();
   using client = connect({ endpoints: [leader.endpoint] });
@@ -40,7 +40,7 @@ test('health names the leader, and a leader that is cut off has no majority', as
   assert.deepEqual([closed.hasMajority, closed.members, closed.error?.code], [false, [], 1]);
 });
 
-test('health asks another server if one is silent', async () => {
+test('health() tries another server if one is unresponsive', async () => {
   const [port = 0] = (await Members.start(1)).ports;
   const relays = [await Relay.start(port), await Relay.start(port)];
   using client = connect({ endpoints: relays.map(({ endpoint }) => endpoint) });
@@ -49,7 +49,7 @@ test('health asks another server if one is silent', async () => {
   while (!(await client.health()).hasMajority);
 });
 
-test('a replica is added and removed as the docs say', async (t) => {
+test('addMember and removeMember add and remove a replica as documented', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-members-'));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const [a = '', b = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
@@ -72,7 +72,7 @@ test('a replica is added and removed as the docs say', async (t) => {
   await assert.rejects(start('b', `a=${a},b=${b}`), { code: 'MEMBER_REMOVED', message });
 });
 
-test('wrong arguments, and a store without peers, are refused', async () => {
+test('membership calls reject invalid arguments, and a store started without peers', async () => {
   await using store = await startStore(patient);
   const client = store.client as unknown as {
     [name in 'health' | 'addMember' | 'removeMember']: (...args: unknown[]) => Promise<unknown>;
@@ -80,14 +80,14 @@ test('wrong arguments, and a store without peers, are refused', async () => {
   await assert.rejects(client.health({ timeoutMs: 0 }), /timeoutMs must be a number above 0/);
   await assert.rejects(client.health({ timeout: 5 }), TypeError);
   await assert.rejects(client.addMember('d'), /a peer address such as/);
-  await assert.rejects(client.addMember('d', '127.0.0.1:1'), /one too many/);
+  await assert.rejects(client.addMember('d', '127.0.0.1:1'), /unexpected argument/);
   await assert.rejects(client.removeMember(undefined), /a member's name or id/);
   await assert.rejects(client.removeMember(''), /a member's name or id/);
   await assert.rejects(client.addMember('127.0.0.1:1'), { code: 9, message: /without peers/ });
 });
 
 test(
-  'etcd tells its health, and has no majority beside a member that has not started',
+  'health() works with etcd, and reports no majority while an added second member has not started',
   needsEtcd,
   async () => {
     using client = connect({ endpoints: [await startEtcd()], ...patient });
@@ -100,7 +100,7 @@ test(
   },
 );
 
-test('a change whose answer was lost can be repeated, and a replica moves as the docs say', async (t) => {
+test('a membership change can be retried after a lost response, and updateMember moves a replica', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-members-'));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const [a = '', b = '', moved = '', listen = ''] = (await freePorts(4)).map(
@@ -135,7 +135,7 @@ test('a change whose answer was lost can be repeated, and a replica moves as the
   assert.deepEqual(await namesOf(client), ['a']);
 });
 
-test('a retry may overlap with the first call', async () => {
+test('a retried membership change may overlap with the original call', async () => {
   const [port] = (await Members.start(1)).ports;
   using client = connect({ endpoints: [`127.0.0.1:${port}`], ...patient });
   const address = `127.0.0.1:${await freePorts(1)}`;

@@ -4,7 +4,7 @@ import { memberListResponse, statusResponse } from '../../../src/store/api/maint
 import type { Channel } from '../../../src/store/client/channel.ts';
 import { healthOf } from '../../../src/store/client/members.ts';
 
-test('a server that lists its members without a leader, as etcd 3.4 does, has no majority', async () => {
+test('health() reports no majority if a leaderless server still lists its members, as etcd 3.4 does', async () => {
   const call = async (path: string): Promise<Buffer> =>
     Buffer.from(
       path.endsWith('/Status')

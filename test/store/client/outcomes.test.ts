@@ -1,4 +1,4 @@
-/** What an error says about its write, and what a closed client leaves behind. */
+/** `mayHaveHappened` for failed writes, and cleanup when a client is closed. */
 
 import assert from 'node:assert/strict';
 import process from 'node:process';
@@ -20,7 +20,7 @@ async function startFailing(t: TestContext, error: () => GrpcError): Promise<str
 }
 
 // This test counts the timers of the process, so it runs first: the servers of other tests have timers too.
-test('a closed client leaves no timer, also while it waits to try again', async (t) => {
+test('closing a client cancels all its timers, including a retry backoff', async (t) => {
   let attempts = 0;
   const refuse = (): GrpcError => {
     attempts++;
@@ -44,7 +44,7 @@ test('a closed client leaves no timer, also while it waits to try again', async 
 
 const exhausted = (text: string): GrpcError => new GrpcError(codes.resourceExhausted, text);
 
-test('a write may have happened, unless its error comes before any change', async (t) => {
+test('a failed write has mayHaveHappened set, unless the server rejected it before applying it', async (t) => {
   let errors: GrpcError[] = [];
   const endpoints = [await startFailing(t, () => errors.shift() ?? apiError('permissionDenied'))];
   using store = connect({ endpoints, timeoutMs: 120_000 });
@@ -80,7 +80,7 @@ test('a write may have happened, unless its error comes before any change', asyn
 });
 
 integrationTest(
-  'a put that etcd stores although it is full may have happened',
+  'a put that etcd applies despite exceeding its quota fails with mayHaveHappened',
   needsEtcd,
   async () => {
     const endpoints = [await startEtcd({ flags: ['--quota-backend-bytes', '1000000'] })];

@@ -92,7 +92,7 @@ async function ownWrites(store: StoreClient<string>): Promise<void> {
 }
 
 testWithEach(
-  'a range tells its revision, and a transaction notices each change of one',
+  'range() exposes its revision, and a transaction detects every change to a range that it read',
   async (start) => {
     using store = connect({ endpoints: [await start()], timeoutMs: 120_000 });
     await listThenWatch(store);
@@ -105,7 +105,7 @@ testWithEach(
 );
 
 testWithEach(
-  'compact discards the history before a revision, and may be repeated',
+  'compact() discards the history before a revision, and is idempotent',
   async (start) => {
     using store = connect({ endpoints: [await start()] });
     const first = await store.put('k', '1');

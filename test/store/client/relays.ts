@@ -1,4 +1,4 @@
-/** Connections to servers that a test can cut, or let fall silent. */
+/** TCP proxies with which a test can cut connections or drop all their traffic. */
 
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { after } from 'node:test';
@@ -33,7 +33,7 @@ export class Relay {
     });
   }
 
-  /** Starts one, which ends after the tests. */
+  /** Starts a proxy, which is closed after the tests. */
   static async start(port: number): Promise<Relay> {
     const relay = new Relay(port);
     await new Promise<void>((resolve) => relay.#server.listen(0, '127.0.0.1', resolve));
@@ -63,12 +63,12 @@ export class Relay {
     });
   }
 
-  /** From now on, nothing goes through. Connections stay open, and new ones are accepted. */
+  /** Drops all traffic from now on. Connections stay open, and new ones are accepted. */
   fallSilent(): void {
     this.#isSilent = true;
   }
 
-  /** Ends the silence. What was said meanwhile is lost, and so are the connections. */
+  /** Forwards traffic again. The dropped data is lost, and existing connections are closed. */
   speak(): void {
     this.#isSilent = false;
     this.cut();

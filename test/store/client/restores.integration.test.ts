@@ -1,4 +1,4 @@
-/** What a program notices when another store answers at the same addresses. */
+/** The client's behaviour when the store is restored or replaced at the same addresses. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -44,7 +44,7 @@ test('a watch fails, and `follow` reads again, after each kind of restore', asyn
   }
 });
 
-test('a watch fails when the revision has moved back, although the cluster has its ID', async () => {
+test('a watch fails when a restore lowers the revision but keeps the cluster ID', async () => {
   const [servers, store] = await start();
   const { members } = servers;
   const [own, copy] = [members.directoryOf(0), `${members.directoryOf(0)}.copy`];
@@ -61,7 +61,7 @@ test('a watch fails when the revision has moved back, although the cluster has i
   await assert.rejects(watch.next(), replaced);
 });
 
-test('a watch from a revision of the earlier store fails', async () => {
+test('a watch fails if its start revision was obtained before a restore', async () => {
   const [servers, store] = await start();
   const backup = await servers.backup();
   const revision = await store.put('a', 'later');
@@ -70,7 +70,7 @@ test('a watch from a revision of the earlier store fails', async () => {
   await assert.rejects(store.watch('a', { from: revision + 1 }).ready, replaced);
 });
 
-test('a transaction begins again when the revision that it has read is that of another write', async () => {
+test('a transaction is retried when a restore reuses the revision that it read', async () => {
   const [servers, store] = await start();
   const backup = await servers.backup();
   const revision = await store.put('a', 'earlier');
@@ -87,7 +87,7 @@ test('a transaction begins again when the revision that it has read is that of a
   assert.equal(await store.get('b'), 'restored');
 });
 
-test('the pages of a range are of one store', async () => {
+test('a paginated range never mixes pages from before and after a restore', async () => {
   const [servers, store] = await start();
   await Promise.all(Array.from({ length: 501 }, (_, at) => store.put(`${at}`, '')));
   const entries = store.range({ prefix: '' });
@@ -98,7 +98,7 @@ test('the pages of a range are of one store', async () => {
   }, replaced);
 });
 
-test('a lock is lost with a restore, although the backup has its lease', async () => {
+test('a lock is lost after a restore, even if the backup contains its lease', async () => {
   const [servers, store] = await start();
   const lock = await store.lock('work', { ttlSeconds: 3600 });
   const lost = once(lock.signal, 'abort');

@@ -1,4 +1,4 @@
-/** The client at a learner of real etcd, as while a member is replaced. The store's own learners answer everything. */
+/** The client with a real etcd learner, as during a member replacement. The store's own learners serve all requests. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -29,7 +29,7 @@ async function startWithLearner(): Promise<{ voter: string; learner: string }> {
   return { voter, learner };
 }
 
-/** What `whileLeading` does first: it leads, or reports an error and goes on. */
+/** The first outcome of `whileLeading`: it becomes the leader, or reports an error. */
 async function firstOutcome(store: StoreClient<string>): Promise<'led' | StoreError> {
   const stop = new AbortController();
   await store.whileLeading('job', () => stop.abort('led'), {
@@ -40,7 +40,7 @@ async function firstOutcome(store: StoreClient<string>): Promise<'led' | StoreEr
 }
 
 test(
-  'the client leaves a learner of etcd if it can, and waits for it in an election',
+  'the client fails over from an etcd learner if it can, and whileLeading otherwise keeps retrying',
   needsEtcd,
   async () => {
     const { voter, learner } = await startWithLearner();

@@ -72,7 +72,7 @@ const succeeds = (call: Promise<unknown>): Promise<boolean> =>
   );
 
 for (const [error, moving] of rules) {
-  test(`${moving} moves on after "${error.message}" with code ${error.code}`, async (t) => {
+  test(`${moving} fails over to another server after "${error.message}" with code ${error.code}`, async (t) => {
     using writer = await startPair(t, error);
     assert.equal(await succeeds(writer.put('k', 'v')), moving === 'a write');
     assert.equal(await succeeds(writer.put('k', 'v')), moving !== 'nothing');
@@ -83,7 +83,7 @@ for (const [error, moving] of rules) {
   });
 }
 
-test('a watch that is denied logs in again, once, because etcd 3.4 denies an expired token', async (t) => {
+test('a denied watch logs in again once, because etcd 3.4 reports an expired token as permission denied', async (t) => {
   const cancelReason = 'rpc error: code = PermissionDenied desc = etcdserver: permission denied';
   const denial = { created: true, canceled: true, watchId: -1, cancelReason };
   let [logins, valid] = [0, '2'];

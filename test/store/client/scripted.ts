@@ -1,4 +1,4 @@
-/** Servers whose methods a test writes. */
+/** Mock gRPC servers whose methods are supplied by the test. */
 
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';

@@ -104,7 +104,7 @@ export class SlowLink {
       for (const timer of [...this.#timers]) {
         if (timer.atMs <= this.nowMs && this.#timers.delete(timer)) timer.action();
       }
-      // The kernel hands bytes over at once, and each socket on their way reads them in the next turn.
+      // Loopback delivers bytes immediately, and each socket on the path reads them in the next event loop turn.
       for (let turn = 0; turn < 4; turn++) await setImmediate();
     }
     return promise;

@@ -1,4 +1,4 @@
-/** The client behind a far and thin link, and in front of a slow cluster. */
+/** The client over a high-latency, low-bandwidth link, and with a slow cluster. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -44,14 +44,14 @@ function delayed(ms: number, handle: Handle): Handle {
   };
 }
 
-test('a slow answer is used, although the request has gone to another server meanwhile', async (t) => {
+test('the client uses a slow response even after it has hedged the request to another server', async (t) => {
   const link = await SlowLink.start(t, near, { 'KV/Range': delayed(8000, quick['KV/Range']) });
   using store = connect({ endpoints: [link.endpoint] });
   assert.equal(await link.run(store.get('a')), 'short');
   assert.equal(link.opened, 2);
 });
 
-test('a read that a server does not answer is answered by the next', async (t) => {
+test('the client sends a read to the next server if the first does not respond', async (t) => {
   const handlers: Handle[] = [() => {}, quick['KV/Range']];
   const link = await SlowLink.start(t, near, {
     'KV/Range': (bytes, call) => handlers.shift()?.(bytes, call),
@@ -62,7 +62,7 @@ test('a read that a server does not answer is answered by the next', async (t) =
 });
 
 for (const delayMs of [0, 4000]) {
-  test(`a long answer that begins after ${delayMs} ms is sent once`, async (t) => {
+  test(`a large response that starts after ${delayMs} ms is transferred only once`, async (t) => {
     const link = await SlowLink.start(t, thin, { 'KV/Range': delayed(delayMs, quick['KV/Range']) });
     using store = connect({ endpoints: [link.endpoint] });
     assert.ok((await link.run(store.get('long'))) === long);
@@ -70,14 +70,14 @@ for (const delayMs of [0, 4000]) {
   });
 }
 
-test('a long request is sent once, and the ping behind it does not end the connection', async (t) => {
+test('a large request is sent once, and a keepalive ping queued behind it does not close the connection', async (t) => {
   const link = await SlowLink.start(t, { ...thin, bytesPerSecond: 50_000 }, quick);
   using store = connect({ endpoints: [link.endpoint] });
   await link.run(store.put('a', long));
   assert.ok(link.up.carriedBytes < 1.01 * long.length, `${link.up.carriedBytes} bytes`);
 });
 
-test('a time limit that the program has set also ends a long message', async (t) => {
+test('an explicit timeoutMs also aborts a large transfer that is making progress', async (t) => {
   const link = await SlowLink.start(t, thin, quick);
   using store = connect({ endpoints: [link.endpoint], timeoutMs: 10_000 });
   await assert.rejects(link.run(store.put('a', long)), { code: 4, mayHaveHappened: true });
@@ -85,14 +85,14 @@ test('a time limit that the program has set also ends a long message', async (t)
   assert.ok(link.nowMs < 20_500, `${link.nowMs} ms`);
 });
 
-test('the default time limit resumes when a long request has arrived', async (t) => {
+test('the default client timeout resumes once a large request has been uploaded', async (t) => {
   const link = await SlowLink.start(t, thin, { 'KV/Put': () => {} });
   using store = connect({ endpoints: [link.endpoint] });
   await assert.rejects(link.run(store.put('a', long)), { code: 4, mayHaveHappened: true });
   assert.ok(link.nowMs > 25_000 && link.nowMs < 35_000, `${link.nowMs} ms`);
 });
 
-test('the default time limit follows the round trip', async (t) => {
+test('the default client timeout grows with the round-trip time', async (t) => {
   const handlers = { 'KV/Put': delayed(12_000, quick['KV/Put']) };
   const shape = { ...thin };
   const link = await SlowLink.start(t, shape, handlers);
@@ -103,7 +103,7 @@ test('the default time limit follows the round trip', async (t) => {
   await assert.rejects(link.run(close.put('a', 'x')), { code: 4 });
 });
 
-test('a short call does not wait for the whole of a long request or answer', async (t) => {
+test('a small call does not wait for a large request or response to finish', async (t) => {
   const link = await SlowLink.start(t, thin, quick);
   using store = connect({ endpoints: [link.endpoint] });
   for (const begin of [() => store.put('a', long), () => store.get('long')]) {
@@ -116,7 +116,7 @@ test('a short call does not wait for the whole of a long request or answer', asy
   }
 });
 
-test('a lease of 5 s lasts while many long requests and answers fill the link', async (t) => {
+test('a 5 s lease survives while large requests and responses saturate the link', async (t) => {
   const link = await SlowLink.start(t, thin, quick);
   using store = connect({ endpoints: [link.endpoint] });
   const lease = await link.run(store.lease(5));
@@ -125,7 +125,7 @@ test('a lease of 5 s lasts while many long requests and answers fill the link', 
   assert.equal(lease.signal.aborted, false);
 });
 
-test('a lease of 5 s lasts when each renewal takes 3 s', async (t) => {
+test('a 5 s lease survives when each renewal takes 3 s', async (t) => {
   const link = await SlowLink.start(t, thin, {
     'Lease/LeaseGrant': delayed(1000, quick['Lease/LeaseGrant']),
     'Lease/LeaseKeepAlive': delayed(2300, quick['Lease/LeaseKeepAlive']),
@@ -138,7 +138,7 @@ test('a lease of 5 s lasts when each renewal takes 3 s', async (t) => {
   assert.equal(link.opened, opened);
 });
 
-test('a lease without answers is lost in time, and is not renewed after that', async (t) => {
+test('the client reports a lease as lost in time if renewals get no response, and stops renewing it', async (t) => {
   let grantedMs = 0;
   let renewals = 0;
   const link = await SlowLink.start(t, thin, {
@@ -158,7 +158,7 @@ test('a lease without answers is lost in time, and is not renewed after that', a
   assert.equal(renewals, before);
 });
 
-test('a lease needs no second connection if the server allows none', async (t) => {
+test('lease renewals share the main connection if the server allows no second one', async (t) => {
   const link = await SlowLink.start(t, thin, quick);
   link.mostOpened = 1;
   using store = connect({ endpoints: [link.endpoint] });
@@ -168,7 +168,7 @@ test('a lease needs no second connection if the server allows none', async (t) =
   assert.equal(lease.signal.aborted, false);
 });
 
-test('when renewals leave a server, the next write does not use the idle connection to it', async (t) => {
+test('after lease renewals fail over, the next write avoids the idle connection to the old server', async (t) => {
   const handlers: Handle[] = [() => {}];
   const link = await SlowLink.start(t, near, {
     ...quick,
@@ -188,7 +188,7 @@ for (const [what, valueBytes, delayMs, expected] of [
   ['do not grow when they are large', 3_000_000, 0, [500, 500]],
   ['do not grow when they take a quarter of the time limit', 0, 2500, [500, 500]],
 ] as const) {
-  test(`the pages of a range ${what}`, async (t) => {
+  test(`the pages of a client range read ${what}`, async (t) => {
     const limits: number[] = [];
     const kvs = [keyValue.create({ key: 'a', value: 'x'.repeat(valueBytes) })];
     const page: Handle = (bytes, call) => {
@@ -204,7 +204,7 @@ for (const [what, valueBytes, delayMs, expected] of [
   });
 }
 
-test('a lease is renewed in time, whatever fault some servers have', async (t) => {
+test('the client renews a lease in time despite various failures of some servers', async (t) => {
   const faults = [apiError('corrupt'), new GrpcError(codes.internal, 'transport: broken')];
   faults.push(...faults);
   const link = await SlowLink.start(t, near, {
@@ -221,7 +221,7 @@ test('a lease is renewed in time, whatever fault some servers have', async (t) =
   assert.deepEqual([lease.signal.aborted, faults], [false, []]);
 });
 
-test('a far server is tried, although a near learner always connects first', async (t) => {
+test('the client tries a distant server even if a nearby learner always connects first', async (t) => {
   const learner = await serve(t, {
     'KV/Put': { kind: 'unary', handle: (_, call) => call.fail(apiError('atLearner')) },
   });

@@ -19,7 +19,7 @@ export const needsEtcd: { readonly skip: false | string } = {
 };
 
 export interface StoreOptions {
-  /** The certificate of the server, and who has issued it. */
+  /** The certificate of the server, and its CA. */
   readonly tls?: readonly [Certificate, Authority];
   readonly flags?: readonly string[];
 }
@@ -64,7 +64,7 @@ export const startEtcd: StartStore = async (options = {}) => {
   return url;
 };
 
-/** A test with this store, and one with etcd. */
+/** Registers a test twice: against this store, and against etcd. */
 export function testWithEach(
   name: string,
   work: (start: StartStore, t: TestContext) => Promise<void>,

@@ -20,39 +20,42 @@ async function errorOf(endpoint: string, tls?: Tls, timeoutMs = 60_000): Promise
   return error;
 }
 
-testWithEach('a client with a certificate uses a store that wants one', async (start) => {
-  const root = new Authority();
-  // Both sides trust only this authority, which is not a root.
-  const authority = new Authority(root);
-  const ca = authority.cert;
-  const flags = ['--client-cert-auth', '--trusted-ca-file', authority.certFile];
-  const url = await start({ tls: [authority.issue('server'), authority], flags });
-  const { cert, key } = authority.issue('client');
-  const store = connect({ endpoints: [url], tls: { ca, cert, key } });
-  await store.put('a', 'x'.repeat(1_000_000));
-  assert.equal((await store.get('a'))?.length, 1_000_000);
-  const watch = store.watch('a');
-  await watch.ready;
-  await store.put('a', 'y');
-  assert.equal((await watch.next()).value?.value, 'y');
-  store.close();
+testWithEach(
+  'a client with a certificate connects to a store that requires mutual TLS',
+  async (start) => {
+    const root = new Authority();
+    // Both sides trust only this CA, which is not a root.
+    const authority = new Authority(root);
+    const ca = authority.cert;
+    const flags = ['--client-cert-auth', '--trusted-ca-file', authority.certFile];
+    const url = await start({ tls: [authority.issue('server'), authority], flags });
+    const { cert, key } = authority.issue('client');
+    const store = connect({ endpoints: [url], tls: { ca, cert, key } });
+    await store.put('a', 'x'.repeat(1_000_000));
+    assert.equal((await store.get('a'))?.length, 1_000_000);
+    const watch = store.watch('a');
+    await watch.ready;
+    await store.put('a', 'y');
+    assert.equal((await watch.next()).value?.value, 'y');
+    store.close();
 
-  const refusal = /wants? another client certificate/;
-  const strangers = {
-    'without a certificate': {},
-    'from another authority': new Authority().issue('client'),
-    'from the authority above': root.issue('client'),
-    'signed by itself': own,
-    expired: authority.issue('expired', { days: -1 }),
-    'only for servers': authority.issue('server-only', { usage: 'serverAuth' }),
-  };
-  const refused = Object.entries(strangers).map(async ([name, certificate]) => {
-    assert.match((await errorOf(url, { ca, ...certificate }, 5000)).message, refusal, name);
-  });
-  await Promise.all(refused);
-});
+    const refusal = /requires? a different client certificate/;
+    const strangers = {
+      'without a certificate': {},
+      'from another CA': new Authority().issue('client'),
+      'from the parent CA': root.issue('client'),
+      'signed by itself': own,
+      expired: authority.issue('expired', { days: -1 }),
+      'only for servers': authority.issue('server-only', { usage: 'serverAuth' }),
+    };
+    const refused = Object.entries(strangers).map(async ([name, certificate]) => {
+      assert.match((await errorOf(url, { ca, ...certificate }, 5000)).message, refusal, name);
+    });
+    await Promise.all(refused);
+  },
+);
 
-testWithEach('an error names what is wrong with the certificate of a server', async (start) => {
+testWithEach('the client error explains why a server certificate was rejected', async (start) => {
   const authority = new Authority();
   const ca = authority.cert;
   const server = authority.issue('server', { names: 'DNS:store.test' });
@@ -75,7 +78,7 @@ testWithEach('an error names what is wrong with the certificate of a server', as
   assert.match(plain.message, /If it uses TLS, write https:/);
 });
 
-test('an error names a server without encryption, and one of another kind', async () => {
+test('the client error identifies a server that does not use TLS, or does not speak gRPC', async () => {
   const { ports } = await Members.start(1);
   assert.match((await errorOf(`https://127.0.0.1:${ports[0]}`)).message, /does not use TLS/);
   const web = createServer((socket) => {
@@ -88,7 +91,7 @@ test('an error names a server without encryption, and one of another kind', asyn
   web.close();
 });
 
-test('contradicting and unusable options are refused', () => {
+test('connect rejects conflicting and invalid TLS options', () => {
   const endpoints = ['http://127.0.0.1:2379'];
   assert.throws(() => connect({ endpoints, tls: {} }), /must begin with https/);
   assert.throws(

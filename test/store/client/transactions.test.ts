@@ -39,7 +39,7 @@ async function startBusyStore(): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-test('a transaction reads all keys as of one revision, also at the same time', async () => {
+test('a transaction reads all keys at one revision, even with concurrent reads', async () => {
   const store = connect({ endpoints: [await startBusyStore()] });
   const read = await store.transaction((tx) => Promise.all(['a', 'b', 'a', 'c'].map(tx.get, tx)));
   store.close();

@@ -36,7 +36,7 @@ const team = authority(root, { extensions: [has.constraints([host('team.example'
 const named = (...names: readonly string[]): Issued =>
   issue(team, { subject: sequence(...names.map((name) => commonName(name))) });
 
-/** `accepted`, or why the client refuses a server that shows this certificate. */
+/** `accepted`, or why the client refuses a server that presents this certificate. */
 async function verdictOn(
   own: Issued,
   options: ConnectionOptions,
@@ -52,17 +52,17 @@ async function verdictOn(
   return String(verdict);
 }
 
-test('a common name does not count as a host, so it cannot evade name constraints', async () => {
+test('the client does not match a host against the common name, which could evade name constraints', async () => {
   const servername = 'db.team.example';
   const proper = issue(team, { extensions: [has.names(host(servername))] });
   assert.equal(await verdictOn(proper, { servername }), 'accepted');
   for (const name of [servername, 'db.payroll.example']) {
     const verdict = await verdictOn(named(name), { servername: name });
-    assert.match(verdict, /not for the host db.*common name does not count/);
+    assert.match(verdict, /not for the host db.*common name is ignored/);
   }
 });
 
-test("with a program's own check of the host, name constraints cover common names", async () => {
+test('with a custom checkServerIdentity, name constraints also cover common names', async () => {
   const verdict = (own: Issued, servername: string) =>
     verdictOn(own, { servername, checkServerIdentity });
   assert.equal(await verdict(named('db.team.example'), 'db.team.example'), 'accepted');
@@ -76,7 +76,7 @@ test("with a program's own check of the host, name constraints cover common name
   }
 });
 
-test("a program's own check gets the path up to the trusted authority", async () => {
+test('a custom checkServerIdentity receives the chain up to the trusted CA', async () => {
   const issuers: unknown[] = [];
   const pin = (_: string, shown: object): undefined => {
     const { issuerCertificate: first } = shown as DetailedPeerCertificate;
@@ -88,17 +88,17 @@ test("a program's own check gets the path up to the trusted authority", async ()
   assert.deepEqual(issuers, [team, root, root].map(derOf));
 });
 
-test('no option falls back to the checks of Node.js alone', async () => {
+test('no client TLS option leaves server verification to Node.js alone', async () => {
   const servername = 'db.team.example';
   const proper = issue(team, { extensions: [has.names(host(servername))] });
   const secureContext = createSecureContext({ ca: root.cert });
   for (const options of [{ crl: revoke(root, []) }, { ca: undefined, secureContext }]) {
     assert.equal(await verdictOn(proper, { servername, ...options }), 'accepted');
-    assert.match(await verdictOn(named(servername), { servername, ...options }), /does not count/);
+    assert.match(await verdictOn(named(servername), { servername, ...options }), /is ignored/);
   }
 });
 
-test('a revoked authority is refused, even if it is trusted and not shown', async () => {
+test('the client rejects a revoked CA, even if it is trusted and the server does not send it', async () => {
   const own = leaf(team);
   const ca = pemOf([root, team]);
   assert.match(await verdictOn(own, { crl: revoke(team, [own]) }), /is revoked/);
@@ -112,7 +112,7 @@ test('a revoked authority is refused, even if it is trusted and not shown', asyn
   assert.throws(() => readTls({ crl: 'no list' }), /^TypeError: .*tls\.crl.*not a complete/);
 });
 
-test('an authority that cannot be read is skipped, and named if it is needed', async () => {
+test('an unparsable CA in tls.ca is skipped, and named in the error if it was needed', async () => {
   const unreadable = authority(null, { serial: small(0x80) });
   assert.equal(await verdictOn(leaf(team), { ca: pemOf([unreadable, root]) }), 'accepted');
   assert.match(
@@ -125,7 +125,7 @@ test('an authority that cannot be read is skipped, and named if it is needed', a
   );
 });
 
-test('a key may need a password', () => {
+test('the client accepts a private key that is encrypted with a passphrase', () => {
   const own = leaf(team);
   for (const type of ['pkcs8', 'sec1'] as const) {
     const key = own.keys.privateKey.export({
@@ -139,14 +139,14 @@ test('a key may need a password', () => {
   }
 });
 
-test('a certificate without a chain is sent with its intermediate authorities from ca', () => {
+test('a client certificate without a chain is sent with its intermediate CAs from tls.ca', () => {
   const lower = authority(team);
   const { cert, key } = leaf(lower);
   const { options } = readTls({ cert, key, ca: pemOf([root, team, lower]) });
   assert.deepEqual(options.cert, [cert + pemOf([lower, team])]);
 });
 
-test("ca also applies with a program's own secureContext", async () => {
+test('tls.ca also applies with a custom secureContext', async () => {
   const secureContext = createSecureContext({ ca: [] });
   assert.equal(await verdictOn(leaf(team), { secureContext }), 'accepted');
   assert.match(await verdictOn(leaf(null), { secureContext }), /not issued by a CA/);
@@ -162,7 +162,7 @@ function withTrust({ cert }: Issued, ...settings: readonly Buffer[]): string {
   return blockOf('TRUSTED CERTIFICATE', bytes);
 }
 
-test('a TRUSTED CERTIFICATE in ca counts unless its settings exclude servers', async () => {
+test('a TRUSTED CERTIFICATE in tls.ca is trusted unless its settings exclude serverAuth', async () => {
   const verdict = (settings: Buffer[]) =>
     verdictOn(leaf(team), { ca: withTrust(root, ...settings) });
   const alias = der(0x0c, 'alias');

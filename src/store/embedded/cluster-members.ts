@@ -1,24 +1,24 @@
-/** The members of a cluster for a test: each with its current thread, and the partition between them. */
+/** Tracks the members of a test cluster, their threads, and the current network partition. */
 
 import type { LocalMember } from './local-members.ts';
 import { MemberThread, type MemberThreadOptions } from './member-thread.ts';
 
-/** A member of a cluster for a test. It keeps its data and its ports when it restarts. */
+/** A member of a test cluster. It keeps its data and its ports when it restarts. */
 export interface ClusterMember {
   /** `n1`, `n2`, and so on. */
   readonly name: string;
   /** The URL at which clients reach this member. */
   readonly endpoint: string;
   readonly isRunning: boolean;
-  /** Hands over leadership, answers open calls, and ends, as after `SIGTERM`. */
+  /** Stops gracefully, as on `SIGTERM`: transfers leadership, and finishes open calls. */
   stop(): Promise<void>;
-  /** Ends at once, as after `SIGKILL`. */
+  /** Stops immediately, as on `SIGKILL`. */
   kill(): Promise<void>;
-  /** Stops the member if it runs, and starts it. Waits until it has caught up, unless it can reach no majority. */
+  /** Stops the member if it is running, and starts it. If it can reach a quorum, waits until it has caught up. */
   restart(): Promise<void>;
 }
 
-/** The options with which the named member reports to the program. */
+/** Returns the logging and message options for the named member. */
 type ReportingOf = (name: string) => Pick<MemberThreadOptions, 'embedding' | 'onLog'>;
 
 export class ClusterMembers {
@@ -105,7 +105,7 @@ export class ClusterMembers {
       const leader = this.all.find(({ name }) => name === names[leads.indexOf(true)]);
       if (leader?.isRunning) return leader;
     }
-    throw new Error('there can be no leader: no majority of the members runs and is connected');
+    throw new Error('there can be no leader: no majority of the members is running and connected');
   }
 
   async end(): Promise<void> {

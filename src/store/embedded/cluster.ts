@@ -1,4 +1,4 @@
-/** A cluster for a test, whose members can be stopped, restarted and separated. */
+/** A test cluster whose members can be stopped, restarted and partitioned. */
 
 import { randomInt, randomUUID } from 'node:crypto';
 import { shown } from '../../common/options.ts';
@@ -28,7 +28,7 @@ export interface Cluster<Value = string> extends AsyncDisposable {
   /**
    * Waits for a leader that a majority confirms.
    *
-   * @throws Error when no majority of the members runs and is connected
+   * @throws Error when no majority of the members is running and connected
    */
   leader(): Promise<ClusterMember>;
   /**
@@ -45,12 +45,12 @@ export interface Cluster<Value = string> extends AsyncDisposable {
 const maxSize = 9;
 
 /**
- * Members need each other's ports before they start, and keep them while they are down. Linux hands out none of these
- * by itself: see `ip_local_port_range` in ip(7).
+ * Members need each other's ports before they start, and keep them across restarts. This range is above Linux's default
+ * ephemeral ports: see `ip_local_port_range` in ip(7).
  */
 const ports = { from: 61_000, below: 65_536 };
 
-/** How often to draw other ports, because one was in use. */
+/** The maximum number of attempts to find free ports. */
 const maxAttempts = 20;
 
 /**
@@ -65,7 +65,7 @@ export async function startCluster<Value = string>(
 ): Promise<Cluster<Value>> {
   if (!Number.isInteger(size) || size < 1 || size > maxSize) {
     throw new TypeError(
-      `startCluster(size, options) needs a size from 1 to ${maxSize}, and not ${shown(size)}`,
+      `startCluster(size, options) needs a size from 1 to ${maxSize}, got ${shown(size)}`,
     );
   }
   checkOptions('startCluster', options, clusterOptionKinds);
@@ -84,7 +84,7 @@ async function startAt<Value>(
   options: ClusterOptions<Value>,
 ): Promise<Cluster<Value>> {
   const clientOf = ownClient('startCluster', options);
-  // With its own token, it never joins the cluster of another test.
+  // A unique cluster token keeps these members from joining another test's cluster.
   const shared = [`--initial-cluster-token=${randomUUID()}`, ...sharedFlags(options, true)];
   const directory = createTemporary();
   const hasTls = Boolean(options.tls);
@@ -126,7 +126,7 @@ async function startAt<Value>(
   };
 }
 
-/** @throws TypeError unless the one argument is some of the members, but not all */
+/** @throws TypeError unless there is one argument, with some but not all of the members */
 function namesOf(args: readonly unknown[], all: readonly ClusterMember[]): string[] {
   const given = new Set(args.flat());
   const apart = all.filter((member) => given.has(member));

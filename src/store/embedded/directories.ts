@@ -1,17 +1,19 @@
-/** The data directories of members in this process. Only their owner may read them: they have keys and password hashes. */
+/**
+ * The data directories of embedded members. Only the owner may read them, because they hold keys and password hashes.
+ */
 
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createDirectory } from '../../persistence/node-disk.ts';
 
-/** A directory with files in it keeps the permissions that somebody has given it. */
+/** Creates a directory with mode 0700. An existing directory that is not empty keeps its permissions. */
 export async function createPrivate(directory: string): Promise<void> {
   await createDirectory(directory);
   try {
     if (readdirSync(directory).length === 0) chmodSync(directory, 0o700);
   } catch {
-    // A volume may belong to another user. If the directory cannot be used at all, the member says why.
+    // A volume may belong to another user. If the directory cannot be used at all, the member reports it.
   }
 }
 
@@ -21,7 +23,7 @@ export function isOfLoneStore(directory: string): boolean {
     const { published } = JSON.parse(readFileSync(join(directory, 'members.json'), 'utf8'));
     return published.peerURLs[0].endsWith(':0');
   } catch {
-    // The directory is new, or the member says what is wrong with it.
+    // The directory is new, or has a problem that the member will report.
     return false;
   }
 }
@@ -39,7 +41,7 @@ export function createTemporary(): string {
 export function removeTemporary(directory: string): void {
   temporary.delete(directory);
   if (temporary.size === 0) process.off('exit', removeAll);
-  // At the exit, its member still runs, and may create a file. `maxRetries` would not list the directory again.
+  // At process exit the member is still running, and may create files. `maxRetries` would not list the directory again.
   for (let attempt = 1; ; attempt++) {
     try {
       return rmSync(directory, { recursive: true, force: true });

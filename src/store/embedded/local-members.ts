@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 export interface LocalLayout {
   readonly size: number;
-  /** Each member has a directory with its name in it. */
+  /** The parent directory. Each member gets a subdirectory named after it. */
   readonly directory: string;
   readonly hasClientTls: boolean;
   readonly hasPeerTls: boolean;
@@ -14,7 +14,7 @@ export interface LocalLayout {
 
 export interface LocalMember {
   readonly name: string;
-  /** Where it serves clients. */
+  /** The member's client URL. */
   readonly endpoint: string;
   readonly flags: readonly string[];
 }

@@ -1,10 +1,12 @@
-/** What a store tells its program: the log of its member, and warnings about options. */
+/** Forwards an embedded member's log to the host program, and warns about unset options. */
 
 import { messageOf } from '../../common/message-of.ts';
 import { timeOfDayMs } from '../../common/time-of-day.ts';
 import type { LogLine, StoreOptions } from './options.ts';
 
-/** Passes the lines of a member's log on, as the options say. */
+/**
+ * Returns a function that sends log lines to the `log` option, or by default to stderr unless the store is temporary.
+ */
 export function logOf(
   { log }: StoreOptions<unknown>,
   member: string,
@@ -17,8 +19,9 @@ export function logOf(
     try {
       await log({ ...JSON.parse(text), member } satisfies LogLine);
     } catch (error) {
-      // No caller could catch it, so it would end the program.
-      if (!hasFailed) process.emitWarning(`log of ${member} has thrown: ${messageOf(error)}`);
+      // Do not rethrow: no caller could catch the error, so it would crash the program.
+      if (!hasFailed)
+        process.emitWarning(`the log callback of ${member} threw: ${messageOf(error)}`);
       hasFailed = true;
     }
   };
@@ -28,12 +31,12 @@ export function logOf(
 const risks = {
   peers: 'this store is a cluster of its own, and each replica has its own keys, locks and leader',
   directory: 'all data is deleted when this store stops',
-  rootPassword: 'no users are enabled, and a new store is open to everyone who reaches it',
+  rootPassword: 'authentication is not enabled, and a new store is open to everyone who reaches it',
   tls: 'nothing is encrypted, and everyone who reaches a peer address can change the data',
   backups: 'this store takes no backups',
 } as const;
 
-/** Warns of options that are written but have no value, as when an environment variable is not set. */
+/** Warns about options that are present but undefined or null, as when an environment variable is not set. */
 export function warnOfUnset(options: StoreOptions<unknown>, log: (line: string) => void): void {
   for (const option of Object.keys(risks) as (keyof typeof risks)[]) {
     const value = options[option];

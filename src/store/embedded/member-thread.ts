@@ -1,6 +1,6 @@
 /**
- * A member in a worker thread of its own. So the program's event loop, timers and uncaught errors are not the
- * member's, and ending the thread is like a crash.
+ * Runs a member in its own worker thread, isolated from the host program's event loop, timers and uncaught errors.
+ * Terminating the thread is equivalent to a crash.
  */
 
 import { fileURLToPath } from 'node:url';
@@ -15,7 +15,7 @@ export interface MemberThreadOptions extends ThreadData {
   readonly onLog: (line: string, level: LogLevel) => void;
 }
 
-/** An error for the program. docs/store/in-your-program.md lists the codes. */
+/** Creates an error with a `code`. docs/store/in-your-program.md lists the codes. */
 export const codedError = (
   code: string,
   message: string,
@@ -28,18 +28,18 @@ const exitMs = 1000;
 export class MemberThread {
   /** Rejects if the member cannot start: with a TypeError if a flag is wrong, otherwise with a `code`. */
   readonly listening: Promise<Access>;
-  /** Resolves when the next member may be stopped. Rejects if this member ends first. */
+  /** Resolves when this member is ready, so that a rolling restart can proceed. Rejects if it stops first. */
   readonly ready: Promise<void>;
   /** Resolves when the thread has ended, with the reason if it was a failure. */
   readonly ended: Promise<string | null>;
   readonly #worker: Worker;
-  /** For each open request, the function that takes its answer. */
+  /** The response callbacks of the pending requests, in order. */
   readonly #waiting: ((isTrue: boolean) => void)[] = [];
   #state: 'starting' | 'running' | 'ended' = 'starting';
 
   constructor({ onLog, ...data }: MemberThreadOptions) {
     const workerData = { ...data, ...sharedBudget };
-    // The program's own flags, such as --input-type or a loader, do not fit this code.
+    // Do not inherit the host's Node.js flags, such as --input-type or a loader, which do not apply to this code.
     const worker = new Worker(memberCode(), { workerData, execArgv: [] });
     this.#worker = worker;
     const { threadId } = worker;
@@ -100,12 +100,12 @@ export class MemberThread {
   }
 
   /**
-   * Hands over leadership, answers open calls, and ends.
+   * Stops gracefully: transfers leadership, and finishes open calls.
    *
-   * @param waitMs the longest wait for each of the two. Default: as in `raftwright serve`
+   * @param waitMs the timeout for each of these two steps. Default: as in `raftwright serve`
    */
   async stop(waitMs?: number): Promise<void> {
-    // A member that looks for its cluster may do so for ever.
+    // Do not wait for startup: a member may search for its cluster indefinitely.
     if (this.#state === 'starting') return this.kill();
     await this.#ask({ kind: 'stop', waitMs });
     await this.ended;

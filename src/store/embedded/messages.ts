@@ -1,22 +1,22 @@
-/** What a program and the thread of its member tell each other. The thread's code is in ../thread. */
+/** The messages between the host program and a member's worker thread. The thread's code is in ../thread. */
 
-/** The levels of the log, from the lowest. */
+/** The log levels, in increasing severity. */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'panic' | 'fatal';
 
-/** The options that a member needs to know, to word its advice for the programmer. */
+/** Describes how a member is embedded, so that its messages can refer to `startStore` options instead of flags. */
 export interface Embedding {
   /** The names of the flags in the option `flags`. */
   readonly writtenFlags: readonly string[];
-  /** What `raftwright ctl` needs besides an endpoint. */
+  /** The flags that `raftwright ctl` needs to connect, besides the endpoint. */
   readonly ctlFlags: readonly string[];
   /** Whether the option `listen` is set. */
   readonly hasListen: boolean;
 }
 
 export interface ThreadData {
-  /** As for `raftwright serve`. */
+  /** The flags, as for `raftwright serve`. */
   readonly flags: readonly string[];
-  /** Null: an operator has started the member. */
+  /** Null if the member was started from the command line. */
   readonly embedding: Embedding | null;
   /** The members from which a partition separates this one. */
   readonly cutFrom: readonly string[];
@@ -25,7 +25,7 @@ export interface ThreadData {
 /** Where and how a client on this machine reaches a member. */
 export interface Access {
   readonly endpoints: readonly string[];
-  /** The files with which the member serves clients; null without TLS. */
+  /** The TLS files of the member's client listener; null without TLS. */
   readonly tls: { readonly cert: string; readonly key: string; readonly ca: string | null } | null;
 }
 

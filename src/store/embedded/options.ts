@@ -29,7 +29,7 @@ export interface TlsFiles {
   readonly caFile: string;
 }
 
-/** Backups by schedule: see docs/store/backup.md. */
+/** Scheduled backups: see docs/store/backup.md. */
 export interface BackupOptions {
   /** Where the backups are kept. Members may share it. */
   readonly directory: string | URL;
@@ -41,9 +41,9 @@ export interface BackupOptions {
 
 /** The options of `startCluster`. `startStore` has them too. */
 export interface ClusterOptions<Value> {
-  /** Encrypts all connections. Members and clients must show a certificate. */
+  /** Encrypts all connections. Members and clients must present a certificate. */
   readonly tls?: TlsFiles | undefined;
-  /** Creates the user `root` and enables users, unless they are enabled already. `client` logs in as `root`. */
+  /** Creates the user `root` and enables authentication, unless it is already enabled. `client` logs in as `root`. */
   readonly rootPassword?: string | undefined;
   /** The user of `client`, if that is not `root`. */
   readonly auth?: Credentials | undefined;
@@ -51,7 +51,7 @@ export interface ClusterOptions<Value> {
   readonly codec?: Codec<Value> | undefined;
   /** How long a request of `client` may take. Default: 10,000. */
   readonly timeoutMs?: number | undefined;
-  /** Takes each line of the log. Default: a store with a `directory` writes warnings to stderr; others are silent. */
+  /** Receives each log line. Default: a store with a `directory` writes warnings to stderr; others are silent. */
   readonly log?: ((line: LogLine) => void) | undefined;
   /** More flags of `raftwright serve`, such as `['--auto-compaction-retention=1h']`. */
   readonly flags?: readonly string[] | undefined;
@@ -64,15 +64,15 @@ export interface StoreOptions<Value> extends ClusterOptions<Value> {
   /** Where the member keeps its data. Without it, the data is deleted when the store stops. */
   readonly directory?: string | URL | undefined;
   /**
-   * All members, this one included, and the addresses at which they listen to each other:
-   * `{ a: '10.0.0.1:2380', b: '10.0.0.2:2380' }`, or the text `a=10.0.0.1:2380,b=10.0.0.2:2380`.
+   * The names and peer addresses of all members, including this one:
+   * `{ a: '10.0.0.1:2380', b: '10.0.0.2:2380' }`, or the string `a=10.0.0.1:2380,b=10.0.0.2:2380`.
    */
   readonly peers?: { readonly [name: string]: string } | string | undefined;
-  /** Where other programs reach the store, such as `0.0.0.0:2379`. Default: a free port of 127.0.0.1. */
+  /** The address to listen on for clients, such as `0.0.0.0:2379`. Default: a free port of 127.0.0.1. */
   readonly listen?: string | undefined;
-  /** Takes backups by schedule. `raftwright restore` makes a new `directory` from them. */
+  /** Enables scheduled backups. `raftwright restore` creates a new `directory` from one. */
   readonly backups?: BackupOptions | undefined;
-  /** Ends a start that waits, for example for its host name. It has no effect afterwards. */
+  /** Cancels a start that is waiting, for example for DNS. It has no effect once the store has started. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -97,7 +97,7 @@ export const storeOptionKinds: OptionKinds<StoreOptions<never>> = {
 };
 
 /**
- * Every unknown option is refused, because a store that has ignored `dataDir` would delete its data.
+ * Rejects every unknown option. If `dataDir` were ignored, for example, the store would be temporary and lose its data.
  *
  * @throws TypeError
  */
@@ -112,7 +112,7 @@ export function checkOptions<Options extends object>(
   if (unknown === undefined) return;
   const meant = nearest(unknown, names);
   const advice = meant === null ? `its options are ${names.join(', ')}` : `did you mean ${meant}?`;
-  throw new TypeError(`${of} knows no ${unknown}: ${advice}`);
+  throw new TypeError(`${of}: unknown option ${unknown}: ${advice}`);
 }
 
 /** The flags that an option replaces. */
@@ -138,7 +138,7 @@ export function sharedFlags(
 ): string[] {
   if (rootPassword === '') throw new TypeError('rootPassword must not be empty');
   for (const flag of flags ?? []) checkFlag(flag);
-  // The rest is the program's.
+  // Leave three quarters of the memory to the host program.
   const memoryBytes = memoryLimit() / 4;
   const hasRetention = flags?.some((flag) => /^--?auto-compaction-retention/.test(flag));
   return [
@@ -170,7 +170,7 @@ export const embeddingOf = ({
 
 function checkFlag(flag: unknown): void {
   if (typeof flag !== 'string') {
-    throw new TypeError(`flags has texts such as '--max-txn-ops=500', and not ${shown(flag)}`);
+    throw new TypeError(`flags must be strings such as '--max-txn-ops=500', got ${shown(flag)}`);
   }
   const name = nameOfFlag(flag);
   if (name === 'local') throw new TypeError('flags cannot have --local: use startCluster');
@@ -196,12 +196,10 @@ export function backupFlags({ backups }: StoreOptions<unknown>): string[] {
   checkOptions('backups', backups, { directory: 'any', intervalMs: 'number', keep: 'number' });
   const { directory, intervalMs = null, keep = null } = backups;
   if (intervalMs !== null && !(intervalMs >= 100 && intervalMs <= Number.MAX_SAFE_INTEGER)) {
-    throw new TypeError(
-      `backups.intervalMs must be at least 100 and finite, and not ${intervalMs}`,
-    );
+    throw new TypeError(`backups.intervalMs must be at least 100 and finite, got ${intervalMs}`);
   }
   if (keep !== null && !(Number.isSafeInteger(keep) && keep >= 1)) {
-    throw new TypeError(`backups.keep must be a whole number from 1, and not ${keep}`);
+    throw new TypeError(`backups.keep must be a positive integer, got ${keep}`);
   }
   return [
     `--backup-dir=${pathOf('backups.directory', directory)}`,
@@ -214,7 +212,7 @@ export function backupFlags({ backups }: StoreOptions<unknown>): string[] {
 function pathOf(option: string, given: unknown): string {
   if (given instanceof URL) return fileURLToPath(given);
   if (typeof given === 'string' && given.trim() !== '') return resolve(given);
-  throw new TypeError(`${option} must be a path, and not ${shown(given)}`);
+  throw new TypeError(`${option} must be a path, got ${shown(given)}`);
 }
 
 export function directoryOf({ directory, peers }: StoreOptions<unknown>): string | null {
@@ -226,7 +224,7 @@ export function directoryOf({ directory, peers }: StoreOptions<unknown>): string
 }
 
 /**
- * The flags that say who and where a member is.
+ * The flags for a member's name and addresses.
  *
  * @throws TypeError
  */
@@ -248,7 +246,7 @@ export function addressFlags({ name, peers, listen, tls }: StoreOptions<unknown>
   const [, url] = members.find(([member]) => member === name) ?? [];
   if (url === undefined) {
     const names = members.map(([member]) => member).join(', ');
-    throw new TypeError(`name must be one of the peers (${names}), and not ${shown(name)}`);
+    throw new TypeError(`name must be one of the peers (${names}), got ${shown(name)}`);
   }
   for (const [member, address] of members) {
     const [first] = members.find(([, it]) => it === address) ?? [];
@@ -269,6 +267,6 @@ export function membersIn(peers: unknown): (readonly [name: string, address: str
   const members = pairs.filter(isMember);
   if (members.length > 0 && members.length === pairs.length) return members;
   throw new TypeError(
-    `peers has each member's name and address, as in { a: '10.0.0.1:2380', b: '10.0.0.2:2380' }, and not ${shown(peers)}`,
+    `peers must map each member's name to its address, as in { a: '10.0.0.1:2380', b: '10.0.0.2:2380' }, got ${shown(peers)}`,
   );
 }

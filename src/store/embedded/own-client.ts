@@ -22,7 +22,7 @@ import type { Access } from './messages.ts';
 import type { ClusterOptions } from './options.ts';
 
 /**
- * Checks the client's options before a member starts, and returns how to make the client.
+ * Validates the client's options before a member starts, and returns a factory for the client.
  *
  * @throws TypeError
  */
@@ -47,7 +47,7 @@ function endpointOf({ endpoints, tls }: Access): Endpoint {
         const [cert, key, ca] = [tls.cert, tls.key, tls.ca ?? tls.cert].map((it) =>
           readFileSync(it),
         );
-        // The member in this process listens here, and its certificate need not name the loopback.
+        // Skip the host name check: the member is in this process, and its certificate need not cover loopback.
         return dialerOf(readTls({ cert, key, ca, checkServerIdentity: () => undefined }));
       } catch (error) {
         // The error may be transient, because the files are not all replaced at once.
@@ -58,10 +58,10 @@ function endpointOf({ endpoints, tls }: Access): Endpoint {
 }
 
 /**
- * With `rootPassword`, creates the user `root` and enables users, unless they are enabled. Several members may do so
- * at once. It tries until the member ends.
+ * If `rootPassword` is set, creates the user `root` and enables authentication, unless it is already enabled. Safe to
+ * run on several members at once. Retries until the member stops.
  *
- * @throws StoreError when `root` has another password
+ * @throws StoreError when `root` has a different password
  */
 export async function enableUsers(
   member: MemberThread,

@@ -27,29 +27,29 @@ export interface Store<Value = string> extends AsyncDisposable {
   /** The URLs at which other clients on this machine reach the member. */
   readonly endpoints: readonly string[];
   /**
-   * Resolves when this member has caught up and votes, so that the next one may be stopped. Rejects if this member ends
-   * first, or if `root` has another password than `rootPassword`.
+   * Resolves when this member has caught up and votes, so that a rolling restart can proceed. Rejects if the member
+   * stops first, or if the password of `root` differs from `rootPassword`.
    */
   readonly ready: Promise<void>;
   /** Resolves when the member has ended: with null after `stop` or its removal, otherwise with the reason. */
   readonly ended: Promise<string | null>;
   /**
-   * Closes `client`, hands over leadership, and ends the member. It waits less than a second for other members and
-   * clients. Data without a `directory` is deleted.
+   * Closes `client`, transfers leadership, and stops the member. Waits less than a second for other members and
+   * clients. Without a `directory`, the data is deleted.
    */
   stop(): Promise<void>;
 }
 
 /**
- * How long `stop` waits for the next leader, and then for the calls of other clients, in milliseconds. The program's
- * supervisor waits meanwhile, and the other replicas may be stopping, too.
+ * How long `stop` waits for a new leader, and then for other clients' calls. It is short, because the program's
+ * supervisor is waiting, and the other replicas may be stopping too.
  */
 const stopWaitMs = 300;
 
 /**
- * Starts a member of the store in a worker thread. Without options, it is a store for a test.
+ * Starts a member of the store in a worker thread. Without options, it is a temporary store for tests.
  *
- * A store without `peers` is ready when this resolves. A member with `peers` does not wait for the others: `ready` does.
+ * A store without `peers` is ready when this resolves. With `peers`, await `ready` to wait for the other members.
  *
  * @throws TypeError when an option or a flag is unknown or wrong
  * @throws Error when the directory, an address or a certificate cannot be used. Its `code` says why, such as
@@ -79,7 +79,7 @@ async function start<Value>(options: StoreOptions<Value>): Promise<Store<Value>>
     ...sharedFlags(options, isTemporary),
   ];
   if (!isTemporary && peers && membersIn(peers).length > 1 && isOfLoneStore(kept)) {
-    const message = `${kept} is the directory of a store without peers, which would lead alone beside the others. Give this member a new directory`;
+    const message = `${kept} is the directory of a store without peers, which would form a separate cluster (split brain). Give this member a new directory`;
     throw codedError('DIRECTORY_MISMATCH', message);
   }
   const onLog = logOf(options, name || 'default', isTemporary);
@@ -109,7 +109,7 @@ async function start<Value>(options: StoreOptions<Value>): Promise<Store<Value>>
     const access = await thread.listening;
     client = clientOf([access]);
     const ready = thread.ready.then(() => enableUsers(thread, options));
-    // The program need not wait for it.
+    // Avoid an unhandled rejection if the program never awaits `ready`.
     ready.catch(() => {});
     if (!peers) await ready;
     signal?.throwIfAborted();

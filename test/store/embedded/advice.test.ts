@@ -1,4 +1,4 @@
-/** The messages of an embedded member name what its programmer can write or run. */
+/** The messages of an embedded member refer to options and commands that the embedding program can use. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -43,7 +43,7 @@ const worded = (
   endpoint: string | null = 'http://h:1',
 ): string => forProgrammer(text, embeddingOf(options), endpoint);
 
-test('the operator reads flags and etcdctl, and the programmer options and npx raftwright', () => {
+test('messages refer to flags and etcdctl in a server, and to options and npx raftwright when embedded', () => {
   for (const [text, operator, programmer] of [
     [setting('initial-cluster'), '--initial-cluster', 'the option peers'],
     [
@@ -63,7 +63,7 @@ test('the operator reads flags and etcdctl, and the programmer options and npx r
   }
 });
 
-test('advice follows what the programmer has written', () => {
+test('messages of an embedded member adapt to the options and flags that were passed', () => {
   const tls = { certFile: 'c', keyFile: 'k', caFile: 'a' };
   assert.equal(
     worded(etcdctl, { tls, rootPassword: 'secret' }),
@@ -114,7 +114,7 @@ function* remedies(): Iterable<Text> {
   yield makeRoom;
 }
 
-test('remedies are sentences for the programmer, too', () => {
+test('suggested remedies are also well-formed when rendered for an embedded member', () => {
   const all = Array.from(remedies(), (remedy) => worded(remedy));
   for (const remedy of all) {
     assert.doesNotMatch(remedy, /\b(its|an?|the|same|another|this|no|own) (the option|flags:)/);
@@ -126,7 +126,7 @@ test('remedies are sentences for the programmer, too', () => {
   assert.match(all.join(), /"npx raftwright ctl \S+ \S+ compaction REVISION"/);
 });
 
-test('the phrases in the source name flags that exist, and none has two articles', () => {
+test('message templates refer only to existing flags, and render no duplicate articles', () => {
   const folder = repositoryFile('src/store/server');
   const source = readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.ts'))
@@ -141,7 +141,7 @@ test('the phrases in the source name flags that exist, and none has two articles
   assert.equal(source.match(/\b(its|an?|the|same|another|this|no|own|new) \$\{setting\(.*/g), null);
 });
 
-test("each reason why a member does not start has a code, and a user's words change neither", () => {
+test('each startup failure has an error code, and user-supplied strings do not affect its classification', () => {
   for (const words of [
     'plain',
     '--name',

@@ -1,4 +1,4 @@
-/** `startCluster`: members that a test stops, restarts and separates. */
+/** `startCluster`: members that a test stops, restarts and partitions. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,7 +8,7 @@ import { hangMs } from '../../support/process.ts';
 
 const patient = { timeoutMs: hangMs };
 
-/** The value in a member's own copy. */
+/** The value in a member's local state. */
 async function valueAt(
   { endpoint }: ClusterMember,
   key: string,
@@ -18,7 +18,7 @@ async function valueAt(
   return client.get(key, { mayBeOld: true }).finally(() => client.close());
 }
 
-test('the others go on without a killed leader, which catches up when it restarts', async () => {
+test('a test cluster survives a killed leader, which catches up when it restarts', async () => {
   await using cluster = await startCluster(3, { ...patient, rootPassword: 'secret' });
   await cluster.client.put('key', 'before');
   const leader = await cluster.leader();
@@ -30,7 +30,7 @@ test('the others go on without a killed leader, which catches up when it restart
   await assert.rejects(valueAt(leader, 'key'), /user name is empty/);
 });
 
-test('data survives the crash of all members, which restart one after the other', async () => {
+test('a test cluster keeps its data when all members crash and restart one by one', async () => {
   await using cluster = await startCluster(3, patient);
   await cluster.client.put('key', 'kept');
   await Promise.all(cluster.members.map((member) => member.kill()));
@@ -44,7 +44,7 @@ test('data survives the crash of all members, which restart one after the other'
   await assert.rejects((cluster.members[0] as ClusterMember).restart(), /cluster has stopped/);
 });
 
-test('a member that is cut off learns nothing, also after a restart, until the cluster heals', async () => {
+test('a partitioned test cluster member receives no writes, even after a restart, until heal()', async () => {
   await using cluster = await startCluster(3, patient);
   const former = await cluster.leader();
   await cluster.partition(former);
@@ -62,12 +62,12 @@ test('a member that is cut off learns nothing, also after a restart, until the c
   assert.equal(await cluster.client.get('key'), 'new');
 });
 
-test('wrong arguments throw a TypeError that names the right form', async () => {
+test('invalid test cluster arguments throw a TypeError that shows the usage', async () => {
   const start = startCluster as (...args: unknown[]) => Promise<unknown>;
   for (const size of [0, 10, 2.5, '3', { size: 3 }]) {
     await assert.rejects(start(size), { name: 'TypeError', message: /a size from 1 to 9/ });
   }
-  await assert.rejects(start(3, { directory: 'data' }), /startCluster knows no directory/);
+  await assert.rejects(start(3, { directory: 'data' }), /startCluster: unknown option directory/);
   await assert.rejects(start(3, { flags: ['--nonsense'] }), /--nonsense is unknown/);
   await using cluster = await startCluster(2);
   const [a, b] = cluster.members;

@@ -1,4 +1,4 @@
-/** The handle and the client of `startStore` outlive a healing of their member. */
+/** The handle and the client of `startStore` stay valid while their member repairs itself. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -40,7 +40,7 @@ async function site(t: TestContext) {
   return { a, b, c, root, start, stopAll, damageA, lines };
 }
 
-test('a running member heals at the same endpoint, and its client and a watch go on', async (t) => {
+test('an embedded member repairs corruption at the same endpoint, and its client and a watch continue', async (t) => {
   const { a, b, damageA, lines } = await site(t);
   const changes = a.client.watch('key', { from: 1 })[Symbol.asyncIterator]();
   assert.equal((await changes.next()).value?.value, 'first');
@@ -55,7 +55,7 @@ test('a running member heals at the same endpoint, and its client and a watch go
   assert.equal(await a.ended, null);
 });
 
-test('a damaged member can be started before the others, and stopped while it waits', async (t) => {
+test('a corrupt embedded member can start before its peers, and be stopped while it waits for them', async (t) => {
   const { start, stopAll, damageA } = await site(t);
   await stopAll();
   await damageA();
@@ -70,7 +70,7 @@ test('a damaged member can be started before the others, and stopped while it wa
   assert.equal(await a.client.get('key'), 'first');
 });
 
-test('`ready` and `isReady` of an empty member wait for its vote, so the next one may be emptied', async (t) => {
+test('`ready` and `isReady` of a wiped member wait until it can vote, so that the next one can be wiped safely', async (t) => {
   const { a, b, c, start, root } = await site(t);
   for (const [name, old] of Object.entries({ a, b, c })) {
     await old.stop();

@@ -14,7 +14,7 @@ const quota = '--quota-backend-bytes=200000';
 const small = { timeoutMs: hangMs, flags: [quota] };
 const isFull = { code: 8, message: /database space exceeded/ };
 
-test('old revisions stay until the quota is nearly used up, and then the oldest are compacted', async () => {
+test('an embedded store keeps old revisions until the quota is nearly full, then compacts the oldest', async () => {
   await using cluster = await startCluster(3, small);
   const { client } = cluster;
   const first = await client.put('k', 'first');
@@ -30,7 +30,7 @@ test('old revisions stay until the quota is nearly used up, and then the oldest 
   await (await client.lock('lock')).release();
 });
 
-test('current keys still fill the quota, and a deletion alone makes room again', async () => {
+test('current keys can fill the quota of an embedded store, and deleting them frees it without a manual compaction', async () => {
   await using store = await startStore(small);
   const fill = async (): Promise<void> => {
     for (let count = 0; count < 25; count++) await store.client.put(`k/${count}`, value);
@@ -40,7 +40,7 @@ test('current keys still fill the quota, and a deletion alone makes room again',
   await store.client.put('k', value);
 });
 
-test('a retention is kept, even if puts are refused', async () => {
+test('an embedded store honours an explicit retention even if puts must be rejected', async () => {
   await using store = await startStore({
     ...small,
     flags: [quota, '--auto-compaction-retention=0'],
@@ -53,9 +53,13 @@ test('a retention is kept, even if puts are refused', async () => {
   assert.equal(await store.client.get('k', { revision: first }), 'first');
 });
 
-deepTest('a disk takes several times its size in writes to one key', needsSmallDisk, async () => {
-  const directory = join((await SmallDisk.mount(16)).path, 'data');
-  await using store = await startStore({ directory, timeoutMs: hangMs, log() {} });
-  for (let count = 0; count < 500; count++)
-    await store.client.put('k', randomBytes(50_000).toString('hex'));
-});
+deepTest(
+  'an embedded store accepts overwrites of one key that total several times its disk size',
+  needsSmallDisk,
+  async () => {
+    const directory = join((await SmallDisk.mount(16)).path, 'data');
+    await using store = await startStore({ directory, timeoutMs: hangMs, log() {} });
+    for (let count = 0; count < 500; count++)
+      await store.client.put('k', randomBytes(50_000).toString('hex'));
+  },
+);

@@ -21,7 +21,7 @@ const skip =
   'it needs root or user namespaces, and ip';
 
 for (const scheme of ['http', 'https']) {
-  test(`members form a cluster over ${scheme}, with each spelling of a zone`, {
+  test(`members form a cluster over ${scheme} at link-local addresses, with each IPv6 zone syntax`, {
     skip,
   }, async (t) => {
     const directory = mkdtempSync(join(tmpdir(), 'raftwright-link-local-'));

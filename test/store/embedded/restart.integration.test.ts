@@ -11,7 +11,7 @@ import { type Store, startStore } from '../../../src/store/embedded/index.ts';
 import { readBootstrap } from '../../../src/store/server/cluster/bootstrap.ts';
 import { hangMs } from '../../support/process.ts';
 
-test('a restart replaces no file with the same contents, also after changes of members', async (t) => {
+test('restarting an embedded store rewrites no unchanged file, even after membership changes', async (t) => {
   const scratch = mkdtempSync(join(tmpdir(), 'raftwright-restart-'));
   t.after(() => rmSync(scratch, { recursive: true, force: true }));
   const [own, other, later] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);

@@ -29,7 +29,7 @@ async function peersOf(names: readonly string[]): Promise<{ readonly [name: stri
 
 const patient = { timeoutMs: hangMs, log() {} };
 
-test('stores of one process are separate, and other clients reach each at its endpoints', async () => {
+test('embedded stores in one process are independent, and each is reachable at its endpoints', async () => {
   await using first = await startStore({ ...patient, codec: json<number>() });
   await using second = await startStore(patient);
   await first.client.put('n', 5);
@@ -52,7 +52,7 @@ async function runProgram(t: TestContext, body: string): Promise<string> {
   return stdout;
 }
 
-test('a store for a test is silent, and leaves nothing in the process or on disk', async (t) => {
+test('a temporary store prints nothing, and leaves no process state or files behind', async (t) => {
   const stdout = await runProgram(
     t,
     `import { cachedDataVersionTag } from 'node:v8';
@@ -74,7 +74,7 @@ test('a program that exits without stopping its store leaves no files', async (t
   await runProgram(t, 'await startStore(); process.exit();');
 });
 
-test("a member answers while its program's event loop is blocked", async (t) => {
+test("an embedded member responds while the host program's event loop is blocked", async (t) => {
   const stdout = await runProgram(
     t,
     `import { execFileSync } from 'node:child_process';
@@ -87,7 +87,7 @@ test("a member answers while its program's event loop is blocked", async (t) => 
   assert.equal(stdout, 'v\n');
 });
 
-test('a directory keeps the data, is private, and takes one store at a time', async (t) => {
+test('the directory of startStore persists data, is private, and is locked against a second store', async (t) => {
   const options = { ...patient, directory: join(scratch(t), 'new', 'data') };
   const first = await startStore(options);
   await first.client.put('kept', 'yes');
@@ -102,7 +102,7 @@ test('a directory keeps the data, is private, and takes one store at a time', as
   assert.equal(statSync(options.directory).mode & 0o777, 0o700);
 });
 
-test('three members with TLS and users start one after the other, and form a cluster', async (t) => {
+test('three embedded members with TLS and authentication start one by one, and form a cluster', async (t) => {
   const directory = scratch(t);
   const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
   writeFileSync(certFile, own.cert);
@@ -138,7 +138,7 @@ test('three members with TLS and users start one after the other, and form a clu
   await assert.rejects(wrong.ready, /rootPassword cannot be used: .*authentication failed/);
 });
 
-test('a member without its peers runs, logs under its name, and is never ready', async (t) => {
+test('an embedded member whose peers are down starts and logs under its name, but never becomes ready', async (t) => {
   const lines: LogLine[] = [];
   const peers = await peersOf(['a', 'b', 'c']);
   const log = (line: LogLine): void => void lines.push(line);
@@ -148,7 +148,7 @@ test('a member without its peers runs, logs under its name, and is never ready',
   assert.ok(lines.some(({ member, msg }) => member === 'b' && /serving client/.test(msg)));
 });
 
-test('a signal ends a start that waits for its cluster', async (t) => {
+test('aborting the signal cancels a startStore that is waiting for its cluster', async (t) => {
   const controller = new AbortController();
   const starting = startStore({
     name: 'a',
@@ -161,7 +161,7 @@ test('a signal ends a start that waits for its cluster', async (t) => {
   await assert.rejects(starting, /enough/);
 });
 
-test('a port that is in use is named', async () => {
+test('startStore names the port in its error if the port is in use', async () => {
   const [port] = await freePorts(1);
   const server = createServer().listen(port, '127.0.0.1');
   await once(server, 'listening');
@@ -172,22 +172,22 @@ test('a port that is in use is named', async () => {
   server.close();
 });
 
-test('a wrong option throws a TypeError that names the right form', async (t) => {
+test('an invalid startStore option throws a TypeError that shows the usage', async (t) => {
   const member = { name: 'a', directory: scratch(t) };
   const files = { certFile: 'c', keyFile: 'k', caFile: 'a' };
   for (const [options, message] of [
     ['/var/lib/data', /needs options/],
-    [{ dataDir: 'data' }, /knows no dataDir: its options are name, directory, peers/],
+    [{ dataDir: 'data' }, /unknown option dataDir: its options are name, directory, peers/],
     [{ Directory: 'data' }, /did you mean directory/],
     [{ directory: '' }, /directory must be a path/],
     [{ listen: 2379 }, /listen must be a text/],
-    [{ listen: 'localhost' }, /^the option listen has addresses such as/],
+    [{ listen: 'localhost' }, /^the option listen expects URLs such as/],
     [{ name: 'a', peers: { a: '127.0.0.1:1' } }, /needs a directory/],
-    [{ ...member, peers: ['127.0.0.1:1'] }, /each member's name and address/],
-    [{ ...member, peers: '' }, /each member's name and address/],
-    [{ ...member, peers: { a: undefined } }, /each member's name and address/],
-    [{ ...member, peers: 'b=h:1, c=h:2' }, /name must be one of the peers \(b, c\), and not "a"/],
-    [{ ...member, peers: 'a=h' }, /^the option peers has addresses such as/],
+    [{ ...member, peers: ['127.0.0.1:1'] }, /each member's name to its address/],
+    [{ ...member, peers: '' }, /each member's name to its address/],
+    [{ ...member, peers: { a: undefined } }, /each member's name to its address/],
+    [{ ...member, peers: 'b=h:1, c=h:2' }, /name must be one of the peers \(b, c\), got "a"/],
+    [{ ...member, peers: 'a=h' }, /^the option peers expects URLs such as/],
     [{ ...member, peers: 'a=h:1,b=h:1' }, /a and b have the same address/],
     [{ ...member, peers: 'a=http://h:1', tls: files }, /must begin with https/],
     [{ tls: { cert: own.cert } }, /its options are certFile, keyFile, caFile/],
@@ -196,7 +196,7 @@ test('a wrong option throws a TypeError that names the right form', async (t) =>
     [{ signal: new AbortController() }, /such as controller.signal/],
     [{ rootPassword: '' }, /must not be empty/],
     [{ flags: ['--data-dir=x'] }, /use the option directory/],
-    [{ flags: ['--max-txn-ops', 5] }, /flags has texts/],
+    [{ flags: ['--max-txn-ops', 5] }, /flags must be strings/],
     [{ flags: ['--max-txn-op=5'] }, /did you mean --max-txn-ops/],
     [{ timeoutMs: -1 }, /timeoutMs must be above 0/],
     [{ codec: 'json' }, /startStore: the codec must be text, json\(\)/],
@@ -206,7 +206,7 @@ test('a wrong option throws a TypeError that names the right form', async (t) =>
   }
 });
 
-test('a log that throws or rejects gives one warning, and the program goes on', async (t) => {
+test('a log callback that throws or rejects causes one warning, and does not crash the program', async (t) => {
   const { mock } = t.mock.method(process, 'emitWarning', () => {});
   const log = (): never => assert.fail('no disk');
   for (const failing of [log, async () => log()]) {
@@ -214,10 +214,10 @@ test('a log that throws or rejects gives one warning, and the program goes on', 
     await store.client.put('k', 'v');
   }
   const warnings = mock.calls.map(({ arguments: [text] }) => text);
-  assert.deepEqual(warnings, Array(2).fill('log of default has thrown: no disk'));
+  assert.deepEqual(warnings, Array(2).fill('the log callback of default threw: no disk'));
 });
 
-test('a certificate need not name the default address for clients', async (t) => {
+test("an embedded member's certificate need not cover the default client address", async (t) => {
   const directory = scratch(t);
   const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
   writeFileSync(certFile, own.cert);
@@ -231,7 +231,7 @@ test('a certificate need not name the default address for clients', async (t) =>
   assert.deepEqual([await isWarned(), await isWarned('127.0.0.1:0')], [false, true]);
 });
 
-test("the client works under the fake timers of a program's test", async (t) => {
+test("an embedded store's client works with fake timers", async (t) => {
   const stdout = await runProgram(
     t,
     `globalThis.setTimeout = globalThis.setImmediate = () => {};
@@ -244,7 +244,7 @@ test("the client works under the fake timers of a program's test", async (t) => 
   assert.equal(stdout, 'v\n');
 });
 
-test('a store that has run without peers cannot lead alone beside them', async (t) => {
+test('startStore rejects peers for a directory that was created without peers', async (t) => {
   const options = { ...patient, name: 'a', directory: scratch(t) };
   const alone = await startStore(options);
   while (!isOfLoneStore(options.directory)) await alone.client.get('k');
@@ -252,11 +252,11 @@ test('a store that has run without peers cannot lead alone beside them', async (
   const peers = await peersOf(['a', 'b', 'c']);
   await assert.rejects(startStore({ ...options, peers }), {
     code: 'DIRECTORY_MISMATCH',
-    message: /would lead alone/,
+    message: /would form a separate cluster/,
   });
 });
 
-test('an option without a value, which leaves the store unsafe, gives a warning', async (t) => {
+test('startStore warns if a safety-relevant option is present but has no value', async (t) => {
   const { mock } = t.mock.method(process, 'emitWarning', () => {});
   const risky = ['peers', 'directory', 'rootPassword', 'tls', 'backups'];
   const unset = Object.fromEntries([...risky, 'listen', 'auth'].map((name) => [name, undefined]));
@@ -271,7 +271,7 @@ test('an option without a value, which leaves the store unsafe, gives a warning'
   assert.deepEqual(named(logged), risky);
 });
 
-test('a bundle that contains the package says what to do', async (t) => {
+test('startStore explains the fix if a bundler has inlined the package', async (t) => {
   const entry = JSON.stringify(repositoryFile('dist/programs/entry-store.js'));
   const contents = `import { startStore } from ${entry};
     startStore().catch(({ code, message }) => console.log(code, message));`;
@@ -287,7 +287,7 @@ test('a bundle that contains the package says what to do', async (t) => {
   }
 });
 
-test('a store stops without a majority, and although another client never hangs up', async (t) => {
+test('an embedded store stops even without a quorum, and with a client that never disconnects', async (t) => {
   const peers = await peersOf(['a', 'b', 'c']);
   // With such timers, `raftwright serve` would wait for minutes.
   const flags = ['--election-timeout=50000'];
@@ -303,7 +303,7 @@ test('a store stops without a majority, and although another client never hangs 
   assert.equal(await store.ended, null);
 });
 
-test('the name of a directory changes neither the code of an error nor its place in the message', async (t) => {
+test("a directory's name does not affect the code of a startup error, and appears unchanged in its message", async (t) => {
   for (const name of ['a --name b', 'x is damaged: y', 'run "etcdctl defrag"', 'ENOSPC: full']) {
     const directory = join(scratch(t), name);
     await using _holder = await startStore({ ...patient, directory });

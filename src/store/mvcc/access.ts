@@ -26,28 +26,28 @@ export interface User {
 /** The user who sends a request, and how that user was authenticated. */
 export interface Identity {
   readonly user: string;
-  /** `since` of the user when the password was given; null for other proofs. */
+  /** The user's `since` at the time of a password login; null for other authentication methods. */
   readonly since: number | null;
-  /** The revision at the login. Commands in the log do not have it. */
+  /** The auth revision at login. It is not included in log commands. */
   readonly revision?: number;
 }
 
 export interface Role {
   readonly name: string;
-  /** A role from a backup of etcd may have several for one range. Each of them counts. */
+  /** A role restored from an etcd backup may have several permissions for one range. All of them apply. */
   readonly permissions: readonly Permission[];
 }
 
 export interface AccessState {
   readonly isEnabled: boolean;
   readonly revision: number;
-  /** See `AccessControl`. Earlier versions do not have it. */
+  /** Logins before this auth revision are invalid. Missing in state saved by older versions. */
   readonly loginsFrom?: number;
   readonly users: readonly User[];
   readonly roles: readonly Role[];
 }
 
-/** The name of the user who may do everything, and of the role. */
+/** The name of both the superuser and its role. */
 export const root = 'root';
 
 const byText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
@@ -56,10 +56,10 @@ function demand(condition: boolean, refusal: Refusal): asserts condition {
   if (!condition) throw new RefusedRequest(refusal);
 }
 
-/** Each change that is refused throws a `RefusedRequest`. */
+/** Users, roles and permissions. Methods throw `RefusedRequest` to reject a change. */
 export class AccessControl {
   #isEnabled = false;
-  /** Grows with each change of users and roles, as in etcd. */
+  /** The auth revision. As in etcd, it increases with each change to users or roles. */
   #revision = 1;
   /** Logins before this revision are invalid, because authentication was disabled or a backup was restored. */
   #loginsFrom = 0;
@@ -215,7 +215,7 @@ export class AccessControl {
     this.#setRole({ ...role, permissions });
   }
 
-  /** @throws RefusedRequest when the login has ended, or the user has another password or is deleted */
+  /** @throws RefusedRequest if the login was invalidated, the password has changed, or the user was deleted */
   checkIdentity(identity: Identity): void {
     demand(this.isLoggedIn(identity), 'invalidToken');
   }
@@ -251,7 +251,7 @@ export class AccessControl {
     return ranges;
   }
 
-  /** The ranges of a user's permissions, by their first keys. */
+  /** The ranges of a user's permissions, sorted by start key. */
   #granted(user: string, type: number): readonly KeyRange[] {
     return (this.#users.get(user)?.roles ?? [])
       .flatMap((role) => this.#roles.get(role)?.permissions ?? [])

@@ -1,6 +1,6 @@
 /**
- * A backup has the versions of keys in the order of their revisions, and a keyspace in the order of their keys. This
- * file says which versions belong into a backup, and where those of a backup belong in a keyspace. The caller sorts.
+ * Selects the versions that belong in a backup, and maps a backup's versions back to the keyspace's maps. A backup is
+ * ordered by revision and a keyspace by key; the caller does the sorting.
  */
 
 import type { HistoryState } from './history.ts';
@@ -18,7 +18,7 @@ export function* visitVersions(
   for (const scan = new Scan(live, thresholds); !scan.isAtEnd; ) {
     for (const [, kv] of yield* scan.next()) yield* take(kv);
   }
-  /** A version from before the compaction counts only if it was replaced after it. */
+  /** Visits a version older than the compacted revision only if it was still current at that revision. */
   function* takeEarly(kv: Version, following?: Version): Steps<void> {
     const next = following?.key === kv.key ? following : yield* valueAt(live, kv.key);
     if (next !== undefined && next.modRevision > compactRevision) yield* take(kv);
@@ -43,11 +43,11 @@ export interface BackupEvent {
   readonly isDeletion: boolean;
 }
 
-/** Whether an event's version belongs into `live`. @param next the next event of the same key */
+/** Whether an event's version belongs in `live`. @param next the next event of the same key */
 export const isLive = (event: BackupEvent, next: BackupEvent | undefined): boolean =>
   next === undefined && !event.isDeletion;
 
-/** Whether an event's version, or its tombstone, belongs into `old`. @param next the next event of the same key */
+/** Whether an event's version, or its tombstone, belongs in `old`. @param next the next event of the same key */
 export function isOld(
   event: BackupEvent,
   next: BackupEvent | undefined,

@@ -35,7 +35,7 @@ export function checkPut(request: PutRequest): void {
 }
 
 /**
- * @param maxOperations the limit for each part. A nested transaction gets the remainder
+ * @param maxOperations the limit for the comparisons and for each branch. A nested transaction gets the remainder
  * @throws RefusedRequest
  */
 export function checkTxn(request: TxnRequest, maxOperations: number): void {

@@ -34,8 +34,8 @@ export class Collector {
   /** All garbage up to this compacted revision is deleted. */
   collectedRevision = 0;
   /**
-   * The database size of the hidden versions of `collectedRevision`. They stay for watches, but no compaction could
-   * free them.
+   * The database size of the hidden versions (see `ChangeRecord.hidden`) of `collectedRevision`. They are kept for
+   * watches, but do not count towards the quota, because no compaction could free them.
    */
   lastHiddenBytes = 0;
 
@@ -99,7 +99,7 @@ export class Collector {
     this.forget(version);
   }
 
-  /** Drops a version that no map has any more. */
+  /** Updates the sizes for a version that was removed from all maps, and deletes its separately stored value. */
   forget(version: Version): void {
     this.#onDropped(version);
     if (!isPair(version)) this.#versions.values.delete(valueKey(version));

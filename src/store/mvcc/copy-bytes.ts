@@ -1,11 +1,11 @@
-/** The space that a change needs for the version that it replaces. Only a compaction frees it. */
+/** Estimates the disk space needed to keep a replaced or deleted version in the history until it is compacted. */
 
 import type { KeyRange } from './ordered-map.ts';
 import { Scan } from './scan.ts';
 import type { Steps } from './steps.ts';
 import { delimited, type Version, type VersionsView } from './versions.ts';
 
-/** A deleted key gets a tombstone in three maps, two entries in `old`, and one in `changes`. */
+/** How often a deletion writes the key: a tombstone in three maps, two entries in `old`, and one in `changes`. */
 export const keyCopies = 6;
 
 /** The size of an entry without its key. */
@@ -15,7 +15,7 @@ const entryBytes = 45;
 export const copyBytesOf = ({ key, value }: Pick<Version, 'key' | 'value'>): number =>
   keyCopies * (delimited(key).length + entryBytes) + (typeof value === 'string' ? value.length : 0);
 
-/** The sum of `copyBytesOf` over a range. Stops reading when the sum exceeds `mostBytes`. */
+/** The sum of `copyBytesOf` over a range. Stops reading when the sum exceeds `maxBytes`. */
 export function* copyBytesIn(
   { live, thresholds }: VersionsView,
   range: KeyRange,

@@ -1,12 +1,12 @@
 /**
- * Deleting a million keys from a disk takes many seconds, and all later commands would wait. So such a command only
- * notes its range and revision. The keys then leave `live` in the background, in their order.
+ * Deleting a million keys on disk takes many seconds, and would block all later commands. Such a command therefore only
+ * records its range and revision. The keys are then removed from `live` in the background, in key order.
  *
  * Before a compaction, the keys must be copied to `old`. Afterwards they can just be dropped. So a very large deletion
  * waits for a compaction, and needs no space.
  *
- * Until the deletion has ended, views show the maps as they will be: see deferred-views.ts. A key that is put again is
- * removed from `live` just before that put.
+ * Until the deletion completes, views present the maps as if it had: see deferred-views.ts. A key that is put again (a
+ * *rewritten* key) is removed from `live` just before that put.
  */
 
 import type { Thresholds } from '../tuning/thresholds.ts';
@@ -26,17 +26,17 @@ const rewrittenBytesOf = (key: string): number => 100 + key.length;
 export class DeferredDeletion {
   readonly place: Place;
   readonly #thresholds: Thresholds;
-  /** Whether the background leaves it alone until its revision is compacted. */
+  /** Whether background removal is postponed until the deletion's revision is compacted. */
   awaitsCompaction: boolean;
   /** How much more space this deletion's tombstones have needed than the versions that they replace. */
   lossBytes = 0;
   /** The deleted keys that are still in `live` are within this range. */
   #rest: KeyRange;
-  /** The other keys of `live` in that range. They were put after the deletion. */
+  /** The keys in that range that were put after the deletion, and must be kept. */
   readonly #rewritten = new MemoryMap<true>();
   #rewrittenBytes = 0;
   #rewrittenKeys = 0;
-  /** For each step that waits for the disk, the keys that other steps have taken meanwhile. */
+  /** For each `take` that is waiting for the disk, the keys that concurrent calls have removed meanwhile. */
   readonly #missed = new Set<Set<string>>();
 
   constructor(place: Place, range: KeyRange, awaitsCompaction: boolean, thresholds: Thresholds) {
@@ -68,7 +68,7 @@ export class DeferredDeletion {
     return !isEmpty(intersection(range, this.#rest));
   }
 
-  /** A later command has created a key. */
+  /** Records that a later command has created a key. */
   noteCreated(key: string): void {
     if (!isIn(this.#rest, key)) return;
     this.#rewritten.set(key, true);
@@ -79,7 +79,7 @@ export class DeferredDeletion {
     this.awaitsCompaction = false;
   }
 
-  /** A later command has deleted a key. */
+  /** Records that a later command has deleted a key. */
   noteDeleted(key: string): void {
     if (this.#rewritten.get(key) === undefined) return;
     this.#rewritten.delete(key);
@@ -104,7 +104,7 @@ export class DeferredDeletion {
     const taken = found
       .map(([, version]) => version)
       .filter(({ key, modRevision }) => modRevision < this.place.revision && !missed.has(key));
-    // This fails after a fault of the disk. The keys must then stay for the other steps.
+    // This throws after a disk error. Do it first, so that concurrent calls do not skip keys that are still there.
     for (const { key } of taken) versions.live.delete(key);
     for (const others of this.#missed) for (const { key } of taken) others.add(key);
     const rest = restOf(range, found, limit);
@@ -112,7 +112,7 @@ export class DeferredDeletion {
     return taken;
   }
 
-  /** No deleted key is left before `end`; with null, none at all. */
+  /** Records that all deleted keys before `end` are removed. Null means that the deletion is complete. */
   #pass(end: string | null): void {
     const passed = this.#rewritten.read({ from: '', to: end }, Number.POSITIVE_INFINITY);
     for (const [key] of passed) this.noteDeleted(key);

@@ -1,4 +1,4 @@
-/** The deferred deletions of a keyspace. Their ranges do not overlap, so each can be carried out by itself. */
+/** The deferred deletions of a keyspace. Their ranges do not overlap, so each can be executed independently. */
 
 import type { Thresholds } from '../tuning/thresholds.ts';
 import { copyBytesIn } from './copy-bytes.ts';
@@ -8,23 +8,23 @@ import { everything, isIn, type KeyRange, oneKey } from './ordered-map.ts';
 import type { Steps } from './steps.ts';
 import type { Version, Versions, VersionsView } from './versions.ts';
 
-/** While writes slow down, each put deletes this many keys of a deferred deletion. */
+/** While writes are throttled, each put first removes this many keys of a deferred deletion. */
 const keysPerRewrite = 10;
 
-/** The keyspace, as its deletions use it. */
+/** The parts of the keyspace that deferred deletions use. */
 export interface Owner {
   readonly versions: Versions;
   compactRevision(): number;
   noteTombstone(tombstone: Version): void;
   /** Adds versions that have left `live` to `old`. */
   keep(versions: readonly Version[]): void;
-  /** Drops a version that no map has any more. */
+  /** Discards a version that was removed from all maps: see `Collector.forget`. */
   forget(version: Version): void;
 }
 
-/** The free space of the disk. While it is tight, deletions wait until they need no space. */
+/** The free disk space. While it is low, deletions wait for a compaction, after which they need no space. */
 export interface DiskState {
-  /** The space available for `work`, in bytes. The disk is tight if the room for merges is negative. */
+  /** The space available for `work`, in bytes. Space counts as low if the result for merges is negative. */
   roomFor(work: 'merges' | 'deletions'): number;
   /** The size of one new file. A deletion may take that much more than it frees. */
   readonly fileBytes: number;
@@ -74,7 +74,7 @@ export class DeferredDeletions {
     return this.#all.map(({ remaining }) => remaining);
   }
 
-  /** Whether puts into deleted ranges must wait until the deletions have passed some of the rewritten keys. */
+  /** Whether rewritten keys use so much memory that puts into deleted ranges must wait for the deletions to advance. */
   get isOverrun(): boolean {
     return this.#rewrittenBytes > 4 * this.#thresholds.rewrittenBytes;
   }
@@ -88,7 +88,7 @@ export class DeferredDeletions {
     return this.#all.reduce((sum, each) => sum + each.copyBytes, 0);
   }
 
-  /** Whether the background has a deletion to carry out. */
+  /** Whether a deletion is ready to be executed in the background. */
   get isDue(): boolean {
     return this.#next !== undefined;
   }
@@ -116,7 +116,7 @@ export class DeferredDeletions {
     return this.#all.some((each) => each.meets(range));
   }
 
-  /** Cuts a range wherever a deletion or one of the `others` begins or ends. The parts are in their order. */
+  /** Splits a range at the bounds of each deletion and of the `others`. Returns the parts in key order. */
   split(range: KeyRange, others: readonly KeyRange[]): KeyRange[] {
     const borders = [...this.remaining.map(({ rest }) => rest), ...others]
       .flatMap(({ from, to }) => (to === null ? [from] : [from, to]))
@@ -125,7 +125,10 @@ export class DeferredDeletions {
     return starts.map((from, at) => ({ from, to: starts[at + 1] ?? range.to }));
   }
 
-  /** A deletion whose copies do not fit is deferred even beyond the limit. The member then refuses further ones. */
+  /**
+   * Whether a deletion may be deferred. If the disk has no space to execute it now, it is deferred even beyond the
+   * limit on their number. The member then rejects further deletions.
+   */
   *mayAdd(newest: VersionsView, range: KeyRange, keys: number): Steps<boolean> {
     const { manyKeys, deferredDeletions, reservedDeletions } = this.#thresholds;
     const most = deferredDeletions + (keys >= manyKeys ? reservedDeletions : 0);
@@ -164,9 +167,10 @@ export class DeferredDeletions {
   }
 
   /**
-   * Carries out a part of the oldest deletion that is due, or else of the oldest. Commands may be applied between the steps.
+   * Executes part of the oldest due deletion, or of the oldest one if none is due. Commands may be applied between
+   * steps.
    *
-   * @param isCollected whether it is compacted, and all garbage before it is collected
+   * @param isCollected whether the deletion is compacted, and all garbage before it is collected
    * @returns whether more can be done
    */
   *carryOut(limit: number = this.#thresholds.stepKeys, isCollected = false): Steps<boolean> {
@@ -180,8 +184,8 @@ export class DeferredDeletions {
     const { rewrittenBytes, stepKeys } = this.#thresholds;
     const range = oneKey(key);
     if (!this.meets(range)) return;
-    // On a tight disk, the copies might not fit. Puts are soon refused there, so the rewritten keys take little more
-    // memory.
+    // Do not throttle when disk space is low: the copies might not fit. Puts are then soon rejected anyway, which
+    // bounds the memory of rewritten keys.
     if (this.#rewrittenBytes > rewrittenBytes && !this.isTight) {
       do yield* this.#passRewritten();
       while (this.isOverrun && !this.isTight);

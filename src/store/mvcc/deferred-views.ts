@@ -1,4 +1,4 @@
-/** Views that show the maps as they will be when deferred deletions are carried out. */
+/** Views that present the maps as if all deferred deletions had completed. */
 
 import { deleted, type HistoryState } from './history.ts';
 import type { MemoryView } from './memory-map.ts';
@@ -21,14 +21,14 @@ import {
   type Version,
 } from './versions.ts';
 
-/** Where a deletion stands in the history. */
+/** The position of a deletion in the history. */
 export interface Place {
   readonly revision: number;
-  /** Among the changes of its revision. The whole deletion counts as one. */
+  /** The index among the changes of its revision. The whole deletion counts as one change. */
   readonly position: number;
 }
 
-/** A deferred deletion at one moment: see `DeferredDeletion`. */
+/** A snapshot of the progress of a `DeferredDeletion`. */
 export interface Remaining extends Place {
   readonly rest: KeyRange;
   readonly awaitsCompaction: boolean;
@@ -42,7 +42,10 @@ export const oldEntry = (version: Version): Entry<Version> => [
   version,
 ];
 
-/** Only a scan could number the changes of a deletion. So they share its position, and their keys give their order. */
+/**
+ * The `changes` entry of a deleted key. Numbering the keys would need a scan, so they all share the deletion's
+ * position, and are ordered by key.
+ */
 export const changeEntry = (
   { revision, position }: Place,
   { key, modRevision }: Version,
@@ -71,7 +74,7 @@ export function viewsAfter(
   return { live, old: withGet(union(old)), changes: withGet(union(changes)) };
 }
 
-/** A view without lookups. */
+/** A view without point lookups. */
 type Ranges<Value> = Omit<View<Value>, 'get'>;
 
 const withGet = <Value>(ranges: Ranges<Value>): View<Value> => ({
@@ -79,7 +82,7 @@ const withGet = <Value>(ranges: Ranges<Value>): View<Value> => ({
   get: (key) => whenAll([ranges.read(oneKey(key), 1)], ([found]) => found?.[0]?.[1]),
 });
 
-/** The keys on both sides of the deletion, and those within it that were put again. */
+/** The `live` view after a deletion: the keys outside its range, and those inside that were put again. */
 function liveAfter(
   { rest, rewritten }: Remaining,
   live: View<Version>,
@@ -105,7 +108,7 @@ function liveAfter(
   return { ...ranges, get: (key) => (isGone(key) ? undefined : live.get(key)) };
 }
 
-/** The versions in `live` that are older than the deletion. Only for ranges within it. */
+/** The versions in `live` that are older than the deletion. Valid only within the deletion's range. */
 function deletedIn(
   { revision, rewritten }: Remaining,
   live: View<Version>,
@@ -119,7 +122,7 @@ function deletedIn(
         whenAll([live.read(part, wanted, isReverse, maxBytes)], ([found = []]) => {
           for (const entry of found) if (entry[1].modRevision < revision) older.push(entry);
           const last = mayHaveMore(found, wanted) ? found.at(-1)?.[0] : undefined;
-          // The first key may have no entry for `derived`, so a read is cut after two at the earliest.
+          // Return at least two keys from a truncated read, because the first may produce no entry in `derived`.
           if (last === undefined || older.length >= (found.isCut ? 2 : limit))
             return Object.assign(older.slice(0, limit), { isCut: last !== undefined });
           return readOn(isReverse ? { ...part, to: last } : { ...part, from: `${last}\0` });
@@ -141,12 +144,12 @@ const within = <Value>(part: KeyRange, view: Ranges<Value>): Ranges<Value> => ({
   },
 });
 
-/** The versions and tombstones of the remaining keys, for `old`. It counts only ranges of whole keys. */
+/** The `old` entries (version and tombstone) of the keys not yet removed. `count` needs bounds between keys. */
 function oldOf(revision: number, gone: Ranges<Version>): Ranges<Version> {
   const keysOf = ({ from, to }: KeyRange): KeyRange => {
     const [first] = from === '' ? [''] : delimitedKeyIn(from, 0);
     const [last] = to === null ? [null] : delimitedKeyIn(to, 0);
-    // A range may begin behind the last entry of its first key, and end within the entries of its last key.
+    // A range may begin after the last entry of its first key, and end within the entries of its last key.
     return {
       from: from > oldKey(first, revision) ? `${first}\0` : first,
       to: last === null || to === delimited(last) ? last : `${last}\0`,
@@ -157,7 +160,7 @@ function oldOf(revision: number, gone: Ranges<Version>): Ranges<Version> {
   return derived(gone, keysOf, 2, entriesOf);
 }
 
-/** The changes of the remaining keys. */
+/** The `changes` entries of the keys not yet removed. */
 function changesOf(place: Place, gone: Ranges<Version>): Ranges<ChangeRecord> {
   const first = changeKey(place.revision, place.position);
   const next = changeKey(place.revision, place.position + 1);
@@ -170,7 +173,7 @@ function changesOf(place: Place, gone: Ranges<Version>): Ranges<ChangeRecord> {
 }
 
 /**
- * A view whose entries follow from versions, in the same order.
+ * A view whose entries are computed from versions, in the same order.
  *
  * @param keysOf the keys that have entries in a range
  */
@@ -202,7 +205,7 @@ function union<Value>(views: readonly Ranges<Value>[]): Ranges<Value> {
       const order = (a: string, b: string): number => (a < b === isReverse ? 1 : -1);
       const reads = views.map((view) => view.read(range, limit, isReverse, maxBytes));
       return whenAll(reads, (parts) => {
-        // Behind the last entry of a part that has more, the entries are not all known.
+        // The merged result is only complete up to the earliest end of a truncated part.
         const ends = parts.flatMap((part) => (mayHaveMore(part, limit) ? part.slice(-1) : []));
         const [end] = ends.sort(([a], [b]) => order(a, b));
         const all = parts.flat().sort(([a], [b]) => order(a, b));
@@ -218,7 +221,7 @@ function union<Value>(views: readonly Ranges<Value>[]): Ranges<Value> {
   };
 }
 
-/** A promise only if one of the values is. */
+/** Like `Promise.all(values).then(next)`, but synchronous if no value is a promise. */
 function whenAll<Value, Result>(
   values: readonly (Value | Promise<Value>)[],
   next: (values: readonly Value[]) => Result | Promise<Result>,

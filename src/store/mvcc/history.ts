@@ -17,9 +17,9 @@ import {
 
 export interface KeyEvent {
   readonly isDeletion: boolean;
-  /** The pair after the change. Of a deleted key, only the key and the revision. */
+  /** The key-value pair after the change. For a deletion, only the key and the revision are set. */
   readonly kv: KeyValue;
-  /** The pair before, unless there was none or it is compacted. */
+  /** The previous pair, unless there was none or it is compacted. */
   readonly prevKv: KeyValue | undefined;
 }
 
@@ -43,16 +43,16 @@ export interface History {
 /** Whether an event is needed at all, and whether with the previous pair, which takes longer. */
 export type Wanted = 'nothing' | 'event' | 'previous';
 
-/** What a reader needs of the history. */
+/** Selects the events that a reader needs. */
 export interface Interest {
   wants(key: string, isDeletion: boolean): Wanted;
-  /** The most memory for the events of one revision, in bytes. */
+  /** The memory limit for the events of one revision, in bytes. */
   readonly maxBytes: number;
 }
 
 const allEvents: Interest = { wants: () => 'previous', maxBytes: Number.POSITIVE_INFINITY };
 
-/** The wanted events of the first revision exceed `Interest.maxBytes`. */
+/** The wanted events of the first revision exceed `EventFilter.maxBytes`. */
 export class RevisionTooLarge extends Error {
   readonly revision: number;
 
@@ -103,7 +103,7 @@ export function* readHistory(
 export const bytesOfEvent = ({ kv, prevKv }: KeyEvent): number =>
   bytesOf(kv) + (prevKv === undefined ? 0 : bytesOf(prevKv));
 
-/** The wanted changes of one revision, of which the first are known. */
+/** Reads the wanted changes of one revision, continuing after those in `first`. */
 function* readChanges(
   { changes, thresholds }: HistoryState,
   first: Entries<ChangeRecord>,
@@ -144,7 +144,10 @@ function byRevision(changes: Entries<ChangeRecord>): ReadonlyMap<number, ChangeR
   return found;
 }
 
-/** Null if they are too large. A transaction may change a key twice. Both events then have the pair from before it. */
+/**
+ * Builds the events of a revision, or returns null if they exceed `interest.maxBytes`. If a transaction changes a key
+ * twice, `prevKv` of both events is the pair from before the transaction.
+ */
 export function* eventsOf(
   state: HistoryState,
   revision: number,
@@ -202,7 +205,7 @@ export function* versionAt(
   return version && (yield* pairOf(values, version));
 }
 
-/** A deleted key: only its name and the revision are known. */
+/** Creates a tombstone, which has only the key and the revision of its deletion. */
 export const deleted = (key: string, modRevision: number): KeyValue => ({
   key,
   value: '',

@@ -59,26 +59,26 @@ export class Keyspace {
   readonly versions: Versions;
   readonly thresholds: Thresholds;
   readonly leases: Leases;
-  /** Whether values may be kept apart, and deletions deferred. 0.2.0 cannot read the snapshots then. */
+  /** Whether values may be stored separately, and deletions deferred. Version 0.2.0 cannot read such snapshots. */
   usesNewForms = false;
-  /** The deletions that are left to the background. */
+  /** The range deletions that are executed in the background. */
   readonly deferred: DeferredDeletions;
-  /** The size of the versions that were collected or moved, and whose space on disk is not back yet. */
+  /** The size of the versions that were collected or moved, and whose space on disk is not reclaimed yet. */
   collectedBytes = 0;
   readonly sizes: Sizes = new Sizes();
   readonly recent: RecentChanges;
   #revision = 1;
   #compactRevision = 0;
   readonly #collector: Collector;
-  /** How many keys the present entry of the log has deleted by ranges, without deferring them. The machine resets it. */
+  /** How many keys the current log entry has deleted by range without deferring. The state machine resets it. */
   deletedKeys = 0;
-  /** The size of the copies of `deletedKeys`. */
+  /** The disk space that the history needs for `deletedKeys`: see copy-bytes.ts. */
   #deletedBytes = 0;
   /** The longest value that was stored with a leased key since the start. */
   leasedValueBytes = 0;
   /** The number of changes so far in the revision that is being written. */
   #changes = 0;
-  /** The keys that the present transaction puts, and whether it has deleted them before. */
+  /** The keys that the current transaction puts, and for each whether the transaction has already deleted it. */
   #puts = new Map<string, boolean>();
   /** The state before the request that is being applied. */
   #before: { readonly view: KeyspaceView; readonly uses: UseCount } | null = null;
@@ -100,7 +100,7 @@ export class Keyspace {
         keep: (taken) => {
           for (const version of taken) {
             versions.old.set(...oldEntry(version));
-            // A small value is on the disk twice now, until a merge drops that of `live`.
+            // A small value is on the disk twice now, until a merge drops the copy in `live`.
             if (isPair(version)) this.collectedBytes += bytesOf(version);
           }
         },
@@ -111,7 +111,7 @@ export class Keyspace {
     );
   }
 
-  /** Whether a request has begun, and waits between two steps. */
+  /** Whether a request is partly applied, and suspended between two steps. */
   get isChanging(): boolean {
     return this.#before !== null;
   }
@@ -166,7 +166,7 @@ export class Keyspace {
     return { ...before.view, release: before.uses.add() };
   }
 
-  /** The maps as they will be when deferred deletions are carried out, with the writes of the present request. */
+  /** A view that includes the current request's writes, and treats deferred deletions as complete. */
   #presentView(): KeyspaceView {
     const { live, old, changes, values, release } = this.versions.view();
     const { thresholds, compactRevision, deferred } = this;
@@ -212,10 +212,10 @@ export class Keyspace {
    * Like all requests, a put runs in steps: see steps.ts. Until they have ended, the keyspace must get no other
    * request.
    *
-   * @throws RefusedRequest, and then nothing has changed
+   * @throws RefusedRequest without changing the state
    */
   *put(request: PutRequest): Steps<PutResult> {
-    // In a transaction, etcd looks for the key first.
+    // etcd checks the lease before the key here, but in the opposite order in a transaction.
     checkLease(this.leases, request);
     if (request.ignoreValue || request.ignoreLease)
       yield* this.#onPresent(({ live }) => checkExists(live, request));
@@ -229,7 +229,7 @@ export class Keyspace {
     return this.#isolated((before) => this.#asRevision(this.#delete(request, before)));
   }
 
-  /** @throws RefusedRequest, and then nothing has changed */
+  /** @throws RefusedRequest without changing the state */
   transact(request: TxnRequest): Steps<TxnResult> {
     return this.#isolated((before) => this.#asRevision(this.#transact(request, before)));
   }
@@ -255,10 +255,10 @@ export class Keyspace {
   }
 
   /**
-   * Goes on with deferred deletions, and then deletes some compacted versions: see `Collector`. Commands may be
+   * Advances deferred deletions, and then deletes some compacted versions: see `Collector`. Commands may be
    * applied between the steps.
    *
-   * @returns whether there are more
+   * @returns whether more work remains
    */
   *collect(limit: number = this.thresholds.stepKeys): Steps<boolean> {
     if (!this.sizes.isMeasured) yield* this.#measure();
@@ -266,10 +266,10 @@ export class Keyspace {
     const oldest = deferred.oldestRevision;
     if (oldest === undefined) return yield* this.#collect(compactRevision, limit);
     const { isDue } = deferred;
-    // The collector must not get to entries that are written only later.
+    // Collect only below the oldest deferred deletion, whose history entries are not all written yet.
     const hasGarbage = yield* this.#collect(Math.min(compactRevision, oldest - 1), limit);
     if (!isDue) return hasGarbage;
-    // Before its compaction, a key takes five writes.
+    // Until the deletion is compacted, removing a key costs five writes, so remove fewer per step.
     if (oldest > compactRevision) yield* deferred.carryOut(Math.ceil(limit / 5));
     else if (!hasGarbage) yield* deferred.carryOut(limit, deferred.oldestRevision === oldest);
     return !this.versions.hasEnded;
@@ -284,7 +284,7 @@ export class Keyspace {
     }
   }
 
-  /** The collector reads the maps as they are, also during a long command, so that it sees what it has deleted. */
+  /** Collects from the latest maps, even during a long command, so that the collector sees its own deletions. */
   *#collect(until: number, limit: number): Steps<boolean> {
     const { old, changes, release } = this.versions.view();
     const { thresholds } = this;
@@ -296,7 +296,7 @@ export class Keyspace {
   }
 
   /**
-   * Ends a lease, and deletes its keys in one revision.
+   * Revokes a lease, and deletes its keys in one revision.
    *
    * @returns the new revision
    * @throws RefusedRequest when there is no such lease
@@ -381,7 +381,7 @@ export class Keyspace {
     const range = rangeOf(request);
     const prevKvs = request.prevKv ? yield* pairsIn(newest, range) : [];
     const isMany = this.usesNewForms && !isOneKey(range) && (yield* this.#hasMany(range, newest));
-    // The keys that the same transaction puts need a change of their own.
+    // Split off the keys that the same transaction puts, because each needs its own change record.
     const parts = isMany ? this.deferred.split(range, [...this.#puts.keys()].map(oneKey)) : [range];
     let count = 0;
     for (const part of parts) {
@@ -404,9 +404,9 @@ export class Keyspace {
     return false;
   }
 
-  /** Defers a deletion if there is a place for it. Returns the number of keys. */
+  /** Defers a deletion if the limits allow, and otherwise executes it now. Returns the number of deleted keys. */
   *#defer(range: KeyRange, newest: VersionsView): Steps<number> {
-    // The count may come from a cache. So only a key itself decides whether the command changes something.
+    // The count may be cached, so read an actual key to decide whether anything is deleted.
     const first = yield* awaited(newest.live.read(range, 1));
     if (first.length === 0) return 0;
     const count = yield* awaited(newest.live.count(range));
@@ -421,7 +421,7 @@ export class Keyspace {
     return count;
   }
 
-  /** Returns the number of keys. */
+  /** Deletes a range immediately. Returns the number of deleted keys. */
   *#deleteNow(range: KeyRange, newest: VersionsView): Steps<number> {
     let count = 0;
     for (const scan = new Scan(newest.live, this.thresholds, range); !scan.isAtEnd; ) {
@@ -483,7 +483,7 @@ export class Keyspace {
         responses.push({ kind: 'delete', result });
       } else if (requestTxn && path) {
         responses.push({ kind: 'txn', result: yield* this.#applyPath(requestTxn, path) });
-      } else throw new Error('an operation of no kind was not refused');
+      } else throw new Error('an empty txn operation passed validation');
     }
     // Only the outermost transaction reports its revision, as in etcd.
     return { succeeded, responses, revision: 0 };

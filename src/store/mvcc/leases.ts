@@ -1,8 +1,8 @@
 /**
  * The leases of a keyspace, and the keys attached to each.
  *
- * There is no clock here. The leader counts the time, and ends a lease by a command that names its term. A new leader
- * announces its term first, so that a delayed command of an earlier leader has no effect.
+ * This module has no clock. The leader tracks expiry, and expires leases with a command that carries its term. A new
+ * leader announces its term first, so that a delayed command from an earlier leader has no effect.
  */
 
 import { isIn, type KeyRange } from './ordered-map.ts';
@@ -19,7 +19,7 @@ export interface Lease {
 
 export type LeaseReader = Readonly<Pick<Leases, 'get' | 'all' | 'size' | 'bytes' | 'term'>>;
 
-/** About how much memory a lease takes with its timer, and a key of it besides its name; in bytes. */
+/** The approximate memory overhead of a lease with its timer, and of each attached key, in bytes. */
 const leaseBytes = 500;
 const keyBytes = 60;
 
@@ -28,7 +28,7 @@ export class Leases {
     bigint,
     { readonly id: bigint; readonly ttl: number; readonly keys: Set<string> }
   >();
-  /** The term of the last leader that has ended leases, or announced that it will. */
+  /** The highest term in an expiry command or a leader's announcement. */
   term = 0;
   readonly #versions: Pick<Versions, 'noteLease'>;
   /** How many keys have a lease. */
@@ -57,7 +57,7 @@ export class Leases {
     return this.#leases.values();
   }
 
-  /** @throws RefusedRequest when there is one with this id */
+  /** @throws RefusedRequest if a lease with this ID exists */
   grant(id: bigint, ttl: number): Lease {
     if (this.#leases.has(id)) throw new RefusedRequest('leaseExists');
     const lease = { id, ttl, keys: new Set<string>() };
@@ -80,7 +80,7 @@ export class Leases {
     this.#versions.noteLease?.(key, before, after);
   }
 
-  /** Takes the keys of a range from their leases. */
+  /** Detaches the keys of a range from their leases. */
   *detach(range: KeyRange, stepKeys: number): Steps<void> {
     let seen = 0;
     for (const { id, keys } of this.#leases.values()) {

@@ -1,6 +1,6 @@
 /**
- * A sorted map in memory: a B+ tree. A view shares the tree. After that, each write first copies
- * the nodes that it changes, once.
+ * A sorted map in memory: a copy-on-write B+ tree. A view shares the tree's nodes, so a later write copies each shared
+ * node before changing it.
  */
 
 import type { Entries, KeyRange, OrderedMap, View } from './ordered-map.ts';
@@ -12,7 +12,7 @@ const minItems = 16;
 
 /** A leaf has values, and an inner node has children. */
 interface Node<Value> {
-  /** A map with another owner must copy this node before it changes it, because a view may have it. */
+  /** The copy-on-write token. If it differs from the map's, a view may share this node, so a write must copy it. */
   readonly owner: object;
   /** For an inner node, a lower bound of the keys below each child. */
   readonly keys: string[];
@@ -24,7 +24,7 @@ interface Node<Value> {
 
 type Leaf<Value> = Node<Value> & { readonly values: Value[] };
 
-/** A view that never waits. */
+/** A synchronous view. */
 export interface MemoryView<Value> extends View<Value> {
   get(key: string): Value | undefined;
   read(range: KeyRange, limit: number, isReverse?: boolean): Entries<Value>;
@@ -97,7 +97,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
       }
     }
     if (keys.length <= maxItems) return null;
-    // Ascending keys would leave all nodes half empty.
+    // Split at the end when appending. Otherwise ascending inserts would leave all nodes half empty.
     const isAppended = key >= (keys[maxItems] as string);
     return this.#split(node, isAppended ? maxItems : keys.length >>> 1);
   }

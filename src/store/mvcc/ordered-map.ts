@@ -1,11 +1,11 @@
 /**
- * The interface of sorted maps, which hold a keyspace's state. Keys are byte strings: texts with one
+ * The interface of sorted maps, which hold a keyspace's state. Keys are byte strings: strings with one
  * character for each byte, which sort as their bytes do.
  */
 
 import { awaited, type Steps } from './steps.ts';
 
-/** The keys from `from` on and before `to`. Null: to the end. */
+/** The keys from `from` (inclusive) to `to` (exclusive). A null `to` means no upper bound. */
 export interface KeyRange {
   readonly from: string;
   readonly to: string | null;
@@ -39,17 +39,17 @@ export function restOf({ to }: KeyRange, found: Entries<unknown>, limit: number)
 }
 
 export type Entries<Value> = readonly (readonly [key: string, value: Value])[] & {
-  /** The read has ended before its limit, because of `maxBytes`. */
+  /** Whether `maxBytes` truncated the read before it reached its limit. */
   readonly isCut?: boolean;
 };
 
-/** The contents of a map at one moment, which later writes do not change. A promise means a wait for the disk. */
+/** An immutable snapshot of a map. Methods return a promise only if they must wait for the disk. */
 export interface View<Value> {
   get(key: string): Value | undefined | Promise<Value | undefined>;
   /**
-   * The first entries of a range, or in reverse the last ones, the last first.
+   * Reads the first entries of a range, or with `isReverse` the last ones in descending order.
    *
-   * @param maxBytes a map in the engine stops when it has read this much. `restOf` tells where to go on
+   * @param maxBytes a disk-backed map stops after this many bytes. `restOf` returns the remaining range
    */
   read(
     range: KeyRange,
@@ -60,7 +60,7 @@ export interface View<Value> {
   count(range: KeyRange): number | Promise<number>;
 }
 
-/** A view keeps replaced files on the disk until it is released, or at the latest collected as garbage. */
+/** A view that must be released. It pins obsolete files on disk until then, or until it is garbage-collected. */
 export interface Held {
   release(): void;
 }
@@ -77,7 +77,7 @@ export async function releasing<State extends Held, Result>(
   }
 }
 
-/** A sorted map as it is now. Ranges are read from views. */
+/** A mutable sorted map. Range reads need a `View`. */
 export interface OrderedMap<Value> extends Pick<View<Value>, 'get'> {
   /** @param isNew whether the map lacks this key. Only a map that counts its keys needs this */
   set(key: string, value: Value, isNew?: boolean): void;

@@ -24,7 +24,7 @@ import type { Version, VersionsView } from './versions.ts';
 /** The branch that a transaction takes, and those of its nested transactions. */
 export interface Path {
   readonly succeeded: boolean;
-  /** By the position of the operation. */
+  /** The paths of nested transactions, indexed by the position of the operation. */
   readonly within: readonly (Path | undefined)[];
 }
 
@@ -98,7 +98,7 @@ export function* checkPath(
   for (const [at, operation] of (succeeded ? request.success : request.failure).entries()) {
     const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
     const path = within[at];
-    // Another member may have sent it unchecked.
+    // Reject an empty operation, which another member may have proposed without validation.
     if (!(requestRange ?? requestPut ?? requestDeleteRange ?? requestTxn))
       throw new RefusedRequest('keyNotFound');
     if (requestRange !== undefined) {
@@ -186,7 +186,7 @@ function* readPath(
       responses.push({ kind: 'range', result: yield* readRange(state, requestRange) });
     } else if (requestTxn && path) {
       responses.push({ kind: 'txn', result: yield* readPath(state, requestTxn, path) });
-    } else throw new Error('a transaction that changes nothing has another operation');
+    } else throw new Error('a read-only transaction contains an operation that is not a read');
   }
   return { succeeded, responses, revision: state.revision };
 }

@@ -31,7 +31,7 @@ import {
 export interface RangeState extends VersionsView {
   readonly revision: number;
   readonly compactRevision: number;
-  /** Is told of the pairs that a read keeps in memory, or no longer, in bytes. It may throw to end the read. */
+  /** Accounts for memory that a read retains (positive) or releases (negative). It may throw to abort the read. */
   readonly hold?: (bytes: number) => void;
 }
 
@@ -58,7 +58,7 @@ function* readKey({ live, values, revision, hold }: RangeState, key: string): St
   return { kvs: [yield* pairOf(values, version)], more: false, count: 1, revision };
 }
 
-/** A generator function within another function would get a new prototype at each call, which is slow. */
+/** Declared at module level: a nested generator function gets a new prototype on each call, which is slow. */
 function* noSteps(): Steps<void> {}
 
 function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult> {
@@ -89,7 +89,7 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
     for (const kv of kept) read.push(kv);
     if (request.limit <= 0 || request.limit > thresholds.stepPairs) return;
     if (read.length <= 2 * request.limit) return;
-    // Only the first ones matter, and one more, which tells that there are more.
+    // Keep only the first `limit` pairs, plus one to determine `more`.
     const first = new Set(atOnce(sort([...read], request, thresholds)).slice(0, request.limit + 1));
     state.hold?.(-bytesOfAll(read.filter((kv) => !first.has(kv))));
     read = read.filter((kv) => first.has(kv));
@@ -98,7 +98,7 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
   const sorted = yield* sort(read, request, thresholds);
   const more = request.limit > 0 && sorted.length > request.limit;
   const first = more ? sorted.slice(0, request.limit) : sorted;
-  // Values that are kept apart are read only now, and only those of the answer.
+  // Separately stored values are read last, and only for the pairs in the response.
   const kvs: KeyValue[] = [];
   yield* takePairs(state, request.keysOnly ? first.map(withoutValue) : first, (pairs) => {
     state.hold?.(
@@ -109,7 +109,7 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
   return { kvs, more, count, revision };
 }
 
-/** Takes pairs in the order of their keys, some at a time. */
+/** Consumes key-value pairs in batches, in key order. */
 export interface Taker {
   /** Pairs beyond this number are only counted. */
   readonly limit: number;
@@ -117,14 +117,14 @@ export interface Taker {
   take(kvs: readonly KeyValue[]): StepEnd;
 }
 
-/** The same for versions. */
+/** Like `PairConsumer`, for versions. */
 interface VersionTaker {
   readonly limit: number;
   take(versions: readonly Version[]): Steps<void>;
 }
 
 /**
- * Hands over all pairs at a revision, without holding them all in memory. Returns their number.
+ * Streams all pairs at a revision, without holding them all in memory. Returns their number.
  *
  * @param revision 0 for the newest
  * @throws RefusedRequest
@@ -141,7 +141,7 @@ export function takeRange(
   });
 }
 
-/** Whether the pairs of an answer come as they are read. Then they need not all be in memory. */
+/** Whether the response has the pairs in the order in which they are read, so that it can be streamed. */
 export function isInOrder(request: RangeRequest): boolean {
   const { sortTarget, sortOrder } = request;
   const isByKey = sortTarget === sortTargets.key && sortOrder !== sortOrders.descend;
@@ -149,7 +149,7 @@ export function isInOrder(request: RangeRequest): boolean {
 }
 
 /**
- * The same as `readRange`, but hands the pairs over some at a time, as soon as their order is known.
+ * Like `readRange`, but streams the pairs in batches as soon as their order is known.
  *
  * @throws RefusedRequest
  */
@@ -179,7 +179,7 @@ export function* takeAnswer(
   return { more: found > limit, count, revision: state.revision };
 }
 
-/** The memory that they take, without the values that are kept apart. */
+/** The memory used by these versions, excluding separately stored values. */
 const bytesOfAll = (kvs: readonly Version[]): number =>
   kvs.reduce((sum, kv) => sum + bytesOf(isPair(kv) ? kv : withoutValue(kv)), 0);
 
@@ -212,7 +212,7 @@ function* takeNewest(
   while (count < limit) {
     const wanted = Math.min(step, limit - count);
     const found = live.read(rest, wanted, false, thresholds.stepBytes / (count === 0 ? 8 : 1));
-    // The same as `awaited` alone, whose generator would add 5 % to the time of a short range.
+    // Inlines the synchronous case of `awaited`, whose generator would slow a short range read by 5 %.
     if (!(found instanceof Promise)) yield;
     const entries = found instanceof Promise ? yield* awaited(found) : found;
     count += entries.length;
@@ -226,7 +226,7 @@ function* takeNewest(
   return yield* awaited(live.count(range));
 }
 
-/** How many entries to read after these. */
+/** The number of entries for the next step, estimated from the size of the previous ones. */
 function nextStep(entries: Entries<Version>, { stepPairs, stepBytes }: Thresholds): number {
   let bytes = 0;
   for (const [key, { value }] of entries)

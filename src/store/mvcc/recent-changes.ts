@@ -1,4 +1,4 @@
-/** The newest changes, with the versions that their requests had in memory. Live watches need not look these up. */
+/** A cache of the latest changes and their versions, which saves lookups for watches that are up to date. */
 
 import type { Bytes } from './requests.ts';
 import { bytesOf, type ChangeRecord, type Version } from './versions.ts';

@@ -1,4 +1,4 @@
-/** The requests to a keyspace, and its answers. Keys and values are byte strings: see ordered-map.ts. */
+/** The requests to a keyspace, and their results. Keys and values are byte strings: see ordered-map.ts. */
 
 import { type KeyRange, oneKey } from './ordered-map.ts';
 
@@ -15,7 +15,7 @@ export interface KeyValue {
   readonly lease: bigint;
 }
 
-/** A key and the end of a range. '' means the one key, and a zero byte everything from it on. */
+/** A key range. An empty `rangeEnd` means `key` alone, and a zero byte means all keys from `key` on. */
 export interface Keys {
   readonly key: string;
   readonly rangeEnd: string;
@@ -28,7 +28,7 @@ export const sortTargets = { key: 0, version: 1, create: 2, mod: 3, value: 4 } a
 export interface RangeRequest extends Keys {
   /** The maximum number of pairs; 0 for all. */
   readonly limit: number;
-  /** The state to read; 0 for the newest. */
+  /** The revision to read; 0 for the newest. */
   readonly revision: number;
   readonly sortOrder: number;
   readonly sortTarget: number;
@@ -42,7 +42,7 @@ export interface RangeRequest extends Keys {
 
 export interface RangeResult {
   readonly kvs: readonly KeyValue[];
-  /** Whether the limit has left out some. */
+  /** Whether the limit has truncated the result. */
   readonly more: boolean;
   /** The number of keys in the range, whatever the limit and the filters. */
   readonly count: number;
@@ -90,7 +90,7 @@ export interface Compare extends Keys {
   readonly lease: bigint | undefined;
 }
 
-/** One of these. */
+/** A transaction operation. Only one field is set. */
 export interface Operation {
   readonly requestRange: RangeRequest | undefined;
   readonly requestPut: PutRequest | undefined;
@@ -104,7 +104,7 @@ export interface TxnRequest {
   readonly failure: readonly Operation[];
 }
 
-/** The answer to an operation, by its kind. */
+/** The result of a transaction operation. */
 export type OperationResult =
   | { readonly kind: 'range'; readonly result: RangeResult }
   | { readonly kind: 'put'; readonly result: PutResult }
@@ -164,7 +164,7 @@ export class RefusedRequest extends Error {
   }
 }
 
-/** The keys that a request means; see `Keys`. */
+/** Converts a request's `key` and `rangeEnd` to a range. */
 export function rangeOf({ key, rangeEnd }: Keys): KeyRange {
   if (rangeEnd === '') return oneKey(key);
   return { from: key, to: rangeEnd === '\0' ? null : rangeEnd };

@@ -56,7 +56,7 @@ export class Rights {
     if (request.prevKv) this.read(request);
   }
 
-  /** Both branches must be allowed, so that a refusal does not tell which one would be taken. */
+  /** Both branches must be allowed, so that a rejection does not reveal which one would be taken. */
   transact({ compare, success, failure }: TxnRequest): void {
     for (const keys of compare) this.read(keys);
     for (const operation of [...success, ...failure]) {
@@ -68,14 +68,14 @@ export class Rights {
     }
   }
 
-  /** Checks the right to renew a lease, revoke it, or attach a key to it. */
+  /** Checks the permission to renew a lease, revoke it, or attach a key to it. */
   writeLease(id: bigint): void {
     for (const key of this.#leases.get(id)?.keys ?? []) {
       demand(this.#access.mayWrite(this.#user, only(key)));
     }
   }
 
-  /** Checks the right to list the keys of a lease. */
+  /** Checks the permission to list the keys of a lease. */
   readLease(id: bigint): void {
     for (const key of this.#leases.get(id)?.keys ?? []) this.read(only(key));
   }

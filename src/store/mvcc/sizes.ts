@@ -1,10 +1,10 @@
 /**
- * The sizes of a keyspace. Both are sums over the versions in its maps, the hidden ones included.
+ * The memory size and the database size of a keyspace. Both are sums over all versions, including hidden ones.
  *
- * The *database size* is what the quota counts. It follows from the commands alone: each put adds its pair, and a
- * compaction takes away the pairs that were replaced or deleted until its revision. A deletion adds nothing, so it
- * never uses up the quota, and need not be carried out to be counted. That is safe, because each tombstone follows a
- * pair that counts.
+ * The quota applies to the *database size*, which depends only on the applied commands: each put adds its pair, and a
+ * compaction subtracts the pairs that were replaced or deleted up to its revision. A deletion adds nothing, so it never
+ * uses up the quota, and deferring it does not affect the size. Tombstones are still bounded, because each follows a
+ * pair that is counted.
  */
 
 import type { Thresholds } from '../tuning/thresholds.ts';
@@ -35,7 +35,7 @@ export class Sizes {
    */
   isMeasured = true;
 
-  /** Sets the sizes of versions that are stored apart from their snapshot. */
+  /** Restores the sizes from a snapshot that does not itself contain the versions. */
   restore(memoryBytes: number, databaseBytes: number | undefined): void {
     this.memoryBytes = memoryBytes;
     this.databaseBytes = databaseBytes ?? 0;

@@ -1,4 +1,4 @@
-/** Long work in steps, so that other work can be done in between. */
+/** Cooperative multitasking: a long operation is a generator that yields between steps, so that other work can run. */
 
 /** The value that a step yields. If it is a promise, the next step waits for it. Use `awaited` to get its value. */
 // biome-ignore lint/suspicious/noConfusingVoidType: steps yield the results of callbacks that may return nothing
@@ -21,7 +21,7 @@ export function atOnce<Result>(steps: Steps<Result>): Result {
   return step.value;
 }
 
-/** Like `atOnce`, but returns null if a step yields a promise. */
+/** Like `runSync`, but returns null if a step yields a promise. */
 export function ifAtOnce<Result>(steps: Steps<Result>): Result | null {
   let step = steps.next();
   while (!step.done) {
@@ -40,7 +40,7 @@ export type Pause = () => Promise<void> | null;
 
 type Resumable<Result> = Pick<Steps<Result>, 'next' | 'throw'>;
 
-/** The same steps, but they return at the first `yield` after which `isOver` holds. Their `finally` blocks run. */
+/** Wraps steps so that they stop at the next `yield` once `isOver` returns true. Their `finally` blocks run. */
 export const until = (steps: Steps<void>, isOver: () => boolean): Resumable<void> => ({
   next: (value) => (isOver() ? steps.return() : steps.next(value)),
   throw: (error) => steps.throw(error),

@@ -1,4 +1,4 @@
-/** Counts the users of a resource, so that the last one can release it. */
+/** A reference count that releases a resource when it drops to zero. */
 export class UseCount {
   readonly #onNone: () => void;
   #count = 0;
@@ -7,7 +7,7 @@ export class UseCount {
     this.#onNone = onNone;
   }
 
-  /** Adds a user. Returns the function with which it leaves. */
+  /** Adds a reference. Returns an idempotent function that drops it. */
   add(): () => void {
     this.#count++;
     let hasLeft = false;

@@ -1,9 +1,9 @@
 /**
- * Large values are kept apart from their keys, as in WiscKey (Lu et al., 2016).
+ * Large values are stored separately from their keys, as in WiscKey (Lu et al., 2016).
  *
- * A version moves from `live` to `old`, and an engine writes both maps again with each merge. A value in `values` stays
- * where it is: that map is sorted by revision, so it only grows at its end. Counting, filtering and deleting keys read
- * no values. The price is one more lookup for each value that is read.
+ * A version moves from `live` to `old`, and the storage engine rewrites both maps in each merge. A value in `values` is
+ * not moved: that map is sorted by revision, so it is only appended to. Counting, filtering and deleting keys read no
+ * values. The cost is one extra lookup for each value that is read.
  */
 
 import { latin1 } from '../../common/latin1.ts';
@@ -12,10 +12,10 @@ import type { Bytes, KeyValue } from './requests.ts';
 import { awaited, type StepEnd, type Steps } from './steps.ts';
 import { bytesOf, type Version, type VersionsView, valueKey } from './versions.ts';
 
-/** Whether a version has its value. */
+/** Whether a version's value is stored inline. */
 export const isPair = (version: Version): version is KeyValue => typeof version.value === 'string';
 
-/** A version with another value, or with the length of one. */
+/** Copies a version, replacing its value with another value or a length. */
 export function withValue<Value extends Version['value']>(
   { key, createRevision, modRevision, version, lease }: Version,
   value: Value,
@@ -47,7 +47,7 @@ export function* pairOf(values: Values, version: Version): Steps<KeyValue> {
   return found instanceof Promise ? yield* awaited(found) : found;
 }
 
-/** Hands versions over with their values, some at a time. The values of one step are read side by side. */
+/** Loads the values of versions, and passes the pairs to `take` in batches. Each batch is read concurrently. */
 export function* takePairs(
   {
     values,

@@ -12,7 +12,7 @@ import type { Thresholds } from '../tuning/thresholds.ts';
 import type { Held, KeyRange, OrderedMap, View } from './ordered-map.ts';
 import type { Bytes, KeyValue } from './requests.ts';
 
-/** A pair as the maps keep it. If its value is in `values`, it has the length in place of the value. */
+/** A stored version of a key. If its value is stored separately in `values`, `value` is that value's length. */
 export interface Version extends Omit<KeyValue, 'value'> {
   readonly value: string | number;
 }
@@ -31,13 +31,13 @@ export interface Versions {
   readonly old: OrderedMap<Version>;
   readonly changes: OrderedMap<ChangeRecord>;
   readonly values: OrderedMap<Bytes>;
-  /** Whether a snapshot has replaced them. Then they ignore writes. */
+  /** Whether a snapshot has replaced these maps. They then ignore writes. */
   readonly hasEnded?: boolean;
   /** The keys that had a lease when the versions were opened. */
   leasedKeys?(): Iterable<readonly [key: string, lease: bigint]>;
   /** Called when a key's lease changes. 0 means no lease. */
   noteLease?(key: string, before: bigint, after: bigint): void;
-  /** The maps as they are now. */
+  /** Returns a snapshot of the maps. */
   view(): Views & Held;
 }
 
@@ -76,7 +76,7 @@ export function delimited(key: string): string {
   return `${key.includes('\0') ? key.replaceAll('\0', '\0\xff') : key}\0\0`;
 }
 
-/** Reads a key that `delimited` has written, from `start` on. Returns it, and where the rest of the text begins. */
+/** Decodes a key written by `delimited`, beginning at `start`. Returns the key and the offset after it. */
 export function delimitedKeyIn(text: string, start: number): readonly [key: string, end: number] {
   const end = text.indexOf(delimited(''), start);
   const key = text.slice(start, end);
@@ -108,7 +108,7 @@ export function revisionOf(key: string): number {
 export const changeKey = (revision: number, position: number): string =>
   joined(sortable(revision), sortable(position));
 
-/** `+` would create a rope, which the first comparison flattens, and every later one reaches through a pointer. */
+/** Concatenates into a flat string. `+` would create a V8 rope, which costs an indirection in every comparison. */
 const joined = (first: string, second: string): string => [first, second].join('');
 
 export const lengthOf = (value: Version['value']): number =>

@@ -36,7 +36,7 @@ test('a user may read a range if the permissions together cover it', () => {
     const { from, to } = rangeOf(keys);
     return from <= key && (to === null || key < to);
   };
-  // Each letter, a key right behind it, and one far behind all.
+  // Each letter, the key immediately after it, and one key after all others.
   const keys = [...letters.flatMap((name) => [name, `${name}\0`, `${name}z`]), 'z'];
   for (let round = 0; round < 500; round++) {
     const access = withUser();
@@ -53,7 +53,7 @@ test('a user may read a range if the permissions together cover it', () => {
   }
 });
 
-test('root can neither be deleted nor lose its role while users are checked', () => {
+test('root can neither be deleted nor lose its role while authentication is enabled', () => {
   const access = new AccessControl();
   assert.throws(() => access.enable(), refusal('rootNotFound'));
   access.addUser('root', '');
@@ -67,7 +67,7 @@ test('root can neither be deleted nor lose its role while users are checked', ()
   access.deleteUser('root');
 });
 
-test('a right ends with its permission, its role or its user, and only that', () => {
+test('removing a permission, role or user revokes exactly the access that it granted', () => {
   const keys = { key: 'a', rangeEnd: 'c' };
   const ends: readonly ((access: AccessControl) => void)[] = [
     (access) => access.revokePermission('worker', keys),
@@ -97,7 +97,7 @@ test('a right ends with its permission, its role or its user, and only that', ()
   }
 });
 
-test('a wrong change of users and roles is refused with its reason, and changes nothing', () => {
+test('an invalid user or role change is rejected with its reason, and changes nothing', () => {
   const access = withUser();
   const permission = { key: 'a', rangeEnd: 'c', permType: permissionTypes.read };
   access.grantPermission('worker', permission);
@@ -123,7 +123,7 @@ test('a wrong change of users and roles is refused with its reason, and changes 
   assert.deepEqual(access.save(), before);
 });
 
-test('what is saved has the same users, roles and revision', () => {
+test('saving and restoring AccessControl preserves users, roles and the auth revision', () => {
   const access = withUser();
   access.grantPermission('worker', { key: '\xff\0', rangeEnd: '\0', permType: 2 });
   const restored = new AccessControl(JSON.parse(JSON.stringify(access.save())));
@@ -131,7 +131,7 @@ test('what is saved has the same users, roles and revision', () => {
   assert.equal(restored.mayWrite('ann', { key: '\xff\0a', rangeEnd: '' }), true);
 });
 
-test('a lease is ended, or gets another key, only by who may write all its keys', () => {
+test('revoking a lease or attaching a key to it requires write permission on all its keys', () => {
   const access = withUser();
   access.grantPermission('worker', {
     key: 'own',

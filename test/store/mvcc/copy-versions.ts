@@ -2,7 +2,7 @@ import { type Entries, everything, type OrderedMap } from '../../../src/store/mv
 import type { Version, Versions } from '../../../src/store/mvcc/versions.ts';
 import { versionsInMemory } from './in-memory.ts';
 
-/** A copy in memory, which stands for the tables of a snapshot. The versions must not wait for a disk. */
+/** An in-memory copy that substitutes for a snapshot's SSTables. The source must be readable synchronously. */
 export function copyVersions(versions: Versions): Versions {
   const [copy, views] = [versionsInMemory(), versions.view()];
   const entriesOf = (name: 'live' | 'old' | 'changes' | 'values'): Entries<unknown> =>

@@ -37,7 +37,7 @@ function paged(view: View<unknown>, range: KeyRange, limit: number): unknown[] {
   return all;
 }
 
-/** The two forms of a deletion give their changes other positions within the revision, so keys are left out. */
+/** Drops the map keys, because deferred and immediate deletions number their changes differently. */
 const valuesOf = (entries: readonly unknown[]): unknown[] =>
   (entries as Entries<Version | ChangeRecord>).map(([, value]) =>
     'replaced' in value ? [value.key, value.replaced, value.isDeletion, value.hidden] : value,
@@ -80,7 +80,7 @@ function writeSome(draw: (below: number) => number, keyspace: Keyspace, direct: 
   }
 }
 
-test('a compaction during a deferred deletion leaves what it leaves after a direct one', () => {
+test('compacting during a deferred deletion gives the same state as compacting after an immediate one', () => {
   for (let seed = 1; seed <= 60; seed++) {
     const random = createRandom(seed);
     const draw = (below: number): number => nextInteger(random, 0, below);
@@ -108,7 +108,7 @@ test('a compaction during a deferred deletion leaves what it leaves after a dire
   }
 });
 
-test('garbage collection goes on when a command has finished the deletion meanwhile', () => {
+test('garbage collection continues when a command completes the deferred deletion concurrently', () => {
   const [keyspace, direct] = drawPair(() => 0);
   for (const each of [keyspace, direct]) each.compact(each.revision);
   while (atOnce(direct.collect()));
@@ -124,7 +124,7 @@ test('garbage collection goes on when a command has finished the deletion meanwh
   assert.equal(keyspace.bytes, direct.bytes);
 });
 
-test('steps that wait side by side take each key once, and leave a key that was put again', () => {
+test('concurrent steps of a deferred deletion remove each key once, and keep a key that was put again', () => {
   const [keyspace, direct] = drawPair(() => 0);
   const waiting = keyspace.deferred.carryOut();
   const { value } = waiting.next();
@@ -134,7 +134,7 @@ test('steps that wait side by side take each key once, and leave a key that was 
   assert.equal(keyspace.bytes, direct.bytes);
 });
 
-test('a step whose write fails leaves its keys to a step that waits', (t) => {
+test('if a deferred deletion step fails to write, a concurrent step removes its keys', (t) => {
   const [keyspace, direct] = drawPair(() => 0);
   const waiting = keyspace.deferred.makeWay('\0');
   const { value } = waiting.next();
@@ -144,7 +144,7 @@ test('a step whose write fails leaves its keys to a step that waits', (t) => {
   assert.deepEqual(rangeIn(keyspace, rangeOf('\0')), rangeIn(direct, rangeOf('\0')));
 });
 
-test('a deletion stands still once a snapshot has replaced its versions', () => {
+test('a deferred deletion stops once a snapshot has replaced the keyspace', () => {
   const [keyspace] = drawPair(() => 0);
   const before = keyspace.deferred.remaining[0]?.rest;
   Object.assign(keyspace.versions, { hasEnded: true });
@@ -152,7 +152,7 @@ test('a deletion stands still once a snapshot has replaced its versions', () => 
   assert.deepEqual(keyspace.deferred.remaining[0]?.rest, before);
 });
 
-test('a step whose pause fails releases its view', async (t) => {
+test('a deferred deletion step releases its view if the pause callback fails', async (t) => {
   const [keyspace] = drawPair(() => 0);
   const release = t.mock.fn();
   const view = { ...keyspace.versions.view(), release };
@@ -162,7 +162,7 @@ test('a step whose pause fails releases its view', async (t) => {
   assert.equal(release.mock.callCount(), 1);
 });
 
-test('compacted versions are collected while a later deletion is carried out', () => {
+test('compacted versions are garbage-collected while a later deferred deletion is running', () => {
   const [keyspace] = drawPair(() => 0);
   keyspace.compact(keyspace.revision - 1);
   keyspace.deferred.add({ revision: keyspace.revision, position: 0 }, oneKey('z'));
@@ -170,8 +170,8 @@ test('compacted versions are collected while a later deletion is carried out', (
   assert.ok(keyspace.collectedBytes > 0 && !keyspace.deferred.isEmpty);
 });
 
-test('many rewritten keys are skipped by reads, and make puts wait for the deletion', () => {
-  // On a tight disk, puts do not wait.
+test("keys put into a deferred deletion's range are not reported as deleted, and too many of them throttle puts", () => {
+  // When disk space is low, puts do not wait.
   const disk = { roomFor: () => -1, fileBytes: 0 };
   const keyspace = keyspaceInMemory(defaultThresholds, disk);
   for (const key of ['a', 'y', 'z']) atOnce(keyspace.put(putOf(key)));
@@ -193,7 +193,7 @@ test('many rewritten keys are skipped by reads, and make puts wait for the delet
   assert.deepEqual([deferred.isOverrun, deferred.remaining.length], [false, 2]);
 });
 
-test('writes into its range first wake a deletion, and then carry out a part of it each', () => {
+test("puts into a deferred deletion's range first end its wait for a compaction, then each execute part of it", () => {
   const keyspace = keyspaceInMemory();
   for (let at = 100; at < 200; at++) atOnce(keyspace.put(putOf(`a${at}`)));
   const { deferred, revision } = keyspace;
@@ -210,7 +210,7 @@ test('writes into its range first wake a deletion, and then carry out a part of 
   assert.deepEqual(after(2), [true, 80]);
 });
 
-test('at each step of a deferred deletion, views show the maps as they are after a direct one', () => {
+test('at each step of a deferred deletion, views match those after an immediate deletion', () => {
   for (let seed = 1; seed <= 100; seed++) {
     const random = createRandom(seed);
     const draw = (below: number): number => nextInteger(random, 0, below);

@@ -1,4 +1,4 @@
-/** What watches are told, compared with the states before and after each revision. */
+/** Watch events, compared with the states before and after each revision. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -27,7 +27,7 @@ function allEvents(keyspace: Keyspace, from: number): KeyEvent[] {
   return events;
 }
 
-test('the events of each revision lead from the state before to the state after', () => {
+test('applying the events of a revision to the previous state gives the next state', () => {
   for (let seed = 1; seed <= 30; seed++) {
     const random = createRandom(seed);
     const keyAt = (): string => `k${nextInteger(random, 0, 5)}`;
@@ -50,7 +50,7 @@ test('the events of each revision lead from the state before to the state after'
       states.push(new Map(kvs.map((kv) => [kv.key, kv.value])));
     }
     keyspace.compact(nextInteger(random, 1, keyspace.revision));
-    // What is compacted is not told, whether it is still there or not.
+    // Compacted versions are not reported, even if they are not garbage-collected yet.
     if (seed % 2 === 0) while (atOnce(keyspace.collect()));
     const copy = new Keyspace(copyVersions(keyspace.versions));
     const reader = new SnapshotReader(copy);
@@ -71,7 +71,7 @@ test('the events of each revision lead from the state before to the state after'
   }
 });
 
-test('a key that one transaction puts and deletes has both events', () => {
+test('a transaction that puts and deletes a key produces both events', () => {
   const keyspace = keyspaceInMemory();
   atOnce(keyspace.put(putOf('a', 'before')));
   const success = [
@@ -90,7 +90,7 @@ test('a key that one transaction puts and deletes has both events', () => {
   ]);
 });
 
-test('a large revision comes whole, and long histories in parts', () => {
+test('readHistory returns a large revision whole, and a long history in parts', () => {
   const keyspace = keyspaceInMemory();
   for (let at = 0; at < 1500; at++) atOnce(keyspace.put(putOf(`${at}`, '')));
   atOnce(keyspace.delete({ key: '\0', rangeEnd: '\0', prevKv: false }));
@@ -110,7 +110,7 @@ test('a large revision comes whole, and long histories in parts', () => {
   assert.ok(sizes.length > 1);
 });
 
-test('a lease takes its keys with it in one revision, and an earlier leader ends none', () => {
+test('ending a lease deletes its keys in one revision, and an expiry from an earlier term is ignored', () => {
   const keyspace = keyspaceInMemory();
   keyspace.leases.grant(7n, 10);
   for (const key of ['b', 'a', 'c']) atOnce(keyspace.put({ ...putOf(key, ''), lease: 7n }));

@@ -1,4 +1,4 @@
-/** The store of keys with revisions: compactions, and what is done in steps. */
+/** The MVCC keyspace: compaction, and operations that run in steps. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -21,7 +21,7 @@ import { compareOf, countIn, operationOf, putOf, rangeIn, rangeOf, txnOf } from 
 const refused = (refusal: string) => (error: unknown) =>
   error instanceof RefusedRequest && error.refusal === refusal;
 
-test('an earlier state is found without reading all versions', () => {
+test('a read at an earlier revision does not scan all versions', () => {
   const keyspace = keyspaceInMemory();
   const [keys, versions] = [20, 2000];
   for (let at = 0; at < keys * versions; at++)
@@ -43,14 +43,14 @@ test('an earlier state is found without reading all versions', () => {
   assert.ok(entries < (keys * versions) / 4, `${entries} entries were read`);
 });
 
-test('a compaction gives back the space of what nobody can read', () => {
+test('a compaction frees the space of versions that can no longer be read', () => {
   const keyspace = keyspaceInMemory();
   for (let times = 0; times < 1000; times++) atOnce(keyspace.put(putOf('a', `${times}`)));
   atOnce(keyspace.delete({ key: 'a', rangeEnd: '', prevKv: false }));
   atOnce(keyspace.put(putOf('b')));
   keyspace.compact(keyspace.revision);
   while (atOnce(keyspace.collect()));
-  // What the compacted revision itself has changed can still be watched.
+  // The changes of the compacted revision itself can still be watched.
   assert.deepEqual([countIn(keyspace, 'old'), countIn(keyspace, 'changes')], [0, 1]);
   const fresh = keyspaceInMemory();
   atOnce(fresh.put(putOf('b')));
@@ -61,7 +61,7 @@ test('a compaction gives back the space of what nobody can read', () => {
   assert.throws(() => keyspace.compact(keyspace.revision + 1), refused('futureRevision'));
 });
 
-test('a key that is deleted and put again by each transaction takes no more space in the end', () => {
+test('transactions that repeatedly delete and recreate a key leak no space', () => {
   const keyspace = keyspaceInMemory();
   atOnce(keyspace.put(putOf('b')));
   const { bytes } = keyspace;
@@ -113,7 +113,7 @@ test('a compaction subtracts the size of each version once, also on a disk', () 
   const collector = new Collector(keyspace.versions, ({ key, modRevision, version }) =>
     dropped.push(`version ${version} of ${key} at ${modRevision}`),
   );
-  // A disk shows what was there before the first was dropped.
+  // A view on disk still contains entries that were dropped after it was taken.
   while (atOnce(collector.collect(keyspace.view(), keyspace.compactRevision, 100)));
   assert.deepEqual(dropped, [...new Set(dropped)]);
   assert.equal(countIn(keyspace, 'old'), 0);
@@ -139,7 +139,7 @@ test('a compaction during a long deletion subtracts the size of each version onc
   assert.equal(await run(collectMuch), expected);
 });
 
-test('a view is read in steps while the store changes', async () => {
+test('a keyspace view stays consistent while it is read in steps during writes', async () => {
   const keyspace = keyspaceInMemory();
   for (let number = 0; number < 10_000; number++)
     atOnce(keyspace.put(putOf(`k${number % 5000}`, `${number}`)));
@@ -170,7 +170,7 @@ test('a view is read in steps while the store changes', async () => {
   }
 });
 
-test('a comparison holds for a long range only if it does for every key', () => {
+test('a txn comparison on a large range holds only if it holds for every key', () => {
   const keyspace = keyspaceInMemory();
   for (let at = 1000; at < 3500; at++) atOnce(keyspace.put(putOf(`k${at}`)));
   const areNew = compareOf('k', { rangeEnd: 'l', target: 0, version: 1 });
@@ -179,7 +179,7 @@ test('a comparison holds for a long range only if it does for every key', () => 
   assert.equal(atOnce(keyspace.transact(txnOf({ compare: [areNew] }))).succeeded, false);
 });
 
-test('a key is written once in a branch, and operations are limited', () => {
+test('a txn is rejected if a branch writes a key twice, or if it has too many operations', () => {
   const put = (key: string) => operationOf({ requestPut: putOf(key) });
   const remove = (key: string, rangeEnd: string) =>
     operationOf({ requestDeleteRange: { key, rangeEnd, prevKv: false } });
@@ -213,7 +213,7 @@ test('a key is written once in a branch, and operations are limited', () => {
   assert.throws(() => checkTxn(txnOf({ compare }), 1), refused('tooManyOperations'));
 });
 
-test('a comparison of many large values reads them in steps', () => {
+test('a txn comparison on many large values reads them in steps', () => {
   const keyspace = keyspaceInMemory();
   keyspace.usesNewForms = true;
   const value = 'v'.repeat(100_000);
@@ -226,7 +226,7 @@ test('a comparison of many large values reads them in steps', () => {
   assert.ok(step.value.succeeded && count > 10, `${count} steps`);
 });
 
-test('reads between the steps of a request see none of its writes', () => {
+test('concurrent reads see none of the writes of a partly applied request', () => {
   const keyspace = keyspaceInMemory({ ...defaultThresholds, stepKeys: 2, stepPairs: 2 });
   keyspace.leases.grant(7n, 60);
   const all = { key: 'k', rangeEnd: 'l', prevKv: true };

@@ -29,7 +29,7 @@ function assertSame(view: View<number>, plain: ReadonlyMap<string, number>, rang
   assert.equal(view.count(range), all.length);
 }
 
-test('a tree matches a plain map, and a view keeps its earlier contents', () => {
+test('MemoryMap behaves like a plain map, and its views are unaffected by later writes', () => {
   for (const most of [20, 5000]) {
     const random = createRandom(most);
     const map = new MemoryMap<number>();
@@ -57,7 +57,7 @@ test('a tree matches a plain map, and a view keeps its earlier contents', () => 
   }
 });
 
-test('keys in ascending order fill the nodes', () => {
+test('ascending inserts leave the B+ tree nodes of MemoryMap full', () => {
   const map = new MemoryMap<number>();
   for (let number = 0; number < 100_000; number++) {
     map.set(String(number).padStart(8, '0'), number);

@@ -1,4 +1,4 @@
-/** A store as plain as can be: it keeps every state that there ever was. */
+/** A reference model of the keyspace, which keeps the full state of every revision. */
 
 import type { KeyValue } from '../../../src/store/mvcc/requests.ts';
 import type { TextPut } from './requests.ts';
@@ -16,7 +16,7 @@ export class PlainKeyspace {
     return this.states.length - 1;
   }
 
-  /** Makes a revision of these changes together; none without any. */
+  /** Commits these changes as one revision. Without changes, no revision is created. */
   commit(changes: readonly PlainChange[]): void {
     if (changes.length > 0) this.states.push(this.after(changes));
   }
@@ -43,7 +43,7 @@ export class PlainKeyspace {
     return state;
   }
 
-  /** All pairs in a range, in order. Null as its end: to the last key. */
+  /** All pairs in a range, in order. A null end means no upper bound. */
   range(revision: number, from: string, to: string | null): KeyValue[] {
     return pairsIn(this.states[revision] ?? new Map(), from, to);
   }

@@ -6,7 +6,7 @@ import { defaultThresholds } from '../../../src/store/tuning/thresholds.ts';
 import { keyspaceInMemory } from './in-memory.ts';
 import { putOf, rangeOf } from './requests.ts';
 
-test('a read from before a deletion passes the deleted keys once, and not at each step', (t) => {
+test('a range read at a revision before a deletion skips the tombstones once, not at every step', (t) => {
   const keyspace = keyspaceInMemory({ ...defaultThresholds, firstPairs: 4, stepPairs: 4 });
   const keys = ['a', ...Array.from({ length: 50 }, (_, at) => `k${100 + at}`), 'z'];
   for (const key of keys) atOnce(keyspace.put(putOf(key)));

@@ -20,7 +20,7 @@ function setUp() {
   return { add, take };
 }
 
-test('the changes of a revision that has not ended stay, and the others make room', () => {
+test('RecentChanges keeps the changes of an unfinished revision, and frees those that were taken', () => {
   const { add, take } = setUp();
   add(2, 2, 3);
   assert.equal(take(2, 2), '2 of 2');
@@ -28,7 +28,7 @@ test('the changes of a revision that has not ended stay, and the others make roo
   assert.equal(take(3, 4), '2 of 3, 1 of 4');
 });
 
-test('too many changes are dropped, with the rest of their revision', () => {
+test('RecentChanges drops all changes on overflow, including the rest of the current revision', () => {
   const { add, take } = setUp();
   add(2, 3, 3, 3, 3, 4);
   assert.equal(take(2, 2), undefined);

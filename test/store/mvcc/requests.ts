@@ -1,4 +1,4 @@
-/** Requests with defaults for what a test does not mention. */
+/** Request builders with defaults for omitted fields. */
 
 import type { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import { everything, type KeyRange } from '../../../src/store/mvcc/ordered-map.ts';

@@ -16,13 +16,13 @@ function compact(keyspace: Keyspace): void {
   assert.ok(keyspace.isSizeExact);
 }
 
-test('a pair counts less than in etcd, where 16,000 such pairs take 2 MB', () => {
+test('a key-value pair uses less quota than in etcd, where 16,000 such pairs take 2 MB', () => {
   const keyspace = keyspaceInMemory();
   atOnce(keyspace.put(putOf('k'.repeat(45), 'v'.repeat(16))));
   assert.equal(keyspace.databaseBytes, 101);
 });
 
-test('a deletion adds nothing, and its compaction leaves nothing', () => {
+test('a deletion does not increase the database size, and compacting it frees the deleted keys', () => {
   const keyspace = keyspaceInMemory();
   for (let at = 0; at < 10; at++) atOnce(keyspace.put(putOf(`${at}`)));
   atOnce(keyspace.delete(all));
@@ -31,7 +31,7 @@ test('a deletion adds nothing, and its compaction leaves nothing', () => {
   assert.equal(keyspace.databaseBytes, 0);
 });
 
-test('a value that its own transaction deletes counts until it is compacted, and once', () => {
+test('a value deleted by its own transaction counts once towards the database size until it is compacted', () => {
   const keyspace = keyspaceInMemory();
   const put = operationOf({ requestPut: putOf('z', 'v'.repeat(1000)) });
   const request = txnOf({ success: [put, operationOf({ requestDeleteRange: all })] });

@@ -10,7 +10,7 @@ import { atOnce } from '../../../src/store/mvcc/steps.ts';
 import { keyspaceInMemory } from './in-memory.ts';
 import { putOf, rangeOf } from './requests.ts';
 
-test('items are sorted as by Array.sort, and equal ones keep their order', () => {
+test('sortSteps matches Array.sort, and is stable', () => {
   const random = createRandom(1);
   for (const length of [0, 1, 2000, 2001, 11_000]) {
     const items = Array.from({ length }, (_, at) => ({ at, size: nextInteger(random, 0, 100) }));
@@ -21,7 +21,7 @@ test('items are sorted as by Array.sort, and equal ones keep their order', () =>
   }
 });
 
-test('a long range is sorted in steps', () => {
+test('sorting a large range yields between steps', () => {
   const keyspace = keyspaceInMemory();
   const keys = Array.from({ length: 10_000 }, (_, at) => String(at).padStart(4, '0'));
   for (const key of keys) atOnce(keyspace.put(putOf(key, 'v')));

@@ -15,19 +15,19 @@ function* collect(values: readonly unknown[]): Steps<unknown[]> {
   return seen;
 }
 
-test('steps that need not wait return their result without a promise', () => {
+test('runSteps returns synchronously if no step yields a promise', () => {
   assert.deepEqual(
     runSteps(collect([1, null]), () => null),
     [1, null],
   );
 });
 
-test('steps receive the awaited value, and a rejection is thrown at its yield', async () => {
+test('runSteps resumes a generator with the awaited value, and throws a rejection at its yield', async () => {
   const steps = collect([Promise.reject('a fault'), Promise.resolve(1), null]);
   assert.deepEqual(await runSteps(steps, () => null), ['caught a fault', 1, null]);
 });
 
-test('a pause follows each step, and its failure is thrown at the yield', async () => {
+test('runSteps calls the pause callback after each step, and throws its error at the yield', async () => {
   const pauses = [null, Promise.resolve(), Promise.resolve(), 'at once', Promise.reject('later')];
   const pause = (): Promise<void> | null => {
     const next = pauses.shift() ?? null;
@@ -38,7 +38,7 @@ test('a pause follows each step, and its failure is thrown at the yield', async 
   assert.deepEqual(await result, [1, 2, 3, 'caught at once', 'caught later', 6]);
 });
 
-test('steps that are ended early clean up, and see no error', () => {
+test('a step generator that is stopped early runs its finally blocks, and sees no error', () => {
   const seen: string[] = [];
   function* steps(): Steps<void> {
     try {

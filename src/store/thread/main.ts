@@ -28,7 +28,7 @@ function end(last: Report | null): never {
   process.exit();
 }
 
-/** @param endpoint where the member serves clients; null if it does not */
+/** Renders a message for an operator or an embedding program. `endpoint` is the client URL, or null if not serving. */
 const worded = (text: Text, endpoint: string | null = null): string =>
   data.embedding === null ? String(text) : forProgrammer(text, data.embedding, endpoint);
 
@@ -96,7 +96,8 @@ program.on('message', (request: Request) => {
   answered = answered.then(async () => report({ kind: 'answer', isTrue: await result }));
 });
 
-// A damaged member needs the others in order to start, and the program may start those only after this one.
+// Also called when a corrupt member requests repair. It needs its peers to finish starting, and the host program may
+// start those only after this member is reported as listening.
 function announce(clientUrls: readonly string[]): void {
   const access = accessTo(clientUrls, flags);
   endpoint = access.endpoints[0] ?? null;
@@ -115,6 +116,6 @@ void member.ready.then(() => report({ kind: 'ready' }));
 const failure = await member.ended;
 if (failure !== null) report({ kind: 'failed', code: failure.code, message: worded(failure.text) });
 report({ kind: 'closed' });
-// An exit would wait for a call that hangs, and keep the slots of all other calls meanwhile.
+// Let background I/O finish first: an exit would block on a hung call without freeing the other calls' slots.
 while (sideWork.slotsOf(threadId).length > 0) await new Promise<void>((look) => after(10, look));
 end(null);

@@ -1,10 +1,10 @@
-/** Renders a member's phrases for the programmer who embeds it: with options and `npx raftwright ctl`. */
+/** Renders an embedded member's messages in terms of `startStore` options and `npx raftwright ctl`. */
 
 import { type Mention, Phrase, type SettingMention, type Text } from '../../common/phrase.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import type { Embedding } from '../embedded/messages.ts';
 
-/** The option from which each flag comes, unless the option `flags` has that flag. */
+/** The option that sets each flag, unless the flag was passed directly in `flags`. */
 const optionsByFlag: ReadonlyMap<string, string> = new Map([
   ['name', 'name'],
   ['data-dir', 'directory'],
@@ -35,7 +35,7 @@ function settingFor(
   return `flags: ['--${name}${value === true ? '' : `=${value ?? '…'}`}']`;
 }
 
-/** @param endpoint where the member serves clients; null if it does not */
+/** @param endpoint the member's client URL; null if it is not serving */
 export function forProgrammer(text: Text, embedding: Embedding, endpoint: string | null): string {
   const ctl = ['ctl', '--endpoints', endpoint ?? 'ENDPOINT', ...embedding.ctlFlags];
   let hasPlaceholder = false;

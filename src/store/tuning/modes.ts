@@ -1,6 +1,6 @@
 /**
- * The modes that thresholds lead to. The code reports each by `Thresholds.onMode`, and a test fails if the simulator
- * never reaches one.
+ * Coverage points for the code paths that depend on thresholds. Each is reported through `Thresholds.onMode`, and a
+ * test fails if the simulator never reaches one.
  */
 
 export const modes = [
@@ -14,7 +14,7 @@ export const modes = [
   'a part of the counts is divided',
   // Health.
   'a member is out of service',
-  // Damage.
+  // Corruption.
   'a scrub finds all files intact',
   // Disk space.
   'little space causes a snapshot',

@@ -1,80 +1,80 @@
 /**
- * The thresholds of a member, with their defaults. Members may have different ones, unless the comment says otherwise:
- * they decide how work is done and what is refused, but not the replicated state. The simulator draws them from its seed,
- * so that a few hundred keys reach what otherwise takes millions: see lab/simulate/store/thresholds.ts.
+ * A member's tuning parameters and their defaults. They may differ between members unless noted: they affect how work
+ * is done and which requests are rejected, but not the replicated state. The simulator randomizes them, so that a few
+ * hundred keys reach code that otherwise needs millions: see lab/simulate/store/thresholds.ts.
  */
 
 import type { Mode } from './modes.ts';
 
 export interface Thresholds {
-  // Memory. Few of these are full at the same time. The rest of the budget is for Node.js and for garbage.
+  // Memory limits. Few are reached at the same time. The rest of the budget is for Node.js and for garbage.
 
   readonly budgetBytes: number;
   readonly memtableBytes: number;
-  /** The cache of the most-read blocks of tables. */
+  /** The size of the SSTable block cache. */
   readonly cacheBytes: number;
   /**
-   * The size of the log after the last snapshot. Twice as much may be uncommitted, unapplied, or kept for followers. A
-   * start applies it again, which takes seconds if it has many small keys.
+   * The limit on the log since the last snapshot. Twice as much may be uncommitted, unapplied, or kept for followers. A
+   * restart replays this log, which takes seconds if it has many small keys.
    */
   readonly logBytes: number;
-  /** Messages that wait for one other member. */
+  /** The limit on messages queued for each peer. */
   readonly peerBytes: number;
-  /** A gRPC message may exceed the longest request by this much. Longer ones to a watch may come in fragments. */
+  /** A gRPC message may exceed the request size limit by this much. Larger watch responses may be fragmented. */
   readonly messageOverheadBytes: number;
   /** The upper limit of `--max-request-bytes`. A member holds several copies of a request in flight. */
   readonly longestRequestBytes: number;
   readonly connectionsBytes: number;
-  /** Open calls and watches. */
+  /** The memory for open calls and watches. */
   readonly callsBytes: number;
-  /** Requests that are arriving, or wait for Raft. */
+  /** The memory for requests that are being received or are waiting for Raft. */
   readonly requestsBytes: number;
-  /** Answers and events that are being built, or that clients have not read. */
+  /** The memory for responses and events that are being built, or that clients have not read yet. */
   readonly answersBytes: number;
-  /** The events of one revision, while they are read for watches. */
+  /** The memory for the events of one revision, while they are read for watches. */
   readonly revisionBytes: number;
-  /** Leases, and the names of their keys. */
+  /** The memory for leases and their attached keys. */
   readonly leasesBytes: number;
 
   // Files.
 
   /** The size of a segment of the log. */
   readonly segmentBytes: number;
-  /** The size of a table of the engine. Each table needs a file descriptor. */
+  /** The size of an SSTable. Each needs a file descriptor. */
   readonly tableBytes: number;
-  /** Replaced tables of fewer bytes are not worth a snapshot. */
+  /** The minimum size of obsolete SSTables that triggers a snapshot to free them. */
   readonly replacedBytes: number;
   /** A part of a snapshot ends after the entry that makes it longer than this. */
   readonly snapshotPartBytes: number;
   /** How much of a snapshot and its tables one message carries. */
   readonly snapshotChunkBytes: number;
-  /** How long a member that stops waits for its last snapshot. */
+  /** How long a member waits for its final snapshot at shutdown. */
   readonly lastSnapshotMs: number;
-  /** Values of at least this many bytes are kept apart from their keys. */
+  /** Values of at least this many bytes are stored separately from their keys. */
   readonly apartBytes: number;
-  /** The keys are counted in parts of this many. A part is divided when it has four times as many. */
+  /** Key counts are cached for ranges of about this many keys. A range is split at four times as many. */
   readonly countedKeys: number;
 
   // Disk space: see server/space/pressure.ts.
 
-  /** The margin on a large disk. The reserve has this size, plus that of the largest table and of the debts. */
+  /** The safety margin on a large disk. The reserve is this, plus the largest SSTable and the pending writes. */
   readonly reserveBytes: number;
   /** On a small or full disk, segments, memtables and tables shrink down to this size. */
   readonly leastFileBytes: number;
-  /** With this much room, no burst of writes can fill a disk between two checks. */
+  /** With this much free space, no burst of writes can fill a disk between two checks. */
   readonly plentyBytes: number;
   /** How often a member under pressure checks its disk. */
   readonly spaceLookMs: number;
-  /** The longest wait of a write for room. */
+  /** How long a write may wait for disk space. */
   readonly spaceWaitMs: number;
-  /** The longest wait of another call for the exact size of the database. */
+  /** How long any other call may wait for the exact database size. */
   readonly sizeWaitMs: number;
-  /** How long a member remembers that its file system has refused a write although it reported space. */
+  /** How long a member remembers that a write failed for lack of space although the file system reported some. */
   readonly hiddenLimitMs: number;
 
-  // Steps of long work.
+  // Step sizes of long operations, which yield to other work between steps.
 
-  /** About how many bytes one step reads. The first step of a read loads an eighth, because it may begin again. */
+  /** About how many bytes one step reads. The first step of a read loads an eighth, as the read may restart. */
   readonly stepBytes: number;
   /** How many pairs the first step of a read takes. */
   readonly firstPairs: number;
@@ -97,19 +97,19 @@ export interface Thresholds {
   // Writes.
 
   /**
-   * The limit of a batch. LevelDB has the same one after a small write. Batches pass larger writes that wait at the
-   * replica: see replica/send-queues.ts.
+   * The size limit of a write batch, equal to LevelDB's after a small write. Batches overtake larger writes that are
+   * queued at the replica: see replica/send-queues.ts.
    */
   readonly batchBytes: number;
-  /** While committed entries wait longer for the state machine, the member sends fewer writes to the log. */
+  /** Backpressure: the member proposes fewer writes while committed entries wait longer than this to be applied. */
   readonly applyDelayMs: number;
-  /** An entry of the log deletes up to this many keys of ranges at once. Larger deletions are deferred. */
+  /** The maximum number of keys that one log entry deletes by range synchronously. Larger deletions are deferred. */
   readonly shortKeys: number;
   /** Like `shortKeys`, for the space that the copies of the deleted keys take. */
   readonly shortBytes: number;
   /**
-   * Larger results do not fit into a message between members, so each member uses its own. This value must be the same
-   * on all members.
+   * The maximum size of a result sent between members. For a larger one, a member uses the result that it computed
+   * locally. Must be equal on all members.
    */
   readonly sentResultBytes: number;
   /**
@@ -120,7 +120,7 @@ export interface Thresholds {
 
   // Deferred deletions.
 
-  /** A deletion of this many keys is very large. */
+  /** A deletion of at least this many keys counts as very large. */
   readonly manyKeys: number;
   /** How many deletions may be unfinished. Each makes reads a little slower. */
   readonly deferredDeletions: number;
@@ -128,7 +128,7 @@ export interface Thresholds {
   readonly reservedDeletions: number;
   /** This many very large deletions may wait for a compaction. */
   readonly awaitingDeletions: number;
-  /** With this many bytes of rewritten keys, a deletion stops waiting. */
+  /** A deletion stops waiting for a compaction once this many bytes of keys were put into its range again. */
   readonly refilledBytes: number;
   /** The names of rewritten keys are in memory and in snapshots. Writes slow down at this size, and stop at four times it. */
   readonly rewrittenBytes: number;
@@ -138,15 +138,15 @@ export interface Thresholds {
   // Reads.
 
   /**
-   * A quick read has this many steps for each range: for its keys, their values and their count. Twice as many are
-   * spare, because an earlier version takes more.
+   * The steps that a quick read needs for each range: one each for keys, values and count. Twice this number is allowed
+   * in addition, because reading an earlier revision takes more.
    */
   readonly quickSteps: number;
   /** The maximum number of long reads that run at a time. A few scans of the whole store must not take all slots. */
   readonly longReads: number;
   /** Each read may hold this much memory without reserving it, because the slots for reads limit how many there are. */
   readonly freeReadBytes: number;
-  /** An answer of up to this size may use the memory that larger ones cannot take. The longest usual value fits. */
+  /** Responses up to this size may use a memory reserve that larger ones cannot. Any value of usual size fits. */
   readonly smallAnswerBytes: number;
   /** A client with more unread bytes gets no more pairs or events until it has caught up. */
   readonly unreadBytes: number;
@@ -155,13 +155,13 @@ export interface Thresholds {
 
   // Watches.
 
-  /** With more bytes of new changes at once, live watches fall behind and catch up in steps. */
+  /** If more bytes change at once, up-to-date watches switch to catching up from the history. */
   readonly liveBytes: number;
   /** The maximum number of events that are delivered without yielding. Watches beyond it catch up in steps. */
   readonly liveEvents: number;
   /**
-   * How many watches that are behind read the history together. When a member stops, all its watches move to the
-   * others at once, and most have missed little.
+   * How many lagging watches share one read of the history. When a member stops, all its watches move to the others at
+   * once, and most lag only slightly.
    */
   readonly groupWatches: number;
   /** A group stops reading at this many events, until they are delivered. */
@@ -171,14 +171,14 @@ export interface Thresholds {
 
   // Leases.
 
-  /** Longer leases have their renewals in the log: see leases/lease-ages.ts. Must be equal on all members. */
+  /** Renewals of longer leases are written to the log: see leases/lease-ages.ts. Must be equal on all members. */
   readonly longLeaseMs: number;
-  /** How many leases end by one command. */
+  /** The maximum number of leases that one command expires. */
   readonly expiredLeases: number;
   /** The maximum number of leases in one request to the leader. */
   readonly askedLeases: number;
 
-  /** Called with each mode that the member reaches. Only the simulator sets it. */
+  /** Called at each coverage point: see modes.ts. Only the simulator sets it. */
   readonly onMode?: (mode: Mode) => void;
 }
 
@@ -267,5 +267,5 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
   };
 }
 
-/** For a state that belongs to no running member, as during a restore. */
+/** The thresholds for use outside a running member, such as during a restore. */
 export const defaultThresholds: Thresholds = thresholdsFor(4096 * mebibyte);

@@ -1,4 +1,4 @@
-/** The keys and signatures that Go accepts. A fault is the end of a sentence about a certificate. */
+/** The key and signature algorithms that Go accepts. Error strings complete the sentence "the certificate …". */
 
 import {
   bitsOf,
@@ -42,7 +42,8 @@ export function keyOf(info: Value | undefined): Key {
       return rsaKeyOf(valueIn(bytes));
     case '1.2.840.10045.2.1': {
       const kind = parameters?.tag === identifier?.tag && curves.get(identifierOf(parameters));
-      if (!kind) throw new Error('has a key without the name of the curve P-256, P-384 or P-521');
+      if (!kind)
+        throw new Error('has a key that does not use the named curve P-256, P-384 or P-521');
       if (bytes[0] !== 4) throw new Error('has a compressed key');
       return { kind, bits: 0, fault: null };
     }

@@ -1,4 +1,4 @@
-/** Reads a certificate (RFC 5280, section 4.1) as strictly as Go does. Node.js shows too little of it. */
+/** Reads a certificate (RFC 5280, section 4.1) as strictly as Go does. Node.js exposes too few of its fields. */
 
 import { X509Certificate } from 'node:crypto';
 import { messageOf } from '../../common/message-of.ts';
@@ -33,7 +33,7 @@ export interface Certificate extends Extensions {
 export const isSame = (one: Certificate, other: Certificate): boolean =>
   one.subject === other.subject && one.x509.raw.equals(other.x509.raw);
 
-/** Whether both stand for one CA. A renewed or cross-signed certificate keeps its subject and key. */
+/** Whether two certificates belong to the same CA. A renewed or cross-signed certificate keeps its subject and key. */
 export const isSameCa = (one: Certificate, other: Certificate): boolean =>
   one.subject === other.subject && one.keyInfo === other.keyInfo;
 

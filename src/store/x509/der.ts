@@ -89,7 +89,7 @@ export function bitsOf(value: Value | undefined): Buffer {
 /**
  * An object identifier, such as 2.5.29.17.
  *
- * @param limit of each of its numbers. Those above 2^53 are rounded
+ * @param limit the exclusive upper bound of each component. Components above 2^53 are rounded
  */
 export function identifierOf(value: Value | undefined, limit: number = 2 ** 31): string {
   const body = bodyOf(value, tags.identifier);

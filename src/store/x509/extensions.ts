@@ -20,7 +20,7 @@ import { type Policies, policiesOf } from './policies.ts';
 export interface Extensions {
   /** The CA flag of the basic constraints; null without that extension. */
   readonly isAuthority: boolean | null;
-  /** The maximum number of intermediate authorities below this certificate. */
+  /** The maximum number of intermediate CAs below this certificate. */
   readonly maxPathLength: number;
   /** Null without the key usage extension. */
   readonly keyUsage: { readonly signs: boolean; readonly signsCertificates: boolean } | null;
@@ -117,7 +117,7 @@ function indexOf(list: readonly Value[]): { bodies: Map<string, Buffer>; critica
   return { bodies, critical };
 }
 
-/** As in Go, a key usage that allows nothing counts as none. */
+/** As in Go, a key usage that allows nothing is treated as absent. */
 function keyUsageOf(extension: Value | undefined): Extensions['keyUsage'] {
   const [first = 0, second = 0] = extension ? bitsOf(extension) : [];
   if (first === 0 && second < 0x80) return null;

@@ -1,4 +1,4 @@
-/** Finds certificates and keys in files. OpenSSL has other rules for PEM, so it only gets what was found here. */
+/** Extracts certificates and keys from PEM files. OpenSSL parses PEM differently, so it is given only these blocks. */
 
 import { type Certificate, readCertificate, titleOf, x509Of } from './certificate.ts';
 import { type Block, blocksIn, hasMalformedBlock, pemOf } from './pem.ts';
@@ -48,6 +48,6 @@ export function lackOf(wanted: 'certificate' | 'private key', contents: string):
   }
   if (!hasMalformedBlock(contents)) return new Error(lack);
   return new Error(
-    `${lack}: a block of PEM needs BEGIN and END at the start of lines of their own, and only base64 between them`,
+    `${lack}: a PEM block needs BEGIN and END at the start of separate lines, and only base64 between them`,
   );
 }

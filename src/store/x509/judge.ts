@@ -6,28 +6,28 @@ import type { Revoked } from './revoked.ts';
 import { type Chain, type Fault, type Verdict, verify } from './verify.ts';
 
 export interface Trust {
-  /** The trusted authorities, which need not be roots. */
+  /** The trusted CAs, which need not be roots. */
   readonly authorities: readonly Certificate[];
-  /** An error if the list cannot be used. Then every certificate is refused. */
+  /** The revoked certificates, or an error if the CRL is unusable. In that case every certificate is rejected. */
   readonly revoked: Revoked | Error | null;
-  /** The time of day. */
+  /** The wall-clock time. */
   readonly nowMs: number;
 }
 
 /**
- * Verifies a caller. As in etcd, the revocation list applies to exactly the certificates it sent, even unneeded ones.
+ * Verifies a client. As in etcd, the revocation list applies to exactly the certificates it sent, even unneeded ones.
  */
 export function judgeCaller(shown: Chain, trust: Trust): Verdict {
   const { path, fault } = verify(shown, { ...trust, purpose: 'clientAuth' });
   return { path, fault: fault ?? revocationFault(shown, trust.revoked) };
 }
 
-/** @param host the host that was called, or null to accept any */
+/** Verifies a server. @param host the host that was dialled, or null to accept any */
 export function judgeServer(shown: Chain, trust: Trust, host: string | null): Verdict {
   const { path, fault } = verify(shown, { ...trust, purpose: 'serverAuth' });
   if (fault !== null) return { path, fault };
   const [own, ...issuers] = [...shown, ...path.slice(1)] as const;
-  // OpenSSL also sends trusted authorities, whose serial numbers may collide with one in another issuer's list.
+  // OpenSSL also sends trusted CAs, whose serial numbers may collide with one in another issuer's list.
   const counted = issuers.filter((it) => !isTrusted(it, trust) || isRevokedByIssuer(it, trust));
   return { path, fault: revocationFault([own, ...counted], trust.revoked) ?? hostFault(own, host) };
 }
@@ -56,4 +56,4 @@ function hostFault(own: Certificate, host: string | null): Fault | null {
 const maxShown = 200;
 
 export const hostsOf = ({ x509 }: Certificate): string =>
-  x509.subjectAltName?.slice(0, maxShown) ?? 'no host (its common name does not count)';
+  x509.subjectAltName?.slice(0, maxShown) ?? 'no host (its common name is ignored)';

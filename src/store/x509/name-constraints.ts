@@ -1,5 +1,5 @@
 /**
- * An authority may limit the alternative names of the certificates below it (RFC 5280, section 4.2.1.10). As in Go,
+ * A CA may limit the alternative names of the certificates below it (RFC 5280, section 4.2.1.10). As in Go,
  * it cannot limit their subjects.
  */
 
@@ -74,7 +74,7 @@ export function forbiddenName(names: Names, constraints: NameConstraints): strin
   const allowsDomain = (kind: 'hosts' | 'uris' | 'emails', name: string, email = ''): boolean => {
     const matches = (it: string): boolean =>
       kind === 'emails' && it.includes('@') ? isSameEmail(it, email) : covers(it, name);
-    // A wildcard must not stand for a name that is excluded.
+    // A wildcard must not match a name that is excluded.
     const overlaps = (it: string): boolean =>
       name.startsWith('*') && parentOf(it) !== '' && parentOf(it) === parentOf(name);
     const isPermitted = permitted[kind].length === 0 || permitted[kind].some(matches);

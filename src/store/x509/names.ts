@@ -18,7 +18,7 @@ export function namesOf(values: readonly Value[]): Names {
     values.filter((value) => value.tag === tag).map(({ body }) => body);
   const texts = (tag: number): string[] =>
     bodies(tag).map((body) => {
-      if (!isAscii(body)) throw new Error('has a host, an email address or a URI beyond ASCII');
+      if (!isAscii(body)) throw new Error('has a non-ASCII DNS name, email address or URI');
       return body.toString();
     });
   return { emails: texts(0x81), hosts: texts(0x82), uris: texts(0x86), addresses: bodies(0x87) };
@@ -63,7 +63,7 @@ export const addressText = (bytes: Buffer): string =>
   canonical(bytes.length === 4 ? bytes.join('.') : bytes.toString('hex').replace(/.{4}\B/g, '$&:'));
 
 /**
- * Whether a certificate with these names is for this host. Its common name does not count.
+ * Whether these subject alternative names match a host. The common name is ignored.
  *
  * @param host a name, or an IP address with or without brackets
  */

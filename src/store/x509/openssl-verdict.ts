@@ -30,7 +30,7 @@ export function opensslFault(socket: TLSSocket, verified: Verified): Fault | nul
 }
 
 function isException(code: string, verified: Verified): boolean {
-  // On another path, any error is possible.
+  // If OpenSSL may have tried a different path, it can report any error.
   if (verified.hasCustomContext || mayMissPath(verified)) return true;
   const { path } = verified;
   switch (code) {
@@ -78,7 +78,7 @@ function hasStricterConstraints(path: Chain): boolean {
   });
 }
 
-/** Some lists of cipher suites cannot lower OpenSSL's security level: see `withLevel`. */
+/** Some lists of cipher suites cannot lower OpenSSL's security level: see `withSecurityLevel`. */
 const hasShortKey = ({ key }: Certificate): boolean => key.kind === 'RSA' && key.bits < 2048;
 
 /** Whether the path leads from the peer's certificate to a trusted one. It relies on no decision of `verify`. */

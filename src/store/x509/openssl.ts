@@ -33,14 +33,14 @@ export const caOption = (authorities: readonly Certificate[]): string[] =>
   withoutCircles(authorities.filter(canBeShown)).map(({ x509 }) => String(x509));
 
 /**
- * OpenSSL fails if it must send an authority with a weak key or signature. Omitting it is harmless: it is valid only
+ * OpenSSL fails if it must send a CA with a weak key or signature. Omitting it is harmless: it is valid only
  * for peers that trust it, and they already have it.
  */
 export const canBeShown = ({ key, signatureFault, isSelfIssued }: Certificate): boolean =>
   (key.kind !== 'RSA' || key.fault === null) &&
   (isSelfIssued || !/SHA-1|MD5/.test(signatureFault ?? ''));
 
-/** Removes cycles of cross-signed authorities, which Node.js would follow until it runs out of memory. */
+/** Removes cycles of cross-signed CAs, which Node.js would follow until it runs out of memory. */
 function withoutCircles(authorities: readonly Certificate[]): Certificate[] {
   const issuersOf = ({ x509 }: Certificate): Certificate[] =>
     x509.checkIssued(x509) ? [] : authorities.filter((it) => x509.checkIssued(it.x509));

@@ -1,4 +1,4 @@
-/** PEM, the text in which files hold certificates, keys and revocation lists (RFC 7468). It is read as Go reads it. */
+/** Parses PEM (RFC 7468), the file format of certificates, keys and revocation lists, by Go's rules. */
 
 export interface Block {
   /** The label after BEGIN, such as `CERTIFICATE`. */
@@ -9,8 +9,8 @@ export interface Block {
 }
 
 /**
- * A block begins and ends with a line of its own. All other text is skipped, also a block that is malformed. So a `#`
- * before any of its lines turns a block off.
+ * Extracts the PEM blocks. BEGIN and END must be on separate lines. All other text is skipped, including malformed
+ * blocks, so a `#` before any line of a block comments it out.
  */
 export function blocksIn(contents: string): Block[] {
   const blocks: Block[] = [];
@@ -45,7 +45,7 @@ function blockOf(label: string, body: readonly string[]): Block[] {
   return [{ label, headers: body.slice(0, count), bytes: Buffer.from(base64, 'base64') }];
 }
 
-/** Whether the text has a malformed block that no `#` has turned off. */
+/** Whether the text has a malformed block that is not commented out with `#`. */
 export function hasMalformedBlock(contents: string): boolean {
   const begun = linesOf(contents).flatMap(
     (line) => line.replace(/#.*/, '').match(/-----BEGIN /g) ?? [],

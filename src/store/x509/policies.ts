@@ -1,21 +1,21 @@
 /**
- * An authority may demand that the certificates below it share a policy (RFC 5280, section 6.1). Any policy will do,
- * so a set of the policies that are still possible takes the place of the standard's tree.
+ * A CA may require that the certificates below it share a policy (RFC 5280, section 6.1). Any policy is acceptable
+ * here, so a set of the still valid policies replaces the RFC's policy tree.
  */
 
 import { demand, hexOf, identifierOf, integerOf, optional, partsOf, type Value } from './der.ts';
 
 export interface Policies {
   readonly own: readonly string[];
-  /** A policy of the issuer, and one that stands for it further down. */
+  /** Pairs of an issuer's policy and the equivalent policy of the subject. */
   readonly mappings: readonly (readonly [string, string])[];
-  /** The number of further certificates after which a policy is demanded, mappings end, and `any` ends. */
+  /** The skip counts of requireExplicitPolicy, inhibitPolicyMapping and inhibitAnyPolicy. */
   readonly untilDemanded: number;
   readonly untilNoMapping: number;
   readonly untilNoAny: number;
 }
 
-/** 2.5.29.32.0 */
+/** anyPolicy (2.5.29.32.0), as DER in hexadecimal. */
 const any = '0604551d2000';
 
 function policyOf(value: Value | undefined): string {
@@ -51,7 +51,7 @@ export function policiesOf(
   };
 }
 
-/** @param chain from the top down, without the trusted authority, whose policies do not count */
+/** @param chain from the top down, without the trusted CA, whose policies do not count */
 export function keepsPolicies(
   chain: readonly { readonly policies: Policies; readonly isSelfIssued: boolean }[],
 ): boolean {
@@ -59,7 +59,7 @@ export function keepsPolicies(
   let [untilDemanded, untilNoMapping, untilNoAny] = [Infinity, Infinity, Infinity];
   for (const [at, { policies, isSelfIssued }] of chain.entries()) {
     const isLast = at === chain.length - 1;
-    // An authority that has changed its key is still one authority.
+    // A self-issued intermediate certificate (a CA's key rollover) does not count towards the limits.
     const step = isSelfIssued && !isLast ? 0 : 1;
     const above = new Set(possible);
     const named = policies.own.filter((it) => it !== any && (above.has(it) || above.has(any)));

@@ -18,7 +18,7 @@ import {
 import { blocksIn, hasMalformedBlock } from './pem.ts';
 import type { Chain } from './verify.ts';
 
-/** Each serial number, with the authorities that have revoked it. Both are written as in a `Certificate`. */
+/** Each serial number, with the CAs that have revoked it. Both are written as in a `Certificate`. */
 export type Revoked = ReadonlyMap<string, readonly string[]>;
 
 export interface Crl {
@@ -31,8 +31,8 @@ export interface Crl {
 }
 
 /**
- * @param files each is DER, or PEM with the lists of one or more authorities
- * @throws Error when a list is incomplete. To skip it would accept what it revokes
+ * @param files each is DER, or PEM with the lists of one or more CAs
+ * @throws Error when a list is incomplete. Skipping it would accept revoked certificates
  */
 export function crlsIn(files: readonly Buffer[]): Crl[] {
   try {
@@ -77,7 +77,7 @@ function parse(der: Buffer): Crl {
   return { issuer: hexOf(issuer), serials, nextUpdateMs, der };
 }
 
-/** Whether the list comes from the issuer of a certificate on this path. It serves warnings, and decides no trust. */
+/** Whether the list comes from the issuer of a certificate on this path. Used only for warnings. */
 export function coversPath(crl: Crl, path: Chain): boolean {
   const ca = path.findLast(({ subject }) => subject === crl.issuer);
   // The key of the CA above a trusted intermediate is unknown.

@@ -1,13 +1,13 @@
 /**
- * Gets the certificates that the other side of a connection has shown. Node.js has two ways:
+ * Gets the certificates that the peer of a TLS connection has presented. Node.js has two APIs for this:
  *
- * - `getPeerX509Certificate` gives all of them. But Node.js 20 and 22, and early versions of 24 and 26, then forget
- *   all but the first, and never free their memory. Any caller could use that to fill the memory.
- * - `getPeerCertificate` follows one path, by OpenSSL's rules. It misses certificates that are out of order, or have
- *   the name of another one.
+ * - `getPeerX509Certificate` returns all of them. But Node.js 20 and 22, and early versions of 24 and 26, then leak all
+ *   but the first. Any client could use that to exhaust the memory.
+ * - `getPeerCertificate` follows one path, by OpenSSL's rules. It misses certificates that are out of order, or that
+ *   have the same subject as another.
  *
- * So the first way is used until it has lost some memory. Then it is only used for a chain that the second way cannot
- * verify, and finally not at all. Valid chains that need it are kept.
+ * The first API is used until it has leaked a quarter of a limit. After that it is used only for chains that fail with
+ * the second API, and at the limit not at all. Valid chains that need it are cached.
  */
 
 import type { X509Certificate } from 'node:crypto';
@@ -22,7 +22,7 @@ type Judge = (chain: Chain) => Fault | null;
 const missing: Fault = { kind: 'missing', text: 'is missing' };
 
 const caveat =
-  '. If it has intermediate authorities, this version of Node.js may have missed one: put them in order, or restart';
+  '. If it has intermediate CAs, this version of Node.js may have missed one: put them in order, or restart';
 
 export class ShownChains {
   readonly #maxLostBytes: number;
@@ -30,12 +30,12 @@ export class ShownChains {
   /** Valid chains that need the leaking call, by their first fingerprint. The limit on leaks bounds their number. */
   readonly #unusual = new Map<string, readonly X509Certificate[]>();
 
-  /** @param maxLostBytes the limit on leaked memory. Chains of any kind may use the first quarter */
+  /** @param maxLeakedBytes the limit on leaked memory. Chains of any kind may use the first quarter */
   constructor(maxLostBytes: number) {
     this.#maxLostBytes = maxLostBytes;
   }
 
-  /** What `judge` says about the chain. Call it once for a socket, when its handshake ends. */
+  /** Checks the peer's chain with `check`. Call it once per socket, after the handshake. */
   faultOf(socket: TLSSocket, judge: Judge): Fault | null {
     if (this.#lostBytes < this.#maxLostBytes / 4) return this.#faultOfAll(socket, judge);
     const path = onePathOf(socket);
@@ -64,10 +64,10 @@ export class ShownChains {
 /** One instance for the process, because the leak affects the whole process. */
 export const shownChains: ShownChains = new ShownChains(32 * 2 ** 20);
 
-/** Reading a certificate takes time, and `verify` follows no longer path. */
+/** Bounds the parsing time. `verify` never follows a longer path. */
 const maxPathLength = 21;
 
-/** The path that Node.js has found, including the trusted authority. */
+/** The path that Node.js has found, including the trusted CA. */
 export function pathOf(own: DetailedPeerCertificate): X509Certificate[] {
   const path = new Set<DetailedPeerCertificate>();
   let next = own;
@@ -80,7 +80,7 @@ export function pathOf(own: DetailedPeerCertificate): X509Certificate[] {
 const onePathOf = (socket: TLSSocket): X509Certificate[] =>
   pathOf(socket.getPeerCertificate(true)).filter((it, at) => at === 0 || !it.checkIssued(it));
 
-/** What `judge` says about these certificates, if Go can read them. */
+/** Parses certificates by Go's rules, and checks them with `check`. Returns the failure, or null. */
 export function judged(shown: readonly X509Certificate[], judge: Judge): Fault | null {
   try {
     const [own, ...rest]: Certificate[] = shown.map(readCertificate);

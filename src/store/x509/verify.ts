@@ -1,8 +1,8 @@
 /**
- * Looks for a path from a certificate to a trusted authority, by the rules of Go's crypto/x509, which are etcd's.
+ * Looks for a path from a certificate to a trusted CA, by the rules of Go's crypto/x509, which are etcd's.
  *
- * OpenSSL has other rules. It judges key usage and `nsCertType`, does not know `anyExtendedKeyUsage`, and gives up if
- * the first issuer of the right name does not fit. But it accepts more algorithms, and looser authorities.
+ * OpenSSL's rules differ. It enforces key usage and `nsCertType`, ignores `anyExtendedKeyUsage`, and gives up if the
+ * first issuer with the right name fails. But it accepts more algorithms, and is less strict about CA certificates.
  */
 
 import { type Certificate, isSame, isSameCa, quoted, titleOf } from './certificate.ts';
@@ -18,15 +18,15 @@ const anyPurpose = '2.5.29.37.0';
 export type Chain = readonly [Certificate, ...Certificate[]];
 
 export interface Demands {
-  /** The trusted authorities, which need not be roots. */
+  /** The trusted CAs, which need not be roots. */
   readonly authorities: readonly Certificate[];
   readonly purpose: Purpose;
-  /** The time of day. */
+  /** The wall-clock time. */
   readonly nowMs: number;
 }
 
 export interface Fault {
-  /** `purpose` is only for the first certificate. `list` is a revocation list that cannot be used. */
+  /** `purpose` applies only to the leaf certificate. `list` means that the revocation list is unusable. */
   readonly kind:
     | 'missing'
     | 'untrusted'
@@ -37,7 +37,7 @@ export interface Fault {
     | 'host'
     | 'name'
     | 'other';
-  /** The end of a sentence about the first certificate. */
+  /** Completes the sentence "the certificate …". Released peers parse it: see server/net/fault-codes.ts. */
   readonly text: string;
 }
 
@@ -47,12 +47,12 @@ export interface Verdict {
   readonly fault: Fault | null;
 }
 
-/** Go's limit. */
+/** The largest RSA key that Go accepts. */
 const maxRsaBits = 8192;
 
 /**
  * Bounds the work for a chain in which many certificates have the same name. Go tries 100 issuers. Here, one that the
- * other side has chosen counts as five, because its key may be slow, and the search blocks the event loop.
+ * peer has sent counts as five, because its key may be slow, and the search blocks the event loop.
  */
 const tries = { max: 100, ofTrusted: 1, ofShown: 5 } as const;
 
@@ -68,13 +68,16 @@ export const includesPurpose = (identifiers: readonly string[], purpose: Purpose
 export const allows = ({ purposes: own }: Certificate, purpose: Purpose): boolean =>
   own.length === 0 || includesPurpose(own, purpose);
 
-/** @param shown as the other side has sent it. The order of the further certificates does not matter */
+/** @param presented the chain that the peer has sent. The order of the certificates after the leaf does not matter */
 export function verify(shown: Chain, demands: Demands): Verdict {
   const [own, ...intermediates] = shown;
   const { authorities } = demands;
   const huge = shown.find(({ key }) => key.bits > maxRsaBits);
   if (huge) {
-    return refused(huge === own ? [own] : [own, huge], `has more than ${maxRsaBits} bits of RSA`);
+    return refused(
+      huge === own ? [own] : [own, huge],
+      `has an RSA key of more than ${maxRsaBits} bits`,
+    );
   }
   let triesLeft: number = tries.max;
   const search = (path: Chain, isTrusted: boolean): Verdict => {
@@ -88,7 +91,7 @@ export function verify(shown: Chain, demands: Demands): Verdict {
     for (const pool of [authorities, intermediates]) {
       for (const issuer of possibleIssuers(last, pool)) {
         triesLeft -= pool === authorities ? tries.ofTrusted : tries.ofShown;
-        if (triesLeft < 0) return refused([own], 'has too many possible authorities');
+        if (triesLeft < 0) return refused([own], 'has too many candidate issuers');
         if (path.some((it) => isTwin(it, issuer)) || !isSignedBy(last, issuer)) continue;
         const verdict = search([...path, issuer], pool === authorities);
         if (verdict.fault === null) return verdict;
@@ -114,7 +117,7 @@ function possibleIssuers(issued: Certificate, pool: readonly Certificate[]): Cer
   return pool.filter(({ subject }) => subject === issuer).sort((a, b) => rankOf(a) - rankOf(b));
 }
 
-/** Detects a repeated authority in a path, because cross-signed authorities would form a cycle. */
+/** Detects a repeated CA in a path, because cross-signed CAs would form a cycle. */
 const isTwin = (one: Certificate, other: Certificate): boolean =>
   isSameCa(one, other) && one.x509.subjectAltName === other.x509.subjectAltName;
 
@@ -127,7 +130,7 @@ function isSignedBy({ x509, signatureFault }: Certificate, issuer: Certificate):
   }
 }
 
-/** @param text about the last certificate of the path */
+/** @param text describes the problem with the last certificate of the path */
 function refused(path: Chain, text: string, kind: Fault['kind'] = 'other'): Verdict {
   if (path.length === 1 && kind !== 'other') return { path, fault: { kind, text } };
   const culprit = path.length === 1 ? 'it' : `its authority ${titleOf(lastOf(path).x509)}`;
@@ -154,14 +157,14 @@ function refusalOfLast(path: Chain, isTrusted: boolean, demands: Demands): Verdi
   return text === null ? null : refused(path, text);
 }
 
-/** @param depth the number of authorities below the issuer */
+/** @param depth the number of CAs below the issuer */
 function issuerFault(issuer: Certificate, depth: number, isTrusted: boolean): string | null {
   const { isAuthority, version, keyUsage, maxPathLength } = issuer;
-  // Versions 1 and 2 have no basic constraints, so such a certificate is an authority only if it is trusted.
+  // Versions 1 and 2 have no basic constraints, so such a certificate is a CA only if it is trusted.
   if (!(isAuthority ?? (isTrusted && version < 3))) return 'lacks CA:TRUE in its basic constraints';
   if (keyUsage?.signsCertificates === false) return 'lacks keyCertSign in its key usage';
   if (depth <= maxPathLength) return null;
-  return `allows only ${maxPathLength} authorities below it (pathlen)`;
+  return `allows only ${maxPathLength} CAs below it (pathlen)`;
 }
 
 /** Checks the constraints of a path. This is slow for many names, so it runs only once the path is trusted. */
@@ -175,5 +178,5 @@ function judgeConstraints(path: Chain): Verdict {
     }
   }
   if (keepsPolicies(path.slice(0, -1).reverse())) return { path, fault: null };
-  return refused([own], 'lacks a certificate policy that its authorities demand');
+  return refused([own], 'lacks a certificate policy that its CAs require');
 }

@@ -69,7 +69,7 @@ async function compare(
   assert.deepEqual(wrong, []);
 }
 
-/** Whether the port answers a caller with each chain. */
+/** Checks for each chain whether the port accepts a client that presents it. */
 async function compareCallers(port: number): Promise<void> {
   for (const maxVersion of ['TLSv1.3', 'TLSv1.2'] satisfies SecureVersion[]) {
     await compare(casesOfCallers, 'clientAuth', (each) => {
@@ -82,7 +82,7 @@ async function compareCallers(port: number): Promise<void> {
   }
 }
 
-test('the port for clients accepts the chains that etcd accepts, and no others', async (t) => {
+test('the client port accepts exactly the certificate chains that etcd accepts', async (t) => {
   const server = new SecureServer(settings('client'), undefined, (socket) => {
     socket.once('data', () => socket.end('welcome'));
   });
@@ -105,7 +105,7 @@ async function station(t: TestContext, tls: ReturnType<typeof settings | typeof 
   return { address: parseAddress(addresses['b'] ?? ''), network };
 }
 
-test('the port for members accepts the same chains as etcd, and tells the caller the cause', async (t) => {
+test('the peer port accepts the same certificate chains as etcd, and sends the reason for a rejection', async (t) => {
   const { address } = await station(t, settings('peer'));
   await compare(casesOfCallers, 'clientAuth', async (each) => {
     const reply = await askNode({ ...question, address, tls: showing(each) });
@@ -113,7 +113,7 @@ test('the port for members accepts the same chains as etcd, and tells the caller
   });
 });
 
-test('a member that calls another one accepts the same chains as etcd', async (t) => {
+test('a member that dials a peer accepts the same certificate chains as etcd', async (t) => {
   const { address, network } = await station(t, { ...settings('peer'), rejectUnauthorized: false });
   const tls = settings('peer');
   await compare(cases, 'serverAuth', async (each) => {
@@ -122,7 +122,7 @@ test('a member that calls another one accepts the same chains as etcd', async (t
   });
 });
 
-test('members connect if etcd accepts both of their chains', async (t) => {
+test('two members connect if etcd accepts both of their certificate chains', async (t) => {
   const { address, network } = await station(t, settings('peer'));
   const usable = cases.filter(({ faultOf }) => !faultOf('serverAuth') && !faultOf('clientAuth'));
   await compare(usable, 'serverAuth', async ({ shown, trusted }) => {
@@ -169,35 +169,43 @@ async function startEtcd(t: TestContext, others = ''): Promise<{ child: Child; p
   return { child, ports };
 }
 
-test('etcd has these verdicts for clients and members that call it', needsEtcd, async (t) => {
-  const { child, ports } = await startEtcd(t);
-  await child.until(({ stderr }) => /serving client traffic securely/.test(stderr));
-  for (const port of ports) await compareCallers(port);
-});
+test(
+  'real etcd accepts and rejects the test certificate chains as expected on inbound connections',
+  needsEtcd,
+  async (t) => {
+    const { child, ports } = await startEtcd(t);
+    await child.until(({ stderr }) => /serving client traffic securely/.test(stderr));
+    for (const port of ports) await compareCallers(port);
+  },
+);
 
-deepTest('etcd has these verdicts for a member that it calls', needsEtcd, async (t) => {
-  const front = createTcpServer();
-  t.after(() => front.close());
-  const { port } = parseAddress(addressOf(await listening(front)));
-  let onCall: ((socket: Socket) => void) | undefined;
-  front.on('connection', (socket) => (onCall ? onCall(socket) : socket.destroy()));
-  await startEtcd(t, `,other=https://127.0.0.1:${port}`);
-  await compare(cases, 'serverAuth', async (each) => {
-    const socket = await new Promise<Socket>((resolve) => {
-      onCall = (called) => {
-        onCall = undefined;
-        resolve(called);
-      };
+deepTest(
+  'real etcd accepts and rejects the test certificate chains as expected when it dials a peer',
+  needsEtcd,
+  async (t) => {
+    const front = createTcpServer();
+    t.after(() => front.close());
+    const { port } = parseAddress(addressOf(await listening(front)));
+    let onCall: ((socket: Socket) => void) | undefined;
+    front.on('connection', (socket) => (onCall ? onCall(socket) : socket.destroy()));
+    await startEtcd(t, `,other=https://127.0.0.1:${port}`);
+    await compare(cases, 'serverAuth', async (each) => {
+      const socket = await new Promise<Socket>((resolve) => {
+        onCall = (called) => {
+          onCall = undefined;
+          resolve(called);
+        };
+      });
+      const isAccepted = await new Promise<boolean>((resolve) => {
+        createServer(showing(each), () => resolve(true))
+          .on('tlsClientError', () => resolve(false))
+          .emit('connection', socket);
+      });
+      socket.destroy();
+      return isAccepted;
     });
-    const isAccepted = await new Promise<boolean>((resolve) => {
-      createServer(showing(each), () => resolve(true))
-        .on('tlsClientError', () => resolve(false))
-        .emit('connection', socket);
-    });
-    socket.destroy();
-    return isAccepted;
-  });
-});
+  },
+);
 
 test('a member or client does not send its CA, whose serial number may be in a CRL', async (t) => {
   const list = written('collision.crl', revoke(root, [leaf(root, { serial: root.serial })]));
@@ -209,7 +217,7 @@ test('a member or client does not send its CA, whose serial number may be in a C
   }
 });
 
-test('a CA with 1024 bits of RSA is accepted with only cipher suites of TLS 1.3', async (t) => {
+test('a CA with a 1024-bit RSA key is accepted when only TLS 1.3 cipher suites are enabled', async (t) => {
   const weak = authority(null, { keys: rsa(1024) });
   const { cert, key } = leaf(weak);
   const server = createServer({ cert, key }, (socket) => socket.end('welcome'));

@@ -26,7 +26,7 @@ import {
 
 export interface Certificates {
   readonly shown: readonly [Issued, ...Issued[]];
-  /** The trusted authorities. Their names are unique to this case, so one file can hold those of all cases. */
+  /** The trusted CAs. Their names are unique to this case, so one file can hold those of all cases. */
   readonly trusted: readonly Issued[];
   readonly revoked?: readonly Issued[];
 }
@@ -37,7 +37,7 @@ export interface Case extends Certificates {
   readonly faultOf: (purpose: Purpose) => RegExp | null;
 }
 
-/** A root, intermediate authorities, and a leaf, each issued from one `Order`. All but the root are sent. */
+/** A root, intermediate CAs, and a leaf, each issued from one `CertificateSpec`. All but the root are sent. */
 function line(first: Order, ...rest: readonly Order[]): Certificates {
   const root = authority(null, first);
   const between: Issued[] = [];
@@ -58,7 +58,7 @@ function through(make: (root: Issued) => Issued): Certificates {
   return { shown: [leaf(between), between], trusted: [root] };
 }
 
-/** Chooses from a root, two authorities below each other, and a leaf. */
+/** Chooses from a root, two chained intermediate CAs, and a leaf. */
 function arranged(
   choose: (all: {
     root: Issued;
@@ -105,20 +105,20 @@ const accepted: { readonly [name: string]: Certificates } = {
     { keys: rsa(2048), ...of(has.usage('encipher'), has.purposes('server', 'client')) },
   ),
   'any purpose': ofLeaf(has.purposes('any')),
-  'any purpose of an authority': line({}, of(has.purposes('any')), {}),
+  'any purpose of a CA': line({}, of(has.purposes('any')), {}),
   'no purposes': ofLeaf(has.purposes()),
   'nsCertType of a server': ofLeaf(has.nsCertType(0x40)),
   'nsCertType of a client': ofLeaf(has.nsCertType(0x80)),
-  'nsCertType of an authority': line({}, of(has.nsCertType(0x20)), {}),
-  'an authority with an empty key usage': line(of(has.usage()), {}),
-  'a leaf that is an authority': ofLeaf(has.authority(), has.usage('certificates', 'sign')),
+  'nsCertType of a CA': line({}, of(has.nsCertType(0x20)), {}),
+  'a CA with an empty key usage': line(of(has.usage()), {}),
+  'a leaf that is a CA': ofLeaf(has.authority(), has.usage('certificates', 'sign')),
   'a wrong key identifier': line(of(has.keyId('a')), of(has.issuerKeyId('b'))),
   'a wrong key identifier of an intermediate': line(
     {},
     of(has.keyId('a')),
     of(has.issuerKeyId('b')),
   ),
-  'the serial number of an earlier authority': line({}, {}, of(has.issuerSerial(5))),
+  'the serial number of an earlier CA': line({}, {}, of(has.issuerSerial(5))),
   'two roots of one name': twoRoots({}, ({ subject }) => ({ subject })),
   'two roots of one name, with RSA': twoRoots({ keys: rsa(1024) }, ({ subject }) => ({
     subject,
@@ -163,7 +163,7 @@ const accepted: { readonly [name: string]: Certificates } = {
   'RSA of 1024 bits': line({ keys: rsa(1024) }, { keys: rsa(1024) }),
   'RSA-PSS': line({ keys: rsa(2048) }, { saltBytes: 32 }),
   'P-384 and P-521': line({ keys: curve('P-384') }, { keys: curve('P-521'), hash: 'sha512' }),
-  'an authority with P-224': line({ keys: curve('P-224') }, {}),
+  'a CA with P-224': line({ keys: curve('P-224') }, {}),
   Ed25519: line({ keys: generateKeyPairSync('ed25519') }, { keys: generateKeyPairSync('ed25519') }),
   'permitted names': limited(
     onlyExample,
@@ -198,18 +198,18 @@ const accepted: { readonly [name: string]: Certificates } = {
     value: sequence(der(0xa0, sequence(small(7)))),
   }),
   'dates with a time zone': line({ zone: '+0100' }, { zone: '+0100' }),
-  'a malformed nsCertType of an authority': line({}, of(has.unknown('2.16.840.1.113730.1.1')), {}),
+  'a malformed nsCertType of a CA': line({}, of(has.unknown('2.16.840.1.113730.1.1')), {}),
   'an intermediate with an empty key usage': line({}, of(has.usage()), {}),
   'a root of version 2': under(issue(null, { version: 2 })),
   'a trusted intermediate of version 1': under(issue(authority(null), { version: 1 })),
   'a trusted intermediate below an expired trusted root': arranged(({ root, upper }) => ({
     trusted: [authority(null, { ...again(root), ...expired }), upper],
   })),
-  'trusted authorities that sign each other': arranged(({ own, lower, upper }) => ({
+  'trusted CAs that sign each other': arranged(({ own, lower, upper }) => ({
     shown: [own],
     trusted: [lower, authority(lower, again(upper))],
   })),
-  'a policy that is demanded': line(
+  'a required policy': line(
     {},
     of(has.policies('1.2.3'), has.mapping('1.2.3', '1.2.4'), critical(has.demandsPolicy())),
     of(has.policies('1.2.4')),
@@ -236,12 +236,12 @@ const refused: { readonly [name: string]: readonly [RegExp, Certificates] } = {
     notTrusted,
     arranged(({ own }) => ({ shown: [leaf(null, { subject: own.subject })], trusted: [own] })),
   ],
-  'authorities that sign each other': [
+  'CAs that sign each other': [
     notTrusted,
     arranged(({ own, lower, upper }) => ({ shown: [own, lower, authority(lower, again(upper))] })),
   ],
   'very many issuers of one name': [
-    /too many possible authorities/,
+    /too many candidate issuers/,
     arranged(({ own, lower, upper, root }) => {
       const namesakes = Array.from({ length: 101 }, () =>
         authority(root, { subject: lower.subject }),
@@ -269,9 +269,9 @@ const refused: { readonly [name: string]: readonly [RegExp, Certificates] } = {
   ],
   'a root with only nsCertType': [/lacks CA:TRUE/, under(issue(null, of(has.nsCertType(0x04))))],
   'a root that does not sign certificates': [/lacks keyCertSign/, line(of(has.usage('lists')), {})],
-  'a long path': [/only 0 authorities/, line(of(has.authority(0)), {}, {})],
+  'a long path': [/only 0 CAs/, line(of(has.authority(0)), {}, {})],
   'a long path through a new key': [
-    /only 0 authorities/,
+    /only 0 CAs/,
     line(
       { subject: sequence(commonName('rekeyed')), ...of(has.authority(0)) },
       { subject: sequence(commonName('rekeyed')) },
@@ -365,7 +365,7 @@ const revocations: readonly (readonly [string, RegExp | null, Certificates])[] =
   ],
 ];
 
-/** etcd applies revocation lists only to callers, and a leaf of version 1 cannot name the host that is called. */
+/** The cases for inbound connections. etcd applies CRLs only there, and a version 1 leaf cannot name a dialled host. */
 export const casesOfCallers: readonly Case[] = [
   ...cases,
   ...revocations.map(([name, fault, it]) => ({ name, ...it, faultOf: () => fault })),

@@ -1,4 +1,4 @@
-/** Draws the files of both sides of a handshake: chains, host names, and PEM as people edit it. */
+/** Generates random files for both sides of a handshake: chains, host names, and hand-edited PEM. */
 
 import type { Dice } from '../../../src/lab/simulate/store/dice.ts';
 import {
@@ -145,7 +145,7 @@ function drawAuthority(dice: Dice, issuer: Issued | null): Issued {
   return authority(issuer, { ...order, hash: dice.chance(0.03) ? 'sha1' : 'sha256' });
 }
 
-/** @param drawn the side whose chain and files are drawn. The other one judges it, and has a plain certificate */
+/** @param drawn the side with a random chain and files. The other side verifies it, and has a plain certificate */
 export function drawHandshake(dice: Dice, drawn: 'server' | 'client'): Handshake {
   const fileOf = (blocks: readonly string[]): string =>
     blocks.map((block) => (dice.chance(0.12) ? dice.one(edits)(block) : block)).join('');
@@ -175,7 +175,7 @@ export function drawHandshake(dice: Dice, drawn: 'server' | 'client'): Handshake
   const ca = fileOf(certsOf([...maybe(0.5, stranger), trusted, ...maybe(0.5, plainRoot)]));
   const judging = { cert: plain.cert, key: plain.key, ca };
   if (drawn === 'server') return { server: judged, client: judging, host: called };
-  // etcd applies a list only to callers.
+  // etcd applies a CRL only to inbound connections.
   const crl = revoke(root, [plain, ...maybe(0.15, dice.one([own, ...between]))]);
   return { server: { ...judging, crl }, client: judged, host: '127.0.0.1' };
 }

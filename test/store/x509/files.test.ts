@@ -1,4 +1,4 @@
-/** Files as people save them. handshakes.integration.test.ts compares many more edits with etcd. */
+/** Hand-edited PEM files. handshakes.integration.test.ts compares many more edits with etcd. */
 
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
@@ -18,7 +18,7 @@ const found = (contents: string): string[] =>
   certificatesIn(contents).map(({ x509 }) => String(x509));
 const commented = (text: string): string => text.replace(/^(?=.)/gm, '# ');
 
-test('a # before any line turns a certificate off, and leaves the others alone', () => {
+test('a # before any line of a PEM certificate disables only that certificate', () => {
   const lines = old.cert.trimEnd().split('\n');
   const edited = lines.map((_, at) => `${lines.with(at, `#${lines[at]}`).join('\n')}\n`);
   for (const off of [...edited, commented(old.cert)]) {
@@ -27,7 +27,7 @@ test('a # before any line turns a certificate off, and leaves the others alone',
   }
 });
 
-test('the first key that is not commented out is used', () => {
+test('the first PEM private key that is not commented out is used', () => {
   const secret = old.keys.privateKey.export({
     type: 'pkcs8',
     format: 'pem',
@@ -40,7 +40,7 @@ test('the first key that is not commented out is used', () => {
   );
 });
 
-test('byte order marks and the line ends of Windows do not hide a certificate', () => {
+test('byte order marks and CRLF line endings do not hide a PEM certificate', () => {
   const saved = [old, current].map(({ cert }) => `\ufeff${cert.replaceAll('\n', '\r\n')}`);
   assert.deepEqual(found(saved.join('')), [old.cert, current.cert]);
 });
@@ -51,14 +51,14 @@ test('a file without a certificate is refused with its cause', () => {
     [commented(old.cert), /no certificate$/],
     [String(new X509Certificate(old.cert).raw), /DER or UTF-16/],
     [String(Buffer.from(old.cert, 'utf16le')), /DER or UTF-16/],
-    [old.cert.replace(/^/gm, '  '), /at the start of lines/],
-    [old.cert.trimEnd() + current.cert, /at the start of lines/],
-    [old.cert.replaceAll('\n', '\\n'), /at the start of lines/],
+    [old.cert.replace(/^/gm, '  '), /at the start of separate lines/],
+    [old.cert.trimEnd() + current.cert, /at the start of separate lines/],
+    [old.cert.replaceAll('\n', '\\n'), /at the start of separate lines/],
   ] as const;
   for (const [contents, cause] of causes) assert.throws(() => certificatesIn(contents), cause);
 });
 
-test('a partly written file is recognized as cut off', () => {
+test('a partly written PEM file is recognized as truncated', () => {
   const whole = old.cert + current.cert.trimEnd();
   for (let end = old.cert.length + '-----BEGIN '.length + 1; end < whole.length; end++) {
     assert.ok(isCutOff(whole.slice(0, end)), `${end}`);
@@ -66,7 +66,7 @@ test('a partly written file is recognized as cut off', () => {
   assert.equal(isCutOff(whole), false);
 });
 
-test('a # turns a revocation list off, and no other edit makes it vanish', () => {
+test('a # disables a PEM revocation list, and no other edit makes it be skipped silently', () => {
   const [first = '', second = ''] = [old, current].map((it) =>
     pemOf('X509 CRL', revoke(it, [leaf(it)])),
   );

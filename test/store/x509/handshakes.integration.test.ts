@@ -60,7 +60,7 @@ function startGo(): (order: object) => Promise<string> {
   };
 }
 
-/** The outcome of each pair of a caller and a server. */
+/** The outcome of each pair of a client and a server. */
 async function outcomesOf(go: ReturnType<typeof startGo>, { host, ...files }: Handshake) {
   const [server, client] = [written('server', files.server), written('client', files.client)];
   let port: SecureServer | undefined;
@@ -99,17 +99,21 @@ const first = Number(process.env['HANDSHAKE_SEED'] ?? 1);
 const count = isDeep ? 400 : 150;
 
 for (const drawn of ['server', 'client'] as const) {
-  test(`drawn files of a ${drawn} lead to the same result as in etcd`, needsEtcd, async () => {
-    const go = startGo();
-    let accepted = 0;
-    for (let seed = first; seed < first + count; seed++) {
-      const handshake = drawHandshake(new Dice(seed), drawn);
-      const outcomes = await outcomesOf(go, handshake);
-      const good = Object.values(outcomes).filter((it) => it === 'ok').length;
-      const details = inspect({ seed, host: handshake.host, outcomes });
-      assert.ok(good === 0 || good === Object.keys(outcomes).length, details);
-      if (good > 0) accepted++;
-    }
-    assert.ok(accepted > count / 5 && accepted < (count * 4) / 5, `${accepted} were accepted`);
-  });
+  test(
+    `random ${drawn} certificate files give the same handshake result as in etcd`,
+    needsEtcd,
+    async () => {
+      const go = startGo();
+      let accepted = 0;
+      for (let seed = first; seed < first + count; seed++) {
+        const handshake = drawHandshake(new Dice(seed), drawn);
+        const outcomes = await outcomesOf(go, handshake);
+        const good = Object.values(outcomes).filter((it) => it === 'ok').length;
+        const details = inspect({ seed, host: handshake.host, outcomes });
+        assert.ok(good === 0 || good === Object.keys(outcomes).length, details);
+        if (good > 0) accepted++;
+      }
+      assert.ok(accepted > count / 5 && accepted < (count * 4) / 5, `${accepted} were accepted`);
+    },
+  );
 }

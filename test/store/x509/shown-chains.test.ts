@@ -12,7 +12,7 @@ const demands = { authorities: certificatesIn(root.cert), purpose: 'clientAuth' 
 const judge = (chain: Chain): Fault | null =>
   verify(chain, { ...demands, nowMs: Date.now() }).fault;
 
-/** Sockets of a Node.js that leaks intermediate authorities, or of one that does not. */
+/** Sockets of a Node.js that leaks intermediate certificates, or of one that does not. */
 function world(isLosing: boolean) {
   const chains = new ShownChains(100_000);
   const counts = { lost: 0 };
@@ -38,7 +38,7 @@ function world(isLosing: boolean) {
   return { call, counts };
 }
 
-test('callers cannot make Node.js leak unbounded memory', () => {
+test('clients cannot make Node.js leak unbounded memory through certificate chains', () => {
   const { call, counts } = world(true);
   const stranger = authority(null);
   const unusual = (): Issued[] => [leaf(between), stranger, between];
@@ -57,12 +57,12 @@ test('callers cannot make Node.js leak unbounded memory', () => {
   assert.equal(call([]), 'is missing');
 });
 
-test('a Node.js that leaks nothing always gives the whole chain', () => {
+test('the whole peer certificate chain is always read on a Node.js version that does not leak', () => {
   const { call } = world(false);
   for (let round = 0; round < 30; round++) assert.equal(call([leaf(between), between], 1), null);
 });
 
-test("a certificate that has another one's text in an extension does not pass for that one", () => {
+test("a certificate that embeds another's PEM in an extension cannot impersonate it", () => {
   const { call } = world(true);
   const extensions = [{ id: '1.2.3.4', value: der(0x04, `\n${leaf(root).cert}`) }];
   const forged = leaf(null, { extensions });

@@ -69,7 +69,7 @@ export function authService(options: LoginOptions): Methods {
         const request = passwordRequest.encode({ name, hashedPassword: hasNone ? '' : hash });
         change('UserChangePassword', request, call);
       };
-      // An empty password is often a mistake. A random secret in its place refuses every login.
+      // An empty password is often a mistake. Store a random secret instead, so that no login succeeds.
       const chosen = password || newSecret(host.randomBytes).secret;
       withHash(passwords, { password: chosen, hashedPassword }, call, (hash) =>
         member.query(() => set(hash), call),
@@ -110,8 +110,8 @@ export function authService(options: LoginOptions): Methods {
 const everything: Permission = { permType: permissionTypes.readWrite, key: '', rangeEnd: '\0' };
 
 /**
- * An empty key would begin a range of all keys. The machine must accept such a permission from existing logs, so only
- * this service refuses it.
+ * Rejects a permission with an empty key, which could cover all keys. The check is here because the state machine must
+ * still accept such permissions from existing logs.
  *
  * @throws GrpcError
  */

@@ -25,13 +25,13 @@ export interface LoginOptions {
   readonly passwords: PasswordQueue;
   readonly isolation: Isolation;
   readonly tokens: Tokens;
-  /** Null: all tokens are in `tokens`. */
+  /** Null unless JWT tokens are configured. */
   readonly signedTokens: SignedTokens | null;
 }
 
 interface Login {
   readonly user: string;
-  /** Whether the client has sent the password with this hash. Rejects if the client has left. */
+  /** Whether the client's password matches this hash. Rejects if the client has disconnected or timed out. */
   readonly hasPassword: (hash: string) => Promise<boolean>;
 }
 
@@ -57,7 +57,7 @@ export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): vo
   const isAlone = isOut || options.isolation.isIsolated;
   if (isAlone && mayUseOthers(call)) return redirect();
   if (isOut) return withoutMajority();
-  // The call gets whichever answer comes first.
+  // The quorum login and the local login race. The first response wins.
   const withMajority = (): void => void logInWithMajority(options, login, call).catch(fail);
   queryAfterRestore(options.member, withMajority, call);
   options.isolation.during(call, () =>
@@ -70,8 +70,8 @@ const attempts = new WeakMap<Account, number>();
 const attemptsPerLocalLogin = 10;
 
 /**
- * etcd's Go client uses one token for all members, so a local token would fail its other calls. It gets one only after
- * many attempts, which a client that knows no other member makes at once.
+ * Whether to redirect a login to another member. etcd's Go client uses one token for all members, so a local token
+ * would break its other calls. It gets one only on every tenth attempt, which a single-endpoint client reaches quickly.
  */
 function mayUseOthers(call: UnaryCall): boolean {
   if (!isFromGoClient(call)) return false;
@@ -80,7 +80,7 @@ function mayUseOthers(call: UnaryCall): boolean {
   return count % attemptsPerLocalLogin !== 0;
 }
 
-/** Logs in after a majority has answered. The token is announced to all members, unless it is signed. */
+/** Logs in after a linearizable read. Unless it is a JWT, the token is replicated to all members. */
 async function logInWithMajority(
   { member, host, signedTokens }: LoginOptions,
   { user, hasPassword }: Login,
@@ -110,8 +110,8 @@ async function logInWithMajority(
 }
 
 /**
- * Authenticates root against this member's own copy, so that root can take a backup without a quorum. The majority may
- * have a newer password. So a wrong one is not refused here, and the token is invalid wherever the newer one is known.
+ * Authenticates root against this member's local state, so that root can take a backup without a quorum. The cluster
+ * may have a newer password, so a mismatch is not rejected here, and members that know the newer one reject the token.
  */
 async function logInAlone(
   { member, host, tokens, signedTokens }: LoginOptions,

@@ -1,8 +1,8 @@
 /**
- * Chooses the password to hash next.
+ * Schedules password hashing.
  *
- * A burst of logins can outlast the clients' timeouts. So equal logins share one hash, nothing is hashed for callers
- * who have left, and callers who are about to time out do not come first.
+ * A burst of logins can outlast the clients' timeouts. Identical logins therefore share one hash, abandoned calls are
+ * dropped, and calls that are about to time out are deprioritized.
  */
 
 import { createHash } from 'node:crypto';
@@ -16,7 +16,7 @@ import type { OnStep } from '../passwords/bcrypt.ts';
 /** The maximum number of queued hashes. */
 const maxWaiting = 200;
 
-/** For how long the queue expects other callers to leave as early as the last one, in milliseconds. */
+/** How long the last observed client timeout is assumed to apply to other clients too. */
 const rememberedMs = 10_000;
 
 export interface Caller {
@@ -47,7 +47,7 @@ export class PasswordQueue {
   /** Oldest first. A job stays here while it runs, so that equal logins can join it. */
   readonly #jobs = new Map<string | symbol, Job>();
   #isWorking = false;
-  /** The last caller who has left without an answer. */
+  /** When a caller last gave up, and how long it had waited. */
   #left = { atMs: Number.NEGATIVE_INFINITY, afterMs: 0 };
 
   constructor(options: PasswordQueueOptions) {
@@ -59,7 +59,7 @@ export class PasswordQueue {
     return { call, sinceMs: this.#options.clock.now() };
   }
 
-  /** Rejects if the queue is full, or the caller has left. */
+  /** Rejects if the queue is full, or the caller has given up. */
   hash(caller: Caller, password: string): Promise<string> {
     const { host, bcryptCost } = this.#options;
     return this.#add(caller, Symbol(), password, (onStep) =>
@@ -69,7 +69,7 @@ export class PasswordQueue {
 
   /** Whether a password has this hash. Rejects like `hash`. */
   check(caller: Caller, user: string, password: string, hash: string): Promise<boolean> {
-    // All unknown users have the same hash. Without the name, the time of the answer would reveal them.
+    // Include the user name: all unknown users have the same hash, so a shared job would reveal them by timing.
     const login = JSON.stringify([user, password, hash]);
     const key = createHash('sha256').update(login).digest('base64');
     return this.#add(caller, key, login, (onStep) =>
@@ -141,7 +141,7 @@ export class PasswordQueue {
     for (const [key, job] of this.#jobs) if (!this.#isWanted(job)) this.#jobs.delete(key);
   }
 
-  /** Rejects the waiters who have left, or whose deadline has passed. Returns whether any remain. */
+  /** Rejects the waiters that have disconnected, or whose deadline has passed. Returns whether any remain. */
   #isWanted(job: Job): boolean {
     const nowMs = this.#options.clock.now();
     job.waiters = job.waiters.filter(({ call, sinceMs, reject }) => {

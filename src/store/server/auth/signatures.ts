@@ -1,4 +1,4 @@
-/** Signatures of tokens, by those methods of RFC 7518 and RFC 8037 that etcd has. */
+/** Signs and verifies JWTs with the algorithms of RFC 7518 and RFC 8037 that etcd supports. */
 
 import {
   constants,
@@ -21,7 +21,7 @@ interface Method {
   readonly hash: string | null;
   /** A type of key, or the name of its curve, as Node.js calls them. */
   readonly key: string;
-  /** RFC 7518 demands it of secrets and RSA keys. */
+  /** The minimum size that RFC 7518 requires for HMAC secrets and RSA keys. */
   readonly leastBits?: number;
   readonly options?: { readonly padding: number; readonly saltLength?: number };
 }
@@ -59,7 +59,7 @@ export interface Signer {
   readonly verify: (data: string, signature: Buffer) => boolean;
 }
 
-/** @throws Error naming what cannot be used */
+/** @throws Error naming the invalid option or key file */
 export function readSigner({ method: name, publicKeyFile, privateKeyFile }: SigningKeys): Signer {
   const method = methods.get(name);
   if (method === undefined) {
@@ -95,7 +95,7 @@ export function readSigner({ method: name, publicKeyFile, privateKeyFile }: Sign
     throw new PhrasedError(phrase`${setting('auth-token')} needs pub-key or priv-key for ${name}`);
   if (given?.equals(shared) === false) {
     throw new PhrasedError(
-      phrase`${setting('auth-token')} has a pub-key and a priv-key that do not belong together`,
+      phrase`${setting('auth-token')} has a pub-key and a priv-key that do not match`,
     );
   }
   return withKeys(method, own, shared);

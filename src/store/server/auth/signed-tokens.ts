@@ -1,6 +1,6 @@
 /**
- * Tokens that a member signs, in the format of RFC 7519 and with etcd's claims. All members with the
- * key know them at once, also after a restart.
+ * JWT tokens (RFC 7519) with etcd's claims. Every member that has the key accepts them immediately, even after a
+ * restart.
  */
 
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
@@ -11,7 +11,7 @@ import { readSigner, type Signer } from './signatures.ts';
 /** The claims of a token about its user. */
 export interface Claims {
   readonly username: string;
-  /** The revision of users and roles at the login. */
+  /** The auth revision at login. */
   readonly revision: number;
   /** When the token expires, in seconds since 1970. */
   readonly exp: number;
@@ -69,7 +69,7 @@ export class SignedTokens {
   }
 }
 
-/** Others that have the key may sign tokens, too. */
+/** Parses and validates the claims, because other software with the same key may have signed the token. */
 function parseClaims(text: string): Claims | null {
   try {
     const { username, revision, exp } = JSON.parse(text) as { readonly [name: string]: unknown };

@@ -27,7 +27,7 @@ export function newSecret(randomBytes: (length: number) => Buffer): Secret {
 export const tokenOf = (call: Pick<UnaryCall, 'metadata'>): string | undefined =>
   (call.metadata('token') ?? call.metadata('authorization'))?.replace(/^Bearer /i, '');
 
-/** With more tokens, a member forgets the one that was unused for longest. Its client logs in again. */
+/** Beyond this limit, the least recently used token is evicted, and its client must log in again. */
 export const maxTokens = 50_000;
 
 export class Tokens {
@@ -35,7 +35,7 @@ export class Tokens {
   readonly #ttlMs: number;
   /** Keyed by digest, in the order of their last use. */
   readonly #known = new Map<string, { readonly identity: Identity; usedAtMs: number }>();
-  /** The revision of users and roles for which all tokens were checked. */
+  /** The auth revision at which all tokens were last validated. */
   #checkedRevision = 0;
 
   constructor(clock: Clock, ttlMs: number) {
@@ -43,7 +43,7 @@ export class Tokens {
     this.#ttlMs = ttlMs;
   }
 
-  /** @param revision of users and roles at the login */
+  /** @param revision the auth revision at login */
   add({ user, since, digest }: TokenNote, revision: number): void {
     if (this.#known.size >= maxTokens) this.#known.delete(this.#known.keys().next().value ?? '');
     const identity = { user, since, revision };

@@ -44,11 +44,11 @@ const watchPath = '/etcdserverpb.Watch/Watch';
 export interface UsersOptions {
   readonly member: Member;
   readonly tokens: Tokens;
-  /** Null: all tokens are in `tokens`. */
+  /** Null unless JWT tokens are configured. */
   readonly signedTokens: SignedTokens | null;
 }
 
-/** The same methods, for calls that come with a token. */
+/** Wraps each method with authentication. */
 export function withUsers(methods: Methods, options: UsersOptions): ReadonlyMap<string, Method> {
   return new Map(
     Object.entries(methods).map(([path, method]) => [path, withUser(path, method, options)]),
@@ -59,14 +59,14 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
   if (withoutUser.has(path)) return method;
   const { member } = options;
   const { machine } = member;
-  /** A member with corrupt keys answers only with that error. */
+  /** Rejects the call if this member has a CORRUPT alarm. */
   const checkKeys = (): void => {
     if (!forOperators.has(path) && machine.roster.corrupt.has(member.node))
       throw apiError('corrupt');
   };
-  /** Without a leader, operators still learn what is wrong. */
+  /** Diagnostic calls and backups must also work without a leader. */
   const isOfOperator = forOperators.has(path) || path === snapshotMethod;
-  /** The log that a member applies after its start may turn the check of users on. */
+  /** Whether log entries that are still to be applied after a restart might enable authentication. */
   const mayCheckUsers = (): boolean =>
     !member.hasCaughtUp && !machine.access.isEnabled && !forOperators.has(path);
   const mustWait = (): boolean =>
@@ -83,7 +83,7 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
     if (!machine.access.isEnabled && call.certificateName !== undefined) identify(call, options);
     return !machine.access.isEnabled;
   };
-  /** Whether this member knows the user, and would know if the user had become root. */
+  /** Identifies the user. False if the member must catch up first, for example on a recent grant of the root role. */
   const isKnown = (call: UnaryCall): boolean =>
     identify(call, options) &&
     (!onlyRoot.has(path) || !call.identity || machine.access.isRoot(call.identity.user));
@@ -134,7 +134,7 @@ function identify(call: UnaryCall, { member, tokens, signedTokens }: UsersOption
   if (token === undefined) {
     const { certificateName: user } = call;
     if (user !== undefined) call.identity = { user, since: null };
-    // Otherwise, it may have acknowledged that users are no longer checked.
+    // The member may have acknowledged an AuthDisable that it has not applied yet.
     return user !== undefined || member.hasAcknowledged;
   }
   if (signedTokens !== null) {
@@ -154,10 +154,10 @@ function identify(call: UnaryCall, { member, tokens, signedTokens }: UsersOption
 }
 
 /**
- * etcd's Go client logs in before each stream, perhaps at another member that is out of service. It gives up a
- * watch or a renewal that is refused, but logs in again when the stream fails.
+ * etcd's Go client logs in before each stream, and may get a local token from a member that is out of service. It
+ * abandons a rejected watch or renewal, but logs in again if the whole stream fails.
  *
- * @throws GrpcError when that client comes with a token that only another member knows
+ * @throws GrpcError when that client presents a token that only another member knows
  */
 function checkLocalToken(call: UnaryCall): void {
   if (call.identity !== undefined || !isFromGoClient(call)) return;
@@ -200,7 +200,7 @@ function later(
       receiver = begin();
       for (const action of waiting.splice(0)) action(receiver);
     } catch (error) {
-      // Unlike `fail`, this lets the method free what it has begun.
+      // Unlike `fail`, this lets the method release its resources.
       call.abort(grpcErrorOf(error));
     }
   });

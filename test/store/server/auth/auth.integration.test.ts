@@ -1,4 +1,4 @@
-/** Users, passwords and rights, over the JSON gateway and npm's etcd3. */
+/** Users, passwords and permissions, over the JSON gateway and npm's etcd3. */
 
 import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
@@ -14,7 +14,7 @@ const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
 const passwords = { root: 'secret-of-root', ann: 'secret-of-ann' } as const;
 
-/** Three members that check users: root, and ann, who may read and write what begins with `ann/`. */
+/** Three members with authentication. The users are root, and ann, who may read and write the prefix `ann/`. */
 async function startWithUsers(flags: readonly string[] = []): Promise<{
   readonly members: Members;
   readonly login: (user: keyof typeof passwords, at?: number) => Promise<string>;
@@ -47,7 +47,7 @@ const shared = startWithUsers();
 const put = (key: string) => ({ key: base64(key), value: base64('x') });
 const get = (key: string) => ({ key: base64(key) });
 
-test('each member knows a token at once, and what its user may do', async () => {
+test("every member accepts a new token immediately, and enforces its user's permissions", async () => {
   const { members, login } = await shared;
   for (let round = 0; round < 5; round++) {
     const token = await login('ann', round % 3);
@@ -63,14 +63,14 @@ test('each member knows a token at once, and what its user may do', async () => 
   }
 });
 
-test('whatever the method, a user needs rights for all keys that it touches', async () => {
+test('every API method requires permissions for all keys that it touches', async () => {
   const { members, login } = await shared;
   const [port = 0] = members.ports;
   const [ann, root] = [await login('ann'), await login('root')];
   await post(port, 'lease/grant', { ID: 7, TTL: 1000 }, root);
   await post(port, 'kv/put', { ...put('other'), lease: 7 }, root);
   const { key } = get('other');
-  // Each method takes what it knows. There is no member 7, which others than root do not learn.
+  // Each method ignores unknown fields. Member 7 does not exist, which only root may find out.
   const request = {
     ...put('other'),
     name: key,
@@ -85,7 +85,7 @@ test('whatever the method, a user needs rights for all keys that it touches', as
     'maintenance/doctor',
     'cluster/member/list',
   ];
-  // These show each user what it may read.
+  // These methods filter their results by the user's permissions.
   const browsing = ['browse/list', 'browse/space'];
   const others = ['auth/authenticate', 'lease/grant', 'watch', ...browsing];
   const paths = Object.keys(routes).filter((path) => !others.includes(path));
@@ -111,7 +111,7 @@ test('whatever the method, a user needs rights for all keys that it touches', as
   }
 });
 
-test('npm’s etcd3 logs in, and is refused what its user may not do', async () => {
+test("npm's etcd3 client logs in, and is denied operations that its user may not perform", async () => {
   const { members } = await shared;
   const client = new Etcd3({
     hosts: members.ports.map((port) => `http://127.0.0.1:${port}`),
@@ -123,7 +123,7 @@ test('npm’s etcd3 logs in, and is refused what its user may not do', async () 
   client.close();
 });
 
-test('everyone with a token sees alarms, and only root may end them', async () => {
+test('any authenticated user can list alarms, but only root can disarm them', async () => {
   const { members, login } = await shared;
   const [port] = members.ports;
   const ann = await login('ann');
@@ -136,7 +136,7 @@ test('everyone with a token sees alarms, and only root may end them', async () =
   assert.deepEqual([status, body], [501, { code: 12, message: 'clients cannot raise alarms' }]);
 });
 
-test('another password ends the tokens of its user only', async () => {
+test("a password change invalidates only that user's tokens", async () => {
   const { members, login } = await shared;
   const [port] = members.ports;
   const [root, ann] = [await login('root'), await login('ann')];
@@ -147,7 +147,7 @@ test('another password ends the tokens of its user only', async () => {
   assert.equal((await post(port, 'kv/range', get('ann/1'), root)).status, 200);
   const old = { name: 'ann', password: passwords.ann };
   assert.equal((await post(port, 'auth/authenticate', old)).status, 400);
-  // Operators may send a hash by bcrypt instead: this is that of "abc".
+  // Operators may send a bcrypt hash instead: this is that of "abc".
   const hash = '$2a$06$If6bvum7DFjUnE9p2uDeDu0YHzrHM6tf.iqN8.yx.jNN1ILEf7h0i';
   const hashed = { name: 'ann', hashedPassword: base64(hash) };
   assert.equal((await post(port, 'auth/user/changepw', hashed, root)).status, 200);
@@ -155,7 +155,7 @@ test('another password ends the tokens of its user only', async () => {
   assert.equal((await post(port, 'auth/authenticate', abc)).status, 200);
 });
 
-test('nobody logs in without a password, or as a user who was added without one', async () => {
+test('login fails with an empty password, and for a user who was added without one', async () => {
   const { members, login } = await shared;
   const [port] = members.ports;
   const root = await login('root');
@@ -174,7 +174,7 @@ test('nobody logs in without a password, or as a user who was added without one'
   assert.match(String(await message('machine', 'secret')), /no password user/);
 });
 
-test('users are there after kill -9, and no file has a password or a token', async () => {
+test('users survive kill -9, and no file contains a plaintext password or token', async () => {
   const { members, login } = await startWithUsers();
   const token = await login('root');
   // Enough for a snapshot.
@@ -200,7 +200,7 @@ test('users are there after kill -9, and no file has a password or a token', asy
   }
 });
 
-test('members know signed tokens at once and after a restart, until the user changes', async (t) => {
+test('all members accept a JWT immediately and after a restart, until its user changes', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-key-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const key = join(directory, 'key');
@@ -219,7 +219,7 @@ test('members know signed tokens at once and after a restart, until the user cha
     Number((await post(members.ports[0], 'maintenance/status', {}, root)).body['raftIndex']);
 
   for (let round = 0; round < 5; round++) {
-    // The token tells of this change, of which a member may not have heard yet.
+    // The token's auth revision includes this change, which a member may not have applied yet.
     await change('role/add', { name: `role${round}` });
     const token = await login('ann', round % 3);
     assert.deepEqual(await status(token), [200, 200, 200]);

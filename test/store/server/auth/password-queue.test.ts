@@ -41,7 +41,7 @@ function setUp() {
 
 const users = (count: number): string[] => Array.from({ length: count }, (_, at) => `user ${at}`);
 
-test('nothing is hashed for a caller who has left, or whose deadline has passed', async () => {
+test('no password is hashed for a login that was cancelled or has timed out', async () => {
   const { clock, queue, hashed, account, callOf, logIn } = setUp();
   const gone = callOf();
   const answers = Promise.allSettled([
@@ -58,7 +58,7 @@ test('nothing is hashed for a caller who has left, or whose deadline has passed'
   assert.equal(account.requests.heldBytes, 0);
 });
 
-test('a long hash ends when its caller leaves', async () => {
+test('a slow password hash is aborted when its login is cancelled', async () => {
   const { clock, hashed, callOf, logIn } = setUp();
   const leaving = callOf();
   void logIn('leaving', leaving);
@@ -68,7 +68,7 @@ test('a long hash ends when its caller leaves', async () => {
   assert.deepEqual(hashed, ['leaving', 'next']);
 });
 
-test('equal logins share a hash, but no other password does, and no later login', async () => {
+test('identical concurrent logins share one hash, but different passwords and later logins do not', async () => {
   const { clock, hashed, callOf, logIn } = setUp();
   const leaving = callOf();
   void logIn('ann', leaving);
@@ -82,14 +82,14 @@ test('equal logins share a hash, but no other password does, and no later login'
   assert.deepEqual(hashed, ['ann', 'guess', 'ann']);
 });
 
-test('unknown users share no hash, because a quick answer would reveal them', async () => {
+test('logins of unknown users share no hash, because the timing would reveal that they do not exist', async () => {
   const { clock, queue, hashed, callOf } = setUp();
   for (const user of users(2)) void queue.check(queue.callerOf(callOf()), user, 'guess', '');
   await clock.advance(200);
   assert.equal(hashed.length, 2);
 });
 
-test('waiting callers are served in order, and callers who have left do not fill the queue', async () => {
+test('queued logins are served in order, and abandoned ones do not fill the queue', async () => {
   const { clock, hashed, callOf, logIn } = setUp();
   for (const user of users(200)) void logIn(user);
   assert.equal(await logIn('one more'), 'etcdserver: too many requests');
@@ -103,7 +103,7 @@ test('waiting callers are served in order, and callers who have left do not fill
   assert.equal(await answer, true);
 });
 
-test('when 150 callers time out after 5 s and retry, almost every hash is a success', async () => {
+test('when 150 logins time out after 5 s and retry, almost no password hash is wasted', async () => {
   const { clock, callOf, logIn } = setUp();
   const successes: string[] = [];
   // These callers send no deadline, like the clients of the gateway.

@@ -43,7 +43,7 @@ const tokensOf = (
 const ann = { username: 'ann', revision: 7 };
 const claims = { ...ann, exp: 3600 };
 
-test('each method signs tokens that members with the public key verify, and others refuse', () => {
+test('with each signing method, a JWT verifies with the matching key, and with no other', () => {
   const methods = [
     ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'].map((name) => [name, rsa] as const),
     ...([
@@ -69,7 +69,7 @@ test('each method signs tokens that members with the public key verify, and othe
   }
 });
 
-test('a token ends after its time, also one that was valid before', () => {
+test('a JWT expires after its TTL, even if it was verified before', () => {
   let nowMs = 0;
   const tokens = tokensOf('EdDSA', ...ed25519, () => nowMs);
   const token = tokens.create(ann);
@@ -80,7 +80,7 @@ test('a token ends after its time, also one that was valid before', () => {
   assert.equal(tokensOf('EdDSA', ...ed25519, () => nowMs).read(token), null);
 });
 
-test('a token that was changed, or names its own method, is not valid', () => {
+test('a JWT is rejected if it was tampered with, or specifies a different algorithm', () => {
   const [shared, own] = rsa;
   const tokens = tokensOf('RS256', shared, own);
   const encode = (part: object): string => Buffer.from(JSON.stringify(part)).toString('base64url');
@@ -97,7 +97,7 @@ test('a token that was changed, or names its own method, is not valid', () => {
   for (const token of wrong) assert.equal(tokens.read(token), null, token);
 });
 
-test('keys that cannot be used are refused with the reason, without the secret', () => {
+test('invalid JWT keys are rejected with the reason, without revealing the secret', () => {
   const [shared, own] = rsa;
   const weak = pairOf('weak', generateKeyPairSync('rsa', { modulusLength: 1024 }));
   const short = fileOf('short', 'hunter2');
@@ -111,7 +111,7 @@ test('keys that cannot be used are refused with the reason, without the secret',
     ['ES256', null, p384[1], /ES256 needs a key of the type prime256v1, not secp384r1$/],
     ['PS256', null, weak[1], /PS256 needs 2048 bits, and it has 1024$/],
     ['RS256', weak[0], own, /RS256 needs 2048 bits/],
-    ['EdDSA', pairOf('second', generateKeyPairSync('ed25519'))[0], ed25519[1], /do not belong/],
+    ['EdDSA', pairOf('second', generateKeyPairSync('ed25519'))[0], ed25519[1], /do not match/],
     ['HS256', null, short, /cannot use priv-key=.*short: HS256 needs 256 bits, and it has 56$/],
     ['HS256', shared, secret, /needs priv-key and no pub-key for HS256/],
   ];

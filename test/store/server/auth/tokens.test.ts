@@ -7,7 +7,7 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { AccessControl } from '../../../../src/store/mvcc/access.ts';
 import { maxTokens, newSecret, Tokens } from '../../../../src/store/server/auth/tokens.ts';
 
-test('a token ends when it has not been used for its time to live', async () => {
+test('a simple token expires when it has been unused for its TTL', async () => {
   const clock = new VirtualClock();
   const tokens = new Tokens(clock, 1000);
   const used = tokens.addLocal({ user: 'anna', since: 1 }, 1, newSecret(randomBytes));
@@ -21,7 +21,7 @@ test('a token ends when it has not been used for its time to live', async () => 
   assert.equal(tokens.find(used), undefined);
 });
 
-test('a token is freed when it ends, also if nobody logs in any more', async () => {
+test('expired and invalidated tokens are freed even without further logins', async () => {
   const clock = new VirtualClock();
   const tokens = new Tokens(clock, 1000);
   const access = new AccessControl();
@@ -46,7 +46,7 @@ test('a token is freed when it ends, also if nobody logs in any more', async () 
   assert.equal(left(), 0);
 });
 
-test('with too many tokens, those that were unused for longest end', () => {
+test('the least recently used tokens are evicted at the token limit', () => {
   const tokens = new Tokens(new VirtualClock(), 1000);
   const [used = '', unused = ''] = ['anna', 'ben'].map((user) =>
     tokens.addLocal({ user, since: 1 }, 1, newSecret(randomBytes)),

@@ -9,7 +9,7 @@ import type { StoreMachine } from '../../../../src/store/server/machine/store-ma
 import { Member, type MemberOptions } from '../../../../src/store/server/member/member.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 
-test('a call does not begin when its client has gone before its user is known', () => {
+test('a call is not started if its client disconnects before it is authenticated', () => {
   const waiting: (() => void)[] = [];
   const member = {
     machine: { access: { isEnabled: true }, roster: { corrupt: new Set() } },
@@ -39,7 +39,7 @@ test('a call does not begin when its client has gone before its user is known', 
   assert.deepEqual(begun, ['here']);
 });
 
-test('a certificate tells the user of a stream that has begun before users are checked', () => {
+test('a client certificate identifies the user of a stream opened before authentication was enabled', () => {
   const access = new AccessControl();
   const { leases, thresholds } = keyspaceInMemory();
   const machine = { access, leases, thresholds, roster: { corrupt: new Set() } };
@@ -62,7 +62,7 @@ test('a certificate tells the user of a stream that has begun before users are c
   member.rightsOf(call)?.demandRoot();
 });
 
-test('after a restart, no stream begins before the log has said whether users are checked', () => {
+test('after a restart, streams wait until log replay shows whether authentication is enabled', () => {
   const waiting: (() => void)[] = [];
   const member = {
     takesPart: true,
@@ -79,7 +79,7 @@ test('after a restart, no stream begins before the log has said whether users ar
   assert.equal(waiting.length, 1);
 });
 
-test('a stream whose early message is malformed frees what its earlier messages have begun', () => {
+test('a malformed message buffered during authentication releases the resources of its stream', () => {
   const waiting: (() => void)[] = [];
   const member = {
     machine: { access: { isEnabled: true }, roster: { corrupt: new Set() } },

@@ -1,18 +1,18 @@
-/** Compares the names in a caller's certificate with its address, by etcd's rules. */
+/** Checks the certificate of an inbound connection against its source address, by etcd's rules. */
 
 import { addressesOf, nameOf } from '../../../common/host-names.ts';
 import { withoutZone } from '../../../common/socket-address.ts';
 import { isFor, type Names } from '../../x509/index.ts';
 
-/** The system's name resolver. Both functions reject if there are none. */
+/** The system's name resolver. Both functions reject if the lookup finds nothing. */
 export interface Resolver {
   addressesOf(name: string): Promise<readonly string[]>;
   nameOf(address: string): Promise<string>;
 }
 
 /**
- * Whether a caller with this certificate may come from this IP address: the certificate names no host, or has the
- * address, or a name that resolves to the address, or the name from a reverse lookup of the address.
+ * Whether a client with this certificate may connect from this IP address. The certificate must name no host, or
+ * contain the address, a name that resolves to it, or the name from its reverse lookup.
  */
 export async function mayCallFrom(
   certificate: Names,

@@ -1,4 +1,4 @@
-/** What is wrong with a member's own certificates, or will be soon. */
+/** Diagnoses problems with a member's own certificates, including upcoming expiry. */
 
 import { phrase, setting, type Text } from '../../../common/phrase.ts';
 import { urlAddress, withoutZone } from '../../../common/socket-address.ts';
@@ -17,7 +17,7 @@ import type { Problem } from '../log/problems.ts';
 import type { CertificateUse } from './certificate-uses.ts';
 import { nameFault } from './checks.ts';
 
-/** The worst comes first. A host that does not match may be tolerated for years, so it must not hide another problem. */
+/** Severity, worst first. A host mismatch may be tolerated for years, so it must not hide another problem. */
 const ranks = { invalid: 0, refused: 1, soon: 2, doubtful: 3, clientHost: 4, peerHost: 5 } as const;
 
 interface Finding {
@@ -41,7 +41,7 @@ export const validUntil = ({ toMs }: Certificate): string => dateText(toMs);
 /**
  * The worst problem of each file. Members and clients may share files.
  *
- * @param nowMs the time of day
+ * @param nowMs the wall-clock time
  */
 export function certificateProblems(
   uses: readonly CertificateUse[],
@@ -63,11 +63,11 @@ export function allProblems(uses: readonly CertificateUse[], nowMs: number): Jud
 
 function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
   const { side, files, chain, authorities, needed } = use;
-  // Members do not check the certificates that they make themselves.
+  // Members do not check self-signed peer certificates.
   if (side === 'peer' && files.own !== null) return [];
   const verdicts = needed.map((purpose) => verify(chain, { authorities, purpose, nowMs }));
   const inUse = new Set(verdicts.flatMap(({ path }) => path));
-  // Clients may have an authority of their own.
+  // Also check the dates of a separate client CA, which is on none of these paths.
   const [latest] = authorities;
   if (files.ca && latest && !authorities.some((it) => inUse.has(it) || isSame(it, chain[0]))) {
     inUse.add(latest);
@@ -84,18 +84,18 @@ function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
 }
 
 const fileOf = ({ chain, cert, files }: CertificateUse, certificate: Certificate): string =>
-  chain.includes(certificate) ? cert : (files.ca ?? 'the authorities of the system');
+  chain.includes(certificate) ? cert : (files.ca ?? 'the system CAs');
 
 function replace({ files, cert }: CertificateUse, file: string, by: string): string {
   return files.own !== null && file === cert
     ? `remove ${file}, and start the member again: it then makes a new one`
-    : `replace ${file} by ${by}. The member loads it without a restart`;
+    : `replace ${file} with ${by}. The member loads it without a restart`;
 }
 
 function dateProblems(use: CertificateUse, certificate: Certificate, nowMs: number): Finding[] {
   const { fromMs, toMs, x509 } = certificate;
   const file = fileOf(use, certificate);
-  const named = `the ${file === use.cert ? 'certificate' : 'authority'} ${titleOf(x509)} in ${file}`;
+  const named = `the ${file === use.cert ? 'certificate' : 'CA'} ${titleOf(x509)} in ${file}`;
   const remedy = replace(use, file, 'a renewed one');
   if (nowMs > toMs) {
     const cause = `${named} expired at ${dateText(toMs)}, so new connections fail`;
@@ -129,7 +129,7 @@ const refusal = (file: string, cause: string, remedy: string): Finding => ({
   problem: { what: 'a certificate will be refused', cause, remedy },
 });
 
-/** Other members may have other flags and authorities, although that is rare. */
+/** A probable rejection: other members may have different flags and CAs, although that is rare. */
 const doubt = (file: string, cause: string, remedy: Text): Finding => ({
   file,
   rank: ranks.doubtful,
@@ -152,11 +152,11 @@ function chainProblems(use: CertificateUse, { path, fault }: Verdict): Finding[]
   const { side, files, cert } = use;
   if (fault?.kind === 'other') {
     const file = fileOf(use, path.at(-1) ?? path[0]);
-    return [refusal(file, `${cert} ${fault.text}`, replace(use, file, 'one without this fault'))];
+    return [refusal(file, `${cert} ${fault.text}`, replace(use, file, 'one without this problem'))];
   }
-  // The authorities that clients trust are unknown.
+  // The CAs that clients trust are unknown.
   if (fault?.kind !== 'untrusted' || side === 'client' || files.ca === null) return [];
-  const remedy = `append its intermediate authorities to ${cert}, or add its authority to ${files.ca} at all members`;
+  const remedy = `append its intermediate CAs to ${cert}, or add its CA to ${files.ca} at all members`;
   return [doubt(cert, `${cert} ${fault.text} in ${files.ca}`, remedy)];
 }
 

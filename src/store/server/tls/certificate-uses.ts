@@ -9,7 +9,7 @@ export interface CertificateUse extends Pick<Certificates, 'authorities' | 'revo
   readonly files: CertificateFiles;
   /** The file of this certificate. */
   readonly cert: string;
-  /** The certificate, and then those of intermediate authorities. */
+  /** The certificate, and then those of intermediate CAs. */
   readonly chain: Chain;
   readonly needed: readonly Purpose[];
   /** The advertised addresses at which the certificate is presented. */
@@ -18,11 +18,11 @@ export interface CertificateUse extends Pick<Certificates, 'authorities' | 'revo
   readonly isRenewed: boolean;
 }
 
-/** Sorts the latest first, because a file may also contain old authorities that are no longer used. */
+/** Sorts by expiry, latest first, because a file may also contain old CAs that are no longer used. */
 const latestFirst = (certificates: readonly Certificate[]): Certificate[] =>
   [...certificates].sort((a, b) => b.toMs - a.toMs);
 
-/** The certificates of one side. */
+/** Lists the certificates that the peer or the client port uses. */
 export function usesOf(
   place: Pick<CertificateUse, 'side' | 'files' | 'urls' | 'isRenewed'>,
   { chain, asCaller, authorities, revocations }: Certificates,

@@ -30,7 +30,7 @@ export interface CertificateWatchOptions {
   readonly isAuthEnabled: () => boolean;
 }
 
-/** How often to look at the files and the dates, in milliseconds. */
+/** The interval at which the files and expiry dates are polled. */
 const lookMs = 5000;
 
 export function watchCertificates(options: CertificateWatchOptions): void {
@@ -44,7 +44,7 @@ export function watchCertificates(options: CertificateWatchOptions): void {
     problems.set('shared-ca', isAuthEnabled() ? sharedCaProblem(uses, nowMs) : null);
     const found = certificateProblems(uses, nowMs);
     for (const [file, problem] of unusable) {
-      // The certificate that stays in use keeps its own problem.
+      // Report a failed reload in addition to any problem of the certificate that stays in use.
       found.set(found.has(file) ? `${file}:new` : file, problem);
     }
     for (const file of new Set([...reported.keys(), ...found.keys()])) {
@@ -104,7 +104,7 @@ class Side {
           ? 'check that disk or file server'
           : (systemRemedy(error) ??
             'put complete PEM files there, and the key that matches the certificate');
-      // A certificate and its key are not replaced at the same moment.
+      // Report only a repeated failure, because a certificate and its key are not replaced atomically.
       if (this.#hasFailed)
         this.#problem = {
           what: 'the earlier certificate stays in use',

@@ -36,7 +36,7 @@ interface Identity extends KeyPair {
   readonly chain: Chain;
 }
 
-/** As in node:tls. */
+/** TLS versions and cipher suites, as options of node:tls. */
 export interface Protocol {
   readonly minVersion: SecureVersion;
   readonly maxVersion?: SecureVersion;
@@ -45,15 +45,15 @@ export interface Protocol {
 
 /** The settings of TLS for clients, or for members. */
 export interface CertificateFiles {
-  /** Null for a member that calls https addresses, and listens at none. */
+  /** Null for a member that dials https addresses, but listens on none. */
   readonly pair: KeyPair | null;
-  /** Shown instead of `pair` when this member calls another one. */
+  /** Presented instead of `pair` when this member dials a peer. */
   readonly callerPair: KeyPair | null;
-  /** Whether callers must show a certificate. */
+  /** Whether inbound connections must present a certificate. */
   readonly isDemanded: boolean;
-  /** The file of the trusted authorities. */
+  /** The file of the trusted CAs. */
   readonly ca: string | null;
-  /** Whether the authorities of the operating system take the place of that file. */
+  /** Whether the system CAs are trusted instead of that file. */
   readonly trustsSystem: boolean;
   /** The file of the revoked certificates. */
   readonly crl: string | null;
@@ -73,7 +73,7 @@ export interface Certificates extends Partial<Identity>, Protocol {
   readonly asCaller?: Identity;
   readonly ca: string[];
   readonly requestCert: boolean;
-  /** Members cannot check certificates that they have made themselves. */
+  /** False for self-signed certificates, which peers cannot verify. */
   readonly rejectUnauthorized: boolean;
   readonly verifier: Verifier;
   readonly authorities: readonly Certificate[];
@@ -120,7 +120,8 @@ export function readCertificates(files: CertificateFiles, renewal?: Renewal): Ce
     verifier: verifierOf(authorities, revocations, files.rules),
     authorities,
     ...(revocations && { revocations }),
-    // A caller is verified once. It could renegotiate with another certificate, and a resumed session has no chain.
+    // A client is verified only once, so disable renegotiation, which could change its certificate, and session
+    // resumption, which provides no chain.
     secureOptions:
       constants.SSL_OP_NO_RENEGOTIATION | (isDemanded ? constants.SSL_OP_NO_TICKET : 0),
   };
@@ -134,7 +135,7 @@ const readerOf =
   (file, take) => {
     try {
       const contents = renewal?.texts.get(file) ?? readFileSync(file, 'utf8');
-      if (renewal && isCutOff(contents)) throw new Error('it ends within a block of PEM');
+      if (renewal && isCutOff(contents)) throw new Error('it ends within a PEM block');
       return take(contents);
     } catch (error) {
       throw new Error(`cannot use ${file}: ${messageOf(error)}`, { cause: error });
@@ -147,12 +148,12 @@ function readPair(files: KeyPair, ciphers: string, read: Read): Identity {
   const pair = { cert: certOption(chain), key: read(files.key, checkedKey) };
   // Node.js notices this only if both are of the same type.
   if (!own.x509.checkPrivateKey(createPrivateKey(pair.key))) {
-    throw new Error(`the key in ${files.key} is not that of the certificate in ${files.cert}`);
+    throw new Error(`the key in ${files.key} does not match the certificate in ${files.cert}`);
   }
   const unusable = (fault: string): Error =>
     new Error(`cannot use ${files.cert}: the certificate ${titleOf(own.x509)} ${fault}`);
   const fault =
-    own.key.kind === 'P-224' ? 'has a key of P-224, which Node.js does not use' : own.key.fault;
+    own.key.kind === 'P-224' ? 'has a P-224 key, which Node.js does not support' : own.key.fault;
   if (fault !== null) throw unusable(fault);
   try {
     createSecureContext({ ...pair, ciphers });
@@ -171,7 +172,7 @@ function checkedKey(contents: string): string {
   return key;
 }
 
-/** Makes a certificate, unless there is one that is still valid. */
+/** Generates a self-signed certificate, unless a valid one exists. */
 export async function makeCertificate(
   { cert, key }: KeyPair,
   { hosts, validityMs }: OwnCertificate,
@@ -182,7 +183,7 @@ export async function makeCertificate(
     const isPair = known.checkPrivateKey(createPrivateKey(readFileSync(key)));
     if (isPair && Date.parse(known.validTo) > fromMs) return;
   } catch {
-    // There is none, or it was not written to its end.
+    // The certificate is missing, or was only partly written.
   }
   await createDirectory(dirname(cert));
   const made = selfSigned({ hosts, fromMs, toMs: fromMs + validityMs });

@@ -1,4 +1,4 @@
-/** The checks of the other side's certificate. */
+/** Verifies the certificate of a client or peer. Released peers parse these messages: see net/fault-codes.ts. */
 
 import { remoteHostOf } from '../../../common/socket-address.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
@@ -21,13 +21,13 @@ import { mayCallFrom } from './caller-address.ts';
 import type { RevocationList } from './revocations.ts';
 
 export interface Rules {
-  /** If there are any, the certificate must have one of these common names. */
+  /** If not empty, the certificate must have one of these common names. */
   readonly commonNames: readonly string[];
-  /** If there are any, it must be for one of these hosts. */
+  /** If not empty, the certificate must be valid for one of these hosts. */
   readonly hosts: readonly string[];
-  /** Whether it must be for the host that this member has called. */
+  /** Whether a server's certificate must match the host that this member dialled. */
   readonly checksCalledHost: boolean;
-  /** Whether it must be for the address from which the other side calls. */
+  /** Whether a client's certificate must match its source address. */
   readonly checksCallerAddress: boolean;
 }
 

@@ -16,18 +16,20 @@ export class RevocationList {
     this.#serials = this.#parse(() => readFileSync(file));
   }
 
-  /** The serial numbers that the file had when it was last read, as in a `Certificate`, or why it cannot be used. */
+  /** The revoked serial numbers from the last read, or the error that makes the file unusable. */
   get serials(): Revoked | Error {
     return this.#serials;
   }
 
-  /** Reads the file if it has changed. While its volume hangs, the last list stays, and this resolves to the reason. */
+  /**
+   * Rereads the file if it has changed. If its volume hangs, keeps the last list, and resolves to the timeout error.
+   */
   async refresh(): Promise<Hanging | null> {
     try {
       await this.#volume.call(() => this.#read());
     } catch (error) {
       if (error instanceof Hanging) return error;
-      // A failure of the file system may pass while the file stays the same.
+      // Force a reread next time, because an I/O error may clear without a change to the file.
       this.#seen = '';
       this.#serials = this.#fault(error);
     }

@@ -1,6 +1,6 @@
 /**
- * Writes certificates (RFC 5280). Node.js reads them, and cannot make any. The format is DER: a tag, the
- * length, and the contents, which may be further such values.
+ * Generates self-signed certificates (RFC 5280), which Node.js can parse but not create. They are encoded as DER:
+ * nested values that each have a tag, a length and contents.
  */
 
 import { generateKeyPairSync, randomBytes, sign } from 'node:crypto';
@@ -73,9 +73,9 @@ export function selfSigned({ hosts, fromMs, toMs }: SelfSignedOptions): {
     der(0xa0, integer(Buffer.of(2))), // version 3
     integer(Buffer.concat([Buffer.of(1), randomBytes(15)])), // the serial number, which is positive
     ecdsaWithSha256,
-    name, // of the issuer
+    name, // issuer
     sequence(time(fromMs), time(toMs)),
-    name, // of the owner
+    name, // subject
     publicKey.export({ type: 'spki', format: 'der' }),
     der(0xa3, sequence(sequence(subjectAltName, octets(names)))), // extensions
   );

@@ -1,4 +1,4 @@
-/** Detects settings under which a client's certificate also opens the peer port, where no permissions apply. */
+/** Detects settings under which client certificates are also accepted on the peer port, where no permissions apply. */
 
 import { either, phrase, setting } from '../../../common/phrase.ts';
 import { type Certificate, isSameCa, titleOf, verify } from '../../x509/index.ts';

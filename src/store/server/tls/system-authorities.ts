@@ -1,4 +1,4 @@
-/** The authorities that the operating system trusts, from the places where Go looks for them. */
+/** The CAs that the operating system trusts, from the places where Go looks for them. */
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -32,7 +32,7 @@ export function systemAuthorities(): readonly Certificate[] {
 const isPlain = ({ label, headers }: Block): boolean =>
   label === 'CERTIFICATE' && headers.length === 0;
 
-/** Most authorities are in several files. */
+/** Removes duplicates, because most CAs appear in several files. */
 const distinct = (blocks: readonly Block[]): Block[] => [
   ...new Map(blocks.map((block) => [block.bytes.toString('latin1'), block])).values(),
 ];

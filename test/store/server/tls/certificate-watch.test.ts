@@ -38,7 +38,7 @@ function watched(t: TestContext, first: Pair, authorities = root.cert) {
   t.after(() => rmSync(directory, { recursive: true }));
   const [cert = '', key = '', ca = ''] = ['cert', 'key', 'ca'].map((name) => join(directory, name));
   const write = (pair: Pair): void => {
-    // Other files are noticed even if the time of day stands still.
+    // Replaced files are detected even if the wall clock does not advance.
     writeFileSync(cert, pair.cert + '\n'.repeat(world.clock.now() / 1000));
     writeFileSync(key, pair.key);
   };
@@ -92,7 +92,7 @@ for (const [pair, problem] of [
   [valid(-1, 400, has.usage('encipher')), /TLS 1.2.*lacks digitalSignature/],
   [leaf(null, { extensions: [has.names(...hosts)] }), /same settings.*not trusted/],
 ] as const) {
-  test(`one warning until the certificate is replaced: ${problem.source}`, async (t) => {
+  test(`a certificate problem is logged once until the file is replaced: ${problem.source}`, async (t) => {
     const { clock, lines, write, aboutCert } = watched(t, pair);
     assert.match(aboutCert(), problem);
     await clock.advance(60_000);
@@ -102,7 +102,7 @@ for (const [pair, problem] of [
   });
 }
 
-test('short-lived certificates that are renewed in time are no problem', async (t) => {
+test('short-lived certificates that are renewed in time cause no warning', async (t) => {
   const { clock, write, aboutCert } = watched(t, valid(-1, 1));
   await clock.advance(5000);
   write(valid(-1, 1));
@@ -110,13 +110,13 @@ test('short-lived certificates that are renewed in time are no problem', async (
   assert.equal(aboutCert(), '');
 });
 
-test('an authority that has expired is reported, unless it has a successor', (t) => {
+test('an expired CA is reported, unless it has a successor', (t) => {
   const old = authority(null, { subject: root.subject, keys: root.keys, days: [-9, -1] }).cert;
-  assert.match(watched(t, valid(-1, 400), old).aboutAuthority(), /the authority .* expired/);
+  assert.match(watched(t, valid(-1, 400), old).aboutAuthority(), /the CA .* expired/);
   assert.equal(watched(t, valid(-1, 400), old + root.cert).aboutAuthority(), '');
 });
 
-test('files that cannot be used are reported, unless the next look finds them whole', async (t) => {
+test('unusable certificate files are reported, unless they are valid again at the next poll', async (t) => {
   const { clock, write, key, aboutCert } = watched(t, valid(-1, 400));
   rmSync(key);
   await clock.advance(5000);
@@ -128,7 +128,7 @@ test('files that cannot be used are reported, unless the next look finds them wh
   assert.equal(aboutCert(), '');
 });
 
-test('a renewal that fails does not hide that the earlier certificate expires', async (t) => {
+test('a failed certificate reload does not hide the expiry warning of the certificate in use', async (t) => {
   const { clock, key, problems } = watched(t, valid(-340, 25));
   rmSync(key);
   await clock.advance(10_000);
@@ -141,7 +141,7 @@ test('a renewal that fails does not hide that the earlier certificate expires', 
   );
 });
 
-test('each kind of failed handshake of clients is one problem, and a probe is none', async (t) => {
+test('each kind of client TLS handshake failure is reported once, and a port probe is not reported', async (t) => {
   const { problems, textOf } = told();
   const { certificates } = watched(t, valid(-1, 400));
   const server = new SecureServer(certificates, problems, () => assert.fail('it was accepted'));
@@ -161,5 +161,5 @@ test('each kind of failed handshake of clients is one problem, and a probe is no
   assert.equal(problems.open.length, 3);
   assert.match(textOf('client-tls:plain'), /use https/);
   assert.match(textOf('client-tls:no-certificate'), /--cert and --key/);
-  assert.match(textOf('client-tls:authority'), /not trusted \(a caller from 127.0.0.1\)/);
+  assert.match(textOf('client-tls:authority'), /not trusted \(a client at 127.0.0.1\)/);
 });

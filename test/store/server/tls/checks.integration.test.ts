@@ -49,7 +49,7 @@ const chained = { key: below.key, cert: Buffer.concat([below.cert, intermediate.
 const listsBad = root.revoke(bad);
 const derOf = (pem: string): Buffer => Buffer.from(pem.replace(/-----.*/g, ''), 'base64');
 
-// This process has no other use for the system's authorities.
+// This process has no other use for the system CAs.
 process.env['SSL_CERT_FILE'] = root.certFile;
 process.env['SSL_CERT_DIR'] = join(directory, 'none');
 
@@ -81,7 +81,7 @@ async function clientPort(t: TestContext, flags: readonly string[]) {
   return { call, textOf, server, port };
 }
 
-test('the versions and suites of the flags are the only ones', async (t) => {
+test('only the TLS versions and cipher suites in the flags are accepted', async (t) => {
   const old = { ...good, maxVersion: 'TLSv1.2' } as const;
   const one = await clientPort(t, ['--cipher-suites=TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305']);
   assert.equal(await one.call(old), 'TLSv1.2 ECDHE-ECDSA-CHACHA20-POLY1305');
@@ -93,7 +93,7 @@ test('the versions and suites of the flags are the only ones', async (t) => {
   assert.match(String(await capped.call(good)), /^TLSv1.2/);
 });
 
-test('a revoked client is refused as soon as the list has it, and all are while there is no list', async (t) => {
+test('a client is rejected as soon as the CRL lists it, and all clients are rejected while the CRL is missing', async (t) => {
   const file = written('clients.crl', root.revoke());
   const { call, textOf } = await clientPort(t, [`--client-crl-file=${file}`]);
   assert.ok(await call(bad));
@@ -106,7 +106,7 @@ test('a revoked client is refused as soon as the list has it, and all are while 
   assert.match(textOf('client-tls:revocation-list'), /repair/);
 });
 
-test('the last list stays in use while its file hangs', async (t) => {
+test('the last CRL stays in use while reads of its file hang', async (t) => {
   const file = written('hanging.crl', listsBad);
   const { call } = await clientPort(t, [`--client-crl-file=${file}`]);
   rmSync(file);
@@ -120,14 +120,14 @@ test('the last list stays in use while its file hangs', async (t) => {
   while (!(await call(bad)));
 });
 
-test('a revoked authority revokes its clients, also in a session that they resume', async (t) => {
+test('revoking a CA rejects its clients, even if they try to resume a TLS session', async (t) => {
   const file = written('both.crl', listsBad + root.revoke(intermediate));
   const { call } = await clientPort(t, [`--client-crl-file=${file}`]);
   for (const each of [chained, chained, bad]) assert.equal(await call(each), null);
   assert.ok(await call(good));
 });
 
-test('a session is not resumed, so a client loses its access with its authority', async (t) => {
+test('TLS sessions are not resumed, so a client loses access when its CA is removed', async (t) => {
   const { call, server } = await clientPort(t, []);
   const clients = [chained, { ...chained, maxVersion: 'TLSv1.2' }] as const;
   for (const each of [...clients, ...clients]) assert.ok(await call(each));
@@ -136,7 +136,7 @@ test('a session is not resumed, so a client loses its access with its authority'
   for (const each of clients) assert.equal(await call(each), null);
 });
 
-test('a client cannot renegotiate after it was verified', async (t) => {
+test('a client cannot renegotiate TLS after it was verified', async (t) => {
   const tls = readCertificates(filesOf('client', flagsOf('client', good, root.certFile)));
   const server = new SecureServer(tls, undefined, (socket) => socket.resume().write('welcome'));
   t.after(() => server.close());
@@ -156,7 +156,7 @@ test('a client without a certificate gets the matching TLS alert', async (t) => 
   assert.match(String(error), /certificate required/);
 });
 
-test('OpenSSL does not get authorities that sign each other', () => {
+test('CAs that cross-sign each other are not passed to OpenSSL', () => {
   const [one, other] = [authority(null), authority(null)];
   const crossed = [authority(other, one), authority(one, other)];
   const file = written('crossed.pem', pemOf([...crossed, one, other]));
@@ -165,7 +165,7 @@ test('OpenSSL does not get authorities that sign each other', () => {
   assert.equal(authorities.length, 4);
 });
 
-test('a list that is cut off, or is no list, revokes everything and is reported', () => {
+test('a truncated or invalid CRL rejects all certificates, and is reported', () => {
   const der = derOf(listsBad);
   const wrong = [root.cert, derOf(String(root.cert)), listsBad.slice(0, -60)];
   for (let length = 0; length < der.length; length += 7) wrong.push(der.subarray(0, length));
@@ -189,7 +189,7 @@ test('a list that is cut off, or is no list, revokes everything and is reported'
   assert.match(world.textOf(`certificate:${file}`), /list cannot be used.*every certificate/);
 });
 
-test('only clients for an allowed host get in, also with the authorities of the system', async (t) => {
+test('only client certificates for an allowed host are accepted, also with the system CAs', async (t) => {
   const { call, textOf } = await clientPort(t, [
     ...['--trusted-ca-file=', '--client-cert-auth'],
     '--client-cert-allowed-hostname=other,A.db.example',
@@ -199,7 +199,7 @@ test('only clients for an allowed host get in, also with the authorities of the 
   assert.match(textOf('client-tls:host'), /but for IP Address:192.0.2.1/);
 });
 
-test('a file may have certificate and key, CRLF and byte order marks', async (t) => {
+test('a PEM file may contain both certificate and key, CRLF and byte order marks', async (t) => {
   const parts = [below.key, below.cert, intermediate.cert].map((part) => `\ufeff${part}`);
   const both = written('both.pem', parts.join('').replaceAll('\n', '\r\n'));
   const ca = written('ca.pem', `\ufeff${root.cert}`.replaceAll('\n', '\r\n'));
@@ -210,7 +210,7 @@ test('a file may have certificate and key, CRLF and byte order marks', async (t)
 const member = (shown: Certificate, ...flags: readonly string[]): Certificates =>
   readCertificates(filesOf('peer', [...flagsOf('peer', shown, root.certFile), ...flags]));
 
-/** What a member is told that asks another one for its introduction, or opens a link to it. */
+/** The result when one member requests another's introduction, or opens a link to it. */
 async function outcome(caller: Certificates, called: Certificates): Promise<string> {
   const addresses = await freeAddresses('a', 'b');
   const clock = stoppedClock;
@@ -246,7 +246,7 @@ for (const [flag, refusal] of [
   ['--peer-cert-allowed-hostname=a.db.example', /no host that.*--peer-cert-allowed-hostname/],
   ['--peer-skip-client-san-verification=false', /not for the \w+ 127.0.0.1.*a certificate for/],
 ] as const) {
-  test(`members check each other in both directions: ${flag.split('=', 1)}`, async () => {
+  test(`members verify certificates on both inbound and outbound peer connections: ${flag.split('=', 1)}`, async () => {
     const strict = member(good, flag);
     assert.equal(await outcome(strict, strict), 'welcome');
     assert.match(await outcome(member(bad), strict), refusal);
@@ -258,7 +258,7 @@ test('by default, members do not compare certificates with addresses', async () 
   assert.equal(await outcome(member(bad), member(bad)), 'welcome');
 });
 
-test('a member may call with another certificate', async () => {
+test('a member can use a separate certificate for outbound peer connections', async () => {
   const caller = member(
     bad,
     `--peer-client-cert-file=${good.certFile}`,
@@ -267,7 +267,7 @@ test('a member may call with another certificate', async () => {
   assert.equal(await outcome(caller, member(good, '--peer-cert-allowed-cn=good')), 'welcome');
 });
 
-test("without an authority, callers need no certificate, and check the host with the system's", async () => {
+test('without a peer CA, a dialling member needs no certificate, and verifies the host with the system CAs', async () => {
   const { peerTls } = parseMemberFlags(['--initial-advertise-peer-urls=https://proxy:1'], {});
   assert.ok(peerTls);
   const anonymous = readCertificates(peerTls);
@@ -278,7 +278,7 @@ test("without an authority, callers need no certificate, and check the host with
   assert.match(await outcome(anonymous, member(good)), /has no certificate/);
 });
 
-test('a member tells the name that it calls, and no address', async (t) => {
+test('a member sends SNI for host names, but not for IP addresses', async (t) => {
   const names: unknown[] = [];
   const server = createServer(good, (socket) => {
     names.push((socket as { readonly servername?: unknown }).servername);
@@ -303,7 +303,7 @@ test('a member tells the name that it calls, and no address', async (t) => {
 const certificateFor = (...hosts: readonly string[]): Names =>
   certificatesIn(selfSigned({ hosts, fromMs: 0, toMs: 1000 }).cert)[0].names;
 
-test('a wildcard stands for one label, and a comma in a name does not make two', () => {
+test('a certificate wildcard matches one label, and a comma does not split a name', () => {
   const certificate = certificateFor('*.Local', '::1', 'x, DNS:forged');
   const hosts = ['a.local.', '[::1]', '0::1', 'a.b.local', 'local', 'forged', '127.0.0.1'];
   assert.deepEqual(
@@ -312,7 +312,7 @@ test('a wildcard stands for one label, and a comma in a name does not make two',
   );
 });
 
-test('a caller fits its address by a name in either direction, without waiting for other names', async () => {
+test('a certificate matches a source address by forward or reverse DNS, without waiting for other lookups', async () => {
   const resolver = {
     addressesOf: (name: string) =>
       name === 'slow'

@@ -1,4 +1,4 @@
-/** What a start, and a dry run of a restore, say about a member's own certificates. */
+/** The diagnosis of a member's own certificates, at startup and in `restore --dry-run`. */
 
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -30,7 +30,7 @@ function judged(side: Side, { shown, trusted }: Certificates, ...more: readonly 
     .join('\n');
 }
 
-test('a chain that etcd accepts has no problem, and any other is reported with its true cause', () => {
+test('the certificate self-check passes chains that etcd accepts, and reports the true cause for all others', () => {
   for (const each of cases) {
     const fault = each.faultOf('serverAuth') ?? each.faultOf('clientAuth');
     // Expired certificates and missing key usages have their own messages.
@@ -41,14 +41,14 @@ test('a chain that etcd accepts has no problem, and any other is reported with i
 
 const signedByRoot = (order = {}): Certificates => ({ shown: [leaf(root, order)], trusted: [] });
 
-test('clients may trust another authority than the member, but no weak signature', () => {
+test('the certificate self-check allows an unknown CA on the client port, but not a weak signature', () => {
   const stranger = authority(null);
   assert.equal(judged('client', { shown: [leaf(stranger)], trusted: [] }), '');
   const weak = authority(stranger, { hash: 'sha1' });
   assert.match(judged('client', { shown: [leaf(weak), weak], trusted: [] }), /^fatal.*SHA-1/);
 });
 
-test('the keys that Go can use and Node.js cannot are named', () => {
+test('the certificate self-check reports keys that Go supports and Node.js does not', () => {
   assert.match(judged('client', signedByRoot({ keys: curve('P-224') })), /^fatal.*P-224/);
   const mute = signedByRoot({ extensions: [has.usage('encipher')] });
   assert.match(judged('client', mute), /^warning.*lacks digitalSignature/);
@@ -66,7 +66,7 @@ test("a member's certificate is compared with its allowed names and its revocati
   assert.match(judged('peer', own, list), /^fatal.*list cannot be used/);
 });
 
-test('trust settings of OpenSSL are refused, because they may withdraw the trust', () => {
+test('a member rejects certificates with OpenSSL trust settings, which may mark them as untrusted', () => {
   const der = Buffer.from(root.cert.replace(/-----.*/g, ''), 'base64');
   const rejected = Buffer.concat([der, Buffer.from('3008a0060604551d2500', 'hex')]);
   const [begin, end] = ['BEGIN', 'END'].map((word) => `-----${word} TRUSTED CERTIFICATE-----\n`);
@@ -75,7 +75,7 @@ test('trust settings of OpenSSL are refused, because they may withdraw the trust
   assert.match(judged('client', { ...signedByRoot(), trusted }), /^fatal.*trust settings/);
 });
 
-test('the check does not generate self-signed certificates', () => {
+test('the certificate self-check does not generate self-signed certificates', () => {
   const data = join(directory, 'data');
   const flags = ['--auto-tls', '--listen-client-urls=https://127.0.0.1:1', `--data-dir=${data}`];
   assert.deepEqual(judgeCertificates(parseMemberFlags(flags, {})), []);

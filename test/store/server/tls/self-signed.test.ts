@@ -5,7 +5,7 @@ import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
 
 const ms = (date: string): number => Date.parse(date);
 
-test('a certificate has its names, its time and a valid signature', () => {
+test('a self-signed certificate has the requested names and validity period, and a valid signature', () => {
   const hosts = ['localhost', '10.0.0.1', '::1', '2001:db8::5:0:1', '::', '1:2:3:4:5:6:7:8'];
   const range = { fromMs: ms('2049-12-31T23:59:59Z'), toMs: ms('2050-01-01T00:00:00Z') };
   const { cert, key } = selfSigned({ hosts, ...range });
@@ -21,7 +21,7 @@ test('a certificate has its names, its time and a valid signature', () => {
   assert.equal(found.checkIP('10.0.0.2'), undefined);
 });
 
-test('lengths of one, two and three bytes', () => {
+test('self-signed certificates encode DER lengths of one, two and three bytes', () => {
   for (const count of [1, 10, 1000, 5000]) {
     const hosts = Array.from({ length: count }, (_, at) => `host-${at}.example.org`);
     const found = new X509Certificate(selfSigned({ hosts, fromMs: 0, toMs: 1000 }).cert);

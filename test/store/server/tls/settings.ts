@@ -6,7 +6,7 @@ import type { CertificateFiles } from '../../../../src/store/server/tls/certific
 
 export type Side = 'client' | 'peer';
 
-/** The flags for a certificate, and for an authority if there is one. */
+/** The flags for a certificate, and for a CA if there is one. */
 export function flagsOf(
   side: Side,
   { certFile, keyFile }: { readonly certFile: string; readonly keyFile: string },

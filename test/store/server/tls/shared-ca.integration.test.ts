@@ -25,7 +25,7 @@ test('a client CA is reported if the peer port trusts it or its issuer', () => {
   assert.ok(warns({ peer: root, client: new Authority(root) }));
 });
 
-test('separate CAs, allowed names and clients without certificates are not reported', () => {
+test('there is no shared-CA warning with separate CAs, allowed names, or clients without certificates', () => {
   assert.ok(!warns({ peer: root, client: new Authority() }));
   assert.ok(!warns({ peer: new Authority(root), client: new Authority(root) }));
   assert.ok(!warns({ peer: root, client: root }, '--peer-cert-allowed-cn=member'));

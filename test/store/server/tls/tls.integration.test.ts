@@ -15,13 +15,13 @@ import { Authority } from '../../client/certificates.ts';
 import { Members } from '../members.ts';
 import { filesOf, flagsOf } from './settings.ts';
 
-/** Asks for a member's health. Resolves to the answer, and the name in the member's certificate. */
+/** Asks for a member's health. Resolves to the response, and the name in the member's certificate. */
 function health(
   port: number,
   certificate: ConnectionOptions,
 ): Promise<{ readonly status: number | undefined; readonly name: unknown }> {
   return new Promise((resolve, reject) => {
-    // The certificates for tests sign themselves, and name no host.
+    // The certificates for tests are self-signed, and name no host.
     const checkServerIdentity = (): undefined => undefined;
     const tls = { ca: own.cert, ...certificate, checkServerIdentity, agent: false };
     const request = get({ host: '127.0.0.1', port, path: '/health', ...tls }, (response) => {
@@ -33,7 +33,7 @@ function health(
   });
 }
 
-test('members and clients are encrypted, and take new certificates while they run', async (t) => {
+test('peer and client connections use TLS, and members reload certificates without a restart', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-tls-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const [cert, key, ca] = ['cert', 'key', 'ca'].map((name) => join(directory, name)) as [
@@ -41,7 +41,7 @@ test('members and clients are encrypted, and take new certificates while they ru
     string,
     string,
   ];
-  // The only authority that members trust is not a root.
+  // The only CA that members trust is not a root.
   const authority = new Authority(new Authority());
   const trust = { ca: authority.cert, allowPartialTrustChain: true };
   const write = (name: string): ConnectionOptions => {
@@ -65,13 +65,13 @@ test('members and clients are encrypted, and take new certificates while they ru
   while ((await health(port, first)).name !== 'second') {
     await new Promise((resolve) => setTimeout(resolve, 200));
   }
-  // A member that starts again meets the new certificates of the others.
+  // A restarted member is presented with the others' new certificates.
   await members.kill(0);
   await members.restart(0);
   assert.equal((await health(port, second)).status, 200);
 });
 
-test('a running member does not use files that are empty, cut off, or do not belong together', (t) => {
+test('a running member does not load certificate files that are empty, truncated or mismatched', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-tls-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const read = (contents: { readonly [file: string]: string }): unknown => {
@@ -87,19 +87,19 @@ test('a running member does not use files that are empty, cut off, or do not bel
     );
   };
   read({});
-  // Otherwise, certificates of all authorities would do that Node.js knows.
+  // Otherwise, certificates from all of Node.js's built-in CAs would be accepted.
   assert.throws(() => read({ ca: '' }), /cannot use .*ca: it has no certificate/);
   assert.throws(() => read({ ca: (own.cert + foreign.cert).slice(0, -100) }), /cannot use .*ca/);
   assert.throws(() => read({ cert: '' }), /cannot use .*cert/);
   const { privateKey } = generateKeyPairSync('ed25519');
   const pkcs8 = { type: 'pkcs8', format: 'pem' } as const;
   const key = String(privateKey.export(pkcs8));
-  assert.throws(() => read({ key }), /the key in .* is not that of the certificate/);
+  assert.throws(() => read({ key }), /the key in .* does not match the certificate/);
   const secret = { ...pkcs8, cipher: 'aes-256-cbc', passphrase: 'secret' };
   assert.throws(() => read({ key: String(privateKey.export(secret)) }), /must not need a password/);
 });
 
-test('members make certificates, and keep them until they end', async () => {
+test('with auto-TLS, members generate certificates, and reuse them until they expire', async () => {
   const members = await Members.start(3, ['--auto-tls', '--peer-auto-tls']);
   const file = (name: string): string => join(members.directoryOf(0), 'fixtures/client', name);
   /** Unlike above, the address in the certificate is checked. */
@@ -131,7 +131,7 @@ test('members make certificates, and keep them until they end', async () => {
   assert.equal(await status(second), 200);
 });
 
-test('programs on the same machine may have an address without encryption', async () => {
+test('a member with TLS can also serve local clients on a plaintext address', async () => {
   const [secure = 0, open = 0] = await freePorts(2);
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-tls-'));
   const [cert, key] = [join(directory, 'cert'), join(directory, 'key')];

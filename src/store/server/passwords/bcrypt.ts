@@ -21,7 +21,7 @@ export function isBcrypt(hash: string): boolean {
   return cost >= 4 && cost <= mostCost;
 }
 
-/** Takes some 100 ms with etcd's hashes, in small steps. */
+/** Verifies a password against a bcrypt hash. Takes about 100 ms for etcd's hashes, and yields regularly. */
 export async function isBcryptPassword(
   password: string,
   hash: string,
@@ -70,7 +70,7 @@ async function derive(
 
 const digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
-/** bcrypt's base64 has another order of digits. */
+/** Decodes bcrypt's base64, which has a different alphabet. */
 function decode(text: string): Buffer {
   const usual = text.replace(/./g, (digit) => `${digits}+/`[`./${digits}`.indexOf(digit)] ?? '');
   return Buffer.from(usual, 'base64');

@@ -8,7 +8,7 @@ const boxWords = 1024;
 
 export class Blowfish {
   readonly #key: Int32Array;
-  /** Four tables of 256 words. */
+  /** Four S-boxes of 256 words. */
   readonly #boxes: Int32Array;
   /** The two halves of the block. */
   left = 0;
@@ -74,7 +74,7 @@ export class Blowfish {
 
 let known: Int32Array | null = null;
 
-/** The fraction of pi in binary digits, 32 a word. */
+/** The fractional part of pi, as 32-bit words. */
 function initialWords(): Int32Array {
   if (known !== null) return known;
   const words = keyWords + boxWords;

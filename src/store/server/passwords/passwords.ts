@@ -1,4 +1,4 @@
-/** Passwords as hashes by scrypt: the method, its cost, the salt and the key, with colons between. */
+/** Password hashing with scrypt. A hash has the format `scrypt:COST:SALT:KEY`. */
 
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 import { briefLane, sideWork } from '../../../common/side-work.ts';
@@ -40,7 +40,7 @@ export async function hashPassword(
 /** Whether a hash has a method and a cost that `isPassword` knows. */
 export const canCheck = (hash: string): boolean => isBcrypt(hash) || hash.startsWith(`${method}:`);
 
-/** Takes the same time when there is no such user, whose hash is then ''. */
+/** Verifies a password. It takes the same time for an unknown user, whose hash is ''. */
 export async function isPassword(
   password: string,
   hash: string,

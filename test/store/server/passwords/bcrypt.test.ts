@@ -1,4 +1,4 @@
-/** Hashes by bcrypt, as etcd stores them. */
+/** bcrypt hashes, as etcd stores them. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -12,7 +12,7 @@ const hashes = [
   ['U*U', '$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW'],
 ] as const;
 
-test('a password fits its own hash only', async () => {
+test('a password matches only its own bcrypt hash', async () => {
   for (const [password, hash] of hashes) {
     assert.ok(isBcrypt(hash));
     assert.equal(await isBcryptPassword(password, hash), true, password);
@@ -20,14 +20,14 @@ test('a password fits its own hash only', async () => {
   }
 });
 
-test('other hashes, and those that would take too long, are not checked', () => {
+test('hashes in other formats, or with an excessive cost, are not accepted as bcrypt', () => {
   const [[, hash]] = hashes;
   for (const other of ['', 'scrypt:14:a:b', hash.slice(1), hash.replace('$06$', '$31$')]) {
     assert.equal(isBcrypt(other), false, other);
   }
 });
 
-test('a cost above that of scrypt gives hashes by bcrypt, unless that would cut the password', async () => {
+test('a --bcrypt-cost above 10 selects bcrypt over scrypt, unless bcrypt would truncate the password', async () => {
   const hash = await hashPassword('secret', 11);
   assert.match(hash, /^\$2a\$11\$/);
   assert.ok(await isPassword('secret', hash));

@@ -1,4 +1,4 @@
-/** The flags that say where a member listens, and where the others are. */
+/** The flags for a member's listen addresses, advertised addresses and peers. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ export interface AddressFlags {
   readonly name: string;
   readonly listenClientUrls: readonly string[];
   readonly advertiseClientUrls: readonly string[];
-  /** More addresses for metrics and health, without keys. */
+  /** Additional addresses that serve only metrics and health checks. */
   readonly listenMetricsUrls: readonly string[];
   readonly listenPeerUrls: readonly string[];
   /** Where the other members reach this one. */
@@ -27,9 +27,9 @@ export interface AddressFlags {
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
   /** This member's key in `initialCluster`: its name, unless DNS has named the members. */
   readonly founder: string;
-  /** Not null: `initialCluster` has only this member until the others are discovered. */
+  /** If set, `initialCluster` has only this member until the others are discovered. */
   readonly discovery: Discovery | null;
-  /** The cluster runs already, and this member was added to it. */
+  /** Whether this member joins an existing cluster. */
   readonly isJoining: boolean;
 }
 
@@ -43,7 +43,7 @@ export function addressesOf(given: Given, dataDir: string): AddressFlags {
   const listenPeerUrls = urlsOf(given, 'listen-peer-urls');
   if (bindingsOf(listenPeerUrls).some(({ hasPlain, hasTls }) => hasPlain && hasTls)) {
     throw new FlagFault(
-      phrase`${setting('listen-peer-urls')} needs a port for http and another for https`,
+      phrase`${setting('listen-peer-urls')} needs separate ports for http and https`,
     );
   }
   const isJoining = given.choice('initial-cluster-state', ['new', 'existing']) === 'existing';
@@ -63,7 +63,7 @@ export function addressesOf(given: Given, dataDir: string): AddressFlags {
   const clients = given.list('advertise-client-urls').map(tidy);
   return {
     name,
-    // Here, all serve gRPC and HTTP. etcd separates the two, so that long answers do not hold up watches.
+    // All of these serve both gRPC and HTTP. etcd separates the two, so that large responses do not delay watches.
     listenClientUrls: [...clientUrls, ...urlsOf(given, 'listen-client-http-urls')],
     advertiseClientUrls: unique(clients.length > 0 ? clients : clientUrls.map(reachable)).sort(),
     listenMetricsUrls: urlsOf(given, 'listen-metrics-urls'),
@@ -102,7 +102,7 @@ function checked(flag: ValueName, text: string): string {
     throw new FlagFault(phrase`${setting(flag)}: ${messageOf(error)}`);
   }
   throw new FlagFault(
-    phrase`${setting(flag)} has addresses such as http://127.0.0.1:2379 or unix:///run/etcd.sock, and not ${text}${zoneHint(text)}`,
+    phrase`${setting(flag)} expects URLs such as http://127.0.0.1:2379 or unix:///run/etcd.sock, got ${text}${zoneHint(text)}`,
   );
 }
 
@@ -127,7 +127,7 @@ export function clusterOf(parts: readonly string[], isJoining: boolean): Map<str
     const [, name, url] = /^([^=]+?)\s*=\s*(.+)$/.exec(part) ?? [];
     if (name === undefined || url === undefined) {
       throw new FlagFault(
-        phrase`${setting('initial-cluster')} is a list of NAME=URL, and not ${part}`,
+        phrase`${setting('initial-cluster')} must be a list of NAME=URL, got ${part}`,
       );
     }
     found.set(name, unique([...(found.get(name) ?? []), checked('initial-cluster', url)]));

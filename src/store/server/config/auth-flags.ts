@@ -11,7 +11,7 @@ export interface SigningKeys {
   readonly method: string;
   /** Null: the public key is derived from the private key. */
   readonly publicKeyFile: string | null;
-  /** The secret of HS256, HS384 and HS512. Null: this member only verifies. */
+  /** The private key, or the secret for HS256, HS384 and HS512. If null, this member can only verify tokens. */
   readonly privateKeyFile: string | null;
 }
 
@@ -23,9 +23,9 @@ export interface SigningFlags extends SigningKeys {
 export interface AuthFlags {
   /** How long a token of a user is valid after its last use, in milliseconds. */
   readonly tokenTtlMs: number;
-  /** Null: tokens are not signed, and members remember them. */
+  /** The JWT settings. Null for simple tokens, which members keep in memory. */
   readonly signing: SigningFlags | null;
-  /** New hashes of passwords take at least as long as those by bcrypt with this cost. */
+  /** New password hashes are at least as expensive to compute as bcrypt at this cost. */
   readonly bcryptCost: number;
 }
 
@@ -47,7 +47,7 @@ function signingOf(text: string): SigningFlags | null {
   if (kind === 'simple') return null;
   if (kind !== 'jwt') {
     throw new FlagFault(
-      phrase`${setting('auth-token')} can only be simple or jwt,OPTIONS, and not ${text}`,
+      phrase`${setting('auth-token')} must be simple or jwt,OPTIONS, got ${text}`,
     );
   }
   const given = new Map<string, string>();
@@ -56,7 +56,7 @@ function signingOf(text: string): SigningFlags | null {
     if (!signingOptions.includes(name) || !value || given.has(name)) {
       const names = signingOptions.join('=…, ');
       throw new FlagFault(
-        phrase`${setting('auth-token')} can have ${names}=…, each once, and not ${option}`,
+        phrase`${setting('auth-token')} accepts ${names}=…, each once, got ${option}`,
       );
     }
     given.set(name, value);

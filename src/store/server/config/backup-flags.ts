@@ -33,7 +33,7 @@ export function backupsOf(given: Given, { dataDir, walDir }: DirectoryFlags): Ba
   }
   if (/^[a-z][a-z\d+]*:\/\//i.test(named)) {
     throw new FlagFault(
-      phrase`${setting('backup-dir')} is a directory of this machine, and not the URL ${named}`,
+      phrase`${setting('backup-dir')} must be a local directory, got the URL ${named}`,
     );
   }
   const directory = resolve(named);

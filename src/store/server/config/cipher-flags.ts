@@ -5,7 +5,7 @@ import type { Protocol } from '../tls/certificates.ts';
 import { FlagFault } from './flag-values.ts';
 import { type Given, withoutEffect } from './given.ts';
 
-/** As in Go, these are always on. OpenSSL has the same names for them. */
+/** The TLS 1.3 suites, which are always enabled, as in Go. OpenSSL uses the same names. */
 const ofTls13 = [
   'TLS_AES_256_GCM_SHA384',
   'TLS_CHACHA20_POLY1305_SHA256',
@@ -25,7 +25,7 @@ const ofTls12 = [
   ...ephemeral('AES_128_CBC_SHA256'),
 ];
 
-/** Go has these, and Node.js does not. */
+/** The suites that Go supports and Node.js does not. */
 const broken = [
   ...ephemeral('RC4_128_SHA'),
   'TLS_RSA_WITH_RC4_128_SHA',
@@ -33,7 +33,7 @@ const broken = [
   'TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA',
 ];
 
-/** TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA is ECDHE-RSA-AES128-SHA. */
+/** Converts a Go suite name: TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA becomes ECDHE-RSA-AES128-SHA. */
 const openSslName = (suite: string): string =>
   suite
     .replace(/^TLS_(?:RSA_)?|WITH_|CBC_|(?<=AES)_|(?<=POLY1305)_SHA256/g, '')
@@ -61,7 +61,7 @@ export function protocolOf(given: Given): Protocol {
       given.remarks.push(withoutEffect(`--cipher-suites=${suite}`, 'Node.js lacks RC4 and 3DES'));
     } else if (!ofTls12.includes(suite) && !ofTls13.includes(suite)) {
       throw new FlagFault(
-        phrase`${setting('cipher-suites')} has Go's names, such as ${ofTls12[0] ?? ''}, and not ${suite}`,
+        phrase`${setting('cipher-suites')} expects Go's suite names, such as ${ofTls12[0] ?? ''}, got ${suite}`,
       );
     }
   }

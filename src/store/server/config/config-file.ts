@@ -7,7 +7,7 @@ import { withoutEffect } from './given.ts';
 import { YamlFault } from './yaml/cursor.ts';
 import { type Entry, type Mapping, readYaml, type YamlNode } from './yaml/yaml.ts';
 
-/** In characters. etcd's own sample has 5,000. */
+/** The maximum file length, in characters. etcd's sample file has 5,000. */
 const maxLength = 256 * 1024;
 
 const tlsKeys = [
@@ -56,13 +56,13 @@ const nested = new Map<string, string>([
 const isSection = (path: string): boolean =>
   [...nested.keys()].some((key) => key.startsWith(`${path}.`));
 
-/** The flags whose value is a list. etcd takes some of them only as a text with commas. */
+/** The flags whose value is a list. etcd takes some of them only as a comma-separated string. */
 const isList = /-(?:urls|suites|outputs?|cn|hostname|endpoints|whitelist|gates|cluster)$|^cors$/;
 
-/** In a file, etcd reads the number of a duration as nanoseconds. Raft's two times are milliseconds. */
+/** In a file, etcd reads a bare duration as nanoseconds, except for the heartbeat interval and election timeout. */
 const isDuration = /^(?!heartbeat|election).*-(?:time|interval|duration|timeout)$/;
 
-/** The flags that say where the data is, or who may reach it. */
+/** The flags for data location and access control. Misspelling one is an error, not just a warning. */
 const guarding = /-dir$|-file$|auth|allowed|tls|cipher|^cors$|whitelist/;
 
 /** @throws FlagFault with the file and the line */
@@ -99,7 +99,7 @@ function readSection(section: Mapping, prefix: string, file: string, reader: Fla
     if (isEmpty(value)) continue;
     if (!isSection(path)) readSetting(path, value, source, reader);
     else if (value.kind === 'mapping') readSection(value, `${path}.`, file, reader);
-    else throw new FlagFault(`${source} is a section, with indented settings below it`);
+    else throw new FlagFault(`${source} must be a section, with indented settings below it`);
   }
 }
 
@@ -127,7 +127,7 @@ function readSetting(path: string, node: YamlNode, source: string, reader: FlagR
   } else if (isFlag(name) && name !== 'config-file') {
     reader.take(name, flagValue(name, node, source), source);
   } else {
-    const remark = withoutEffect(source, 'the store knows no such setting', 'warn');
+    const remark = withoutEffect(source, 'unknown setting', 'warn');
     const [section = '', key = ''] = path.split('.');
     const asFlag = { client: key, peer: `peer-${key}` }[section.replace('-transport-security', '')];
     // etcd 3.3 had `ca-file`, which old files still set.

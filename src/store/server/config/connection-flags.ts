@@ -3,7 +3,7 @@
 import type { ValueName } from './flag-table.ts';
 import type { Given } from './given.ts';
 
-/** When a silent connection of HTTP/2 gets a ping, and how long it has to answer. In milliseconds. */
+/** The idle time after which an HTTP/2 connection is pinged, and the ping timeout. */
 export interface Keepalive {
   readonly intervalMs: number;
   readonly timeoutMs: number;
@@ -12,9 +12,9 @@ export interface Keepalive {
 export interface ConnectionFlags {
   /** Null: clients get no pings. */
   readonly keepalive: Keepalive | null;
-  /** The least time between two pings of a client, in milliseconds; 0 for any. */
+  /** The minimum interval between a client's pings; 0 for no limit. */
   readonly pingPauseMs: number;
-  /** The most streams that one connection may have open. */
+  /** The maximum number of streams that one connection may have open. */
   readonly maxStreams: number;
 }
 

@@ -8,7 +8,7 @@ import type { Given } from './given.ts';
 
 export interface DirectoryFlags {
   readonly dataDir: string;
-  /** Where etcd has its data if it is started with these flags. */
+  /** The data directory that etcd would use with these flags. */
   readonly etcdDataDir: string;
   /** The directory of the Raft log. Null: the data directory. */
   readonly walDir: string | null;
@@ -32,7 +32,7 @@ export function directoriesOf(given: Given): DirectoryFlags {
   };
 }
 
-/** While a directory is being restored or replaced, it has a name that ends like that of a snapshot. */
+/** Whether this is a raftwright data directory. During a restore or replacement, only a snapshot file shows that. */
 function isOfStore(directory: string): boolean {
   try {
     return readdirSync(directory).some(

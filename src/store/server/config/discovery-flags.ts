@@ -4,15 +4,15 @@ import { phrase, setting, type Text } from '../../../common/phrase.ts';
 import { FlagFault } from './flag-values.ts';
 import type { Given } from './given.ts';
 
-/** The SRV records of a domain name the members. */
+/** Discovery through the DNS SRV records of a domain. */
 export interface DnsDiscovery {
   readonly kind: 'dns';
   readonly domain: string;
-  /** What follows `_etcd-server` and `_etcd-server-ssl`. */
+  /** The suffix appended to the service names `_etcd-server` and `_etcd-server-ssl`. */
   readonly suffix: string;
 }
 
-/** The members register at another store. */
+/** Discovery through another cluster, at which the members register. */
 export interface ServiceDiscovery {
   readonly kind: 'service';
   readonly endpoints: readonly string[];
@@ -26,7 +26,7 @@ export interface ServiceDiscovery {
   readonly auth: { readonly name: string; readonly password: string } | null;
 }
 
-/** Flags that cannot found a cluster. They do no harm on a member that has data. */
+/** The flags cannot bootstrap a cluster. This is only an error for a member without data. */
 interface NoDiscovery {
   readonly kind: 'impossible';
   readonly reason: Text;

@@ -41,7 +41,7 @@ export class FlagReader {
     const isRead = Object.hasOwn(switches, name) || name === 'enable-v2';
     const value = isRead ? switchValue(given, source) : given;
     if (name === 'feature-gates') return this.#takeGates(value, source);
-    // A proxy of etcd would become a member with a keyspace of its own.
+    // Ignoring this flag would turn an etcd proxy into a member with its own keyspace.
     if (name === 'proxy' && !['', 'off', 'false'].includes(value)) {
       throw new FlagFault(`${source} is not supported: the store is not a proxy for etcd's v2 API`);
     }
@@ -54,7 +54,7 @@ export class FlagReader {
   /**
    * Notes a variable or key that is not a flag. etcd ignores these, so existing deployments have them.
    *
-   * @param guarding the flags whose misspelled names are refused
+   * @param critical matches the flags for which a misspelling is an error
    */
   noteUnknown(name: string, source: string, remark: Remark, guarding: RegExp): void {
     const meant = meantBy(name);
@@ -63,7 +63,7 @@ export class FlagReader {
     this.remarks.push({ ...remark, fields: { ...remark.fields, 'did-you-mean': meant } });
   }
 
-  /** Refuses an unknown name that looks like a guarding flag, unless that flag is set too. */
+  /** Refuses an unknown name that looks like a critical flag, unless that flag is set too. */
   checkSpelling(): void {
     const wrong = this.#strangers.find(({ meant }) => !this.settings.has(meant));
     if (wrong) throw new FlagFault(`${wrong.source} is unknown: did you mean --${wrong.meant}?`);
@@ -110,5 +110,5 @@ export class FlagReader {
 function switchValue(given: string, source: string): string {
   if (/^(?:1|t|T|true|True|TRUE)$/.test(given)) return 'true';
   if (/^(?:0|f|F|false|False|FALSE)$/.test(given)) return 'false';
-  throw new FlagFault(`${source} is true or false, and not ${given}`);
+  throw new FlagFault(`${source} must be true or false, got ${given}`);
 }

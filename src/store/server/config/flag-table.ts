@@ -20,7 +20,7 @@ export const defaults = {
   'listen-peer-urls': 'http://127.0.0.1:2380',
   'initial-advertise-peer-urls': '',
   'initial-cluster': '',
-  // etcd's 5s cut off clients that do no harm. Floods of pings are limited in any case.
+  // etcd's default of 5s disconnects harmless clients. Ping floods are limited regardless.
   'grpc-keepalive-min-time': '0',
   'grpc-keepalive-interval': '2h',
   'grpc-keepalive-timeout': '20s',
@@ -94,7 +94,7 @@ export const defaults = {
   'log-rotation-config-json': '',
 } as const;
 
-/** Flags that are on or off. */
+/** Boolean flags. */
 export const switches = {
   'unsafe-no-fsync': false,
   rejoin: false,

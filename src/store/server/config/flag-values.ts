@@ -21,7 +21,7 @@ export function duration(name: string, text: string, leastMs = 100): number {
   if (isWhole && ms >= leastMs) return ms;
   const least = leastMs > 0 ? ` of at least ${leastMs}ms` : '';
   throw new FlagFault(
-    phrase`${setting(name)} is a duration${least}, such as 10m or 720h, and not ${text}`,
+    phrase`${setting(name)} must be a duration${least}, such as 10m or 720h, got ${text}`,
   );
 }
 
@@ -43,6 +43,6 @@ export function size(name: string, text: string, least: number, most: number): n
   const bytes = Math.floor(Number(count) * 1024 ** power);
   if (count?.trim() && bytes >= least && bytes <= most) return bytes;
   throw new FlagFault(
-    phrase`${setting(name)} is a size from ${least} to ${most} bytes, such as 512MiB, and not ${text}`,
+    phrase`${setting(name)} must be a size from ${least} to ${most} bytes, such as 512MiB, got ${text}`,
   );
 }

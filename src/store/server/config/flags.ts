@@ -28,7 +28,7 @@ export interface MemberFlags
   readonly isReconfigChecked: boolean;
   /** Infinite unless the flag is given. */
   readonly maxLearners: number;
-  /** The file that gets a line for each change, or null. */
+  /** The path of the audit log, or null. */
   readonly auditLog: string | null;
   /** Null: the member takes no scheduled backups. */
   readonly backups: BackupFlags | null;
@@ -42,9 +42,9 @@ export interface MemberFlags
   readonly isForOwnClient?: boolean;
   /** Whether a client's certificate names its user. */
   readonly hasCertificateUsers: boolean;
-  /** The number of members to run in this terminal; 0: this process is one. */
+  /** The number of members that `--local` starts; 0 to run a single member. */
   readonly local: number;
-  /** For the log: settings that have no effect. */
+  /** Messages to log at startup, such as for settings that have no effect. */
   readonly remarks: readonly Remark[];
 }
 

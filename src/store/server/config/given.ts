@@ -11,7 +11,7 @@ import {
 } from './flag-table.ts';
 import { duration, FlagFault, numberOf } from './flag-values.ts';
 
-/** A line for the log at the start. */
+/** A message to log at startup. */
 export interface Remark {
   readonly level: LogLevel;
   readonly msg: string;
@@ -28,7 +28,7 @@ export type Settings = Map<string, Setting>;
 
 const allDefaults = { ...defaults, ...switches };
 
-/** Each reader throws a FlagFault that names the flag. */
+/** Typed access to the raw flag values. Each accessor throws a FlagFault that names the flag. */
 export class Given {
   readonly #settings: Settings;
   readonly remarks: Remark[];
@@ -66,10 +66,10 @@ export class Given {
     if (Number.isInteger(number) && number >= least && number <= most) return number;
     const from = Number.isFinite(least) ? ` from ${least}` : '';
     const to = Number.isFinite(most) ? ` to ${most}` : '';
-    throw new FlagFault(phrase`${setting(name)} is a whole number${from}${to}, and not ${text}`);
+    throw new FlagFault(phrase`${setting(name)} must be an integer${from}${to}, got ${text}`);
   }
 
-  /** In milliseconds. */
+  /** Parses a duration into milliseconds. */
   duration(name: ValueName, leastMs?: number): number {
     return duration(name, this.text(name), leastMs);
   }
@@ -78,18 +78,16 @@ export class Given {
     const text = this.text(name);
     const found = choices.find((choice) => choice === text);
     if (found !== undefined) return found;
-    throw new FlagFault(
-      phrase`${setting(name)} can only be ${choices.join(' or ')}, and not ${text}`,
-    );
+    throw new FlagFault(phrase`${setting(name)} must be ${choices.join(' or ')}, got ${text}`);
   }
 
-  /** Says in the log that this flag has no effect, if it was given. */
+  /** Logs that this flag has no effect, if it was given. */
   ignore(name: FlagName, reason: Text): void {
     const source = this.#settings.get(name)?.source;
     if (source !== undefined) this.remarks.push(withoutEffect(source, reason));
   }
 
-  /** Adds the source of the flag to a fault, unless it is the command line. */
+  /** Adds the source of the flag to an error, unless it is the command line. */
   located(fault: FlagFault): FlagFault {
     const source = settingsIn(fault.text)
       .map((name) => this.#settings.get(name)?.source)

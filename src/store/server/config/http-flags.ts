@@ -1,4 +1,4 @@
-/** The flags for what the addresses of clients serve over HTTP, and to whom. */
+/** The flags for HTTP on the client port: CORS, allowed hosts and the JSON gateway. */
 
 import { phrase, setting } from '../../../common/phrase.ts';
 import { withoutZone } from '../../../common/socket-address.ts';
@@ -6,11 +6,11 @@ import { FlagFault } from './flag-values.ts';
 import type { Given } from './given.ts';
 
 export interface HttpFlags {
-  /** The origins of the web pages that may use the store, as browsers spell them. Null: all. */
+  /** The allowed CORS origins, in the form that browsers send. Null allows all. */
   readonly origins: ReadonlySet<string> | null;
-  /** The hosts that requests without TLS may name, as `hostNameOf` spells them. Null: all. */
+  /** The allowed Host headers of plaintext requests, normalized by `hostNameOf`. Null allows all. */
   readonly hosts: ReadonlySet<string> | null;
-  /** Whether there are the JSON gateway and the page, which uses it. */
+  /** Whether to serve the JSON gateway, and the web page that depends on it. */
   readonly hasGateway: boolean;
 }
 
@@ -32,11 +32,11 @@ export function hostNameOf(host: string): string {
   return (name ?? withoutZone(inBrackets ?? host)).toLowerCase();
 }
 
-/** etcd demands a port, but browsers leave out the default one. */
+/** Normalizes an origin. etcd requires a port, but browsers omit the default one. */
 function originOf(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : null;
   if (url?.host && url.pathname.length <= 1) return `${url.protocol}//${url.host}`;
   throw new FlagFault(
-    phrase`${setting('cors')} is * or origins such as https://example.com:8443, and not ${text}`,
+    phrase`${setting('cors')} must be * or origins such as https://example.com:8443, got ${text}`,
   );
 }

@@ -1,11 +1,11 @@
 /** The flags of etcd 3.4 to 3.7 that tune a part which the store lacks, and why they have no effect. */
 
-const engine = 'it is for the storage engine of etcd, and the store has another one';
-const pace = 'elections and links adapt to the network by themselves';
+const engine = 'it tunes the storage engine of etcd, which the store does not use';
+const pace = 'election and network timeouts adapt automatically';
 const log = 'the log is kept as long as a member needs it';
-const leases = 'leases of more than a minute always keep their age over elections';
+const leases = 'leases longer than a minute always keep their remaining TTL across elections';
 const versions = 'the features of a new version turn on when all members run it';
-const tracing = 'the store has metrics, and no traces';
+const tracing = 'the store does not support distributed tracing';
 const v2 = 'the store has no v2 API';
 const discovery = 'the client of the discovery service has fixed timeouts';
 const gateway = 'the gateway needs no connection to its own member';
@@ -13,7 +13,7 @@ const retired = 'etcd has no such setting any more';
 
 type Reasons = { readonly [name: string]: string };
 
-/** Flags that are on or off. */
+/** Boolean flags. */
 export const ignoredSwitches: Reasons = {
   'initial-election-tick-advance': pace,
   'pre-vote': 'pre-vote is always on',
@@ -48,7 +48,7 @@ export const ignoredValues: Reasons = {
   'compaction-batch-limit': engine,
   'compaction-sleep-interval': engine,
   'downgrade-check-time': versions,
-  metrics: 'the store always has all its metrics',
+  metrics: 'the store always exports all metrics',
   'distributed-tracing-address': tracing,
   'distributed-tracing-instance-id': tracing,
   'distributed-tracing-sampling-rate': tracing,
@@ -88,8 +88,10 @@ export const gates: { readonly [name: string]: { flag: string } | { reason: stri
   LeaseCheckpointPersist: { reason: leases },
   StopGRPCServiceOnDefrag: { reason: engine },
   TxnModeWriteWithSharedBuffer: { reason: engine },
-  SetMemberLocalAddr: { reason: 'the system chooses the address from which a member calls' },
+  SetMemberLocalAddr: {
+    reason: 'the operating system chooses the source address of peer connections',
+  },
   FastLeaseKeepAlive: { reason: 'the store has one way to renew leases' },
-  PriorityRequest: { reason: 'the expiry of leases never waits behind clients' },
+  PriorityRequest: { reason: 'lease expiry is never queued behind client requests' },
   AllBeta: { reason: 'none of these gates has an effect' },
 };

@@ -1,4 +1,4 @@
-/** The flags of the log. */
+/** The logging flags. */
 
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -57,7 +57,7 @@ function outputsOf(given: Given): string[] {
   const isOld = given.list('log-output').some((output) => output !== 'default');
   const names = given.list(isOld ? 'log-output' : 'log-outputs');
   const outputs = new Set(names.map((name) => streams.get(name) ?? pathOf(name)));
-  // As in etcd, it silences the others, too.
+  // As in etcd, /dev/null disables all other outputs too.
   if (outputs.has('/dev/null')) return [];
   if (outputs.has('systemd/journal')) outputs.delete('stderr');
   return outputs.size === 0 ? ['stderr'] : [...outputs];
@@ -68,7 +68,7 @@ function pathOf(name: string): string {
     return /^\w+:\/\//.test(name) ? fileURLToPath(name) : resolve(name);
   } catch {
     throw new FlagFault(
-      phrase`${setting('log-outputs')} has stdout, stderr, systemd/journal or files, and not ${name}`,
+      phrase`${setting('log-outputs')} expects stdout, stderr, systemd/journal or files, got ${name}`,
     );
   }
 }
@@ -86,12 +86,12 @@ function rotationOf(given: Given, outputs: readonly string[]): Rotation | null {
   const settings = settingsOf(given.text(name));
   const fault = (key: string, kind: string): FlagFault =>
     new FlagFault(
-      phrase`${key} in ${setting(name)} is ${kind}, and not ${JSON.stringify(settings.get(key))}`,
+      phrase`${key} in ${setting(name)} must be ${kind}, got ${JSON.stringify(settings.get(key))}`,
     );
   /** As in etcd, 0 stands for the default. */
   const count = (key: string, otherwise: number): number => {
     const value = settings.get(key) ?? 0;
-    if (typeof value !== 'number' || !Number.isInteger(value)) throw fault(key, 'a whole number');
+    if (typeof value !== 'number' || !Number.isInteger(value)) throw fault(key, 'an integer');
     return value > 0 ? value : otherwise;
   };
   const isOn = (key: string): boolean => {
@@ -119,6 +119,6 @@ function settingsOf(json: string): ReadonlyMap<string, unknown> {
     // The error below has a better message.
   }
   throw new FlagFault(
-    phrase`${setting('log-rotation-config-json')} is JSON such as {"maxsize": 100}, and not ${json}`,
+    phrase`${setting('log-rotation-config-json')} must be JSON such as {"maxsize": 100}, got ${json}`,
   );
 }

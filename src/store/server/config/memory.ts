@@ -9,13 +9,13 @@ import type { Given } from './given.ts';
 
 const mebibyte = 2 ** 20;
 
-/** Node.js itself needs half of this. */
+/** The smallest allowed budget. Node.js itself needs half of it. */
 const leastMemoryBytes = 128 * mebibyte;
 
 /** @param wantedBytes the value of `--memory-bytes` */
 function budgetBytes(wantedBytes: number | undefined): number {
   const limit = memoryLimit();
-  // V8 gives its heap this part of a limit, but does not see the limit of a parent group.
+  // V8 sizes its heap by this formula, but does not see the limit of a parent cgroup.
   const heapPart = limit < ownMemoryLimit() ? Math.max(256 * mebibyte, limit / 2) : limit;
   return Math.min(wantedBytes ?? heapPart, limit, getHeapStatistics().heap_size_limit);
 }

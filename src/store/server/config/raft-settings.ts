@@ -1,18 +1,18 @@
-/** How the store uses Raft. */
+/** Derives the Raft settings from the store's flags. */
 
 import { defaultSettings, type Settings } from '../../../raft/index.ts';
 import { defaultTickMs } from '../../../replica/index.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 
-/** How often a leader sends something, and how long others wait for it before an election. */
+/** The heartbeat interval and the election timeout. */
 export interface ElectionTimes {
   readonly heartbeatMs: number;
   readonly electionMs: number;
 }
 
 /**
- * As in etcd, the leader asks for an answer in each interval, and steps down after one election timeout without a
- * quorum. A timeout below the longest default one still grows if the network needs it.
+ * As in etcd, the leader expects a response to every heartbeat, and steps down after one election timeout without a
+ * quorum. A timeout below the default maximum still adapts upwards on a slow network.
  */
 function electionSettings({ heartbeatMs, electionMs }: ElectionTimes): Partial<Settings> {
   const ticks = (ms: number): number => Math.ceil(ms / defaultTickMs);
@@ -49,7 +49,7 @@ export function raftSettings(flags: RaftFlags, seed: number): Settings {
     maxInflightBytes: Math.min(maxInflightBytes, logBytes),
     trailingEntries: Math.min(trailingEntries, snapshotEntries),
     trailingBytes: 2 * logBytes,
-    // Watches wait for changes at every member.
+    // Send commit index updates immediately, because watches on followers wait for them.
     promptCommits: true,
   };
 }

@@ -28,7 +28,7 @@ export function readFlags(args: readonly string[], env: Environment): Given {
     } else if (file === undefined) {
       const fields = { 'environment-variable': source };
       const msg = 'unrecognized environment variable';
-      // Images have many variables of their own that look like flags, such as ETCD_CONF_FILE.
+      // Container images have many variables of their own that look like flags, such as ETCD_CONF_FILE.
       reader.noteUnknown(name, source, { level: 'warn', msg, fields }, /^data-dir$/);
     }
   }
@@ -46,7 +46,7 @@ function* variablesIn(env: Environment, reader: FlagReader): Generator<Stated> {
     if (!variable.startsWith('ETCD_') || isOfService.test(`${variable}=${given}`)) continue;
     const name = stableName(variable.slice(5).toLowerCase().replaceAll('_', '-'));
     const value = isFlag(name) ? reader.cleaned(name, given, variable) : given.trim();
-    // An empty one means none, as for etcd.
+    // As in etcd, an empty variable counts as unset.
     if (value !== '') yield [name, value, variable];
   }
 }

@@ -1,4 +1,4 @@
-/** The flags for certificates: those of clients, and those of members. */
+/** The TLS flags for client and peer connections. */
 
 import { join } from 'node:path';
 import { bareSetting, either, joined, phrase, setting, type Text } from '../../../common/phrase.ts';
@@ -17,7 +17,7 @@ export interface TlsFlags {
   /** Null: no address for clients or metrics has TLS. */
   readonly clientTls: CertificateFiles | null;
   readonly peerTls: CertificateFiles | null;
-  /** The checks that some flags request and other flags disable, as in etcd. Keyed by the key of each problem. */
+  /** Certificate checks that one flag requests but another setting disables, as in etcd. Keyed by problem key. */
   readonly undoneChecks: ReadonlyMap<string, Problem>;
 }
 
@@ -55,7 +55,7 @@ export function tlsOf(given: Given, addresses: AddressFlags): TlsFlags {
   return { clientTls, peerTls, undoneChecks };
 }
 
-/** Config files name all settings, also those that are off. */
+/** Whether a flag is set to something other than empty or false. Config files often list disabled settings too. */
 const isSet = (given: Given, name: FlagName): boolean => !['', 'false'].includes(given.text(name));
 
 function ignore(given: Given, names: readonly FlagName[], reason: Text): void {
@@ -73,7 +73,7 @@ function clientTlsOf(
     return null;
   }
   const files = filesOf('client', given, urls, advertiseClientUrls.filter(isPeerUrl), protocol);
-  // With --auto-tls, etcd ignores the authority. The store still checks certificates against it.
+  // With --auto-tls, etcd ignores the CA. The store still checks certificates against it.
   const isDemanded = files.ca !== null || (given.isOn('client-cert-auth') && files.own === null);
   return { ...files, isDemanded, trustsSystem: isDemanded && files.ca === null };
 }
@@ -100,12 +100,12 @@ function peerTlsOf(
     callerPair,
     trustsSystem: ca === null,
     isDemanded: ca !== null || given.isOn('peer-client-cert-auth'),
-    // Everyone can get a certificate of a public authority, but only for their own host.
+    // Check the host name when public CAs are trusted: anyone can get their certificates, but only for their own host.
     rules: { ...rules, checksCalledHost: isStrict || ca === null, checksCallerAddress: isStrict },
   };
 }
 
-/** What both sides have in common. Nothing is demanded or trusted yet. */
+/** The settings that client and peer TLS share. The caller decides whether certificates are required. */
 function filesOf(
   side: Side,
   given: Given,
@@ -127,7 +127,7 @@ function filesOf(
   const [commonNames, hosts] = [given.list(names.commonNames), given.list(names.hosts)];
   if (pair !== null && commonNames.length > 0 && hosts.length > 0) {
     throw new FlagFault(
-      phrase`${setting(names.commonNames)} and ${setting(names.hosts)} exclude each other`,
+      phrase`${setting(names.commonNames)} and ${setting(names.hosts)} are mutually exclusive`,
     );
   }
   const fixture = (name: string): string =>
@@ -206,14 +206,11 @@ function remarkOnOpenness(side: Side, given: Given, files: CertificateFiles): vo
   const { ca } = namesOf(side);
   const hasNames = rules.commonNames.length + rules.hosts.length > 0;
   const warn = (msg: string, cause: Text): void => {
-    const remedy = phrase`use certificates of an authority that signs only for this cluster, and name it in ${setting(ca)}`;
+    const remedy = phrase`use certificates from a CA that signs only for this cluster, and name it in ${setting(ca)}`;
     given.remarks.push({ level: 'warn', msg, fields: { cause, remedy } });
   };
   if (isDemanded && trustsSystem && !hasNames) {
-    warn(
-      'every authority of the system is trusted',
-      phrase`the ${side} port has no ${bareSetting(ca)}`,
-    );
+    warn('every system CA is trusted', phrase`the ${side} port has no ${bareSetting(ca)}`);
   } else if (!isDemanded && side === 'peer') {
     const cause = files.own
       ? phrase`no member can check certificates of ${setting('peer-auto-tls')}`

@@ -1,4 +1,4 @@
-/** The flags for sizes and times. As in etcd, 0 stands for the default of most of them. */
+/** The flags for size limits and intervals. As in etcd, 0 selects the default for most of them. */
 
 import { bareSetting, phrase, setting } from '../../../common/phrase.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
@@ -15,7 +15,7 @@ export type Retention =
 
 export interface TuningFlags {
   readonly snapshotCount: number;
-  /** Null: elections are as quick as the network allows. */
+  /** Null for adaptive timeouts, which are as short as the network allows. */
   readonly electionTimes: ElectionTimes | null;
   readonly maxRequestBytes: number;
   readonly maxTxnOps: number;
@@ -25,21 +25,21 @@ export interface TuningFlags {
   readonly retention: Retention | null;
   /** Whether the oldest history is compacted when the quota or a disk is nearly full. */
   readonly compactsForSpace: boolean;
-  /** How often an idle watch tells its client the revision, if asked to; in milliseconds. */
+  /** The interval between progress notifications for idle watches that request them. */
   readonly progressIntervalMs: number;
-  /** How often members compare their keys, in milliseconds; 0 for never. */
+  /** The interval between corruption checks, in which members compare their keys; 0 for never. */
   readonly corruptCheckMs: number;
-  /** Whether the members also compare their keys when this member starts. */
+  /** Whether to run a corruption check at startup. */
   readonly isComparedFirst: boolean;
   /** A request that takes longer is logged. In milliseconds. */
   readonly slowMs: number;
   readonly thresholds: Thresholds;
 }
 
-/** The state of a member never becomes so large. */
+/** A quota that is effectively unlimited. */
 const mostBytes = 2 ** 50;
 
-/** Shorter intervals would keep a member busy, in milliseconds. */
+/** The lower bound for periodic tasks, which would otherwise keep a member busy. */
 const leastIntervalMs = 100;
 
 /** @throws FlagFault */
@@ -85,7 +85,7 @@ function electionTimesOf(given: Given): ElectionTimes | null {
   const electionMs = given.count('election-timeout', 5, 50_000);
   if (electionMs < 5 * heartbeatMs) {
     throw new FlagFault(
-      phrase`${setting('election-timeout')} is at least five times ${setting('heartbeat-interval')}, and not ${electionMs} with ${heartbeatMs}`,
+      phrase`${setting('election-timeout')} must be at least five times ${setting('heartbeat-interval')}, got ${electionMs} with ${heartbeatMs}`,
     );
   }
   const isGiven = given.has('heartbeat-interval') || given.has('election-timeout');
@@ -108,7 +108,7 @@ function retentionOf(given: Given): Retention | null {
   const ms = number === null ? given.duration(name, 0) : number * unitsMs.h;
   if (mode !== 'revision') return ms > 0 ? { mode: 'periodic', ms } : null;
   if (number !== null) return { mode, revisions: number };
-  // etcd keeps as many revisions as the time has nanoseconds.
+  // etcd would treat the duration's nanoseconds as a revision count, and so never compact.
   const reason = `${text} is not a number of revisions, so nothing is compacted`;
   given.remarks.push(withoutEffect(`--${name}`, reason, 'warn'));
   return null;

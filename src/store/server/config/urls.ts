@@ -1,4 +1,4 @@
-/** The addresses of members, as URLs and as the network takes them. The schemes are http, https, unix and unixs. */
+/** Converts between member URLs and transport addresses. The schemes are http, https, unix and unixs. */
 
 import {
   addressText,
@@ -14,19 +14,19 @@ const isUnix = (url: string): boolean => /^unixs?:/i.test(url);
 
 export const isSecure = (url: string): boolean => /^(?:https|unixs):/i.test(url);
 
-/** Without spaces around it or brackets around an IPv4 address, and with the scheme in lower case. */
+/** Normalizes a URL: trims it, lowercases the scheme, and removes brackets around an IPv4 address. */
 export const tidy = (url: string): string =>
   url
     .trim()
     .replace(/^\w+:/, (scheme) => scheme.toLowerCase())
     .replace(/(?<=^https?:\/\/)\[([\d.]+)]/, '$1');
 
-/** Port 0 stands for any free one. */
+/** Parses a URL into a socket address. Port 0 means any free port. */
 export function socketAddressOf(url: string): SocketAddress {
   const unix = unixAddress(url);
   if (unix !== null) return unix;
   const address = urlAddress(url);
-  if (address === null) throw new TypeError(`${url} is no address`);
+  if (address === null) throw new TypeError(`${url} is not a valid address`);
   return { host: address.host, port: address.port ?? (isSecure(url) ? 443 : 80) };
 }
 
@@ -37,7 +37,7 @@ export const hasAnyPort = (url: string): boolean => !isUnix(url) && url.endsWith
 export const withPort = (url: string, port: number): string =>
   hasAnyPort(url) ? url.replace(/0$/, String(port)) : url;
 
-/** The same text for an address with and without TLS: host:port, or unix://PATH. */
+/** The address of a URL, independent of TLS: host:port, or unix://PATH. */
 export const hostOf = (url: string): string =>
   isUnix(url) ? url.replace(/^\w+:(?:\/\/)?/, 'unix://') : authorityOf(socketAddressOf(url));
 
@@ -47,13 +47,13 @@ export function urlOf(host: string, hasTls: boolean): string {
   return hasTls ? url.replace(':', 's:') : url;
 }
 
-/** The address for the network. Each URL says whether it has TLS. */
+/** Converts a URL to the address that the peer transport dials, which also encodes whether to use TLS. */
 export const dialled = (url: string): string =>
   isUnix(url)
     ? urlOf(hostOf(url), isSecure(url))
     : `${isSecure(url) ? '' : plainScheme}${hostOf(url)}`;
 
-/** As in Go, 0.0.0.0 includes IPv6, and localhost is 127.0.0.1 wherever it resolves to first. */
+/** As in Go, 0.0.0.0 includes IPv6, and localhost is 127.0.0.1 regardless of how it resolves. */
 const listeningHosts = new Map([
   ['0.0.0.0', everyHost],
   ['localhost', '127.0.0.1'],
@@ -90,7 +90,7 @@ export function bindingsOf(urls: readonly string[]): Binding[] {
   return all.filter((one, at) => !all.slice(at + 1).some((wide) => includes(wide, one)));
 }
 
-/** The addresses at which the network listens, separated by commas. Each has TLS or not. */
+/** Converts URLs to the peer transport's comma-separated listen addresses. */
 export function listened(urls: readonly string[]): string {
   const each = (hasTls: boolean): string[] =>
     bindingsOf(urls.filter((url) => isSecure(url) === hasTls)).map(({ url, address }) =>

@@ -1,25 +1,24 @@
-/** The versions and levels of members: which commands they support, and how messages name them. */
+/** Software versions and feature levels. A feature level determines which log commands are supported. */
 
 import { PhrasedError } from '../../../common/phrased-error.ts';
 import { version } from '../../../common/version.ts';
 
-/** The version of etcd whose API the store speaks. Clients switch features on by it. */
+/** The version of etcd whose API the store speaks. Clients use it to enable features. */
 export const apiVersion = '3.6.17';
 
-/** etcd's name for the features that all members have. The last number is the cluster's level. */
+/** The etcd cluster version to report. Its patch number is the cluster's feature level. */
 export const clusterVersion = (level: number): string => `3.6.${level}`;
 
 /**
- * The level of commands and snapshots that this version understands: see cluster/levels.ts. Raise it
- * with the first new kind of command, or the first new entry of snapshots, of each version, and add
- * the former level to `firstVersionWith`.
+ * The highest feature level that this version supports: see cluster/levels.ts. Raise it once in each release that adds
+ * a kind of command or snapshot entry, and add the previous level to `firstVersionWith`.
  */
 export const ownLevel = 5;
 
-/** From this level on, snapshots may have large values apart from their keys, and deferred deletions. */
+/** From this feature level on, snapshots may have separately stored values and deferred deletions. */
 export const newFormsLevel = 5;
 
-/** The oldest version that understands a level, which is at most `ownLevel`. */
+/** The oldest version that supports a feature level, which is at most `ownLevel`. */
 export function firstVersionWith(level: number): string {
   if (level <= 2) return '0.2.0';
   if (level <= 5) return '0.3.0';
@@ -33,7 +32,7 @@ export function firstVersionWith(level: number): string {
 export const trueVersion = (sent: { readonly version: string; readonly level: number }): string =>
   sent.version === '0.1.0' ? firstVersionWith(sent.level) : sent.version;
 
-/** @throws Error when the cluster's level is higher than this version understands */
+/** @throws Error when the cluster's feature level is higher than this version supports */
 export function checkLevel(level: number): void {
   if (level <= ownLevel) return;
   throw new PhrasedError(

@@ -22,7 +22,7 @@ import { parseAddress } from '../../../../src/transport/index.ts';
 
 const parse = (...args: string[]) => parseMemberFlags(args, {});
 
-test('lists may have spaces, empty parts, duplicates and schemes in capitals', () => {
+test('URL list flags tolerate spaces, empty items, duplicates and upper-case schemes', () => {
   const list = ' HTTP://b:1, http://a:2,,http://b:1,';
   const flags = parse(
     ...[
@@ -47,12 +47,9 @@ test('lists may have spaces, empty parts, duplicates and schemes in capitals', (
   assert.deepEqual(parse('--listen-client-urls=').listenClientUrls, ['http://127.0.0.1:2379']);
 });
 
-test('an address that cannot be used is refused with its flag', () => {
+test('an invalid URL is rejected with an error that names its flag', () => {
   for (const url of ['http://h', 'ftp://h:1', 'http://h:1/path', 'http://h:65536', 'http://:1']) {
-    assert.throws(
-      () => parse(`--listen-peer-urls=${url}`),
-      /--listen-peer-urls has addresses such/,
-    );
+    assert.throws(() => parse(`--listen-peer-urls=${url}`), /--listen-peer-urls expects URLs such/);
   }
   const long = `--listen-metrics-urls=unix:///${'x'.repeat(107)}`;
   assert.throws(() => parse(long), /--listen-metrics-urls: .* is too long/);
@@ -61,11 +58,11 @@ test('an address that cannot be used is refused with its flag', () => {
   }
 });
 
-test('metrics may have TLS when clients have none', () => {
+test('the metrics listener can use TLS when the client listener does not', () => {
   assert.ok(parse('--listen-metrics-urls=https://127.0.0.1:1', '--auto-tls').clientTls);
 });
 
-test("etcd's default of --initial-cluster fits every name", () => {
+test("etcd's default --initial-cluster works with any member name", () => {
   const { initialCluster } = parse(
     ...['--name=x', '--initial-cluster=default=http://localhost:2380'],
     '--initial-advertise-peer-urls=http://h:1',
@@ -82,7 +79,7 @@ test('a member that listens at 0.0.0.0 advertises the address of its machine', (
   assert.deepEqual(flags.advertisePeerUrls, [`http://${defaultHost()}:2`]);
 });
 
-test('a guessed address replaces an earlier guess, but not what `member update` has set', () => {
+test('an auto-detected peer URL replaces an earlier auto-detected one, but not one set by `member update`', () => {
   const isPublishedOver = (listed: string): boolean => {
     let isPublished = false;
     const member = {
@@ -107,7 +104,7 @@ test('a guessed address replaces an earlier guess, but not what `member update` 
   assert.deepEqual(['http://0.0.0.0:2', 'http://h:2'].map(isPublishedOver), [true, false]);
 });
 
-test('addresses share a socket, but none gets a protocol that was not asked for', () => {
+test('listen URLs share a socket only if that enables no protocol that was not requested', () => {
   const sockets = (...urls: string[]): string[] =>
     bindingsOf(urls).map(({ address, hasPlain, hasTls }) =>
       [addressText(address), hasPlain ? 'plain' : [], hasTls ? 'tls' : []].flat().join(' '),
@@ -127,7 +124,7 @@ test('addresses share a socket, but none gets a protocol that was not asked for'
   );
 });
 
-test('the URL of a member can be stored as a host and a switch, and dialled', () => {
+test('a peer URL converts to a host and a TLS flag and back, and to a dial address', () => {
   for (const url of [
     'http://unix:1',
     'https://[::1]:443',
@@ -140,7 +137,7 @@ test('the URL of a member can be stored as a host and a switch, and dialled', ()
   }
 });
 
-test('a zone keeps its spelling from the flag to the socket, and is not part of a certificate', () => {
+test('an IPv6 zone is preserved from the flag to the socket, and omitted from certificates', () => {
   for (const zone of ['eth0', 'Br-0.100', '25x', '3']) {
     const url = `https://[FE80:0::1%25${zone}]:2380`;
     const flags = parse(`--listen-peer-urls=${url}`, '--peer-auto-tls');
@@ -155,7 +152,7 @@ test('a zone keeps its spelling from the flag to the socket, and is not part of 
   assert.equal(hostNameOf('[fe80::1%25eth0]:2379'), 'fe80::1');
 });
 
-test('a zone is refused without its escape, at another host, or if Node.js cannot use it', () => {
+test('an IPv6 zone is rejected if it is unescaped, on the wrong kind of host, or unsupported by Node.js', () => {
   for (const host of ['[fe80::1%eth0]', '[fe80::1%25]', '[10.0.0.1%25a]', '[fe80::1%25br_0]']) {
     assert.throws(() => parse(`--listen-peer-urls=http://${host}:1`), /A zone is written as in/);
   }

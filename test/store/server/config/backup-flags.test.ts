@@ -5,7 +5,7 @@ import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 
 const parsed = (line: string, env = {}) => parseMemberFlags(line.split(' '), env);
 
-test('a directory turns backups on, and variables work like flags', () => {
+test('--backup-dir enables scheduled backups, and environment variables work like the flags', () => {
   assert.equal(parsed('--name a').backups, null);
   assert.deepEqual(parsed('--backup-dir b').backups, {
     directory: resolve('b'),
@@ -20,14 +20,14 @@ test('a directory turns backups on, and variables work like flags', () => {
   });
 });
 
-test('a wrong or partial schedule is refused with its cause', () => {
+test('invalid or incomplete backup flags are rejected with the reason', () => {
   for (const [line, message] of [
     ['--backup-interval 1h', /--backup-interval needs --backup-dir/],
     ['--backup-keep 3 --backup-dir=', /--backup-keep needs --backup-dir/],
-    ['--backup-dir b --backup-interval 60', /--backup-interval is a duration .* and not 60/],
+    ['--backup-dir b --backup-interval 60', /--backup-interval must be a duration .* got 60/],
     ['--backup-dir b --backup-interval 0', /of at least 100ms/],
-    ['--backup-dir b --backup-keep 0', /--backup-keep is a whole number from 1, and not 0/],
-    ['--backup-dir s3://bucket', /not the URL s3:\/\/bucket/],
+    ['--backup-dir b --backup-keep 0', /--backup-keep must be an integer from 1, got 0/],
+    ['--backup-dir s3://bucket', /got the URL s3:\/\/bucket/],
     ['--backup-dir ./d/ --data-dir d', /needs a directory of its own/],
     ['--backup-dir d/state/b --data-dir d', /needs a directory of its own/],
     ['--backup-dir w --wal-dir w', /needs a directory of its own/],

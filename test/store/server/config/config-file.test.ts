@@ -1,4 +1,4 @@
-/** `--config-file`, as people save it. */
+/** `--config-file`, with the encodings and styles of real files. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -65,7 +65,7 @@ const sameFlags =
   --strict-reconfig-check=false --cert-file=a.crt --key-file=a.key --trusted-ca-file=ca.crt --peer-cert-file=peer.crt
   --peer-key-file=a.key --peer-trusted-ca-file=ca.crt --log-outputs=stderr`.split(/\s+/);
 
-test('a file means what its flags mean, in each encoding and with each line end', () => {
+test('a config file is equivalent to its flags, in every encoding and with every line ending', () => {
   const expected = settingsOf(parseMemberFlags([...sameFlags, '--data-dir=/var/lib/a b#c'], {}));
   const windows = `\ufeff${byHand.replaceAll('\n', '\r\n')}`;
   for (const contents of [byHand, byHand.trim(), windows, Buffer.from(windows, 'utf16le')]) {
@@ -74,14 +74,14 @@ test('a file means what its flags mean, in each encoding and with each line end'
   }
 });
 
-test('JSON is read too, also from the file in a variable', () => {
+test('a config file may be JSON, and may be named by ETCD_CONFIG_FILE', () => {
   const settings = { name: 'n7', 'max-txn-ops': 7, 'wal-dir': null, 'unsafe-no-fsync': true };
   writeFileSync(file, JSON.stringify(settings, null, '\t'));
   const flags = parseMemberFlags([], { ETCD_CONFIG_FILE: file });
   assert.deepEqual([flags.name, flags.maxTxnOps, flags.isWithoutSync], ['n7', 7, true]);
 });
 
-test('a file replaces the flags and variables of etcd, but not those of the store', () => {
+test("a config file overrides etcd's flags and variables, but not the store's own flags", () => {
   const env = { ETCD_DATA_DIR: '/other', ETCD_REJOIN: 'true' };
   const flags = read('name: n1', ['--name=n2', '--preferred-leader=n1'], env);
   assert.deepEqual(
@@ -94,33 +94,33 @@ test('a file replaces the flags and variables of etcd, but not those of the stor
   ]);
 });
 
-test('what etcd passes over in silence gets a warning', () => {
+test('config file settings that etcd silently ignores cause a warning', () => {
   const flags = read('name: a\nname: b\ncolour: red\nclient-cert-auth: true\nnaem: c');
   assert.deepEqual([flags.name, flags.hasCertificateUsers], ['b', false]);
   assert.deepEqual(warnings(flags), [
     'etcd.yml:1: name: line 2 sets it again',
-    'etcd.yml:3: colour: the store knows no such setting',
+    'etcd.yml:3: colour: unknown setting',
     'etcd.yml:4: client-cert-auth: etcd reads it only as client-transport-security.client-cert-auth',
-    'etcd.yml:5: naem: the store knows no such setting: name',
+    'etcd.yml:5: naem: unknown setting: name',
   ]);
   assert.deepEqual(warnings(read('# nothing\n')), ['--config-file: etcd.yml has no settings']);
 });
 
-test('the names that certificates need are lists', () => {
+test('the allowed certificate names in a config file may be lists', () => {
   const { clientTls } = read(byHand.replace('auto-tls: false', 'allowed-cn:\n  - a\n  - b'));
   assert.deepEqual(clientTls?.rules.commonNames, ['a', 'b']);
 });
 
-test('what is wrong is refused with its file and line', () => {
+test('config file errors include the file name and line', () => {
   const wrong: [contents: string | Buffer, reason: RegExp][] = [
     ['name: a\n\tdata-dir: b', /etcd.yml:2: indent with spaces/],
     ['\ndata-dri: x', /etcd.yml:2: data-dri is unknown: did you mean --data-dir\?$/],
     ['peer-transport-security:\n  cert-flie: x', /etcd.yml:2: .* did you mean --peer-cert-file/],
-    ['\n\nmax-txn-ops: many', /etcd.yml:3: max-txn-ops: --max-txn-ops is a whole number/],
-    ['unsafe-no-fsync: maybe', /etcd.yml:1: unsafe-no-fsync is true or false/],
+    ['\n\nmax-txn-ops: many', /etcd.yml:3: max-txn-ops: --max-txn-ops must be an integer/],
+    ['unsafe-no-fsync: maybe', /etcd.yml:1: unsafe-no-fsync must be true or false/],
     ['name: [a, b]', /etcd.yml:1: name cannot have a list here$/],
     ['data-dir:\n  name: a', /etcd.yml:1: data-dir cannot have a section here$/],
-    ['client-transport-security: true', /etcd.yml:1: client-transport-security is a section/],
+    ['client-transport-security: true', /etcd.yml:1: client-transport-security must be a section/],
     ['client-transport-security:\n\u00a0\u00a0cert-file: a', /etcd.yml:2: "%C2%A0%C2%A0cert-file"/],
     ['a: &a {}\n<<: *a', /etcd.yml:2: << must be the first key/],
     [Buffer.from('\nname: caf\xe9', 'latin1'), /etcd.yml:2: not in UTF-8/],

@@ -52,13 +52,13 @@ const withValues = `
 
 const namesIn = (text: string): string[] => text.trim().split(/\s+/);
 
-test('each switch of etcd takes no further argument', () => {
+test('every boolean etcd flag is accepted, and consumes no further argument', () => {
   for (const name of namesIn(switches)) {
     assert.equal(readFlags([`--${name}`, '--name=n1'], {}).text('name'), 'n1', name);
   }
 });
 
-test('each other flag of etcd takes the next argument, and is set or gets a line in the log', () => {
+test('every non-boolean etcd flag consumes the next argument, and is applied or logged as ignored', () => {
   for (const name of namesIn(withValues)) {
     const value = { proxy: 'off', 'feature-gates': 'AllBeta=true' }[name] ?? 'x';
     const given = readFlags([`--${name}`, value], {});

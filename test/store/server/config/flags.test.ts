@@ -1,4 +1,4 @@
-/** Flags and variables of a member: those of etcd, or a reason why not. */
+/** A member accepts etcd's flags and environment variables, or explains why not. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,7 +8,7 @@ import { FlagFault } from '../../../../src/store/server/config/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { raftSettings } from '../../../../src/store/server/config/raft-settings.ts';
 
-test('without flags it is one member on this machine', () => {
+test('the default flags configure a single local member', () => {
   const flags = parseMemberFlags([], { PATH: '/bin' });
   assert.equal(flags.name, 'default');
   assert.equal(flags.dataDir, 'raftwright.data');
@@ -16,7 +16,7 @@ test('without flags it is one member on this machine', () => {
   assert.deepEqual([...flags.initialCluster], [['default', ['http://127.0.0.1:2380']]]);
 });
 
-test('a member alone may have several addresses', () => {
+test('a single-member cluster may have several URLs', () => {
   const urls = ['http://127.0.0.1:2380', 'http://10.0.0.1:2380'];
   const flags = parseMemberFlags(['--listen-peer-urls', urls.join()], {});
   assert.deepEqual([...flags.initialCluster], [['default', urls]]);
@@ -26,10 +26,10 @@ test('a member can join before another one that was added has started', () => {
   const flags = ['--name=n3', '--initial-cluster=n1=http://h:1,=http://h:2,n3=http://h:3'];
   const joining = parseMemberFlags([...flags, '--initial-cluster-state=existing'], {});
   assert.deepEqual([...joining.initialCluster.keys()], ['n1', 'n3']);
-  assert.throws(() => parseMemberFlags(flags, {}), /and not \S*=http:\/\/h:2$/);
+  assert.throws(() => parseMemberFlags(flags, {}), /got \S*=http:\/\/h:2$/);
 });
 
-test('an address for HTTP is one more for clients, of which gRPC clients are not told', () => {
+test('--listen-client-http-urls adds a client listener that is not advertised', () => {
   const flags = parseMemberFlags(['--listen-client-http-urls', 'http://127.0.0.1:2378'], {});
   const listening = flags.listenClientUrls.map((url) => new URL(url).port);
   assert.deepEqual(
@@ -38,7 +38,7 @@ test('an address for HTTP is one more for clients, of which gRPC clients are not
   );
 });
 
-test('flags in all forms of etcd, which win over variables', () => {
+test("flags are accepted in all of etcd's syntaxes, and override environment variables", () => {
   const env = { ETCD_NAME: 'n9', ETCD_DATA_DIR: '/data', ETCDCTL_API: '3' };
   const cluster = 'n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380';
   const args = [
@@ -56,21 +56,21 @@ test('flags in all forms of etcd, which win over variables', () => {
   assert.ok(flags.isWithoutSync);
 });
 
-test('a switch takes all that Go takes for true and false', () => {
+test("boolean flags accept all of Go's spellings of true and false", () => {
   const isOn = (value: string) =>
     parseMemberFlags([], { ETCD_UNSAFE_NO_FSYNC: value }).isWithoutSync;
   assert.ok(['1', 't', 'T', 'true', 'TRUE', 'True'].every(isOn));
   assert.ok(!['0', 'f', 'F', 'false', 'FALSE', 'False'].some(isOn));
-  assert.throws(() => isOn('yes'), /is true or false, and not yes$/);
+  assert.throws(() => isOn('yes'), /must be true or false, got yes$/);
 });
 
-test('the state has a quota, unless it is -1', () => {
+test('a quota applies unless --quota-backend-bytes is -1', () => {
   const quota = (bytes: number) =>
     parseMemberFlags([`--quota-backend-bytes=${bytes}`], {}).quotaBytes;
   assert.deepEqual([quota(5), quota(0), quota(-1)], [5, 2 ** 31, 2 ** 50]);
 });
 
-test('variables that are empty, or of a service in Kubernetes, have no effect', () => {
+test('empty environment variables and Kubernetes service variables are ignored', () => {
   const service = {
     ETCD_SERVICE_HOST: '10.0.0.1',
     ETCD_SERVICE_PORT: '2379',
@@ -84,7 +84,7 @@ test('variables that are empty, or of a service in Kubernetes, have no effect', 
   assert.deepEqual(parseMemberFlags([], env), parseMemberFlags([], {}));
 });
 
-test('variables that are no flags are reported, unless they look like a mistake', () => {
+test('unknown ETCD_ variables cause a warning, or an error if they look like a critical misspelling', () => {
   const image = { ETCD_VERSION: '3.6.1', ETCD_UNSUPPORTED_ARCH: 'arm64', ETCD_VERIFY: 'all' };
   const { remarks, ...rest } = parseMemberFlags([], { ...image, ETCD_NAME: 'default' });
   const named = remarks.map(({ fields }) => fields['environment-variable']);
@@ -93,7 +93,7 @@ test('variables that are no flags are reported, unless they look like a mistake'
   assert.throws(() => parseMemberFlags([], { ETCD_DATADIR: 'x' }), /did you mean --data-dir/);
 });
 
-test('a retention is a time, or a number of revisions', () => {
+test('--auto-compaction-retention is a duration or a number of revisions', () => {
   const retention = (...args: readonly string[]) => parseMemberFlags(args, {}).retention;
   const flag = '--auto-compaction-retention';
   assert.equal(retention(), null);
@@ -103,7 +103,7 @@ test('a retention is a time, or a number of revisions', () => {
   assert.deepEqual(byRevision, { mode: 'revision', revisions: 1000 });
 });
 
-test('elections are quick, unless they are to wait', () => {
+test('election timeouts are adaptive unless the timing flags are set', () => {
   const settings = (args: string[]) => raftSettings(parseMemberFlags(args, {}), 0);
   const { electionTimeoutTicks, heartbeatTicks } = defaultSettings;
   assert.deepEqual(settings([]).electionTimeoutTicks, electionTimeoutTicks);
@@ -115,7 +115,7 @@ test('elections are quick, unless they are to wait', () => {
   for (const each of [slow, quickest]) checkSettings(each);
 });
 
-test('members remember tokens, or sign them', () => {
+test('--auth-token selects simple or JWT tokens', () => {
   const signing = (text: string) => parseMemberFlags([], { ETCD_AUTH_TOKEN: text }).signing;
   assert.equal(signing('simple'), null);
   const keys = { publicKeyFile: '/a=b.pub', privateKeyFile: '/a.key' };
@@ -125,24 +125,20 @@ test('members remember tokens, or sign them', () => {
   assert.deepEqual(one, { method: 'EdDSA', ...keys, privateKeyFile: null, ttlMs: 300_000 });
 });
 
-test('what is not supported or not right is refused by name', () => {
+test('unsupported or invalid flags are rejected with an error that names them', () => {
   const wrong: [args: string[], env: { [name: string]: string }, reason: RegExp][] = [
-    [['--heartbeat-interval', '300'], {}, /^--election-timeout is at least five times/],
+    [['--heartbeat-interval', '300'], {}, /^--election-timeout must be at least five times/],
     [
       ['--auto-compaction-retention', 'soon'],
       {},
-      /is a duration, such as 10m or 720h, and not soon$/,
+      /must be a duration, such as 10m or 720h, got soon$/,
     ],
     [['--data-dri', 'x'], {}, /^--data-dri is unknown: did you mean --data-dir\?$/],
-    [['--listen-peer-urls=http://h:1,https://h:1'], {}, /a port for http and another for https$/],
+    [['--listen-peer-urls=http://h:1,https://h:1'], {}, /separate ports for http and https$/],
     [['grpc-proxy', 'start'], {}, /^the store has no grpc-proxy command/],
     [['--name'], {}, /^--name needs a value$/],
     [['n1'], {}, /^n1 is not a flag$/],
-    [
-      ['--initial-cluster-state', 'old'],
-      {},
-      /^--initial-cluster-state can only be new or existing/,
-    ],
+    [['--initial-cluster-state', 'old'], {}, /^--initial-cluster-state must be new or existing/],
     [['--listen-client-urls', 'https://h:1'], {}, /^https:.* needs --cert-file and --key-file$/],
     [['--listen-client-urls', 'http://h:1,https://h:2'], {}, /^https:.* needs --cert-file/],
     [
@@ -150,14 +146,14 @@ test('what is not supported or not right is refused by name', () => {
       {},
       /^https:.* needs --peer-cert-file/,
     ],
-    [['--listen-client-urls', '127.0.0.1:2379'], {}, /addresses such as http:/],
+    [['--listen-client-urls', '127.0.0.1:2379'], {}, /URLs such as http:/],
     [['--initial-cluster', 'a=http://h:1'], {}, /does not name this member/],
-    [['--max-txn-ops', ''], {}, /^--max-txn-ops is a whole number from 0, and not $/],
-    [['--auth-token', 'jwt2'], {}, /^--auth-token can only be simple or jwt,OPTIONS/],
-    [['--auth-token', 'jwt,key=x'], {}, /^--auth-token can have pub-key=.*, and not key=x$/],
-    [['--auth-token', 'jwt,ttl=1s,ttl=2s'], {}, /each once, and not ttl=2s$/],
-    [['--auth-token', 'jwt,ttl=soon'], {}, /^--auth-token ttl is a duration/],
-    [['--log-level', 'loud'], {}, /^--log-level can only be debug or info/],
+    [['--max-txn-ops', ''], {}, /^--max-txn-ops must be an integer from 0, got $/],
+    [['--auth-token', 'jwt2'], {}, /^--auth-token must be simple or jwt,OPTIONS/],
+    [['--auth-token', 'jwt,key=x'], {}, /^--auth-token accepts pub-key=.*, got key=x$/],
+    [['--auth-token', 'jwt,ttl=1s,ttl=2s'], {}, /each once, got ttl=2s$/],
+    [['--auth-token', 'jwt,ttl=soon'], {}, /^--auth-token ttl must be a duration/],
+    [['--log-level', 'loud'], {}, /^--log-level must be debug or info/],
   ];
   for (const [args, env, reason] of wrong) {
     assert.throws(
@@ -168,7 +164,7 @@ test('what is not supported or not right is refused by name', () => {
   }
 });
 
-test('the flags with which kubeadm starts etcd', () => {
+test('the flags with which kubeadm starts etcd are accepted', () => {
   const certificates = '/etc/kubernetes/pki/etcd';
   const flags = (gate: string): MemberFlags =>
     parseMemberFlags(

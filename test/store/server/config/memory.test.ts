@@ -7,23 +7,23 @@ import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 
 const memoryOf = (...args: string[]) => parseMemberFlags(args, {}).thresholds;
 
-test('a size may have a unit, which is a power of 1,024, in any letter case', () => {
+test('size flags accept case-insensitive units, which are powers of 1,024', () => {
   for (const text of ['268435456', '256M', '256Mi', '256MiB', '256mb', '0.25G', '256 MiB']) {
     assert.equal(memoryOf('--memory-bytes', text).budgetBytes, 2 ** 28, text);
   }
   for (const text of ['', 'M', '256', '256X', '-1G', 'much']) {
-    assert.throws(() => memoryOf('--memory-bytes', text), /is a size from 134217728 to/, text);
+    assert.throws(() => memoryOf('--memory-bytes', text), /must be a size from 134217728 to/, text);
   }
 });
 
-test('the budget is never more than the container or the heap allows', (t) => {
+test('the memory budget never exceeds the container limit or the heap limit', (t) => {
   assert.ok(memoryOf('--memory-bytes', '1T').budgetBytes <= getHeapStatistics().heap_size_limit);
   t.mock.method(process, 'constrainedMemory', () => 2 ** 28);
   const { budgetBytes, cacheBytes, memtableBytes } = memoryOf();
   assert.deepEqual([budgetBytes, cacheBytes, memtableBytes], [2 ** 28, 2 ** 24, 2 ** 22]);
 });
 
-test('the flags of single limits come before the budget', () => {
+test('flags for individual memory limits override the values derived from the budget', () => {
   const flags = ['--memory-bytes=256M', '--keys-in-memory-bytes=0', '--memtable-bytes=2K'];
   const { cacheBytes, memtableBytes, tableBytes } = memoryOf(...flags);
   assert.deepEqual([cacheBytes, memtableBytes, tableBytes], [0, 2048, 1024]);

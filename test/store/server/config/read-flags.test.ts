@@ -1,4 +1,4 @@
-/** Values as scripts, containers and Go's parsers bring them. */
+/** Flag values as scripts and containers pass them, and as Go parses them. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, renameSync, rmSync } from 'node:fs';
@@ -11,7 +11,7 @@ const parse = (...args: readonly string[]): MemberFlags => parseMemberFlags(args
 const remarked = ({ remarks }: MemberFlags): string[] =>
   remarks.map(({ level, fields }) => `${level} ${Object.values(fields)[0]}`);
 
-test('line ends, quotes and spaces around a value are left out, with a warning', () => {
+test('line endings, quotes and spaces around a flag value are stripped, with a warning', () => {
   for (const given of ['n1\r', 'n1 ', ' n1', '"n1"', "'n1'", '"n1"\r', 'n1\n']) {
     const flags = parseMemberFlags([`--data-dir=${given}`], { '\ufeffETCD_NAME': given });
     assert.deepEqual([flags.name, flags.dataDir], ['n1', 'n1']);
@@ -25,19 +25,22 @@ test('line ends, quotes and spaces around a value are left out, with a warning',
   assert.throws(() => parseMemberFlags([], { ETCD_NAME: '"n1' }), /ETCD_NAME has a stray quote/);
 });
 
-test('a directory that was made with a carriage return in its name is found again', (context) => {
+test('an existing directory with a carriage return in its name is still used', (context) => {
   const made = mkdtempSync(join(tmpdir(), 'flags-'));
   renameSync(made, `${made}\r`);
   context.after(() => rmSync(`${made}\r`, { recursive: true }));
   assert.equal(parseMemberFlags([], { ETCD_DATA_DIR: `${made}\r` }).dataDir, `${made}\r`);
 });
 
-test('a fault names the variable that has caused it', () => {
+test('a flag error names the environment variable that caused it', () => {
   const env = { ETCD_MAX_TXN_OPS: 'many' };
-  assert.throws(() => parseMemberFlags([], env), /: ETCD_MAX_TXN_OPS: --max-txn-ops is a whole/);
+  assert.throws(
+    () => parseMemberFlags([], env),
+    /: ETCD_MAX_TXN_OPS: --max-txn-ops must be an integer/,
+  );
 });
 
-test('a variable that looks like a flag may be that of a script', () => {
+test("a script's own ETCD_ variable is tolerated even if it resembles a flag", () => {
   const env = { ETCD_DATADIR: '/data', ETCD_CONF_FILE: '/x', ETCD_SNAPSHOT: '/backup.db' };
   assert.equal(parseMemberFlags(['--data-dir=/data'], env).dataDir, '/data');
 });
@@ -49,18 +52,18 @@ test('an IPv4 address may have the brackets that templates add for IPv6', () => 
   assert.deepEqual(listenClientUrls, ['http://10.0.0.1:2379', 'http://[::1]:2379']);
 });
 
-test('numbers and durations are those of Go', () => {
+test("numeric and duration flags use Go's syntax", () => {
   const numbers = ['010', '0x10', '1_000', '+7', '0'];
   const read = numbers.map((text) => parse('--max-txn-ops', text).maxTxnOps);
   assert.deepEqual(read, [8, 16, 1000, 7, 0]);
-  assert.throws(() => parse('--max-txn-ops=09'), /is a whole number/);
+  assert.throws(() => parse('--max-txn-ops=09'), /must be an integer/);
   const timeOf = (text: string): number => parse('--corrupt-check-time', text).corruptCheckMs;
   const times = ['720h', '1h0m0s', '.5s', '2000000µs', '3000000000ns', '1ms', '0', '0s'];
   assert.deepEqual(times.map(timeOf), [2_592_000_000, 3_600_000, 500, 2000, 3000, 100, 0, 0]);
   for (const text of ['5', '1d', '1h 5m', 'x1h', '']) assert.throws(() => timeOf(text), /duration/);
 });
 
-test('0 stands for the default', () => {
+test('a flag value of 0 selects the default', () => {
   const names = [
     ...['snapshot-count', 'max-request-bytes', 'quota-backend-bytes', 'auth-token-ttl'],
     ...['watch-progress-notify-interval', 'warning-unary-request-duration'],
@@ -68,7 +71,7 @@ test('0 stands for the default', () => {
   assert.deepEqual(parse(...names.map((name) => `--${name}=0`)), parse());
 });
 
-test('a retention may be long, and a time is not a number of revisions', () => {
+test('a compaction retention may be long, and a duration is not treated as a revision count', () => {
   const flag = '--auto-compaction-retention=720h';
   const expected = { mode: 'periodic', ms: 720 * 3_600_000 };
   assert.deepEqual(parse(flag, '--auto-compaction-mode=').retention, expected);
@@ -79,14 +82,14 @@ test('a retention may be long, and a time is not a number of revisions', () => {
   );
 });
 
-test('requests may be as large as the memory allows', () => {
+test('--max-request-bytes is capped by the memory budget', () => {
   const large = '--max-request-bytes=33554432';
   assert.equal(parse(large, '--memory-bytes=512MiB').maxRequestBytes, 2 ** 25);
   const short = parse(large, '--memory-bytes=256MiB');
   assert.deepEqual([short.maxRequestBytes, remarked(short)], [2 ** 24, [`warn ${2 ** 24}`]]);
 });
 
-test('feature gates have their effect, or a line in the log', () => {
+test('feature gates are applied, or logged as having no effect', () => {
   const gated = (list: string, ...more: string[]) => parse(`--feature-gates=${list}`, ...more);
   assert.deepEqual(remarked(gated('LeaseCheckpoint=true, InitialCorruptCheck = 1,')), [
     'info --feature-gates LeaseCheckpoint',
@@ -99,7 +102,7 @@ test('feature gates have their effect, or a line in the log', () => {
   assert.throws(() => gated('Teleport=true'), /unknown gate Teleport$/);
 });
 
-test('flags for parts that the store lacks get a line in the log', () => {
+test('flags for etcd features that the store lacks are logged as having no effect', () => {
   const args = ['--enable-pprof', '--max-wals', '5', '--pre-vote=false', '--enable-v2', '--'];
   const flags = parseMemberFlags(args, { ETCD_PROXY: 'off' });
   assert.deepEqual({ ...flags, remarks: [] }, parse());
@@ -108,5 +111,5 @@ test('flags for parts that the store lacks get a line in the log', () => {
     'warn --enable-v2',
   ]);
   assert.throws(() => parse('--proxy=on'), /--proxy is not supported/);
-  assert.throws(() => parse('--bcrypt-cost=17'), /--bcrypt-cost is a whole number from 0 to 16/);
+  assert.throws(() => parse('--bcrypt-cost=17'), /--bcrypt-cost must be an integer from 0 to 16/);
 });

@@ -11,7 +11,7 @@ const peers = '--listen-peer-urls=https://h:2';
 const clientPair = '--cert-file=c --key-file=k';
 const peerPair = '--peer-cert-file=c --peer-key-file=k';
 
-test('certificates that a member makes are for all its addresses, and in its data directory', () => {
+test("auto-TLS certificates cover all of a member's addresses, and are stored in its data directory", () => {
   const { clientTls, peerTls } = parse(`--auto-tls --data-dir=/data --self-signed-cert-validity=2
     --listen-client-urls=https://10.0.0.1:2379,https://[::1]:2379,https://[::1]:2378
     --advertise-client-urls=https://db:2379,https://:2379`);
@@ -23,12 +23,12 @@ test('certificates that a member makes are for all its addresses, and in its dat
   });
 });
 
-test('files take the place of certificates that a member makes', () => {
+test('certificate files take precedence over auto-TLS', () => {
   const flags = parse(`${clients} ${peers} --auto-tls --peer-auto-tls ${clientPair} ${peerPair}`);
   assert.deepEqual([flags.clientTls?.own, flags.peerTls?.own], [null, null]);
 });
 
-test('empty values ask for nothing, and cause no line in the log', () => {
+test('empty TLS flags enable nothing, and are not logged', () => {
   const { clientTls, peerTls, undoneChecks, remarks } = parse(`--cert-file= --key-file=
     --trusted-ca-file= --client-cert-auth=false --auto-tls=false --client-crl-file=
     --peer-cert-file= --peer-key-file= --peer-client-cert-auth=false --peer-cert-allowed-cn=
@@ -36,11 +36,11 @@ test('empty values ask for nothing, and cause no line in the log', () => {
   assert.deepEqual([clientTls, peerTls, undoneChecks.size, remarks], [null, null, 0, []]);
 });
 
-test('callers need a certificate as in etcd, and a port that is open against a flag is a problem', () => {
+test('client certificates are required as in etcd, and a port that stays open despite a flag is reported', () => {
   const table: [flags: string, side: 'client' | 'peer', isDemanded: boolean, told: RegExp][] = [
     [`${clients} ${clientPair}`, 'client', false, /^$/],
     [`${clients} ${clientPair} --trusted-ca-file=a`, 'client', true, /^$/],
-    [`${clients} ${clientPair} --client-cert-auth`, 'client', true, /^every authority/],
+    [`${clients} ${clientPair} --client-cert-auth`, 'client', true, /^every system CA/],
     [`${clients} ${clientPair} --client-crl-file=r`, 'client', false, /no --trusted-ca-file/],
     [`${clients} --auto-tls --client-cert-auth`, 'client', false, /--auto-tls is on/],
     [`${clients} --auto-tls --trusted-ca-file=a`, 'client', true, /^$/],
@@ -48,7 +48,7 @@ test('callers need a certificate as in etcd, and a port that is open against a f
     ['--cert-file=c', 'client', false, /^$/],
     [`${peers} ${peerPair}`, 'peer', false, /^everyone who reaches the peer port can act/],
     [`${peers} ${peerPair} --peer-cert-allowed-cn=n`, 'peer', false, /no --peer-trusted-ca/],
-    [`${peers} ${peerPair} --peer-client-cert-auth`, 'peer', true, /^every authority/],
+    [`${peers} ${peerPair} --peer-client-cert-auth`, 'peer', true, /^every system CA/],
     [`${peers} ${peerPair} --peer-trusted-ca-file=a --peer-client-cert-auth=0`, 'peer', true, /^$/],
     [`${peers} --peer-auto-tls --peer-trusted-ca-file=a`, 'peer', false, /--peer-auto-tls is on/],
     [`${peers} --peer-auto-tls`, 'peer', false, /^everyone who reaches the peer port can act/],
@@ -63,13 +63,13 @@ test('callers need a certificate as in etcd, and a port that is open against a f
   }
 });
 
-test('metrics may have TLS alone, and so may the calls of a member behind a proxy', () => {
+test('TLS can be used for metrics only, or only for outbound peer connections behind a proxy', () => {
   assert.ok(parse(`--listen-metrics-urls=https://h:1 ${clientPair}`).clientTls);
   const { peerTls } = parse('--initial-advertise-peer-urls=https://proxy:1');
   assert.deepEqual([peerTls?.pair, peerTls?.rules.checksCalledHost], [null, true]);
 });
 
-test('Node.js knows each suite of Go, and the best comes first', () => {
+test("Go's cipher suite names map to suites that Node.js knows, strongest first", () => {
   const suites = `TLS_RSA_WITH_AES_128_CBC_SHA TLS_RSA_WITH_AES_256_CBC_SHA
     TLS_RSA_WITH_AES_128_CBC_SHA256 TLS_RSA_WITH_AES_128_GCM_SHA256 TLS_RSA_WITH_AES_256_GCM_SHA384
     TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA
@@ -86,18 +86,21 @@ test('Node.js knows each suite of Go, and the best comes first', () => {
   assert.match(JSON.stringify(remarks), /no effect.*3DES/);
 });
 
-test('settings of TLS that etcd refuses are refused by name', () => {
+test('TLS settings that etcd rejects are rejected with an error that names the flag', () => {
   const suite = '--cipher-suites=TLS_AES_128_GCM_SHA256';
   for (const [line, reason] of [
-    ['--cipher-suites=AES128-SHA', /^--cipher-suites has Go's names, .* and not AES128-SHA$/],
+    ['--cipher-suites=AES128-SHA', /^--cipher-suites expects Go's suite names, .* got AES128-SHA$/],
     [`${suite} --tls-min-version=TLS1.3`, /^--cipher-suites is for TLS 1.2/],
     [`${suite} --tls-max-version=TLS1.2`, /^--cipher-suites has no suite/],
     ['--tls-min-version=TLS1.3 --tls-max-version=TLS1.2', /is above/],
-    ['--tls-max-version=TLS1.1', /^--tls-max-version can only be TLS1.2 or TLS1.3/],
+    ['--tls-max-version=TLS1.1', /^--tls-max-version must be TLS1.2 or TLS1.3/],
     [`${clients} --auto-tls --key-file=k`, /^--key-file needs --cert-file$/],
     ['--listen-metrics-urls=https://h:1', /needs --cert-file and --key-file$/],
     [`${peerPair} --peer-client-cert-file=c`, /needs --peer-client-key-file$/],
-    [`${peerPair} --peer-cert-allowed-cn=a --peer-cert-allowed-hostname=b`, /exclude each other/],
+    [
+      `${peerPair} --peer-cert-allowed-cn=a --peer-cert-allowed-hostname=b`,
+      /are mutually exclusive/,
+    ],
   ] as const) {
     const fits = (error: unknown) => error instanceof FlagFault && reason.test(error.message);
     assert.throws(() => parse(line), fits, line);

@@ -1,4 +1,4 @@
-/** The reader of YAML, beside the library `yaml`: it reads the same, or refuses with a line. */
+/** Compares the YAML parser with the `yaml` package: it gives the same result, or an error with a line number. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -24,7 +24,7 @@ function ours(text: string): unknown {
   }
 }
 
-/** All values as texts. Null if the library refuses it. */
+/** Parses with the `yaml` package, with all scalars as strings. Null if it rejects the document. */
 function theirs(text: string): unknown {
   const document = parseDocument(text, { schema: 'failsafe', uniqueKeys: false });
   if (document.errors.length > 0) return null;
@@ -66,7 +66,7 @@ function dataOf(random: Random, depth: number): unknown {
   const kind = depth === 0 ? 0 : nextInteger(random, depth < 3 ? 0 : 2, 4);
   if (kind >= 2) return kind === 2 ? textOf(random, 9) : pick(random, pieces.slice(0, 6));
   const items = Array.from({ length: nextInteger(random, 1, 3) }, () => dataOf(random, depth + 1));
-  // An object that stands twice gets an anchor.
+  // An object that occurs twice gets an anchor.
   if (nextInteger(random, 0, 5) === 0) items.push(items[0]);
   return kind === 1 ? items : Object.fromEntries(items.map((item, at) => [`key-${at}`, item]));
 }
@@ -93,7 +93,7 @@ const unlikeEtcd = /\\\n[ \t]*\n|['"].*\n *#.*['"]/s;
 
 const rounds = isDeep ? 100_000 : 1000;
 
-test('what the library writes is read as the library reads it', () => {
+test('the YAML parser agrees with the yaml package on documents that the package generates', () => {
   const random = createRandom(1);
   let read = 0;
   for (let round = 0; round < rounds; round++) {
@@ -107,7 +107,7 @@ test('what the library writes is read as the library reads it', () => {
   assert.ok(read > 0.9 * rounds, `${read}`);
 });
 
-test('a damaged document is read as the library reads it, or refused', () => {
+test('the YAML parser agrees with the yaml package on mutated documents, or rejects them', () => {
   const random = createRandom(2);
   let [compared, refused] = [0, 0];
   for (let round = 0; round < 2 * rounds; round++) {
@@ -119,7 +119,7 @@ test('a damaged document is read as the library reads it, or refused', () => {
     const found = ours(text);
     if (found instanceof YamlFault) refused++;
     const expected = found instanceof YamlFault ? null : theirs(text);
-    // Like etcd, the reader does not mind the indentation inside brackets and quotes.
+    // Like etcd, the parser ignores the indentation inside brackets and quotes.
     if (expected === null || unlikeEtcd.test(text)) continue;
     assert.deepEqual(found, expected, JSON.stringify(text));
     compared++;
@@ -127,12 +127,12 @@ test('a damaged document is read as the library reads it, or refused', () => {
   assert.ok(compared > rounds / 4 && refused > rounds / 4, `${compared}, ${refused}`);
 });
 
-test('lines inside brackets and quotes need no indentation, as for etcd', () => {
+test('YAML lines inside brackets and quotes need no indentation, as in etcd', () => {
   assert.deepEqual(ours('a: "b,\nc"'), { a: 'b, c' });
   assert.deepEqual(ours('a: [\n  b, # one\nc\n]\n'), { a: ['b', 'c'] });
 });
 
-test('what is not understood is refused with its line', () => {
+test('invalid or unsupported YAML is rejected with its line number', () => {
   const wrong: [text: string, line: number, reason: RegExp][] = [
     ['a:\n\tb: c', 2, /not with tabs/],
     ['a: b\n  c: d', 2, /check the indentation/],
@@ -142,7 +142,7 @@ test('what is not understood is refused with its line', () => {
     ["a: 'b\nc: 'd'", 1, /quote that opens here/],
     ['a: b\nc: [d,\n  e', 2, /bracket that opens here/],
     ['{"a": 1\n "b": 2}', 2, /expected a comma/],
-    ['a: "C:\\data"', 1, /\\d means nothing/],
+    ['a: "C:\\data"', 1, /\\d is not a valid escape/],
     ['cors: *', 1, /put it in quotes/],
     ['a: *b', 1, /no &b/],
     ['a: &b [*b]', 1, /no &b/],

@@ -1,6 +1,6 @@
 /** A position in a YAML text. */
 
-/** What the reader does not understand. The message does not name the file or the line. */
+/** Invalid or unsupported YAML. The message does not name the file or the line. */
 export class YamlFault extends Error {
   override readonly name: string = 'YamlFault';
   readonly line: number;
@@ -11,7 +11,7 @@ export class YamlFault extends Error {
   }
 }
 
-/** All patterns that it is given must be sticky. */
+/** Scans a YAML document. All patterns passed to it must have the sticky flag. */
 export class Cursor {
   readonly #text: string;
   #at = 0;

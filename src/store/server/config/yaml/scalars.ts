@@ -1,8 +1,8 @@
-/** The ways to write a text in YAML: plain, in quotes, or as a block. `indent` is the column of its key or dash. */
+/** Parses YAML scalars: plain, quoted and block. `indent` is the column of the scalar's key or dash. */
 
 import { type Cursor, YamlFault } from './cursor.ts';
 
-/** One line of a plain text. It ends before `: `, before ` #`, and before one of `stops`. */
+/** One line of a plain scalar. It ends before `: `, before ` #`, and before one of `stops`. */
 function plainLine(stops: string): string {
   return String.raw`(?:[ \t]*(?:[^ \t\n:#${stops}]|:(?![ \t\n${stops}])|(?<![ \t\n])#))+`;
 }
@@ -80,7 +80,7 @@ export function readQuoted(cursor: Cursor): string {
     if (found.length > 3) return String.fromCodePoint(Number.parseInt(found.slice(2), 16));
     const escaped = escapes[found.slice(1)];
     if (escaped !== undefined) return escaped;
-    throw new YamlFault(line, `${found} means nothing in double quotes: use single quotes`);
+    throw new YamlFault(line, `${found} is not a valid escape in double quotes: use single quotes`);
   });
 }
 
@@ -91,11 +91,11 @@ export function readBlockText(cursor: Cursor, indent: number): string {
   const [, empty = '', margin = ''] = cursor.peek(/((?: *\n)*)( *)/y) ?? [];
   const width = Math.max(margin.length, indent + 1);
   if (empty.includes(' '.repeat(width + 1))) {
-    throw cursor.fault('the empty lines at the start of this text have too many spaces');
+    throw cursor.fault('the empty lines at the start of this block scalar have too many spaces');
   }
   const lines = cursor.take(new RegExp(String.raw`(?: {${width}}.*\n| *\n)*`, 'y')) ?? '';
   let text = lines.replace(new RegExp(`^ {0,${width}}`, 'gm'), '');
-  // Lines that are indented further keep their ends.
+  // Lines that are indented further keep their line breaks.
   if (style === '>') {
     text = text.replace(/^([^ \t\n].*)\n(\n*)(?=[^ \t\n])/gm, (_, row, gap) => row + (gap || ' '));
   }

@@ -100,7 +100,7 @@ class Reader {
     return node;
   }
 
-  /** Moves to the next text, and returns whether there is any. */
+  /** Moves to the next token, and returns whether there is any. */
   #next(): boolean {
     const cursor = this.#cursor;
     cursor.skipBlank();

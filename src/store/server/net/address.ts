@@ -7,6 +7,6 @@ export function addressOf(socket: Socket): string | undefined {
   return host === undefined ? undefined : addressText({ host, port: socket.remotePort ?? 0 });
 }
 
-/** The socket that carries an encrypted one, or the socket itself. Node.js has no public name for it. */
+/** The TCP socket underlying a TLS socket, or the socket itself. Node.js has no public API for it. */
 export const carrierOf = (socket: Socket & { readonly _parent?: Socket | null }): Socket =>
   socket._parent ?? socket;

@@ -11,7 +11,7 @@ export type ClientSocket = Pick<
   'remoteAddress' | 'bytesRead' | 'bytesWritten' | 'writableLength'
 > & { destroy(): unknown; once(event: 'close', action: () => void): unknown };
 
-/** What a listener serves. Each kind has a reserve of its own, so clients cannot use up the one for metrics. */
+/** The purpose of a listener. Each kind has its own reserved connections, so clients cannot lock out metrics. */
 export type ListenerKind = 'clients' | 'metrics';
 
 interface Handled {
@@ -20,9 +20,8 @@ interface Handled {
 }
 
 /**
- * How many bytes the kernel has taken. `writableLength` only falls when a whole write has ended, which takes seconds on
- * a thin link. The handle of the TCP socket has a finer count. Node.js uses it for its own timeouts, but has no public
- * name for it.
+ * The number of bytes that the kernel has accepted. `writableLength` only falls when a whole write completes, which
+ * takes seconds on a slow link. The TCP handle has a finer count, which Node.js uses internally for its own timeouts.
  */
 function takenBytesOf(socket: ClientSocket & Handled): number {
   const handle = (socket._parent ?? socket)._handle;
@@ -37,7 +36,7 @@ export interface Pools {
 }
 
 export interface ClientEvents {
-  /** Called when memory for answers seems short. Clients may have read their answers meanwhile. */
+  /** Recounts the unread response bytes when memory seems short, because clients may have read some meanwhile. */
   readonly recount: () => void;
   readonly refuse: () => GrpcError;
 }
@@ -58,7 +57,7 @@ const stallRoundTrips = 4;
 /** Progress in this many checks may only be the kernel's buffers filling up. */
 const fillingLooks = 2;
 
-/** The requests of others wait behind those of a connection, so their number is limited too. */
+/** The limit on a connection's pending requests, because other clients' requests queue behind them. */
 const maxRequests = 10_000;
 
 class RequestShare extends Share {
@@ -76,7 +75,7 @@ class RequestShare extends Share {
   }
 }
 
-/** The member checks what clients have read only when memory is short. So a write needs no callback. */
+/** Accounts for response memory lazily, only when it is short, so that socket writes need no callback. */
 class AnswerShare extends Share {
   readonly #recount: () => void;
 
@@ -98,7 +97,7 @@ export class Client implements Account {
   readonly requests: Share;
   readonly answers: Share;
   readonly refuse: () => GrpcError;
-  /** With TLS, the encrypted socket takes its place after the handshake. */
+  /** With TLS, this is replaced by the encrypted socket after the handshake. */
   socket: ClientSocket;
   /** Null until the first bytes show that the client speaks HTTP/2. */
   http2: Connection | null = null;
@@ -107,9 +106,9 @@ export class Client implements Account {
   hasCalled = false;
   /** Whether to close the connection gracefully, so that the client or its load balancer picks another member. */
   mustReconnect = false;
-  /** When it was last seen to be in use. */
+  /** When the connection was last seen in use. */
   activeMs: number;
-  /** When it last made progress, or nothing waited for it. */
+  /** When the client last made progress, or had no data pending. */
   progressMs: number;
   #readBytes = 0;
   #takenBytes = 0;
@@ -156,7 +155,7 @@ export class Client implements Account {
     this.sent(this.socket.writableLength + (this.http2?.queuedBytes ?? 0) - this.#unreadBytes);
   }
 
-  /** To be called regularly. */
+  /** Updates `activeMs` and `progressMs`. Must be called periodically. */
   look(nowMs: number): void {
     if (this.calls.heldBytes > 0 || this.#unreadBytes > 0) this.activeMs = nowMs;
     this.countUnread();
@@ -173,8 +172,8 @@ export class Client implements Account {
   }
 
   /**
-   * To be called regularly. Returns for how many calls the client has been silent. A client that reads is not silent,
-   * because the member reads nothing from a client that is far behind.
+   * Returns the number of consecutive polls in which the client was silent. Must be called periodically. Reading counts
+   * as activity, because the member stops reading from a client with a large backlog.
    */
   countSilence(): number {
     const sign = this.socket.bytesRead + Math.floor(takenBytesOf(this.socket) / progressBytes);
@@ -183,7 +182,7 @@ export class Client implements Account {
     return this.#silentLooks;
   }
 
-  /** Tells the client that the member accepts no more calls, so that it can retry those in flight. */
+  /** Sends GOAWAY, so that the client can retry the calls that the member has not accepted. */
   goAway(): void {
     this.http2?.output.goAway(this.http2.ids.lastRemote, errors.noError, '');
     this.http2?.output.flush();

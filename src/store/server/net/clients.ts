@@ -1,6 +1,6 @@
 /**
  * The connections of clients, and their limits. Each needs a file descriptor, and memory for its calls. When either is
- * short, idle and stalled connections are closed. Beyond the limit, there are reserves for probes.
+ * short, idle and stalled connections are closed. Beyond the limit, a few are reserved for health checks.
  */
 
 import { remoteHostOf } from '../../../common/socket-address.ts';
@@ -14,7 +14,7 @@ import type { Problems } from '../log/problems.ts';
 import { Client, type ClientSocket, type ListenerKind, type Pools } from './client.ts';
 import { Reserve } from './reserve.ts';
 
-/** The memory of a connection, with its guarantees, in bytes. */
+/** The memory budgeted for each connection, including its guaranteed minimum. */
 const connectionBytes = 2 * guaranteedBytes;
 
 const lookMs = 500;
@@ -23,8 +23,8 @@ const lookMs = 500;
 const maxReconnectsPerLook = 50;
 
 /**
- * After these times without a call, a connection may be closed to make room for a new one: if it has sent nothing, if it
- * has never had a call, and otherwise. With TLS, a first call takes three round trips.
+ * Idle times after which a connection may be evicted for a new one: `silentMs` if it has sent nothing, `unusedMs` if it
+ * has never made a call (with TLS, that takes three round trips), and otherwise `idleMs`.
  */
 const silentMs = 1000;
 const unusedMs = 3000;
@@ -41,7 +41,7 @@ export interface ClientsOptions {
   readonly descriptors: () => number;
   /** The maximum number of connections in each part of a reserve. */
   readonly reservePartSize: number;
-  /** Left out or null: clients get no pings. */
+  /** Without this, clients are not pinged. */
   readonly keepalive?: Keepalive | null;
   readonly clock: Pick<Clock, 'now' | 'every' | 'after'>;
   readonly problems: Pick<Problems, 'note'>;
@@ -75,7 +75,7 @@ export class Clients {
     clock.every(lookMs, () => this.#look());
   }
 
-  /** Returns null if there is no room for another connection. */
+  /** Admits a connection. Returns null if the limit is reached and no connection can be evicted. */
   admit(socket: ClientSocket): Client | null {
     return this.#makeRoom(socket) ? this.#add(socket) : null;
   }
@@ -88,15 +88,17 @@ export class Clients {
     return client;
   }
 
-  /** Calls `greet` when a connection of HTTP/2 may get its first frames. In a reserve, it may have to wait. */
+  /**
+   * Calls `sendPreface` when an HTTP/2 connection may get the server preface. A reserved connection may have to wait.
+   */
   greetInTurn(client: Client, greet: () => void): void {
     if (client.reserve === null) greet();
     else this.#reserves[client.reserve].greetInTurn(client, greet);
   }
 
   /**
-   * Whether a connection may make a call. For any call but a probe, it must leave the reserve. If there is no room for
-   * that, the caller must refuse the call.
+   * Whether a connection may make a call. For anything but a health probe, a reserved connection must become a regular
+   * one, so this returns false if the connection limit is still reached.
    */
   admitCall(client: Client, isProbe: boolean): boolean {
     if (client.reserve === null) return true;
@@ -152,7 +154,7 @@ export class Clients {
     client.socket.destroy();
   }
 
-  /** Returns whether a connection was idle. */
+  /** Closes one idle connection. Returns false if there is none. */
   #closeIdle(socket: ClientSocket): boolean {
     const { clock, descriptors, problems } = this.#options;
     const limit = this.#maxConnections;
@@ -178,13 +180,13 @@ export class Clients {
       what: 'requests are refused, because too many are open',
       cause:
         'clients ask for more than can finish within their deadlines, or than fits into the memory budget',
-      remedy: 'let the client send fewer requests at once, or give this member more CPU and memory',
+      remedy: "reduce the client's concurrency, or give this member more CPU and memory",
       details: { address: remoteHostOf(socket) },
     });
     return tooManyRequests;
   }
 
-  /** Counts what all clients have not read, but at most once in a millisecond. */
+  /** Recounts the unread bytes of all clients, at most once per millisecond. */
   #recount(): void {
     const nowMs = this.#options.clock.now();
     if (nowMs - this.#countedMs < 1) return;
@@ -201,7 +203,7 @@ export class Clients {
     if (requests.wasShort || answers.wasShort) this.#closeStalled(nowMs);
     requests.wasShort = false;
     answers.wasShort = false;
-    // The state has grown, and its tables need descriptors.
+    // The limit can fall, because a growing state needs more file descriptors for SSTables.
     const excess = this.#excess;
     if (excess <= 0) return;
     const ordinary = [...this.#open].filter(({ reserve }) => reserve === null);
@@ -219,7 +221,9 @@ export class Clients {
     }
   }
 
-  /** Counts checks and not time. Otherwise, after a pause of this process, all its clients would seem silent. */
+  /**
+   * Pings silent clients, then disconnects them. Counts polls, not time, so that a pause of this process is harmless.
+   */
   #closeSilent(): void {
     const { keepalive } = this.#options;
     if (!keepalive) return;
@@ -235,7 +239,7 @@ export class Clients {
   }
 
   /**
-   * Together, stalled clients may hold a quarter of the memory for requests and answers. Those that hold the most are
+   * Together, stalled clients may hold a quarter of the memory for requests and responses. Those that hold the most are
    * disconnected first.
    */
   #closeStalled(nowMs: number): void {
@@ -248,7 +252,7 @@ export class Clients {
       bytes -= client.blockedBytes;
       problems.note('stalled-client', {
         what: 'a client is disconnected, because it has stalled',
-        cause: 'it does not read its answers or finish its requests, and others need that memory',
+        cause: 'it does not read its responses or finish its requests, and others need that memory',
         remedy: 'check whether the client is paused or overloaded, and its network',
         details: { address: remoteHostOf(client.socket), bytes: client.blockedBytes },
       });

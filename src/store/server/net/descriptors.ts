@@ -12,7 +12,7 @@ interface Report {
   readonly userLimits?: { readonly open_files?: { readonly soft: number | 'unlimited' } };
 }
 
-/** The most files that this process may open. Call it before any socket is open: the report looks their names up. */
+/** The process's limit on open files. Call it before opening sockets: `process.report` does DNS lookups for them. */
 export function maxOpenFiles(): number {
   // Windows has no such limit, and two threads that make a report at once crash the process.
   if (isWindows()) return Number.POSITIVE_INFINITY;
@@ -21,7 +21,7 @@ export function maxOpenFiles(): number {
 }
 
 /**
- * The connection limit of the peer port: two for each other member, plus unknown callers, and unfinished handshakes.
+ * The connection limit of the peer port: two for each other member, plus unknown peers, and unfinished handshakes.
  */
 export const peerConnections = (limit: number): number =>
   Math.min(2048, Math.max(80, Math.floor(limit / 16)));
@@ -30,7 +30,7 @@ export const peerConnections = (limit: number): number =>
 export const reservePartSize = (limit: number): number =>
   Math.min(32, Math.max(8, Math.floor(limit / 32)));
 
-/** @param tables the number of the engine's tables. Each stays open, and a merge or snapshot may replace all */
+/** @param tables the number of SSTables. Each stays open, and a merge or snapshot may replace all */
 export const descriptorsForClients = (limit: number, tables: number): number =>
   Math.max(
     fewest,

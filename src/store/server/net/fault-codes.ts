@@ -1,8 +1,9 @@
 /**
- * Gives a code to the reason why a connection has failed.
+ * Classifies connection failures.
  *
- * A refusal is only a text: the protocol between members and a `Verifier` carry nothing else, and earlier versions send
- * the same texts. Each pattern is anchored at the beginning, so that the names within a refusal do not count.
+ * A rejection is only a string: the peer protocol and a `Verifier` carry nothing else. Released versions send and parse
+ * the same strings, so they must not change. Each pattern is anchored at the start, so that a name inside a message
+ * cannot cause a false match.
  */
 
 import { ConnectionFault, type ConnectionFaultCode } from '../../../transport/index.ts';
@@ -42,7 +43,7 @@ export type FaultCode =
   | 'noPeer'
   | 'removed';
 
-/** The dates of an authority count like those of the certificate itself. */
+/** An expired or not yet valid CA gets the same code as the certificate itself would. */
 const orAuthority = '(?:is not acceptable: its authority "(?:[^"\\\\]|\\\\.)*" )?';
 
 const certificate = (fault: string): RegExp =>
@@ -76,7 +77,7 @@ const refusals: readonly (readonly [FaultCode, RegExp])[] = [
   ['removed', /^.+ was removed from the cluster/],
 ];
 
-/** Null for an error of the system, and for an unknown refusal. */
+/** Classifies a failure. Returns null for a system error or an unknown rejection. */
 export function codeOf({ reason, cause }: Fault): FaultCode | null {
   if (cause instanceof ConnectionFault) return cause.fault;
   return refusals.find(([, pattern]) => pattern.test(reason))?.[0] ?? null;

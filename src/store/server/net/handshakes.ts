@@ -11,7 +11,7 @@ import { codeOf, type Fault, type FaultCode } from './fault-codes.ts';
 
 const tool = either({ operator: 'etcdctl', programmer: 'npx raftwright ctl' });
 
-/** Each kind of failure is one series of events, however many clients have it. */
+/** The kinds of failure and their remedies. Each kind is logged as one problem, however many clients it affects. */
 const kinds: readonly (readonly [kind: string, codes: readonly FaultCode[], remedy: Text])[] = [
   [
     'revoked',
@@ -29,32 +29,32 @@ const kinds: readonly (readonly [kind: string, codes: readonly FaultCode[], reme
     ['allowedHost'],
     phrase`give the client a certificate for a host in ${setting('client-cert-allowed-hostname')}, or add its host there`,
   ],
-  ['plain', ['callerLacksTls'], 'let the client use https'],
+  ['plain', ['callerLacksTls'], 'configure the client to use https'],
   [
     'no-certificate',
     ['noCertificate'],
-    phrase`give the client a certificate of the authority in ${setting('trusted-ca-file')} (${tool}: --cert and --key)`,
+    phrase`give the client a certificate from the CA in ${setting('trusted-ca-file')} (${tool}: --cert and --key)`,
   ],
   [
     'dates',
     ['expired', 'notValidYet'],
-    'renew the certificate of the client. If it is valid, check its authority, and the clock of this machine',
+    'renew the certificate of the client. If it is valid, check its CA, and the clock of this machine',
   ],
   [
     'chain',
     ['unacceptable'],
-    'issue the certificate or the authority that the cause names again, without this fault',
+    'correct the problem named in the cause, and reissue that certificate or CA',
   ],
   ['purpose', ['purpose'], 'give the client a certificate whose extended key usage has clientAuth'],
   [
     'authority',
     ['authority'],
-    phrase`give the client a certificate of the authority in ${setting('trusted-ca-file')}, or add its authority to that file`,
+    phrase`give the client a certificate from the CA in ${setting('trusted-ca-file')}, or add its CA to that file`,
   ],
   [
     'distrust',
     ['distrusted'],
-    phrase`give the client the authority of ${setting('cert-file')} (${tool}: --cacert), and let it use a host that this certificate names. Check that it has not expired`,
+    phrase`give the client the CA of ${setting('cert-file')} (${tool}: --cacert), and connect by a host name that this certificate covers. Check that it has not expired`,
   ],
 ];
 
@@ -81,7 +81,7 @@ export function noteRefusal(problems: Problems, socket: TLSSocket, fault: Fault)
   problems.note(`client-tls:${kind}`, {
     what: 'the TLS handshake of a client has failed',
     inEtcd: 'rejected connection on client endpoint',
-    cause: `${fault.reason} (a caller from ${hostOf(socket)})`,
+    cause: `${fault.reason} (a client at ${hostOf(socket)})`,
     remedy,
   });
 }

@@ -1,4 +1,4 @@
-/** A request over HTTP and its answer, the same for HTTP/1.1 and HTTP/2. */
+/** An HTTP request and its response, with one interface for HTTP/1.1 and HTTP/2. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { TLSSocket } from 'node:tls';
@@ -8,7 +8,7 @@ import { headerOf } from '../../../rpc/http2/requests.ts';
 import type { Stream, StreamReceiver } from '../../../rpc/http2/stream.ts';
 import { addressOf } from './address.ts';
 
-/** The headers of an answer. */
+/** Response headers. */
 export type Fields = { readonly [name: string]: string };
 
 export interface HttpExchange {
@@ -22,28 +22,28 @@ export interface HttpExchange {
   header(name: string): string | undefined;
   /** The parts of the request's body. */
   readonly body: AsyncIterable<Uint8Array>;
-  /** Only a request for a WebSocket has this. It accepts the request. */
+  /** Accepts a WebSocket upgrade. Only present on WebSocket requests. */
   upgrade?(): void;
   begin(status: number, fields: Fields): void;
   /** Writes one chunk or message, or a part of an announced one. */
   write(text: string): void;
   /**
-   * Says that the next writes, of this many bytes, are one message. Null: all further writes are. HTTP/2 lacks this,
-   * because its clients do not see frames.
+   * Declares that the next `bytes` written form one message; with null, all remaining writes do. Absent for HTTP/2,
+   * whose clients do not see frame boundaries.
    */
   announce?(bytes: number | null): void;
-  /** What follows each message of a stream. */
+  /** The delimiter after each message of a stream. */
   readonly lineEnd: string;
   end(): void;
-  /** Ends an answer so that the client sees that it is not complete. `onClose` follows. */
+  /** Aborts the response, so that the client sees it as incomplete. `onClose` is called afterwards. */
   abort(): void;
   /** How many bytes the client has not read yet. */
   readonly waitingBytes: number;
-  /** Called when the client is gone before the answer has ended. */
+  /** Called if the client disconnects before the response is complete. */
   onClose: (() => void) | null;
 }
 
-/** A whole answer. */
+/** A complete HTTP response. */
 export interface Answer {
   readonly status: number;
   readonly fields: Fields;
@@ -69,7 +69,7 @@ export function send(
 
 export function http1Exchange(request: IncomingMessage, response: ServerResponse): HttpExchange {
   const { socket } = request;
-  /** What is missing of the announced chunk, in bytes. Node.js can only write whole chunks. */
+  /** The remaining bytes of the announced chunk. They bypass `response`, which can only write whole chunks. */
   let leftBytes = 0;
   const exchange: HttpExchange = {
     verb: request.method ?? 'GET',
@@ -141,7 +141,7 @@ export function http2Exchange(
     onClose: null,
   };
   const receiver: StreamReceiver = {
-    // The bytes belong to the connection.
+    // Copy the bytes, because the connection owns the buffer.
     onData: (bytes, from, to) => body.add(Buffer.from(bytes.subarray(from, to))),
     onEnd: () => body.end(),
     onReset() {
@@ -152,7 +152,7 @@ export function http2Exchange(
   return { exchange, receiver };
 }
 
-/** Parts that arrive one by one. Parts without a reader are dropped. */
+/** A request body as an async iterable. Chunks that arrive while there is no reader are dropped. */
 class Body implements AsyncIterable<Uint8Array> {
   #parts: Uint8Array[] = [];
   #isRead = false;

@@ -15,7 +15,7 @@ export interface Http1Events {
   readonly onIdle: (socket: Socket) => void;
 }
 
-/** The most requests that a connection may send ahead of its answers. */
+/** The maximum number of pipelined requests per connection. */
 const maxOpenRequests = 100;
 
 const serverOptions = {
@@ -31,7 +31,7 @@ interface Connection {
   readonly socket: Socket;
   readonly client: Client;
   openRequests: number;
-  /** The answer to the newest request. */
+  /** The response to the latest request. */
   last?: ServerResponse;
 }
 
@@ -63,7 +63,7 @@ export class Http1Server {
     this.#events.onBusy(connection.socket);
     connection.last = response;
     const answer = (): void => this.#answer(connection, request, response);
-    // A pipelined request waits for the earlier answers, because Node.js would keep its whole answer in memory until then.
+    // Delay a pipelined request until earlier responses are sent. Node.js would otherwise buffer its whole response.
     if (response.socket === null) response.once('socket', () => setImmediate(answer));
     else answer();
   }
@@ -81,18 +81,18 @@ export class Http1Server {
     this.#events.onRequest(http1Exchange(request, response), client);
   }
 
-  /** Node.js no longer handles this socket. */
+  /** Handles an Upgrade request. Node.js's HTTP server has detached from the socket at this point. */
   #onUpgrade(request: IncomingMessage, rest: Buffer): void {
     const connection = this.#connections.get(request.socket);
     if (connection === undefined) return void request.socket.destroy();
     const { socket, client, last } = connection;
     if (connection.openRequests > 0) {
-      // The upgrade's answer would get between those to earlier requests.
+      // The upgrade response must not be interleaved with responses to earlier requests.
       if (connection.openRequests > 1 || !last?.writableEnded) return void socket.destroy();
-      // With TLS, the client may have the last answer before Node.js says that it is sent.
+      // With TLS, the client may receive the last response before Node.js reports it as sent.
       return void last.once('close', () => socket.destroyed || this.#onUpgrade(request, rest));
     }
-    // Java's client, for one, offers HTTP/2 in this way, and expects an ordinary answer otherwise.
+    // Java's client, for example, offers an HTTP/2 upgrade, and expects a normal response if it is declined.
     if (!isWebSocket(request)) {
       const again = Buffer.concat([withoutUpgrade(request), rest]);
       socket.pause();

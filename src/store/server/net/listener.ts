@@ -36,13 +36,13 @@ export interface ListenerOptions
     Pick<ConnectionOptions, 'maxStreams' | 'pingPauseMs'>,
     Omit<GrpcServerOptions, 'openStreams' | 'account'> {
   readonly clients: Clients;
-  /** Whether a request over HTTP may use the reserve of connections. Default: none may. */
+  /** Whether an HTTP request may use a reserved connection. Default: none may. */
   readonly isProbeTarget?: (target: string) => boolean;
-  /** Left out: connections are not encrypted. */
+  /** Without this, connections are not encrypted. */
   readonly tls?: Certificates;
   /** Whether clients may also connect without `tls`. */
   readonly hasPlain?: boolean;
-  /** Gets the TLS handshakes that fail. */
+  /** Receives reports of failed TLS handshakes. */
   readonly problems?: Problems;
   /** Whether a client's certificate names its user. */
   readonly hasCertificateUsers?: boolean;
@@ -82,7 +82,7 @@ const crowded = new GrpcError(codes.unavailable, 'this member has too many conne
 export async function listen(options: ListenerOptions): Promise<Listener> {
   const { ready } = options;
   const kind = options.methods.size === 0 ? 'metrics' : 'clients';
-  /** By the socket that was accepted, which may carry an encrypted one. */
+  /** The clients, keyed by the accepted socket rather than the TLS socket on top of it. */
   const clients = new Map<Socket, Client>();
   /**
    * Idle connections, each with a function that cancels its timeout. Node.js only times out connections that its own
@@ -95,7 +95,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       realClock.after(silenceMs, () => socket.destroy()),
     );
   };
-  /** Returns whether it was idle. */
+  /** Cancels a socket's idle timeout. Returns whether the socket was idle. */
   const endIdle = (socket: Socket): boolean => {
     idle.get(socket)?.();
     return idle.delete(socket);

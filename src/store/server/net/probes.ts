@@ -1,4 +1,4 @@
-/** The gRPC calls that may use the reserve of connections. */
+/** Recognizes health probes, the only gRPC calls that may use a reserved connection. */
 
 import { wholeMessage } from '../../../rpc/grpc/message-stream.ts';
 import type { StreamReceiver } from '../../../rpc/http2/stream.ts';
@@ -6,8 +6,7 @@ import { doctorMethod } from '../../api/doctor.ts';
 import { rangeRequest } from '../../api/kv.ts';
 
 /**
- * The methods that gRPC's health check, the doctor and `etcdctl endpoint` call. None stays open, and none has a long
- * answer.
+ * The methods used by gRPC health checks, the doctor and `etcdctl endpoint`. None stays open or has a large response.
  */
 export const probeMethods: ReadonlySet<string> = new Set([
   '/grpc.health.v1.Health/Check',

@@ -1,14 +1,15 @@
 /**
- * A few connections beyond the limit, for probes, metrics and the doctor.
+ * A few connections reserved beyond the limit, for health probes, metrics and the doctor.
  *
- * Only its first call shows whether a connection is a probe. So the reserve accepts every connection, and closes an
- * older one to make room. It has two parts, so that silent connections never replace one that is being served.
+ * Only its first call reveals whether a connection is a probe, so the reserve accepts every connection, and evicts an
+ * older one when full. It has two parts, for new and for active connections, so that silent ones never evict active
+ * ones.
  */
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Client } from './client.ts';
 
-/** While gRPC clients are being refused, only a few get the server's preface in each turn. */
+/** While gRPC clients are being rejected, only `clientsPerTurn` get the server preface in each interval. */
 const turnMs = 100;
 const clientsPerTurn = 4;
 
@@ -28,7 +29,7 @@ export class Reserve {
   /** In both parts, the oldest is first. */
   readonly #arrived = new Set<Client>();
   readonly #served = new Set<Client>();
-  /** The `greet` callback of each client that waits for its turn. */
+  /** The `sendPreface` callback of each client that is waiting for the rate limit. */
   readonly #greetings = new Map<Client, () => void>();
   #isTakingTurns = false;
 
@@ -51,7 +52,7 @@ export class Reserve {
     this.#greetings.delete(client);
   }
 
-  /** To be called for each call of a probe. */
+  /** Marks a connection as active. Must be called for each probe call. */
   serve(client: Client): void {
     this.delete(client);
     this.#makeRoom(this.#served);
@@ -59,18 +60,18 @@ export class Reserve {
   }
 
   /**
-   * Calls `greet` when it is the turn of a gRPC client.
+   * Calls `sendPreface` for a gRPC client as soon as the rate limit allows.
    *
-   * A gRPC client makes no call before it has the server's preface. If it is refused after that, it reconnects at once,
-   * without a backoff. Turns slow that loop down, and the client uses other members meanwhile. The newest clients come
-   * first, so a probe passes those that have reconnected.
+   * A gRPC client makes no call before it has the server preface. If it is rejected after that, it reconnects
+   * immediately, without a backoff. The rate limit slows that loop, and the client uses other members meanwhile. The
+   * newest clients are served first, so a probe overtakes those that have reconnected.
    */
   greetInTurn(client: Client, greet: () => void): void {
     this.#greetings.set(client, greet);
     if (!this.#isTakingTurns) this.#greet(client);
   }
 
-  /** Starts to rate-limit greetings. To be called when a client is refused. */
+  /** Starts to rate-limit server prefaces. Must be called when a client is rejected. */
   takeTurns(): void {
     if (this.#isTakingTurns) return;
     this.#isTakingTurns = true;
@@ -94,7 +95,7 @@ export class Reserve {
     greet?.();
   }
 
-  /** Closes a connection of a full part: the oldest of the most crowded host, or an old one that has sent nothing. */
+  /** If a part is full, evicts the oldest connection of the host with the most, or an old one that has sent nothing. */
   #makeRoom(part: ReadonlySet<Client>): void {
     const { partSize, close } = this.#options;
     if (part.size < partSize) return;

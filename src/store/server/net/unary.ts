@@ -1,4 +1,4 @@
-/** Methods with one request, and the errors that they end with. */
+/** Helpers for gRPC methods that take one request, and for converting errors to gRPC statuses. */
 
 import { messageOf } from '../../../common/message-of.ts';
 import { damageOf, damageText } from '../../../persistence/file-damage.ts';

@@ -4,7 +4,7 @@ export const opcodes = { more: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 1
 
 const [finalBit, maskBit] = [0x80, 0x80];
 
-/** What comes before a payload of this length, in a frame of the server. */
+/** Encodes the header of a server frame with this payload length. */
 export function frameHead(opcode: number, length: number, isFinal = true): Buffer {
   const first = isFinal ? finalBit | opcode : opcode;
   if (length < 126) return Buffer.of(first, length);
@@ -25,7 +25,7 @@ const lineEnd = Buffer.from('\n');
 /** Reads the frames of a client. It passes messages on as they arrive, so it never keeps more than a control frame. */
 export class FrameReader {
   readonly #events: FrameEvents;
-  /** The beginning of a head, or of a control frame. */
+  /** An incomplete frame header or control frame. */
   #kept: Buffer = Buffer.alloc(0);
   readonly #mask = Buffer.alloc(4);
   #maskAt = 0;
@@ -37,7 +37,7 @@ export class FrameReader {
     this.#events = events;
   }
 
-  /** Changes the bytes. Returns false if they break the protocol. */
+  /** Parses a chunk, and unmasks it in place. Returns false on a protocol violation. */
   push(chunk: Buffer): boolean {
     let bytes = this.#kept.length === 0 ? chunk : Buffer.concat([this.#kept, chunk]);
     while (bytes.length > 0) {
@@ -50,7 +50,7 @@ export class FrameReader {
     return true;
   }
 
-  /** Returns how many bytes it has used, or null for a fault. */
+  /** Returns the number of bytes consumed, or null on a protocol violation. */
   #readHead(bytes: Buffer): number | null {
     const [first = 0, second] = bytes;
     if (second === undefined) return 0;

@@ -1,6 +1,6 @@
 /**
- * A request for a WebSocket (RFC 6455), as etcd's proxy takes it: the client's messages are the body, and each line of the
- * answer is a message. Until it is upgraded, it can be refused like any other request.
+ * Presents a WebSocket (RFC 6455) as an HTTP exchange, as etcd's proxy does: the client's messages are the request
+ * body, and each response line is a message. Until it is upgraded, it can be rejected like any other request.
  */
 
 import { createHash } from 'node:crypto';
@@ -39,7 +39,7 @@ export class WebSocketExchange implements HttpExchange {
   onClose: (() => void) | null = null;
   #isUpgraded = false;
   #hasEnded = false;
-  /** What is missing of the frame that is being written, in bytes. */
+  /** The remaining bytes of the frame that is being written. */
   #leftBytes = 0;
   /** Whether each write is a fragment of one last message. */
   #isInFragments = false;
@@ -59,7 +59,7 @@ export class WebSocketExchange implements HttpExchange {
     return this.#socket.writableLength;
   }
 
-  /** Browsers cannot add headers, so a token also comes as a cookie or as a protocol. */
+  /** Browsers cannot set WebSocket headers, so a token is also accepted in a cookie or a subprotocol. */
   header(name: string): string | undefined {
     const { headers } = this.#request;
     if (name !== 'authorization') return headers[name]?.toString();
@@ -129,18 +129,18 @@ export class WebSocketExchange implements HttpExchange {
     }
     this.#hasEnded = true;
     this.#socket.end();
-    // Otherwise the client's end would not be read.
+    // Keep reading, to notice when the client closes its side.
     if (!this.#isUpgraded) this.#socket.resume();
   }
 
-  /** The client is gone, or takes no more messages. */
+  /** Handles a client that has disconnected, or accepts no more messages. */
   #lose(code: number = closeCodes.normal): void {
     if (this.#hasEnded) return;
     this.#close(code);
     this.onClose?.();
   }
 
-  /** A pong cannot interrupt a frame. */
+  /** Sends a pending pong, unless a frame is partly written or the send buffer is full. */
   #answerPing(): void {
     if (this.#ping === null || this.#leftBytes > 0 || this.waitingBytes > maxWaitingBytes) return;
     this.#send(Buffer.concat([frameHead(opcodes.pong, this.#ping.length), this.#ping]));

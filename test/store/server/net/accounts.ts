@@ -32,7 +32,7 @@ export interface ClientsSetup {
   readonly noted?: Problem[];
 }
 
-/** By default, they have much memory, and nobody looks for stalled ones. */
+/** Creates a connection registry, by default with ample memory and without stall detection. */
 export function clientsOf({
   budgetBytes = 2 ** 32,
   descriptors = () => 1000,

@@ -33,7 +33,7 @@ const hasIPv6 = Object.values(networkInterfaces()).some((all) =>
 
 const echo: Method = { kind: 'unary', handle: (bytes, call) => call.reply(bytes) };
 
-/** Its answer to HTTP is the address of the client. */
+/** Starts a listener that responds to HTTP requests with the client's address. */
 async function start(options: Partial<ListenerOptions>): Promise<Listener> {
   const listener = await listen({
     host: '127.0.0.1',
@@ -65,7 +65,7 @@ async function call(endpoint: string, ca?: string): Promise<string> {
   return String(await answer.finally(() => channel.close()));
 }
 
-test('the forms of a Unix socket are those of etcd', () => {
+test('Unix socket URLs are parsed as in etcd', () => {
   const paths = {
     'unix://localhost:2379': 'localhost:2379',
     'unix://localhost:2100112345': 'localhost:2100112345',
@@ -85,7 +85,7 @@ test('the forms of a Unix socket are those of etcd', () => {
   assert.throws(() => unixAddress(`unix:///${'ä'.repeat(54)}`), /too long/);
 });
 
-test('connections at a Unix socket are told apart, although they have no address', async () => {
+test('connections on a Unix socket are tracked separately, although they have no address', async () => {
   const path = join(directory, 'many');
   const listener = await start({ path, tls, hasPlain: true });
   const first = connectTls({ path, ca: tls.cert });
@@ -99,7 +99,7 @@ test('connections at a Unix socket are told apart, although they have no address
   assert.equal(existsSync(path), false);
 });
 
-test('a client expects the name of the socket in its certificate, without a port', async () => {
+test('over a Unix socket, the client expects the socket name without a port in the server certificate', async () => {
   const [fitting, other] = [join(directory, 'localhost:2379'), join(directory, 'other')];
   await start({ path: fitting, tls });
   await start({ path: other, tls });
@@ -107,7 +107,7 @@ test('a client expects the name of the socket in its certificate, without a port
   await assert.rejects(call(`unixs://${other}`, tls.cert), /not for the host other,/);
 });
 
-test('a stale socket is replaced, but neither one in use nor another file', async () => {
+test('a listener replaces a stale Unix socket, but not a live socket or another kind of file', async () => {
   const [path, stale] = [join(directory, 'used'), join(directory, 'stale')];
   const first = await start({ path });
   await assert.rejects(start({ path }), /EADDRINUSE/);
@@ -121,7 +121,7 @@ test('a stale socket is replaced, but neither one in use nor another file', asyn
   assert.equal(readFileSync(path, 'utf8'), 'data');
 });
 
-test('one port serves with and without TLS only if it is asked to', {
+test('a port serves both TLS and plaintext only if configured to', {
   timeout: hangMs,
 }, async () => {
   const listener = await start({ tls, hasPlain: true });
@@ -136,13 +136,13 @@ test('one port serves with and without TLS only if it is asked to', {
   assert.doesNotMatch(await get(connect(secure.port, '127.0.0.1')), /200 OK/);
 });
 
-test('all hosts include IPv6, and IPv4 clients keep their addresses', async () => {
+test('a wildcard listener accepts IPv6, and reports IPv4 clients by their IPv4 addresses', async () => {
   const { port } = await start({ host: everyHost });
   assert.match(await get(connect(port, '127.0.0.1')), /from 127\.0\.0\.1:\d+/);
   if (hasIPv6) assert.match(await get(connect(port, '::1')), /from \[::1\]:\d+/);
 });
 
-test('all hosts are those of IPv4 where IPv6 cannot be used', async () => {
+test('a wildcard listener falls back to IPv4 if IPv6 is unavailable', async () => {
   const [other, server] = [createServer(), createServer()];
   if (hasIPv6) await listenAt(other, { host: '::1', port: 0 });
   await listenAt(server, {

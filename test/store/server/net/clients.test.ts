@@ -22,14 +22,14 @@ function setUp(setup: ClientsSetup = {}) {
   return { clock, noted, connect };
 }
 
-/** Returns how many mebibytes it has got. */
+/** Takes as much memory as the share allows. Returns the number of mebibytes. */
 function takeAll(share: Share): number {
   let count = 0;
   while (share.take(mebibyte)) count++;
   return count;
 }
 
-test('each greedy connection gets half of what is left, and a modest one always a little', () => {
+test('a connection gets at most half of the free pool memory, and always a small guaranteed amount', () => {
   const { connect } = setUp();
   const got = Array.from({ length: 6 }, () => takeAll(connect().client.requests));
   assert.deepEqual(got, [8, 4, 2, 1, 1, 0]);
@@ -37,13 +37,13 @@ test('each greedy connection gets half of what is left, and a modest one always 
   assert.deepEqual([requests.take(guaranteedBytes), requests.take(1)], [true, false]);
 });
 
-test('a request that is larger than the pool gets in when the pool is empty', () => {
+test('a request larger than the memory pool is admitted when the pool is unused', () => {
   const { connect } = setUp();
   assert.equal(connect().client.arriving.take(20 * mebibyte), true);
   assert.equal(connect().client.arriving.take(mebibyte), false);
 });
 
-test('answers take room until they are read, or their connection has closed', async () => {
+test('responses count against the memory pool until they are read, or their connection closes', async () => {
   const { clock, connect } = setUp();
   const [slow, other] = [connect(), connect()];
   const fill = (): void => {
@@ -61,7 +61,7 @@ test('answers take room until they are read, or their connection has closed', as
   assert.equal(other.client.answers.pool.heldBytes, 0);
 });
 
-test('when memory is short, stalled clients that hold much are disconnected, and no others', async () => {
+test('when memory is short, only stalled clients that hold a lot of it are disconnected', async () => {
   const { clock, connect, noted } = setUp();
   const [unread, unsent, small, slow] = [connect(), connect(), connect(), connect()];
   unread.socket.writableLength = 6 * mebibyte;
@@ -72,7 +72,7 @@ test('when memory is short, stalled clients that hold much are disconnected, and
   await clock.advance(1000);
   for (let look = 0; look < 20; look++) {
     slow.socket.bytesWritten += 100_000;
-    // Sending is no excuse for not reading.
+    // A client that does not read is stalled, even if it keeps sending.
     unread.socket.bytesRead += 100_000;
     await clock.advance(500);
   }
@@ -84,7 +84,7 @@ test('when memory is short, stalled clients that hold much are disconnected, and
   assert.match(noted[0]?.what ?? '', /stalled/);
 });
 
-test('a client that is slow or far may pause for longer before it counts as stalled', async () => {
+test('a slow or high-latency client may pause for longer before it counts as stalled', async () => {
   const { clock, connect } = setUp();
   const all = [connect(), connect(), connect()] as const;
   const [, far, slow] = all;
@@ -104,7 +104,7 @@ test('a client that is slow or far may pause for longer before it counts as stal
   assert.deepEqual(await closedAfter(5), [true, true, true]);
 });
 
-test('a part of a write that the kernel has taken is progress', async () => {
+test('a socket write that the kernel has partly accepted counts as client progress', async () => {
   const { clock, connect } = setUp();
   const { socket, client } = connect();
   const _handle = { bytesWritten: 7e6, writeQueueSize: 7e6 };
@@ -115,7 +115,7 @@ test('a part of a write that the kernel has taken is progress', async () => {
   assert.equal(client.progressMs, clock.now());
 });
 
-test('at the limit, a new connection replaces an idle one, or is refused', async () => {
+test('at the connection limit, a new connection evicts an idle one, or is rejected', async () => {
   const { clock, connect, noted } = setUp({ descriptors: () => 3 });
   const [watching, between, unused] = [connect(), connect(), connect()];
   watching.client.calls.add(100);
@@ -132,7 +132,7 @@ test('at the limit, a new connection replaces an idle one, or is refused', async
   assert.deepEqual([watching.socket.isClosed, between.socket.isClosed], [false, true]);
 });
 
-test('when tables need more descriptors, the longest idle connections give theirs back', async () => {
+test('when SSTables need more file descriptors, the longest-idle connections are closed', async () => {
   let descriptors = 2;
   const { clock, connect } = setUp({ descriptors: () => descriptors });
   const [busy, idle] = [connect(), connect()];

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Stream } from '../../../../src/rpc/http2/stream.ts';
 import { http2Exchange } from '../../../../src/store/server/net/http-exchange.ts';
 
-test('only what is read of a body is kept', async () => {
+test('an HTTP/2 request body is buffered only while a handler reads it', async () => {
   const { exchange, receiver } = http2Exchange({} as Stream, []);
   const send = (text: string): void => receiver.onData(Buffer.from(text), 0, text.length);
   const read = async (most: number): Promise<string[]> => {

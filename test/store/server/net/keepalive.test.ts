@@ -12,7 +12,7 @@ import { clientsOf, FakeSocket, quietConnection } from './accounts.ts';
 
 const parse = (...args: string[]) => parseMemberFlags(args, {});
 
-/** Clients whose time passes when the test says so. */
+/** A connection registry with a manually advanced clock. */
 function watched(...args: string[]): { clients: Clients; pass: (ms: number) => void } {
   const { thresholds, keepalive } = parse(...args);
   let pass = (_: number): void => {};
@@ -57,7 +57,7 @@ async function session(options: Partial<ListenerOptions>): Promise<ClientHttp2Se
   return client;
 }
 
-test('the flags have the defaults of etcd, and 0 turns each off', () => {
+test("the gRPC keepalive flags have etcd's defaults, and 0 disables each", () => {
   assert.deepEqual(parse().keepalive, { intervalMs: 7_200_000, timeoutMs: 20_000 });
   assert.equal(parse('--grpc-keepalive-interval=0').keepalive, null);
   assert.equal(parse('--grpc-keepalive-timeout=0s').keepalive, null);
@@ -66,7 +66,7 @@ test('the flags have the defaults of etcd, and 0 turns each off', () => {
   assert.equal(parse('--socket-reuse-port', '--socket-reuse-address').remarks.length, 2);
 });
 
-test('a silent client gets one ping, and is closed unless it answers or reads', () => {
+test('a silent client gets one keepalive ping, and is disconnected unless it responds or reads', () => {
   const { clients, pass } = watched('--grpc-keepalive-interval=10s', '--grpc-keepalive-timeout=3s');
   const sockets = [new FakeSocket(), new FakeSocket(), new FakeSocket(), new FakeSocket()] as const;
   const [, answering, reading, http1] = sockets;
@@ -90,14 +90,14 @@ test('a silent client gets one ping, and is closed unless it answers or reads', 
   );
 });
 
-test('the ping reaches a client of HTTP/2', { timeout: hangMs }, async () => {
+test('a keepalive ping reaches an HTTP/2 client', { timeout: hangMs }, async () => {
   const { clients, pass } = watched('--grpc-keepalive-interval=1s', '--grpc-keepalive-timeout=1h');
   const client = await session({ clients });
   pass(1500);
   await once(client, 'ping');
 });
 
-test('a client that pings too often is told so, unless it got data', {
+test('a client that pings too often gets too_many_pings, unless it has received data', {
   timeout: hangMs,
 }, async () => {
   const client = await session({ pingPauseMs: 2 ** 30 });
@@ -111,7 +111,7 @@ test('a client that pings too often is told so, unless it got data', {
   assert.deepEqual([code, String(reason)], [11, 'too_many_pings']);
 });
 
-test('clients are told the limit of streams, which cannot be raised', async () => {
+test('the stream limit is advertised to clients, and cannot exceed the built-in maximum', async () => {
   const limitWith = async (maxStreams: number) =>
     (await session({ maxStreams })).remoteSettings.maxConcurrentStreams;
   assert.deepEqual([await limitWith(3), await limitWith(parse().maxStreams)], [3, 50_000]);

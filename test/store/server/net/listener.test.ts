@@ -9,8 +9,10 @@ import type { Method } from '../../../../src/rpc/grpc/server.ts';
 import { listen } from '../../../../src/store/server/net/listener.ts';
 import { clientsOf } from './accounts.ts';
 
-// First, because the timers of earlier tests could not be cancelled.
-test('a request that never becomes whole is given up', { timeout: 60_000 }, async (t) => {
+// This test runs first, because the timers of earlier tests could not be cancelled.
+test('the listener times out an HTTP request that is never completed', {
+  timeout: 60_000,
+}, async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const listener = await listen({
     clients: clientsOf(),
@@ -19,7 +21,7 @@ test('a request that never becomes whole is given up', { timeout: 60_000 }, asyn
     methods: new Map(),
     maxMessageBytes: 1000,
     ready: Promise.resolve(),
-    // The answer to a whole one may take any time.
+    // The response to a complete request may take any time.
     onRequest(exchange) {
       exchange.begin(200, {});
       exchange.write('slow');
@@ -70,7 +72,9 @@ test('gRPC waits until the member is ready, and HTTP does not', async () => {
   await listener.close(0);
 });
 
-test('a connection without a request does not delay the end', { timeout: 60_000 }, async () => {
+test('a connection without a complete request does not delay closing the listener', {
+  timeout: 60_000,
+}, async () => {
   const listener = await listen({
     clients: clientsOf(),
     host: '127.0.0.1',

@@ -1,4 +1,4 @@
-/** Probes at a member whose clients have all connections that its limit of open files allows. */
+/** Health probes to a member whose clients have used all the connections that its open file limit allows. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -29,7 +29,7 @@ const trusting = { host, ca: authority.cert };
 const empty = new Uint8Array(0);
 
 for (const scheme of ['http', 'https']) {
-  test(`over ${scheme}, probes are answered at the limit of connections, and other calls are not`, async (t) => {
+  test(`over ${scheme}, health probes are served at the connection limit, and other calls are not`, async (t) => {
     const isSecure = scheme === 'https';
     const [metricsPort = 0] = await freePorts(1);
     const flags = [

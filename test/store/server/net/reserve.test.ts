@@ -1,4 +1,4 @@
-/** The reserves for probes, on virtual time. Each part has eight places. */
+/** The connections reserved for health probes, in virtual time. Each part of a reserve has eight slots. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -22,7 +22,7 @@ function setUp() {
   return { clock, clients, watcher, connect, crowd };
 }
 
-test('the reserve is bounded, and idle connections do not evict a probe that is being served', async () => {
+test('reserved connections are bounded, and idle ones do not evict an active health probe', async () => {
   const { clock, clients, watcher, connect, crowd } = setUp();
   const [probe, scraper] = [connect(), connect({}, 'metrics')];
   assert.ok(clients.admitCall(probe.client, true));
@@ -33,7 +33,7 @@ test('the reserve is bounded, and idle connections do not evict a probe that is 
   assert.equal((watcher.socket as FakeSocket).isClosed, false);
 });
 
-test('a probe in its handshake outlasts silent connections, and a flood from another host', () => {
+test('a health probe in its handshake is not evicted by silent connections, or by a flood from another host', () => {
   const { connect, crowd } = setUp();
   const near = connect({ bytesRead: 1 });
   crowd();
@@ -43,7 +43,7 @@ test('a probe in its handshake outlasts silent connections, and a flood from ano
   assert.equal(far.socket.isClosed, false);
 });
 
-test('probes that keep their connections make way for new ones', () => {
+test('health probes that keep reserved connections open are evicted for new ones', () => {
   const { clients, connect } = setUp();
   const probes = Array.from({ length: 10 }, () => {
     const probe = connect();
@@ -56,7 +56,7 @@ test('probes that keep their connections make way for new ones', () => {
   );
 });
 
-test('an ordinary call needs an ordinary connection, and gets one that has become free', () => {
+test('a non-probe call on a reserved connection is admitted only once a regular connection slot is free', () => {
   const { clients, watcher, connect, crowd } = setUp();
   const [first, second] = [connect(), connect()];
   assert.equal(clients.admitCall(first.client, false), false);
@@ -67,7 +67,7 @@ test('an ordinary call needs an ordinary connection, and gets one that has becom
   assert.equal(first.socket.isClosed, false);
 });
 
-test('a gRPC client that reconnects at once is slowed down, and a probe overtakes it', async () => {
+test('a rejected gRPC client that reconnects immediately is throttled, and a health probe overtakes it', async () => {
   const { clock, clients, connect } = setUp();
   const greeted: string[] = [];
   const comeBack = (): void => {
@@ -88,7 +88,7 @@ test('a gRPC client that reconnects at once is slowed down, and a probe overtake
   assert.deepEqual(greeted, ['probe', 'client']);
 });
 
-test('a gRPC client that gets no turn is closed, so that it backs off', async () => {
+test('a gRPC client that is throttled for too long is disconnected, so that it backs off', async () => {
   const { clock, clients, connect } = setUp();
   clients.admitCall(connect().client, false);
   const arrive = () => {

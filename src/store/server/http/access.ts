@@ -13,7 +13,7 @@ const allowing = (origin: string): Fields => ({
 
 const forAll = allowing('*');
 
-/** The headers that tell a browser whether its page may read the answer. */
+/** The CORS headers of a response. */
 export function corsFields({ origins }: HttpFlags, exchange: HttpExchange): Fields {
   if (origins === null) return forAll;
   const origin = exchange.header('origin') ?? '';
@@ -21,8 +21,8 @@ export function corsFields({ origins }: HttpFlags, exchange: HttpExchange): Fiel
 }
 
 /**
- * Refuses a page of another origin, or returns null. Headers alone would only hide the answer: a browser sends a simple
- * POST, and opens a WebSocket, without asking first.
+ * Returns a rejection for a cross-origin request that is not allowed, or null. CORS headers alone would only hide the
+ * response: browsers send simple POSTs and open WebSockets without a preflight.
  */
 export function refusalOfOrigin(
   { origins }: HttpFlags,
@@ -62,7 +62,7 @@ export function refusalOfHost(
   if (hosts.has(host)) return null;
   problems.note('host', {
     what: 'a request for an unknown host is refused',
-    cause: phrase`its header Host is not in ${setting('host-whitelist')}`,
+    cause: phrase`its Host header is not in ${setting('host-whitelist')}`,
     remedy: phrase`add the host to ${setting('host-whitelist')}, if it is a name of this member`,
     details: { host: host.slice(0, 200), address: exchange.address },
   });

@@ -1,6 +1,6 @@
 /**
- * The JSON gateway: each method of the API as a POST request with a JSON body, or over a WebSocket. A method with many
- * answers writes each on a line of its own.
+ * The JSON gateway: serves each API method as a POST request with a JSON body, or over a WebSocket. A streaming method
+ * writes one response per line.
  */
 
 import {
@@ -48,7 +48,7 @@ export interface GatewayOptions {
   readonly account?: Account;
 }
 
-/** @param fields more headers of the answer */
+/** @param fields additional response headers */
 export async function answerJson(
   { methods, maxMessageBytes, openStreams, observer, account = unlimited }: GatewayOptions,
   path: string,
@@ -142,7 +142,7 @@ async function readRequests(
     if (withManyRequests.has(route)) receiver = begin();
   });
   try {
-    // The body is read to its end, because the next request of the connection comes behind it.
+    // Drain the body, because the connection's next request follows it.
     for await (const part of body) {
       step(() => {
         if (account.answers.isOverdrawn) throw account.refuse();

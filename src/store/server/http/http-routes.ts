@@ -1,6 +1,6 @@
 /**
- * The routes of the client port besides gRPC: health, version, metrics and the JSON gateway. An address for metrics has
- * neither gateway nor page.
+ * The HTTP routes of the client port: health, version, metrics and the JSON gateway. A metrics listener serves neither
+ * the gateway nor the web page.
  */
 
 import { type Registry, textFormat } from '../../../observe/metrics/index.ts';
@@ -53,7 +53,7 @@ export async function answerHttp(options: HttpOptions, exchange: HttpExchange): 
   if (misdirected) return send(exchange, misdirected);
   const fields = flags ? corsFields(flags, exchange) : {};
   const reply = (answer: Answer): void => send(exchange, answer, fields);
-  // Browsers ask in this way what a page may send, and HAProxy whether a server is up.
+  // OPTIONS is used for CORS preflights and HAProxy's health checks.
   if (flags && verb === 'OPTIONS') return reply(empty);
   const place = placeOf(target);
   if (place === null) return reply(text(400, 'malformed address\n'));
@@ -78,7 +78,7 @@ export async function answerHttp(options: HttpOptions, exchange: HttpExchange): 
   }
 }
 
-/** Whether a request may use the reserve of connections. */
+/** Whether a request may use a connection reserved for health checks and operators. */
 export function isProbeTarget(target: string): boolean {
   const path = placeOf(target)?.path ?? '';
   return !isGatewayPath(path) || probeMethods.has(routeAt(path)?.method ?? '');

@@ -1,4 +1,4 @@
-/** A call through the JSON gateway, as its method sees it. It turns the answers into text. */
+/** Presents a JSON gateway request to its handler as a gRPC call, and encodes the responses as JSON. */
 
 import { after } from '../../../common/timers.ts';
 import {
@@ -51,7 +51,7 @@ const late: Fault = { code: codes.deadlineExceeded, message: 'context deadline e
 
 export interface JsonCallOptions {
   readonly exchange: HttpExchange;
-  /** More headers of the answer. */
+  /** Additional response headers. */
   readonly fields: Fields;
   readonly response: MessageType<object>;
   readonly isStream: boolean;
@@ -67,7 +67,7 @@ export class JsonCall implements StreamCall {
   readonly #writer: MessageWriter;
   readonly account: Account;
   readonly timeoutMs: number;
-  /** Whether a stream's method has the call. From then on, an error is a line like its answers. */
+  /** Whether the streaming handler has started. From then on, an error is sent as a JSON line like any response. */
   hasBegun = false;
   #hasStatus = false;
   isOver = false;
@@ -126,7 +126,7 @@ export class JsonCall implements StreamCall {
     return own ?? exchange.header(`grpc-metadata-${name}`);
   }
 
-  /** As in etcd, the status waits for the first answer, which may be an error. */
+  /** Does nothing: as in etcd, the HTTP status is sent with the first response, which may be an error. */
   accept(): void {}
 
   #begin(status = 200): void {
@@ -136,7 +136,7 @@ export class JsonCall implements StreamCall {
     exchange.begin(status, { ...fields, ...(status === 200 ? goodFields : jsonFields) });
   }
 
-  /** Sends the whole answer. */
+  /** Sends the whole response. */
   #answer(answer: Answer): void {
     this.account.sent(answer.body.length);
     send(this.#options.exchange, answer, this.#options.fields);

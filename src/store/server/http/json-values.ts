@@ -1,4 +1,4 @@
-/** Finds the JSON objects in a stream of bytes, one after the other. */
+/** Splits a byte stream into consecutive JSON objects. */
 
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { KeptBytes } from '../../../rpc/kept-bytes.ts';
@@ -9,10 +9,10 @@ const space = 0x20;
 /** `JSON.parse` rounds numbers from this many digits on, such as the ids of leases. */
 const longNumber = /[\d.]{16}/;
 
-/** Texts, and numbers in any form. */
+/** Matches JSON strings and numbers. */
 const textOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-/** Large numbers become texts, which mean the same in messages. */
+/** Parses JSON with large numbers as strings, which protobuf's JSON mapping treats as equivalent. */
 function parseExactly(json: string): unknown {
   // Parse the original text first, because the added quotes could turn invalid JSON into valid JSON.
   const rounded = JSON.parse(json);
@@ -36,7 +36,7 @@ export class JsonValues {
     this.#onValue = onValue;
   }
 
-  /** The length of the beginning of the next value. */
+  /** The buffered size of the next, incomplete value. */
   get keptBytes(): number {
     return this.#kept.length;
   }
@@ -59,7 +59,7 @@ export class JsonValues {
         else if (byte === quote) this.#isInText = false;
       } else if (byte === quote) this.#isInText = true;
       else if (byte === open) this.#depth++;
-      // Otherwise a client that keeps its stream open would never get this error.
+      // Fail immediately. Otherwise a client that keeps its stream open would never get the error.
       else if (this.#depth === 0 && (byte ?? 0) > space)
         throw new SyntaxError('this is not a JSON object');
       else if (byte === close && --this.#depth === 0) {
@@ -75,7 +75,7 @@ export class JsonValues {
     }
   }
 
-  /** @throws SyntaxError when something is left */
+  /** @throws SyntaxError if incomplete input remains */
   end(): void {
     const rest = this.#kept.take().toString().trim();
     if (rest !== '') throw new SyntaxError(`this is not a JSON object: ${rest.slice(0, 100)}`);

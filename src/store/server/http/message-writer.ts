@@ -1,7 +1,7 @@
 /**
- * Writes the messages of an answer in their order, each as one chunk, because clients such as OpenStack's parse each
- * chunk by itself. A chunk begins with its length, so the text of a long message is measured first. If there is no room
- * to keep that text, it is made a second time, as the client takes it.
+ * Writes the messages of a response in order, each as one HTTP chunk, because clients such as OpenStack's parse each
+ * chunk separately. A chunk begins with its length, so a large message is first encoded to measure it. If there is not
+ * enough memory to keep the JSON, it is encoded again as the client reads it.
  */
 
 import { realLoop } from '../../../replica/event-loop.ts';
@@ -10,23 +10,23 @@ import type { Account } from '../../../rpc/shares.ts';
 import type { HttpExchange } from '../net/http-exchange.ts';
 import { nextCheckMs, sharedPauses, wait } from '../pauses.ts';
 
-/** Whether a message of this many bytes of protobuf becomes text in one step. */
+/** Whether a protobuf message of this size is encoded as JSON in one step. */
 export const isShort = (bytes: number): boolean => bytes <= 64 * 1024;
 
-/** No more text is written while the connection has this much to send, in bytes. */
+/** Backpressure: writing pauses while the connection has more than this many bytes to send. */
 const maxQueuedBytes = 512 * 1024;
 
 interface Writing {
   readonly text: () => Iterable<string>;
   readonly isLong: boolean;
-  /** The memory that it holds. */
+  /** The memory that the message holds. */
   readonly bytes: number;
 }
 
 export class MessageWriter {
   readonly #exchange: HttpExchange;
   readonly #account: Account;
-  /** The first is being written. */
+  /** The queue of messages. The first is being written. */
   readonly #writings: Writing[] = [];
   #heldBytes = 0;
   #isEnding = false;
@@ -52,13 +52,13 @@ export class MessageWriter {
     this.#add({ text: () => text, isLong: false, bytes });
   }
 
-  /** Ends the answer behind the last message. */
+  /** Ends the response after the last queued message. */
   end(): void {
     this.#isEnding = true;
     if (this.#writings.length === 0 && !this.#isDropped) this.#exchange.end();
   }
 
-  /** The client is gone. */
+  /** Discards all messages when the client has disconnected. */
   drop(): void {
     this.#hold(-this.#heldBytes);
     this.#isDropped = true;
@@ -77,7 +77,7 @@ export class MessageWriter {
     if (this.#writings.push(writing) === 1) void this.#writeAll();
   }
 
-  /** A short message is written at once, unless it is behind others. */
+  /** Drains the queue. A short message at its head is written synchronously. */
   async #writeAll(): Promise<void> {
     const pause = sharedPauses(realLoop);
     for (let next = this.#writings[0]; next !== undefined; next = this.#writings[0]) {
@@ -123,7 +123,7 @@ export class MessageWriter {
     }
   }
 
-  /** Node.js would join all the text into one write, and the client's progress could not be seen. */
+  /** Waits for the send buffer to drain. Node.js would otherwise coalesce the writes, hiding the client's progress. */
   async #untilReady(pause: () => Promise<void> | null): Promise<void> {
     await pause();
     const sinceMs = performance.now();

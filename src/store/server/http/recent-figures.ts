@@ -1,4 +1,4 @@
-/** Keeps some metrics of the last minutes, so that the page has its plots when it opens. */
+/** Keeps the last few minutes of some metrics, so that the web page can draw its plots as soon as it opens. */
 
 import { randomUUID } from 'node:crypto';
 import type { CollectedFamily, Registry } from '../../../observe/metrics/index.ts';
@@ -14,7 +14,7 @@ import type { Clock } from '../../../replica/index.ts';
 const everyMs = 1000;
 const mostMoments = 300;
 
-/** A family, and which of its samples are added up. */
+/** A metric family, and a label filter for the samples to sum. */
 type Source = readonly [family: string, isMeant?: (labels: readonly string[]) => boolean];
 
 type CallLabels = readonly string[];
@@ -71,7 +71,7 @@ export class RecentFigures {
     this.#clock.every(everyMs, () => this.#note());
   }
 
-  /** The samples after a given one of this run of the member. A reader that names another run gets all samples. */
+  /** Returns the samples after `atMs`, or all of them if the reader last saw another incarnation of this member. */
   after(life: string | null, atMs: number): Recent {
     const moments = this.#moments.filter((moment) => life !== this.#life || moment.atMs > atMs);
     return { life: this.#life, nowMs: this.#clock.now(), bounds: this.#bounds, moments };

@@ -6,7 +6,7 @@ import { base64 } from './wire.ts';
 
 const keys = ['a', 'b', 'ab', '\0', '\xfb\xff\xfe', '\xfb\xef', 'z'];
 
-/** Negative ones are added. */
+/** Boundary values. Their negatives are used too. */
 const ends = [2n ** 31n, 2n ** 32n, 2n ** 53n - 1n, 2n ** 53n + 1n, 10n ** 18n, 2n ** 63n - 1n];
 
 const wrongValues = [
@@ -22,7 +22,7 @@ const wrongValues = [
 
 export class DrawnJson {
   readonly #random: Random;
-  /** The newest revision, near which small numbers are. */
+  /** The latest revision. Small numbers are chosen close to it. */
   revision = 1;
 
   constructor(seed: number) {

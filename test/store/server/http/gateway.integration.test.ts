@@ -23,7 +23,7 @@ import { JsonValues } from '../../../../src/store/server/http/json-values.ts';
 import { Members, post } from '../members.ts';
 import { base64, Wire } from './wire.ts';
 
-test('every method is there as JSON, and watches go on', async () => {
+test('the JSON gateway serves every method, and streams watch events', async () => {
   const { ports } = await Members.start(1);
   const origin = `http://127.0.0.1:${ports[0]}`;
   const post = async (path: string, body: unknown) => {
@@ -81,7 +81,7 @@ test('every method is there as JSON, and watches go on', async () => {
   assert.match(await snapshot.text(), /^\{"result":\{.*"blob":/);
   assert.equal((await post('kv/range', `{"key":"${key}"}{"ignored`)).status, 200);
   assert.equal((await post('nothing', {})).status, 404);
-  // A browser asks first whether a page of another server may send requests.
+  // Browsers send a CORS preflight before a cross-origin request.
   const asked = await fetch(`${origin}/v3beta/kv/range`, { method: 'OPTIONS' });
   assert.deepEqual([asked.status, asked.headers.get('access-control-allow-origin')], [200, '*']);
   assert.equal((await fetch(`${origin}/v3/kv/range`)).status, 501);
@@ -93,7 +93,7 @@ test('every method is there as JSON, and watches go on', async () => {
   assert.deepEqual(transfer, { status: 200, answer: {} }, 'to the leader itself');
 });
 
-test('a watch from before the first revision is refused with the text of etcd', async () => {
+test("a watch from before the first revision is rejected with etcd's error message", async () => {
   const { ports } = await Members.start(1);
   const client = await GrpcClient.connect(ports[0] ?? 0);
   const reason = await new Promise((resolve) => {
@@ -107,7 +107,7 @@ test('a watch from before the first revision is refused with the text of etcd', 
   assert.equal(reason, 'etcdserver: mvcc: required revision has been compacted');
 });
 
-test('a watch stream outlives its watches, and ends in order with its member', async () => {
+test('a gateway watch stream outlives its watches, and ends cleanly when its member stops', async () => {
   const members = await Members.start(1);
   const wire = new Wire(members.ports[0] ?? 0);
   const id = '"watch_id":9223372036854775807';
@@ -126,7 +126,7 @@ test('a watch stream outlives its watches, and ends in order with its member', a
   assert.equal(await wire.chunk(), `${end}\n`);
 });
 
-test('numbers of 64 bits are exact, as texts and as numbers', () => {
+test('the gateway preserves 64-bit integers, whether sent as JSON strings or numbers', () => {
   const found: unknown[] = [];
   const values = new JsonValues(1000, (value) => found.push(value));
   const text = '"name\\"1234567890123456789"';
@@ -138,7 +138,7 @@ test('numbers of 64 bits are exact, as texts and as numbers', () => {
   assert.equal(ID, BigInt(id));
 });
 
-test('numbers and enums may be in any notation', () => {
+test('the gateway accepts numbers and enums in any notation', () => {
   const read = (json: object): RangeRequest =>
     rangeRequest.decode(rangeRequest.encode(fromJson(rangeRequest, json)));
   for (const limit of [1500, '1500', '1.5e3', '15000E-1', '1500.00']) {
@@ -153,7 +153,7 @@ test('numbers and enums may be in any notation', () => {
   assert.deepEqual(orders, [2, 2, 0]);
 });
 
-test('bytes may be in any kind of base64, also with line breaks', () => {
+test('the gateway accepts every base64 variant, including line breaks', () => {
   const bytes = '\xfb\xff\xfeab';
   for (const value of ['+//+YWI=', '-__-YWI', '+//+\r\nYWI=\n', '+//+\nYWI']) {
     assert.equal(fromJson(putRequest, { key: 'YQ==', value }).value, bytes, value);
@@ -163,7 +163,7 @@ test('bytes may be in any kind of base64, also with line breaks', () => {
   }
 });
 
-test('requests are found however their text is cut', () => {
+test('the gateway parses requests regardless of chunk boundaries', () => {
   const text = Buffer.from('{"a":"}\\"{"} {"b":{"c":1}}\n{}');
   for (let length = 1; length <= text.length; length++) {
     const found: unknown[] = [];
@@ -174,13 +174,13 @@ test('requests are found however their text is cut', () => {
   }
 });
 
-test('a range as a stream is the range in parts', async () => {
+test('the parts of a RangeStream add up to the Range response', async () => {
   const { ports } = await Members.start(1);
   const client = await GrpcClient.connect(ports[0] ?? 0);
   for (let at = 100; at < 200; at++) {
     await client.unary('/etcdserverpb.KV/Put', putRequest.encode({ key: `${at}`, value: 'x' }));
   }
-  /** The sizes of the parts. Together, they must be the answer of `Range`. */
+  /** The sizes of the parts. Together, they must be the response of `Range`. */
   const streamed = async (options: Partial<RangeRequest>): Promise<number[]> => {
     const request = rangeRequest.encode({ key: '1', rangeEnd: '2', ...options });
     const whole = rangeResponse.decode(await client.unary('/etcdserverpb.KV/Range', request));
@@ -217,7 +217,7 @@ test('a range as a stream is the range in parts', async () => {
   client.close();
 });
 
-test('long answers are whole as JSON, and nothing overtakes them', async () => {
+test('large JSON responses arrive complete, and later messages do not overtake them', async () => {
   const { ports } = await Members.start(1);
   const key = (at: number): string => base64(String(at).padStart(3, '0'));
   const value = Buffer.alloc(200_000, 'v').toString('base64');
@@ -257,7 +257,7 @@ test('long answers are whole as JSON, and nothing overtakes them', async () => {
   assert.deepEqual(seen.toSorted(), expected.toSorted());
 });
 
-test('a member is not healthy while its state is too large', async () => {
+test('a member reports itself as unhealthy while it exceeds its quota', async () => {
   const { ports } = await Members.start(1, ['--quota-backend-bytes', '10000']);
   const [port] = ports;
   const health = async (query = ''): Promise<readonly [number, unknown]> => {

@@ -18,7 +18,7 @@ function valuesIn(text: string, partBytes: number): unknown[] {
   return found;
 }
 
-test('they are the same wherever the body is cut', () => {
+test('JsonValues yields the same objects wherever the body is split', () => {
   const objects = [{ text: '"}\\', inner: { é: '{' } }, {}, { last: '\\"' }];
   const text = objects.map((object) => `${JSON.stringify(object)}\r\n`).join('');
   for (let partBytes = 1; partBytes <= text.length; partBytes++) {
@@ -26,13 +26,13 @@ test('they are the same wherever the body is cut', () => {
   }
 });
 
-test('a long one may come byte by byte', () => {
+test('JsonValues handles a large object that arrives byte by byte', () => {
   // If each part copied the earlier ones, this would copy terabytes.
   const object = { value: 'x'.repeat(3_000_000) };
   assert.deepEqual(valuesIn(JSON.stringify(object), 1), [object]);
 });
 
-test('long integers stay exact, and make no JSON of what is none', () => {
+test('JsonValues keeps large integers exact, without accepting invalid JSON', () => {
   assert.deepEqual(valuesIn('{"ID":9007199254740993}', 100), [{ ID: '9007199254740993' }]);
   for (const text of ['{9007199254740993:1}', '{"ID":0000000000000001}']) {
     assert.throws(() => valuesIn(text, 100), SyntaxError, text);

@@ -1,6 +1,6 @@
 /**
- * Sends the same HTTP requests to the store and to a real etcd, and compares the answers: status, headers, chunks and
- * JSON. `GATEWAY_SEEDS=100` draws more random requests.
+ * Sends the same HTTP requests to the store and to a real etcd, and compares the responses: status, headers, chunks and
+ * JSON. `GATEWAY_SEEDS=100` generates more random requests.
  */
 
 import assert from 'node:assert/strict';
@@ -14,11 +14,11 @@ import { DrawnJson } from './drawn-json.ts';
 import { base64, frame, handshake, type Request, Wire } from './wire.ts';
 
 interface Probe extends Request {
-  /** The client leaves after the message that has this. */
+  /** The client disconnects after the message that contains this. */
   readonly until?: RegExp;
-  /** What it sends over a WebSocket. */
+  /** The data to send over a WebSocket. */
   readonly messages?: readonly string[];
-  /** Whether only the status counts. */
+  /** Whether only the status is compared. */
   readonly isOwnText?: boolean;
 }
 
@@ -49,7 +49,7 @@ const ownFields =
 
 const comparedHeaders = /^(access-control-|www-authenticate|location|upgrade|sec-websocket-)/;
 
-/** What must be equal of a message. */
+/** The part of a message that must be equal on both servers. */
 function meaningOf(target: string, text: string): unknown {
   if (!text.startsWith('{')) return text;
   const isOwn = (name: string): boolean =>
@@ -57,7 +57,7 @@ function meaningOf(target: string, text: string): unknown {
     (/member|status/.test(target) && /^(ID|name|version)$/.test(name)) ||
     (/timetolive/.test(target) && name === 'TTL');
   return JSON.parse(text, function (this: { code?: number }, name, value: unknown) {
-    // etcd's texts about wrong JSON are those of Go's parsers.
+    // etcd's messages for invalid JSON come from Go's parsers.
     const isOfParser =
       name === 'message' && this.code === 3 && !/^(etcd|invalid g)/.test(`${value}`);
     if (isOwn(name) || isOfParser) return typeof value;
@@ -100,7 +100,7 @@ async function answerOf(port: number, probe: Probe) {
 /** The store and etcd, with the same flags. */
 class Pair {
   readonly #ports: readonly number[];
-  /** The answers that differ. */
+  /** The responses that differ. */
   readonly faults: unknown[] = [];
 
   private constructor(ports: readonly number[]) {
@@ -118,7 +118,7 @@ class Pair {
     return Promise.all(this.#ports.map((port, at) => answerOf(port, probeOf(at))));
   }
 
-  /** Returns the text of each answer. */
+  /** Returns the body of each response. */
   async compare(probe: Probe | ((at: number) => Probe)): Promise<string[]> {
     const probeOf = typeof probe === 'function' ? probe : () => probe;
     const { target, isOwnText, body } = probeOf(0);
@@ -147,7 +147,7 @@ const call = (path: string, body: object | string = {}, more: Partial<Probe> = {
 const key = base64('key');
 const create = (more: object = {}): string => JSON.stringify({ create_request: { key, ...more } });
 
-test('health checks, paths and headers', needsEtcd, async () => {
+test('HTTP health checks, paths and headers match etcd', needsEtcd, async () => {
   const pair = await Pair.start();
   for (const target of ['/health', '/version', '/livez', '/readyz', '/metrics', '/other']) {
     for (const verb of ['GET', 'OPTIONS', 'POST', 'DELETE']) {
@@ -191,99 +191,105 @@ test('health checks, paths and headers', needsEtcd, async () => {
   pair.check();
 });
 
-test('each method, with and without users', needsEtcd, async () => {
-  const pair = await Pair.start('--max-request-bytes', '300000');
-  const lease = '9223372036854775807';
-  const name = base64('name');
-  const leader = { name, key: base64('name/7fffffffffffffff'), rev: 4, lease };
-  const value = (length: number): string => base64('v'.repeat(length));
-  const renewals = [`{"ID":${lease}}`, '{"ID":"-9223372036854775808"}'];
-  const perm = { permType: 'READWRITE', key, range_end: base64('kez') };
-  for (const probe of [
-    call('lease/grant', { ID: lease, TTL: 100_000 }),
-    call('lease/keepalive', renewals.join('\n')),
-    call('lease/keepalive', ''),
-    call('lease/keepalive', {}, { version: '1.0' }),
-    { target: '/v3/lease/keepalive', messages: renewals, until: /"ID":"-/ },
-    call('lock/lock', { name, lease }),
-    call('lock/unlock', { key: leader.key }),
-    call('election/leader', { name }),
-    call('election/campaign', { name, lease, value: key }),
-    call('election/proclaim', { leader, value: name }),
-    call('election/leader', { name }),
-    call('election/observe', { name }, { until: /result/ }),
-    call('election/resign', { leader }),
-    call('election/proclaim', {}),
-    ...[200_000, 400_000, 900_000].map((length) =>
-      call('kv/put', { key, value: value(length), lease }),
-    ),
-    call('kv/range', { key }),
-    call('watch', create({ start_revision: 1 }), { until: /events/ }),
-    { target: '/v3/watch', messages: [create({ start_revision: 1 })], until: /events/ },
-    ...['lease/', 'kv/lease/'].flatMap((prefix) => [
-      call(`${prefix}timetolive`, { ID: lease, keys: true }),
-      call(`${prefix}leases`),
-      call(`${prefix}revoke`, { ID: lease }),
-    ]),
-    call('kv/compaction', { revision: 3, physical: true }),
-    call('watch', create({ start_revision: 1 }), { until: /canceled/ }),
-    ...['status', 'alarm', 'hash', 'hashkv', 'defragment'].map((path) =>
-      call(`maintenance/${path}`),
-    ),
-    call('maintenance/snapshot', {}, { until: /blob/, isOwnText: true }),
-    call('cluster/member/list'),
-    ...['remove', 'promote'].map((path) =>
-      call(`cluster/member/${path}`, '{"ID":18446744073709551615}'),
-    ),
-    call('cluster/member/update', { ID: 1, peerURLs: ['http://127.0.0.1:1'] }),
-    call('cluster/member/add', { peerURLs: ['none'] }),
-    call('maintenance/transfer-leadership', { targetID: '18446744073709551615' }),
-    call('auth/enable'),
-    call('auth/user/add', { name: 'root', password: 'secret' }),
-    call('auth/user/add', { name: 'é<"\u2028😀', options: { noPassword: true } }),
-    call('auth/user/changepw', { name: 'root', password: 'other' }),
-    ...['root', 'role'].flatMap((role) => [
-      call('auth/role/add', { name: role }),
-      call('auth/user/grant', { user: 'root', role }),
-    ]),
-    call('auth/role/grant', { name: 'role', perm }),
-    call('auth/role/get', { role: 'role' }),
-    call('auth/role/revoke', { role: 'role', key, rangeEnd: perm.range_end }),
-    call('auth/user/get', { name: 'root' }),
-    call('auth/user/revoke', { name: 'root', role: 'role' }),
-    ...['user/list', 'role/list', 'status'].map((path) => call(`auth/${path}`)),
-    call('auth/role/delete', { role: 'role' }),
-    call('auth/user/delete', { name: 'nobody' }),
-    call('auth/enable'),
-    call('kv/range', { key }),
-    call('kv/range', { key }, { headers: { Authorization: 'wrong.1' } }),
-    call('watch', create(), { until: /created/ }),
-    { target: '/v3/watch', messages: [create()], until: /created/ },
-    call('maintenance/snapshot'),
-    call('auth/authenticate', { name: 'root', password: 'secret' }),
-  ]) {
-    await pair.compare(probe);
-  }
-  const logins = await pair.compare(call('auth/authenticate', { name: 'root', password: 'other' }));
-  const tokenOf = (at: number): string => JSON.parse(logins[at] ?? '').token;
-  for (const header of ['Authorization', 'Grpc-Metadata-Token', 'Grpc-Metadata-Authorization']) {
-    await pair.compare((at) => call('kv/range', { key }, { headers: { [header]: tokenOf(at) } }));
-  }
-  for (const [header, before] of [
-    ['Sec-WebSocket-Protocol', 'Bearer, '],
-    ['Cookie', 'other=1; token='],
-  ] as const) {
-    await pair.compare((at) => ({
-      target: '/v3/watch',
-      messages: [create()],
-      until: /created/,
-      headers: { [header]: before + tokenOf(at) },
-    }));
-  }
-  pair.check();
-});
+test(
+  'every gateway method responds like etcd, with and without authentication',
+  needsEtcd,
+  async () => {
+    const pair = await Pair.start('--max-request-bytes', '300000');
+    const lease = '9223372036854775807';
+    const name = base64('name');
+    const leader = { name, key: base64('name/7fffffffffffffff'), rev: 4, lease };
+    const value = (length: number): string => base64('v'.repeat(length));
+    const renewals = [`{"ID":${lease}}`, '{"ID":"-9223372036854775808"}'];
+    const perm = { permType: 'READWRITE', key, range_end: base64('kez') };
+    for (const probe of [
+      call('lease/grant', { ID: lease, TTL: 100_000 }),
+      call('lease/keepalive', renewals.join('\n')),
+      call('lease/keepalive', ''),
+      call('lease/keepalive', {}, { version: '1.0' }),
+      { target: '/v3/lease/keepalive', messages: renewals, until: /"ID":"-/ },
+      call('lock/lock', { name, lease }),
+      call('lock/unlock', { key: leader.key }),
+      call('election/leader', { name }),
+      call('election/campaign', { name, lease, value: key }),
+      call('election/proclaim', { leader, value: name }),
+      call('election/leader', { name }),
+      call('election/observe', { name }, { until: /result/ }),
+      call('election/resign', { leader }),
+      call('election/proclaim', {}),
+      ...[200_000, 400_000, 900_000].map((length) =>
+        call('kv/put', { key, value: value(length), lease }),
+      ),
+      call('kv/range', { key }),
+      call('watch', create({ start_revision: 1 }), { until: /events/ }),
+      { target: '/v3/watch', messages: [create({ start_revision: 1 })], until: /events/ },
+      ...['lease/', 'kv/lease/'].flatMap((prefix) => [
+        call(`${prefix}timetolive`, { ID: lease, keys: true }),
+        call(`${prefix}leases`),
+        call(`${prefix}revoke`, { ID: lease }),
+      ]),
+      call('kv/compaction', { revision: 3, physical: true }),
+      call('watch', create({ start_revision: 1 }), { until: /canceled/ }),
+      ...['status', 'alarm', 'hash', 'hashkv', 'defragment'].map((path) =>
+        call(`maintenance/${path}`),
+      ),
+      call('maintenance/snapshot', {}, { until: /blob/, isOwnText: true }),
+      call('cluster/member/list'),
+      ...['remove', 'promote'].map((path) =>
+        call(`cluster/member/${path}`, '{"ID":18446744073709551615}'),
+      ),
+      call('cluster/member/update', { ID: 1, peerURLs: ['http://127.0.0.1:1'] }),
+      call('cluster/member/add', { peerURLs: ['none'] }),
+      call('maintenance/transfer-leadership', { targetID: '18446744073709551615' }),
+      call('auth/enable'),
+      call('auth/user/add', { name: 'root', password: 'secret' }),
+      call('auth/user/add', { name: 'é<"\u2028😀', options: { noPassword: true } }),
+      call('auth/user/changepw', { name: 'root', password: 'other' }),
+      ...['root', 'role'].flatMap((role) => [
+        call('auth/role/add', { name: role }),
+        call('auth/user/grant', { user: 'root', role }),
+      ]),
+      call('auth/role/grant', { name: 'role', perm }),
+      call('auth/role/get', { role: 'role' }),
+      call('auth/role/revoke', { role: 'role', key, rangeEnd: perm.range_end }),
+      call('auth/user/get', { name: 'root' }),
+      call('auth/user/revoke', { name: 'root', role: 'role' }),
+      ...['user/list', 'role/list', 'status'].map((path) => call(`auth/${path}`)),
+      call('auth/role/delete', { role: 'role' }),
+      call('auth/user/delete', { name: 'nobody' }),
+      call('auth/enable'),
+      call('kv/range', { key }),
+      call('kv/range', { key }, { headers: { Authorization: 'wrong.1' } }),
+      call('watch', create(), { until: /created/ }),
+      { target: '/v3/watch', messages: [create()], until: /created/ },
+      call('maintenance/snapshot'),
+      call('auth/authenticate', { name: 'root', password: 'secret' }),
+    ]) {
+      await pair.compare(probe);
+    }
+    const logins = await pair.compare(
+      call('auth/authenticate', { name: 'root', password: 'other' }),
+    );
+    const tokenOf = (at: number): string => JSON.parse(logins[at] ?? '').token;
+    for (const header of ['Authorization', 'Grpc-Metadata-Token', 'Grpc-Metadata-Authorization']) {
+      await pair.compare((at) => call('kv/range', { key }, { headers: { [header]: tokenOf(at) } }));
+    }
+    for (const [header, before] of [
+      ['Sec-WebSocket-Protocol', 'Bearer, '],
+      ['Cookie', 'other=1; token='],
+    ] as const) {
+      await pair.compare((at) => ({
+        target: '/v3/watch',
+        messages: [create()],
+        until: /created/,
+        headers: { [header]: before + tokenOf(at) },
+      }));
+    }
+    pair.check();
+  },
+);
 
-test('origins, hosts, and no gateway', needsEtcd, async () => {
+test('--cors, --host-whitelist and a disabled gateway behave as in etcd', needsEtcd, async () => {
   const pair = await Pair.start(
     ...['--cors', 'http://a.test:81,https://b.test:82', '--host-whitelist', 'localhost,::1'],
     '--enable-grpc-gateway=false',
@@ -303,7 +309,7 @@ test('origins, hosts, and no gateway', needsEtcd, async () => {
   pair.check();
 });
 
-test('random requests', needsEtcd, async () => {
+test('random gateway requests get the same responses as from etcd', needsEtcd, async () => {
   const pair = await Pair.start();
   const paths = [
     ...['kv/put', 'kv/put', 'kv/put', 'kv/range', 'kv/range', 'kv/txn', 'kv/txn', 'kv/deleterange'],

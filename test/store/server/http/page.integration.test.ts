@@ -13,7 +13,7 @@ const utf8 = (text: string): string => Buffer.from(text).toString('latin1');
 let browser: Chromium | undefined;
 after(() => browser?.close());
 
-/** Opens the page on a telephone. */
+/** Opens the page with a phone-sized viewport. */
 function open(port: number | undefined): Promise<Page> {
   browser ??= Chromium.launch();
   return browser.open(`http://127.0.0.1:${port}/`, { width: 390, height: 800, scheme: 'dark' });
@@ -32,7 +32,7 @@ async function put(
 }
 
 test(
-  'the page plots earlier calls, shows the space, and pages through keys as texts',
+  'the web page plots earlier calls, shows space usage, and paginates keys as plain text',
   options,
   async () => {
     // The keys are on disk.
@@ -76,7 +76,7 @@ test(
     await page.click('#keys a');
     await shows(page, '#versions', /<img src=x onerror=alert\(1\)>[\s\S]*first/);
 
-    // The keys of a folder come only after the reader has gone on.
+    // A folder's keys arrive only after the user has navigated away.
     await page.evaluate(`{
     const ask = fetch;
     fetch = async (path, request) => {
@@ -109,7 +109,7 @@ test(
 );
 
 test(
-  'a user sees the verdict, and only the keys and the space that the user may read',
+  'the web page shows a user the cluster health, and only the keys and usage that the user may read',
   options,
   async () => {
     const [port] = (await Members.start(1, ['--cors', 'https://other.test'])).ports;
@@ -145,7 +145,7 @@ test(
 );
 
 test(
-  'dead members are dead, two of three are an outage, and so is the death of its own member',
+  'the web page shows failed members, and an outage if two of three fail or its own member does',
   options,
   async () => {
     const members = await Members.start(3);

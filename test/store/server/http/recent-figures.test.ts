@@ -5,7 +5,7 @@ import { Registry } from '../../../../src/observe/metrics/index.ts';
 import { RecentFigures } from '../../../../src/store/server/http/recent-figures.ts';
 import { registerStoreMetrics } from '../../../../src/store/server/maintenance/metrics.ts';
 
-test('a member keeps the figures of five minutes, and a reader gets only those that it lacks', async () => {
+test('a member keeps five minutes of metric samples, and returns only those that the reader lacks', async () => {
   const [registry, clock] = [new Registry(), new VirtualClock()];
   const { calls } = registerStoreMetrics(registry, '1', clock);
   registry.collectGauge({ name: 'costly', help: 'The page does not show it.' }, () => ++readings);

@@ -1,4 +1,4 @@
-/** What the gateway puts on the wire: chunks, WebSockets, and connections that stay. The methods are the test's own. */
+/** The gateway's wire behaviour: chunks, WebSockets and persistent connections. The methods are mocks. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -18,7 +18,7 @@ import { frame, handshake, type Request, Wire } from './wire.ts';
 
 const pair = (length: number) => keyValue.create({ key: 'k', value: 'v'.repeat(length) });
 
-/** An answer with this many events of 10 kB, and a text whose characters have several bytes. */
+/** A response with this many events of 10 kB, and a string with multi-byte characters. */
 const eventsOf = (count: number): Buffer =>
   watchResponse.encode({
     cancelReason: 'é😀',
@@ -86,7 +86,7 @@ const putting: Request = { target: '/v3/kv/put', body: '{}' };
 const counts = [0, 7, 1, 1, 300, 0];
 const countOf = (text: string): number => JSON.parse(text).result.events?.length ?? 0;
 
-test('each message is one chunk, also if there is no room for its text', async (t) => {
+test('each gateway message is one HTTP chunk, even if its JSON does not fit in memory', async (t) => {
   for (const budgetBytes of [2 ** 32, 2 ** 24]) {
     const { port, lastWatch, accounts } = await start(t, [], budgetBytes);
     const wire = new Wire(port);
@@ -103,7 +103,7 @@ test('each message is one chunk, also if there is no room for its text', async (
   }
 });
 
-test('a connection stays open, whatever its requests were', async (t) => {
+test('a gateway connection stays open after any kind of request', async (t) => {
   const { port, seen } = await start(t);
   const wire = new Wire(port);
   const h2c = { ...putting, headers: { Connection: 'Upgrade', Upgrade: 'h2c' } };
@@ -126,7 +126,7 @@ test('a connection stays open, whatever its requests were', async (t) => {
   assert.equal(seen.puts, 14);
 });
 
-test('a request that offers another protocol is answered, however it arrives', async (t) => {
+test('an HTTP request that offers an unsupported upgrade gets a normal response, however it arrives', async (t) => {
   const { port, seen, accounts } = await start(t);
   const wire = new Wire(port);
   const statusOfNext = async (): Promise<number> => {
@@ -188,7 +188,7 @@ test('over a WebSocket, each message is one frame, and pings are answered betwee
   await closing;
 });
 
-test('a WebSocket that ends frees its call, and is no empty request', async (t) => {
+test('closing a WebSocket frees its call, and is not treated as an empty request', async (t) => {
   const { port, lastWatch, seen, accounts } = await start(t);
   for (const [last, code] of [
     [frame(8, ''), '\x03\xe8'],
@@ -209,7 +209,7 @@ test('a WebSocket that ends frees its call, and is no empty request', async (t) 
   assert.equal(seen.puts, 0);
 });
 
-test('an answer whose length is not known is one message in fragments', async (t) => {
+test('a response of unknown length is sent as one fragmented WebSocket message', async (t) => {
   const wire = new Wire((await start(t)).port);
   await wire.ask({ target: '/v3/kv/range', headers: handshake });
   wire.socket.write(frame(2, '{}'));
@@ -219,7 +219,7 @@ test('an answer whose length is not known is one message in fragments', async (t
   assert.equal(JSON.parse(frames.map(({ text }) => text).join('')).kvs.length, 2);
 });
 
-test('frames are read however they are cut, and wrong ones are refused', () => {
+test('WebSocket frames are parsed across any chunk boundary, and invalid ones are rejected', () => {
   const read = (frames: readonly Buffer[], partBytes: number): string | null => {
     let text = '';
     const reader = new FrameReader({
@@ -259,7 +259,7 @@ test('frames are read however they are cut, and wrong ones are refused', () => {
   }
 });
 
-test('Grpc-Timeout ends a call, with a status if it has no answer yet', async (t) => {
+test('Grpc-Timeout ends a gateway call, with an HTTP error status if no response was sent yet', async (t) => {
   const { port } = await start(t);
   const wire = new Wire(port);
   const head = await wire.ask({ ...watching, body: '', headers: { 'Grpc-Timeout': '2m' } });
@@ -267,7 +267,7 @@ test('Grpc-Timeout ends a call, with a status if it has no answer yet', async (t
   assert.deepEqual([head.status, await wire.text(head)], [504, line]);
 });
 
-test('pages of other origins and requests for other hosts reach no method', async (t) => {
+test('requests from disallowed origins or for disallowed hosts reach no gateway method', async (t) => {
   const flags = ['--cors', 'https://A.test:443,', '--host-whitelist', 'store.test,::1'];
   const { port, seen } = await start(t, flags);
   const session = connect(`http://127.0.0.1:${port}`);
@@ -307,7 +307,7 @@ test('pages of other origins and requests for other hosts reach no method', asyn
   assert.deepEqual([...seen.problems], ['origin', 'host']);
 });
 
-test('the flags allow everything by default, and can turn the gateway off', async (t) => {
+test('the HTTP flags allow all origins and hosts by default, and can disable the gateway', async (t) => {
   for (const flags of [
     [],
     ['--cors=', '--host-whitelist='],
@@ -320,7 +320,7 @@ test('the flags allow everything by default, and can turn the gateway off', asyn
     });
   }
   for (const origin of ['a.test', 'a.test:80', 'http://a.test/page', 'null']) {
-    assert.throws(() => parseMemberFlags(['--cors', origin], {}), /--cors is \* or origins/);
+    assert.throws(() => parseMemberFlags(['--cors', origin], {}), /--cors must be \* or origins/);
   }
   const wire = new Wire((await start(t, ['--enable-grpc-gateway=false'])).port);
   assert.equal(await wire.text(await wire.ask(putting)), '404 page not found\n');

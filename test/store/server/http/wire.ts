@@ -1,4 +1,4 @@
-/** Clients of HTTP/1.1 and WebSocket that show what others hide: chunks, frames, and the end of a connection. */
+/** Low-level HTTP/1.1 and WebSocket clients that expose chunks, frames and the closing of a connection. */
 
 import assert from 'node:assert/strict';
 import { connect, type Socket } from 'node:net';
@@ -14,7 +14,7 @@ export interface Request {
 
 export interface Head {
   readonly status: number;
-  /** By their names in lower case. */
+  /** The headers, keyed by lower-case name. */
   readonly headers: { readonly [name: string]: string };
 }
 
@@ -50,7 +50,7 @@ export class Wire {
     this.#chunks = this.socket[Symbol.asyncIterator]();
   }
 
-  /** Sends a request, and reads the head of its answer. */
+  /** Sends a request, and reads the head of its response. */
   ask(request: Request): Promise<Head> {
     this.send(request);
     return this.head();
@@ -91,7 +91,7 @@ export class Wire {
     return text;
   }
 
-  /** The last one is empty. */
+  /** Reads a chunk. The final chunk is empty. */
   async chunk(): Promise<string> {
     const chunk = await this.#take(Number.parseInt(await this.#line(), 16));
     assert.equal(await this.#line(), '', 'a chunk has the length that it announces');

@@ -92,7 +92,9 @@ function signalOf(member: Member, call: UnaryCall): AbortSignal {
   return controller.signal;
 }
 
-/** The code that etcd gives to errors which its own client library has reported. */
+/**
+ * Maps errors as etcd does. Its lock service calls its own client library, whose errors end up with the code UNKNOWN.
+ */
 function clientErrorOf(error: unknown): GrpcError {
   const { code, message } = grpcErrorOf(error);
   const isOwn = code === codes.notFound || code === codes.invalidArgument;

@@ -41,9 +41,9 @@ export interface LocksOptions {
   readonly times: LeaseTimes;
   readonly newLeaseId: () => bigint;
   readonly clock: Clock;
-  /** The user whose rights apply to reads and writes. */
+  /** The user whose permissions apply to reads and writes. */
   readonly identity?: Identity | undefined;
-  /** The call that they are for. */
+  /** The client call on whose behalf the reads and writes are made. */
   readonly client?: object;
   /** See `Answering`. */
   readonly sender?: object | undefined;
@@ -61,7 +61,7 @@ export interface Candidacy {
 export interface Victory extends Candidacy {
   /** The revision of the call's last write. */
   readonly enteredAt: number;
-  /** A revision at which its key is the first. */
+  /** A revision at which this key was first in the queue. */
   readonly wonAt: number;
 }
 
@@ -75,7 +75,7 @@ export class Locks {
     this.#options = options;
   }
 
-  /** Returns locks that act for a call, with the rights of its user. */
+  /** Returns locks that act for a call, with the permissions of its user. */
   as(client: Pick<Answering, 'identity' | 'account'>): Locks {
     return new Locks({
       ...this.#options,
@@ -86,11 +86,11 @@ export class Locks {
   }
 
   /**
-   * Creates a key, or takes the one that the lease already has, and waits until it is the first. If the
-   * signal is aborted, the key is deleted again, and so is a lease that this call has granted.
+   * Acquires a lock or wins an election: creates a key, or reuses the lease's existing one, and waits until it is first
+   * in the queue. If the signal is aborted, deletes the key, and revokes the lease if this call granted it.
    *
-   * After an outage, the key of a client's lease stays, as after a crash. The client may have won the lock with it at
-   * another member by the time that a deletion arrives.
+   * If the member goes out of service, a key with a client's lease is kept, as after a crash. By the time a deletion
+   * arrived, the client might have acquired the lock with that key on another member.
    */
   async win(name: string, lease: bigint, value: string, signal: AbortSignal): Promise<Victory> {
     const granted = lease === 0n ? await this.#grant() : lease;
@@ -126,7 +126,7 @@ export class Locks {
     return { enteredAt: isOther ? await this.proclaim(candidacy, value) : revision, ...candidacy };
   }
 
-  /** Returns a revision at which the key is the first. */
+  /** Waits until the key is first in the queue, and returns a revision at which it was. */
   async #waitUntilFirst(
     name: string,
     { key, revision }: Candidacy,
@@ -176,7 +176,7 @@ export class Locks {
     return (await this.#ifCreatedAt(key, revision, { requestDeleteRange })).revision;
   }
 
-  /** Returns the revision afterwards. */
+  /** Deletes a key. Returns the revision after the deletion. */
   async delete(key: string): Promise<number> {
     return (await this.#command(commandKinds.delete, deleteRangeRequest.encode({ key }))).revision;
   }
@@ -303,5 +303,5 @@ export class Locks {
   }
 }
 
-/** etcd answers with this code, because its own client library has reported the error. */
+/** An error with the code UNKNOWN, which etcd uses for lock and election errors. */
 export const fault = (message: string): GrpcError => new GrpcError(codes.unknown, message);

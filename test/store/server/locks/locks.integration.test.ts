@@ -1,4 +1,4 @@
-/** Locks whose clients wait no longer, or wait twice. */
+/** Lock calls that are cancelled or repeated. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -9,7 +9,7 @@ import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease
 import { hangMs } from '../../../support/process.ts';
 import { Members, post } from '../members.ts';
 
-test('a client that gives up at once does not get the lock', async () => {
+test('a Lock call that is cancelled immediately does not acquire the lock', async () => {
   const { ports } = await Members.start(1);
   const client = await GrpcClient.connect(ports[0] ?? 0);
   const [first, second] = [1n, 2n];
@@ -28,7 +28,7 @@ test('a client that gives up at once does not get the lock', async () => {
   client.close();
 });
 
-test('a call whose key was deleted does not delete the key of a later call', async () => {
+test('a Lock call whose key was deleted does not delete the key of a later call', async () => {
   const { ports } = await Members.start(1);
   const client = await GrpcClient.connect(ports[0] ?? 0);
   const call = (method: string, request: Uint8Array): Promise<Buffer> =>
@@ -53,13 +53,13 @@ test('a call whose key was deleted does not delete the key of a later call', asy
   await unlock('work/1');
   await first;
   assert.equal(lockResponse.decode(await second).key, 'work/2');
-  // Whatever the first call has written stands before this in the log.
+  // Any write of the first call precedes this one in the log.
   await unlock('another');
   assert.equal(await find(), 1);
   client.close();
 });
 
-test('a call that waits ends with its lease, and one that gives up leaves no lease behind', async () => {
+test('a waiting Lock call fails when its lease ends, and a cancelled one leaks no lease', async () => {
   const { ports } = await Members.start(1);
   const client = await GrpcClient.connect(ports[0] ?? 0);
   const call = (method: string, request: Uint8Array): Promise<Buffer> =>

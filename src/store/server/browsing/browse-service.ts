@@ -1,4 +1,4 @@
-/** The methods with which the page looks at keys. They read this member's own copy, so they work without a leader. */
+/** The RPCs of the web page's key browser. They read this member's local state, so they work without a leader. */
 
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
@@ -21,7 +21,7 @@ import { grpcErrorOf, type Methods, streaming, unary } from '../net/unary.ts';
 import { listKeys, listVersions } from './listing.ts';
 import { SpaceSurvey } from './space-survey.ts';
 
-/** The most lists that a member makes at once. */
+/** The maximum number of concurrent listings. */
 const mostLists = 16;
 
 export function browseService(member: Member, clock: Clock): Methods {

@@ -1,4 +1,4 @@
-/** Lists keys like files, a page at a time, and the versions of a key. */
+/** Lists keys as a paginated directory tree, and lists the versions of a key. */
 
 import { realLoop } from '../../../replica/event-loop.ts';
 import type {

@@ -1,10 +1,10 @@
-/** Walks through the pairs of a range, and holds only a few of them. */
+/** Iterates over the key-value pairs of a range, with only a few in memory at a time. */
 
 import { type Entries, type KeyRange, restOf, type View } from '../../mvcc/ordered-map.ts';
 import type { Version } from '../../mvcc/versions.ts';
 import { defaultThresholds } from '../../tuning/thresholds.ts';
 
-/** The most pairs of one read. The first reads have fewer, because a list often needs only one. */
+/** The maximum number of pairs per read. Reads start smaller, because a listing often needs only one. */
 const mostPairs = 256;
 
 export class PairCursor {

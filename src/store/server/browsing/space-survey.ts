@@ -1,6 +1,6 @@
 /**
- * Measures which prefixes take the space. That reads every version, which takes a while in a large store. So a member
- * runs one measurement at a time, at half speed, and calls for the same keys share it.
+ * Measures the space used by each key prefix. This reads every version, which is slow in a large store. A member
+ * therefore runs one scan at a time, at half speed, and calls for the same ranges share it.
  */
 
 import { realLoop } from '../../../replica/event-loop.ts';
@@ -20,19 +20,19 @@ import { SpaceTally } from './space-tally.ts';
 
 const pace: Pace = { workMs: 2, restMs: 2 };
 
-/** How often calls are told of the progress, in milliseconds. */
+/** The interval between progress messages. */
 const progressMs = 500;
 
-/** A result is used again for this many times as long as its measurement took. */
+/** A result is cached for this multiple of the scan's duration. */
 const reuseFactor = 10;
 
-/** The most calls that wait, and the most results that are kept. */
+/** The maximum numbers of waiting calls and of cached results. */
 const most = { calls: 100, results: 16 };
 
 export interface SurveyOptions {
   readonly clock: Pick<Clock, 'now' | 'after'>;
   readonly view: () => RangeState & Held;
-  /** The header of an answer. */
+  /** Encodes a response header. */
   readonly header: (revision: number) => Uint8Array;
 }
 
@@ -118,7 +118,7 @@ export class SpaceSurvey {
   }
 
   #keep(id: string, result: readonly Uint8Array[], forMs: number): void {
-    // A quick measurement is simply repeated.
+    // Do not cache the result of a quick scan.
     this.#results.delete(id);
     if (forMs < reuseFactor * progressMs || this.#results.size >= most.results) return;
     this.#results.set(id, result);

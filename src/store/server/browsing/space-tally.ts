@@ -8,7 +8,7 @@
 import type { Usage } from '../../api/browsing.ts';
 import { copyOf } from './pair-cursor.ts';
 
-/** The most prefixes and keys in a result. */
+/** The maximum number of prefixes and keys in a result. */
 const mostNames = 25;
 
 /** Keys that are the same in this many bytes count as one prefix. */
@@ -19,7 +19,7 @@ const leastShare = 0.01;
 
 /** The sums of the keys that begin with the first `length` bytes of the last key. */
 interface Group {
-  /** One more than the length of the key, if only that key is meant. */
+  /** The prefix length. For a group of exactly one key, the key's length plus one. */
   readonly length: number;
   keys: number;
   bytes: number;
@@ -38,7 +38,7 @@ export class SpaceTally {
   /** The sum of all versions so far. */
   bytes = 0;
 
-  /** Counts a version of a key. Keys must come in their order. */
+  /** Counts a version of a key. Keys must be added in sorted order. */
   add(wholeKey: string, bytes: number, isHistory: boolean): void {
     const key = wholeKey.slice(0, nameBytes);
     if (key !== this.#last) {
@@ -103,8 +103,9 @@ function commonLength(a: string, b: string): number {
 }
 
 /**
- * Each prefix of `common` that is longer than `outerLength` stands for the same keys. Returns the one that a person
- * would use: up to a slash, another separator, or a number. Null if the keys only share a digit or a single character.
+ * Chooses a group's display name. Every prefix of `common` longer than `outerLength` selects the same keys, so this
+ * takes the most natural: up to a slash, another separator, or a number. Null if the keys share only digits or one
+ * character.
  */
 function nameOf(common: string, outerLength: number): string | null {
   const own = common.slice(outerLength);

@@ -8,7 +8,7 @@ import { listKeys, listVersions } from '../../../../src/store/server/browsing/li
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
-test('the pages together have each key and folder that a user may read, once', async () => {
+test('a paginated key listing returns each readable key and folder exactly once', async () => {
   let mostPages = 0;
   for (let seed = 1; seed <= 40; seed++) {
     const random = createRandom(seed);
@@ -61,7 +61,7 @@ test('the pages together have each key and folder that a user may read, once', a
   assert.ok(mostPages > 2);
 });
 
-test('a page stays small with long keys and values, and does not read through folders', async () => {
+test('a key listing page stays small with long keys and values, and does not scan inside folders', async () => {
   const keyspace = keyspaceInMemory();
   for (let at = 0; at < 5000; at++) atOnce(keyspace.put(putOf(`a/${at}`)));
   for (let at = 0; at < 10; at++)
@@ -85,7 +85,7 @@ test('a page stays small with long keys and values, and does not read through fo
   assert.ok(pairs < 10, `${pairs} pairs`);
 });
 
-test('a page with large values has fewer rows', async () => {
+test('a key listing page has fewer rows when values are large', async () => {
   const keyspace = keyspaceInMemory();
   const value = 'v'.repeat(1024 * 1024);
   for (let at = 100; at < 200; at++) atOnce(keyspace.put(putOf(`k${at}`, value)));
@@ -95,7 +95,7 @@ test('a page with large values has fewer rows', async () => {
   assert.equal(next, 'k132');
 });
 
-test('the history of a key has its deletions, and nothing that is compacted', async () => {
+test("a key's version history includes deletions, and excludes compacted versions", async () => {
   const keyspace = keyspaceInMemory();
   const history = async (): Promise<string> => {
     const { versions, more } = await listVersions(keyspace.view(), 'k');

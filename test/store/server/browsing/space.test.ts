@@ -18,7 +18,7 @@ import { SpaceTally } from '../../../../src/store/server/browsing/space-tally.ts
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
-/** A survey whose reads of the newest keys each take `readMs`, and fail while `fault` is set. */
+/** A usage scanner whose reads of the newest keys each take `readMs`, and fail while `fault` is set. */
 class Surveyed {
   readonly keyspace = keyspaceInMemory();
   readonly clock = new VirtualClock();
@@ -40,7 +40,7 @@ class Surveyed {
     },
   });
 
-  /** @param patience the client leaves after this number of messages */
+  /** @param maxMessages the client disconnects after this many messages */
   ask(
     ranges: readonly KeyRange[] = [everything],
     { isFresh = false, patience = 1000 } = {},
@@ -74,7 +74,7 @@ function withSlowReads(): Surveyed {
   return surveyed;
 }
 
-test('each sum is that of all versions with its prefix, and the total is the size of the state', async () => {
+test('the space usage of a prefix sums all its versions, and the total equals the database size', async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const random = createRandom(seed);
     const surveyed = new Surveyed();
@@ -116,7 +116,7 @@ test('each sum is that of all versions with its prefix, and the total is the siz
   }
 });
 
-test('prefixes end where a person would end them, and one large key stands out', () => {
+test('space usage groups prefixes at natural separators, and lists a single large key separately', () => {
   const tally = new SpaceTally();
   const long = 'z'.repeat(600);
   const keys = Array.from({ length: 1000 }, (_, at) => [
@@ -135,7 +135,7 @@ test('prefixes end where a person would end them, and one large key stands out',
   );
 });
 
-test('calls share a long measurement, hear its progress, and get its result for a while', async () => {
+test('concurrent calls share a long space usage scan and receive its progress, and the result is cached', async () => {
   const surveyed = withSlowReads();
   const [first, second] = await Promise.all([surveyed.ask(), surveyed.ask()]);
   const { reads } = surveyed;
@@ -153,7 +153,7 @@ test('calls share a long measurement, hear its progress, and get its result for 
   assert.equal((await surveyed.ask([{ from: 'k0', to: 'k1' }])).at(-1)?.total?.keys, 1);
 });
 
-test('a measurement ends when its client leaves or the disk fails, and the next one begins', async () => {
+test('a space usage scan stops when its client disconnects or the disk fails, and the next scan starts', async () => {
   const surveyed = withSlowReads();
   const left = surveyed.ask([everything], { patience: 1 });
   await Promise.all([left, surveyed.ask([{ from: 'x', to: null }])]);
